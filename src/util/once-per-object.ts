@@ -1,3 +1,5 @@
+import { dequal as isDeepEqual } from 'dequal';
+
 /** Returns a function that computes a value once for each object, and retains the value while the object exists. The object must not change. */
 export function oncePerObject<Input extends object, Result extends object>(
   compute: (input: Input) => Result,
@@ -6,6 +8,22 @@ export function oncePerObject<Input extends object, Result extends object>(
   return (input) => {
     const result = resultByInput.get(input) ?? compute(input);
     resultByInput.set(input, result);
+    return result;
+  };
+}
+
+/** Works like `oncePerObject` for a value that also depends on settings, such as the site. Settings are compared by value, and must have few variants. */
+export function oncePerObjectAndSettings<Input extends object, Settings, Result>(
+  compute: (input: Input, settings: Settings) => Result,
+): (input: Input, settings: Settings) => Result {
+  const getEntries = oncePerObject((_input: Input): { settings: Settings; result: Result }[] => []);
+  return (input, settings) => {
+    const entries = getEntries(input);
+    const known = entries.find((entry) => isDeepEqual(entry.settings, settings));
+    if (known) return known.result;
+
+    const result = compute(input, settings);
+    entries.push({ settings, result });
     return result;
   };
 }

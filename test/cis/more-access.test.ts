@@ -15,11 +15,11 @@ const DENIED = 'no permission';
 /** Takes one input away. Without `localAccount`, the BIG-IP does not tell whether the account sees all partitions. */
 const REMOVALS: Record<string, (input: Observations) => Observations> = {
   localAccount: (input) => {
-    const bigips = [...input.observed.bigips].map(([name, result]) => {
-      if (result.state !== 'read') return [name, result] as const;
+    const bigips = [...input.observed.bigips].map(([name, result]): [string, typeof result] => {
+      if (result.state !== 'read') return [name, result];
       const partitionAccess = { partitions: ['Common'], isLimited: false };
       const device = { ...result.value.device, partitionAccess };
-      return [name, { ...result, value: { ...result.value, device } }] as const;
+      return [name, { ...result, value: { ...result.value, device } }];
     });
     return { ...input, observed: { ...input.observed, bigips: new Map(bigips) } };
   },

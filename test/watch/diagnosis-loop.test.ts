@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { createDiagnoser, type Diagnoser } from '../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../src/commands/watch/page.ts';
 import { watchSite } from '../../src/commands/watch/watch.ts';
@@ -25,7 +25,7 @@ const { createRoutedSite } = useWatchedSites();
 const FAILURE = 'Failed to update the status page and the metrics about traffic';
 const TRAFFIC_SERIES = ['flannel_bigip_nodes_down{', 'flannel_bigip_ready_nodes_unreachable{'];
 
-/** Starts `watch` with checks that throw while `checks.areBroken` is set, and that do not end while `checks.areSlow` is set. */
+/** Starts `watch` with checks that throw while `checks.areBroken` is set, and that count their runs. */
 async function startWatchWithControlledChecks({ folder: cwd, env }: BigIpSite) {
   const clock = new SkippingClock();
   const termination = new AbortController();
@@ -48,12 +48,12 @@ async function startWatchWithControlledChecks({ folder: cwd, env }: BigIpSite) {
     haveCredentialsChanged: () => false,
   });
 
-  const checks = { areBroken: false, areSlow: false, slowStepCount: 0 };
+  const checks = { areBroken: false, runCount: 0 };
   const realDiagnoser = createDiagnoser(String, clock);
-  const diagnose: Diagnoser['diagnose'] = function* (site, observed) {
+  const diagnose: Diagnoser['diagnose'] = (site, observed) => {
     if (checks.areBroken) throw new TypeError('A check is broken');
-    for (; checks.areSlow; checks.slowStepCount++) yield;
-    return yield* realDiagnoser.diagnose(site, observed);
+    checks.runCount++;
+    return realDiagnoser.diagnose(site, observed);
   };
   const [port] = await freePorts(1);
   const options = {
@@ -120,60 +120,42 @@ it('logs a failing diagnosis once, lets its metrics expire, and recovers', async
   }
 });
 
-describe('during a slow diagnosis of a large cluster', () => {
-  async function startSlowDiagnosis() {
-    const device = await startDevice();
-    const { site, server } = await createRoutedSite([device]);
-    // Nodes without a pod subnet make the cluster large, and need no routes.
-    for (let index = 0; index < 250; index++)
-      server.store.create({ ...nodeObject(1), metadata: { name: `idle-${index}` }, status: {} });
-    setMemberState(device, 77, 'up');
-    const watch = await startWatchWithControlledChecks(site);
-    const { clock, checks, fetchText } = watch;
-    onTestFinished(() => {
-      checks.areSlow = false;
-      return watch.stop();
-    });
-    const skipUntil = (description: string, isMet: () => boolean | Promise<boolean>) =>
-      waitUntil(description, () => {
-        clock.advance(2_000);
-        return isMet();
-      });
-    const hasMetric = async (line: string) => (await fetchText('metrics')).includes(line);
+it('does not repeat the diagnosis while its inputs stay the same', async () => {
+  const device = await startDevice();
+  const { site } = await createRoutedSite([device]);
+  const { clock, checks, messages, stop } = await startWatchWithControlledChecks(site);
+  onTestFinished(stop);
+  const countRequests = (suffix: string) =>
+    device.requests.filter(({ path }) => path.endsWith(suffix)).length;
+  await clock.advanceUntil('the sync', () => messages.some((text) => text.startsWith('In sync')));
 
-    await skipUntil('the first diagnosis', () => hasMetric('nodes_down{bigip="bigip-1"} 0'));
-    checks.areSlow = true;
-    await skipUntil('the slow diagnosis', () => checks.slowStepCount > 0);
-    return { ...watch, device, server, skipUntil };
-  }
-
-  it('routes a new node, and has the status page wait for the result', async () => {
-    const { device, server, checks, fetchText, skipUntil } = await startSlowDiagnosis();
-    const page = fetchText('');
-
-    server.store.create(leaseNode(154, 80));
-    await skipUntil('the new route', () => findGateway(device, 80) !== undefined);
-    checks.areSlow = false;
-
-    expect(await page).toContain('pool-77');
+  const earlierRuns = checks.runCount;
+  const earlierPoolReads = countRequests('/ltm/pool');
+  const earlierPolls = countRequests('/net/route');
+  await waitUntil('five polls', () => {
+    clock.advance(1_000);
+    return countRequests('/net/route') >= earlierPolls + 5;
   });
 
-  it('dates the metrics by the pools that it diagnosed, although newer ones have been read', async () => {
-    const { device, clock, checks, fetchText, skipUntil } = await startSlowDiagnosis();
-    const startedAt = clock.now().getTime() / 1000;
-    const countPoolReads = () =>
-      device.requests.filter(({ path }) => path.endsWith('/ltm/pool')).length;
-    const earlierCount = countPoolReads();
-    await skipUntil('two more reads of the pools', () => countPoolReads() >= earlierCount + 2);
+  // Each poll of the configuration and each read of the pools wakes the loop, but only the pools are new.
+  const poolReads = countRequests('/ltm/pool') - earlierPoolReads;
+  expect(checks.runCount - earlierRuns).toBeLessThanOrEqual(poolReads + 2);
+});
 
-    // The next diagnosis fails, so that the metrics show the slow one.
-    Object.assign(checks, { areSlow: false, areBroken: true });
-    await fetchText('');
+it('routes the new nodes of a large cluster at once, and diagnoses them when it is quiet', async () => {
+  const device = await startDevice();
+  const { site, server } = await createRoutedSite([device]);
+  // Nodes without a pod subnet make the cluster large, and need no routes.
+  for (let index = 0; index < 250; index++)
+    server.store.create({ ...nodeObject(1), metadata: { name: `idle-${index}` }, status: {} });
+  const { clock, checks, messages, stop } = await startWatchWithControlledChecks(site);
+  onTestFinished(stop);
+  await clock.advanceUntil('the sync', () => messages.some((text) => text.startsWith('In sync')));
 
-    const [, readAt] =
-      /^flannel_bigip_pools_last_read_timestamp_seconds\S* (\S+)$/m.exec(
-        await fetchText('metrics'),
-      ) ?? [];
-    expect(Number(readAt)).toBeLessThanOrEqual(startedAt);
-  });
+  const earlierRuns = checks.runCount;
+  server.store.create(leaseNode(154, 80));
+  await waitUntil('the new route', () => findGateway(device, 80) !== undefined);
+  expect(checks.runCount).toBe(earlierRuns);
+
+  await clock.advanceUntil('the next diagnosis', () => checks.runCount > earlierRuns);
 });

@@ -233,3 +233,14 @@ it('reports a failing write although another node joins during every attempt', a
   await waitUntil('the report', () => watch.listRecords('Failed to reconcile')[0]);
   expect(joinCount).toBeLessThan(20);
 });
+
+it('routes a node that joined during a reboot of the BIG-IP long before the next poll', async () => {
+  const device = await startDevice();
+  const { server, watch } = await startSettledWatch([device]);
+  await device.stop();
+  server.store.create(leaseNode(171, 91));
+  await watch.untilMetric('connected{source="bigip-1"} 0');
+
+  await device.listen();
+  await watch.until('the new route', () => findGateway(device, 91) === '10.1.10.171');
+});

@@ -1,3 +1,4 @@
+import { appendFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
@@ -90,4 +91,66 @@ it('says in the same terms what a dry run would write', async () => {
     object: ROUTE_77,
     after: expect.stringContaining('"gateway":"10.1.10.153"'),
   });
+});
+
+it.each([
+  ['info', 'Nothing needs to be done', ['--prune-after', '1h']],
+  ['warn', 'apply --confirm', []],
+])(
+  'logs at the level %s that two of three nodes have left, with the advice "%s"',
+  async (level, advice, flags) => {
+    const { site, server } = await createRoutedSite([await startDevice()]);
+    const watch = await startWatch(site, ...flags);
+    await watch.untilLogged('In sync with the site file');
+
+    server.store.remove('node-152');
+    server.store.remove('node-153');
+    await watch.untilMetric('stale_routes{bigip="bigip-1"} 2');
+
+    const records = watch.listRecords('has stale routes');
+    expect(new Set(records.map((record) => record['level']))).toEqual(new Set([level]));
+    expect(records.at(-1)?.['fix']).toContain(advice);
+  },
+);
+
+it('warns of a stale route that it found at startup, even with --prune-after', async () => {
+  const { site, server } = await createRoutedSite([await startDevice()]);
+  server.store.remove('node-153');
+  const watch = await startWatch(site, '--prune-after', '1h');
+  expect(await watch.untilLogged('has stale routes')).toMatchObject({ level: 'warn' });
+});
+
+it('logs that the site file has changed', async () => {
+  const { site } = await createRoutedSite([await startDevice()]);
+  const watch = await startWatch(site);
+  await watch.untilLogged('In sync with the site file');
+
+  appendFileSync(`${site.folder}/flannel-bigip.yaml`, '# Edited\n');
+  const record = await watch.untilLogged('Reloading, because the site file has changed');
+  expect(record).toMatchObject({ level: 'info' });
+});
+
+it('logs a Ready Node on which flanneld does not start, but none that soon gets its route', async () => {
+  const { site, server } = await createRoutedSite([await startDevice()]);
+  const watch = await startWatch(site);
+  await watch.untilLogged('In sync with the site file');
+
+  for (const number of [161, 162]) {
+    const { metadata, status, ...node } = leaseNode(number, number - 80);
+    server.store.create({
+      ...node,
+      metadata: { ...metadata, annotations: {} },
+      status: { ...status, conditions: [{ type: 'Ready', status: 'True' }] },
+    });
+  }
+  await watch.untilMetric('ready_nodes_unreachable{bigip="bigip-1"} 2');
+  const node = server.store.get('node-161');
+  const { annotations = {} } = leaseNode(161, 81).metadata;
+  server.store.update({ ...node, metadata: { ...node.metadata, annotations } });
+  await watch.untilMetric('ready_nodes_unreachable{bigip="bigip-1"} 1');
+
+  await watch.untilLogged('has no path');
+  expect(watch.listRecords('has no path')).toMatchObject([
+    { level: 'warn', msg: 'bigip-1 has no path to the pods on node-162' },
+  ]);
 });

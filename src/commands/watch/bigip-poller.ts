@@ -13,12 +13,19 @@ import { stepsToChanges } from '../../core/plan/bigip/step.ts';
 import { decideWrites } from '../../core/plan/gate/gate.ts';
 import { DeviceError } from '../../providers/bigip/errors.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
+import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { Condition } from './log.ts';
 import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
-import { PoolReader } from './pools/pool-reader.ts';
+import { PoolReader, type PoolReaderContext } from './pools/pool-reader.ts';
 import { isSameConfiguration } from './same-configuration.ts';
 import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
 import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS, UNAVAILABLE_POLL_INTERVAL_MS } from './timing.ts';
+
+type PollerContext = PoolReaderContext &
+  Pick<
+    WatchSession,
+    'metrics' | 'recordConnectionStatus' | 'updateObserved' | 'watched' | 'writer'
+  >;
 
 const MAX_SINGLE_ROUTE_READS = 10;
 
@@ -47,7 +54,7 @@ export class BigipPoller implements Reconciler {
   #writesSinceRead: readonly ManualStep[] = [];
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: PollerContext,
     readonly provider: BigipProvider,
   ) {
     this.name = provider.name;
@@ -72,7 +79,7 @@ export class BigipPoller implements Reconciler {
   pollSoon(): void {
     this.lastPollAt = this.session.clock.monotonicMs();
     this.#pollIntervalMs = RETRY_INTERVAL_MS;
-    this.session.updateObserved({});
+    this.session.wake();
   }
 
   /** Runs an operation after all earlier ones on this BIG-IP have finished. Use it for every write, together with its plan. */
@@ -142,7 +149,7 @@ export class BigipPoller implements Reconciler {
   /** Returns the monotonic time at which to repeat a failed read. It is infinite if the read can wait for the next regular poll. */
   private chooseRetryTime(error: DeviceError): number {
     const { clock, service } = this.session;
-    return error.kind === 'starting'
+    return isNetworkFailure(error.kind) || error.kind === 'starting'
       ? clock.monotonicMs() + UNAVAILABLE_POLL_INTERVAL_MS
       : service.loginHistory.getRetryTime(error);
   }
@@ -213,8 +220,9 @@ export class BigipPoller implements Reconciler {
     );
     // Keeping an equal result lets the planner recognize unchanged routes without comparing them.
     const known = session.observed.bigips.get(name);
-    const result = known && isSameConfiguration(known, configuration) ? known : configuration;
-    session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, result) });
+    if (known && isSameConfiguration(known, configuration)) session.wake();
+    else
+      session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, configuration) });
   }
 
   /** Saves the BIG-IP's configuration, so that the changes of `watch` survive a reboot. */

@@ -6,8 +6,13 @@ import type { Condition } from './log.ts';
 import type { Reconciler, WatchSession } from './session.ts';
 import { SLICE_READ_PATIENCE_MS } from './timing.ts';
 
+export type ClusterIdContext = Pick<
+  WatchSession,
+  'lastRelistAt' | 'metrics' | 'observed' | 'updateObserved' | 'waitForRead' | 'watched'
+>;
+
 /** Reads the ID of the Kubernetes cluster if the site file has one. After a failure, the last known ID remains. etcd's ID comes with its keys. */
-export async function refreshClusterId(session: WatchSession): Promise<void> {
+export async function refreshClusterId(session: ClusterIdContext): Promise<void> {
   const { site, access } = session.watched;
   if (site.clusterId === undefined || !storesSubnetsInKubernetes(site)) return;
   const kubernetes = getKubernetesProvider(access);
@@ -20,7 +25,7 @@ export async function refreshClusterId(session: WatchSession): Promise<void> {
 }
 
 /** Warns while the cluster's ID differs from the site file. The ID is read again after each list of the Nodes, which may come from another cluster. */
-export function createClusterIdReporter(session: WatchSession): Reconciler {
+export function createClusterIdReporter(session: ClusterIdContext): Reconciler {
   let checkedRelistAt: number | null = null;
   return {
     async runRound() {

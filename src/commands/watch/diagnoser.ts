@@ -3,14 +3,13 @@ import type { Site } from '../../core/site/site.ts';
 import { listFormerPodNodes } from '../../core/traffic/applications.ts';
 import type { PoolMemory } from '../../core/traffic/pools/pool-memory.ts';
 import type { Clock } from '../../util/clock.ts';
-import type { Steps } from '../../util/steps.ts';
-import { type Diagnosis, diagnoseInSteps } from '../doctor/pure/diagnose.ts';
+import { type Diagnosis, diagnose } from '../doctor/pure/diagnose.ts';
 import { arePoolsKnown } from '../doctor/pure/impact.ts';
 
 /** Runs the checks of `doctor` on the state that `watch` has read. The status page and the metrics for the alerts both show the result. */
 export interface Diagnoser {
   /** The result is null if the checks are left out, as in the simulation of the safety gate. */
-  diagnose(site: Site, observed: ObservedState, isWatchPaused?: boolean): Steps<Diagnosis | null>;
+  diagnose(site: Site, observed: ObservedState, isWatchPaused?: boolean): Diagnosis | null;
   /** Keeps what later diagnoses could no longer see: whose an emptied pool is, its Service, and where its pods ran. */
   remember(diagnosis: Diagnosis): void;
 }
@@ -35,7 +34,7 @@ export function createDiagnoser(formatCommand: (args: string) => string, clock: 
       // The host checks are omitted, because `watch` does not read the host on which it runs.
       const providerNames = ['etcd', 'nodes', ...site.bigips.map(({ name }) => name)];
       const isSelected = (name: string) => providerNames.includes(name);
-      return diagnoseInSteps(observations, formatCommand, { isSelected });
+      return diagnose(observations, formatCommand, { isSelected });
     },
 
     remember({ trafficByBigip, applications, observed }) {

@@ -3,39 +3,61 @@
 
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import type { ObservedState } from '../../core/model/state.ts';
-import type { Steps } from '../../util/steps.ts';
 import { withFullStop } from '../../util/wording.ts';
+import type { Diagnosis } from '../doctor/pure/diagnose.ts';
 import { listSkippedTargets } from '../doctor/pure/skipped-targets.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import type { WatchPage } from './page.ts';
 import { addPoolReadings, type PoolMonitor } from './pools/pool-monitor.ts';
 import { Postponement } from './postponement.ts';
 import type { WatchSession } from './session.ts';
-import { pauseAfterDiagnosis } from './status/check-pause.ts';
 import { RiskMetrics } from './status/risk-metrics.ts';
+import { UnreachableNodeLog } from './status/unreachable-log.ts';
 import { MIN_RESULT_LIFETIME_MS } from './timing.ts';
+
+type DiagnosisContext = Pick<
+  WatchSession,
+  | 'activity'
+  | 'clock'
+  | 'connectionErrors'
+  | 'getStateForDisplay'
+  | 'metrics'
+  | 'observed'
+  | 'repeat'
+  | 'service'
+  | 'watched'
+  | 'writer'
+>;
 
 const FAILURE_KEY = 'page';
 
 export class DiagnosisLoop {
   readonly #postponement: Postponement;
   readonly #riskMetrics: RiskMetrics;
+  readonly #unreachableLog: UnreachableNodeLog;
+  /** The diagnosis that the page shows. Null before the first one, and if the checks have thrown an error. */
+  #latest: { readonly inputs: readonly unknown[]; readonly diagnosis: Diagnosis | null } | null =
+    null;
   /** The monotonic time since which every diagnosis has failed. Null if the latest diagnosis succeeded. */
   #failingSince: number | null = null;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: DiagnosisContext,
     readonly diagnoser: Diagnoser,
     readonly page: WatchPage,
     readonly poolMonitor: PoolMonitor,
   ) {
-    this.#postponement = new Postponement(session);
+    this.#postponement = new Postponement(session.activity);
     this.#riskMetrics = new RiskMetrics(session.metrics.risks);
+    this.#unreachableLog = new UnreachableNodeLog(session.service.conditions, session.clock);
   }
 
   /** Runs until the session ends. */
   run(): Promise<void> {
-    return this.session.repeat(() => this.runRound());
+    return this.session.repeat(
+      () => this.runRound(),
+      () => this.getTimeUntilNextRoundMs(),
+    );
   }
 
   /** @returns false if a write was in progress or the diagnosis failed, so that the round must be repeated soon */
@@ -43,26 +65,46 @@ export class DiagnosisLoop {
     const { session, poolMonitor } = this;
     // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
     await nextEventLoopTurn();
-    await this.#postponement.waitForTurn();
-
-    const { leaseVersion } = session;
-    const { readCount } = poolMonitor;
-    const run = this.#postponement.runInterruptibly(this.attemptDiagnosis());
-    session.service.lastDiagnosisEnded = run;
-    const { result: isInSync, durationMs } = await run;
+    if (!this.isDiagnosisCurrent() && this.#postponement.mustWait()) return true;
+    this.#postponement.recordRun();
+    const isInSync = this.attemptUpdate();
+    this.#unreachableLog.update(this.#riskMetrics.namedNodes);
 
     // A watch event often shows a write before the write is logged. "In sync" must be logged after that record.
     const isIdle = session.writer.writesInProgress === 0;
-    const isOutdated = session.leaseVersion !== leaseVersion;
-    if (isIdle && !(isInSync && isOutdated)) {
+    if (isIdle) {
       session.service.conditions.reportSyncStatus(
         isInSync && !poolMonitor.mayHaveOutage,
         listSkippedTargets(session.watched.site, session.observed),
       );
     }
-
-    await pauseAfterDiagnosis(session, durationMs, () => poolMonitor.readCount > readCount);
     return isIdle && this.#failingSince === null;
+  }
+
+  /** While a diagnosis is postponed, the log waits for it too, because the nodes may have become reachable. */
+  private getTimeUntilNextRoundMs(): number {
+    const { remainingMs } = this.#postponement;
+    return Number.isFinite(remainingMs) ? remainingMs : this.#unreachableLog.remainingMs;
+  }
+
+  /** Most rounds follow a poll that has found nothing new. Their inputs are then the same objects as before. */
+  private isDiagnosisCurrent(): boolean {
+    const inputs = this.listInputs();
+    const diagnosedInputs = this.#latest?.inputs ?? [];
+    return (
+      inputs.length === diagnosedInputs.length &&
+      inputs.every((input, index) => input === diagnosedInputs[index])
+    );
+  }
+
+  private listInputs(): readonly unknown[] {
+    const { observed, connectionErrors, service } = this.session;
+    return [
+      observed,
+      connectionErrors,
+      service.pause.check(),
+      ...this.poolMonitor.readings.values(),
+    ];
   }
 
   /**
@@ -70,11 +112,14 @@ export class DiagnosisLoop {
    *
    * @returns whether the status page has no problem to show
    */
-  private *attemptDiagnosis(): Steps<boolean> {
+  private attemptUpdate(): boolean {
+    const { conditions } = this.session.service;
     try {
-      const isInSync = yield* this.diagnoseAndPublish();
+      if (!this.isDiagnosisCurrent()) this.diagnoseAndPublish();
+      const otherConditions = conditions.all.filter(({ about }) => about !== FAILURE_KEY);
+      const isInSync = this.page.update(this.#latest?.diagnosis ?? null, otherConditions);
       this.#failingSince = null;
-      this.session.service.conditions.update(FAILURE_KEY, []);
+      conditions.update(FAILURE_KEY, []);
       return isInSync;
     } catch (error) {
       this.reportFailure(error);
@@ -99,30 +144,29 @@ export class DiagnosisLoop {
     if (now - this.#failingSince >= MIN_RESULT_LIFETIME_MS) this.#riskMetrics.reset();
   }
 
-  /** @returns whether the status page has no problem to show */
-  private *diagnoseAndPublish(): Steps<boolean> {
+  private diagnoseAndPublish(): void {
     const { session, diagnoser, page, poolMonitor } = this;
     const { site } = session.watched;
     const { readings } = poolMonitor;
+    const inputs = this.listInputs();
     const currentState = addPoolReadings(session.getStateForDisplay(), readings);
     // An alert must keep firing while etcd or the API server is unreachable too.
     const stateWithLastLeases = restoreLastLeases(currentState, session.observed);
 
-    // A request for the page waits for this diagnosis, so it finds none only after the checks have thrown an error.
+    // Release the previous diagnosis first, because a large one takes much memory.
+    this.#latest = null;
     page.releaseDiagnosis();
     const isPaused = session.service.pause.check();
-    const diagnosis = yield* diagnoser.diagnose(site, currentState, isPaused);
+    const diagnosis = diagnoser.diagnose(site, currentState, isPaused);
     const diagnosisForAlerts = stateWithLastLeases
-      ? yield* diagnoser.diagnose(site, stateWithLastLeases)
+      ? diagnoser.diagnose(site, stateWithLastLeases)
       : diagnosis;
     if (diagnosisForAlerts) {
       diagnoser.remember(diagnosisForAlerts);
       poolMonitor.evaluate(diagnosisForAlerts, readings);
       this.#riskMetrics.publish(diagnosisForAlerts);
     }
-
-    const conditions = session.service.conditions.all.filter(({ about }) => about !== FAILURE_KEY);
-    return page.update(diagnosis, conditions);
+    this.#latest = { inputs, diagnosis };
   }
 }
 

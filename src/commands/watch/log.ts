@@ -94,10 +94,6 @@ export class ConditionTracker {
     this.write(...line);
   }
 
-  get hasLoggedInSync(): boolean {
-    return this.#hasLoggedInSync;
-  }
-
   /** Logs that the site is in sync, unless the last log line already says so. */
   reportSyncStatus(isInSync: boolean, skippedTargets: readonly SkippedTarget[] = []): void {
     if (isInSync && !this.#hasLoggedInSync) this.logInSync(skippedTargets);

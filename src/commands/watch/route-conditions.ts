@@ -158,11 +158,19 @@ export function listStaleNetworks(
   return routes.filter(({ path }) => stalePaths.has(path)).map(({ network }) => network);
 }
 
+interface StaleRouteContext {
+  readonly site: Site;
+  readonly plan: Plan;
+  readonly isPruningEnabled: boolean;
+  /** True if `watch` saw the nodes leave, and `--prune-after` is about to delete their routes. */
+  readonly isOrdinaryDeparture: boolean;
+}
+
 /** Reports stale routes. Without `--prune-after`, `watch` never deletes them, because only the user knows whether a node was removed permanently. */
 export function describeStaleRoutes(
   bigipName: string,
   networks: readonly string[],
-  { site, plan, isPruningEnabled }: { site: Site; plan: Plan; isPruningEnabled: boolean },
+  { site, plan, isPruningEnabled, isOrdinaryDeparture }: StaleRouteContext,
 ): Condition {
   const subnets = truncatedList(networks);
   const reason = storesSubnetsInKubernetes(site)
@@ -175,7 +183,9 @@ export function describeStaleRoutes(
     about: CONDITION_KEYS.oldRoutes(bigipName),
     message: `${bigipName} has stale routes`,
     reason,
-    fix: suggestApplyIfMostRoutesAreStale([bigipName], plan, site) ?? usualFix,
+    fix: isOrdinaryDeparture
+      ? 'Nothing needs to be done, because --prune-after will delete the routes.'
+      : (suggestApplyIfMostRoutesAreStale([bigipName], plan, site) ?? usualFix),
     level: null,
     isHarmless: true,
   };

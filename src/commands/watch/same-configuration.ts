@@ -6,6 +6,8 @@ export function isSameConfiguration(
   known: ReadResult<ObservedBigip>,
   current: ReadResult<ObservedBigip>,
 ): boolean {
+  if (known.state === 'failed' && current.state === 'failed')
+    return known.why.message === current.why.message;
   if (known.state !== 'read' || current.state !== 'read') return isDeepStrictEqual(known, current);
   const knownRoutes = known.value.device.routes;
   const { device } = current.value;

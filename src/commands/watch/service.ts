@@ -46,10 +46,6 @@ export interface WatchService {
   readonly unsavedChanges: UnsavedChanges;
   /** The ledger of the latest session. Absent before the first one. */
   lastLedger?: Ledger;
-  /** Settles when the latest diagnosis has ended. Absent before the first one. */
-  lastDiagnosisEnded?: Promise<unknown>;
   /** Lists the latest writes for the status page, newest first. */
   recentRestores: readonly RestoredObjects[];
-  /** Holds the monotonic time of the last request for the status page. */
-  lastPageVisitAt: number;
 }

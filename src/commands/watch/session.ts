@@ -15,11 +15,10 @@ import {
 } from '../../engine/providers.ts';
 import type { Clock } from '../../util/clock.ts';
 import { ChangeExplainer } from './changes/change-explainer.ts';
-import { recordHolders } from './ledger/holders.ts';
 import { Ledger } from './ledger/ledger.ts';
-import { inheritPoolEvidence } from './ledger/reload.ts';
 import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
+import { ClusterActivity } from './postponement.ts';
 import type { WatchedSite, WatchService } from './service.ts';
 import type { WatchMetrics } from './status/metrics.ts';
 import { RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from './timing.ts';
@@ -56,12 +55,9 @@ export class WatchSession {
   lastRelistAt = Number.NEGATIVE_INFINITY;
   /** Increases whenever etcd or the Nodes change, or their connection is lost or restored. */
   leaseVersion = 0;
-  /** Holds the monotonic time at which etcd or the Nodes last changed. */
-  leaseVersionAt = Number.NEGATIVE_INFINITY;
-  /** Holds the `leaseVersion` at which postponed work last took a turn. Only one kind of work gets a turn for each version. */
-  leaseVersionOfLastTurn: number | null = null;
-  /** Counts the HA groups whose route changes are being checked against fresh reads, or written. */
-  routeAttemptsInProgress = 0;
+  /** Holds the error of each system (etcd, Kubernetes or a BIG-IP) that is currently unreachable. It is replaced rather than modified. */
+  connectionErrors: ReadonlyMap<string, CliError> = new Map();
+  readonly activity: ClusterActivity;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
   readonly changeExplainer: ChangeExplainer;
@@ -69,10 +65,8 @@ export class WatchSession {
   readonly ledger: Ledger;
   /** Aborting this controller wakes every reconciler that is waiting for a change of the observed state. */
   #wakeUp = createWakeUpController();
-  /** Holds the error of each system (etcd, Kubernetes or a BIG-IP) that is currently unreachable. */
-  readonly #connectionErrors = new Map<string, CliError>();
   readonly #withheldCounts = new Map<string, { routes: number; annotations: number }>();
-  readonly #observedChangeListeners: (() => void)[] = [];
+  readonly #wakeListeners: (() => void)[] = [];
 
   /** @param abortController ends the session, either to reload the site file or to shut down */
   constructor(
@@ -90,9 +84,10 @@ export class WatchSession {
       pods: null,
     };
     this.ledger = new Ledger(watched.site, service.runtime.clock);
-    if (service.lastLedger) inheritPoolEvidence(this.ledger, service.lastLedger);
+    if (service.lastLedger) this.ledger.inheritPoolEvidence(service.lastLedger);
     service.lastLedger = this.ledger;
-    this.changeExplainer = new ChangeExplainer(this.ledger);
+    this.activity = new ClusterActivity(service.runtime.clock);
+    this.changeExplainer = new ChangeExplainer(this.ledger.holders);
 
     service.conditions.reset();
     service.metrics.connected.reset();
@@ -104,7 +99,7 @@ export class WatchSession {
     service.metrics.lastPoolRead.reset();
     // Every read in progress listens for the end of the session.
     setMaxListeners(0, abortController.signal);
-    abortController.signal.addEventListener('abort', () => this.updateObserved({}));
+    abortController.signal.addEventListener('abort', () => this.wake());
   }
 
   get clock(): Clock {
@@ -119,24 +114,30 @@ export class WatchSession {
     return this.abortController.signal.aborted;
   }
 
-  /** Merges an update into the observed state and wakes all reconcilers. An empty update only wakes them. */
+  /** Merges an update into the observed state, and wakes all reconcilers. */
   updateObserved(update: Partial<ObservedState>): void {
-    this.observed = { ...this.observed, ...update, leaseEvents: this.ledger.events };
+    this.observed = { ...this.observed, ...update };
     if (update.etcd || update.nodes) {
       this.leaseVersion++;
-      this.leaseVersionAt = this.clock.monotonicMs();
+      this.activity.recordChange(this.observed);
     }
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
-    recordHolders(this.ledger, this.observed);
+    this.ledger.recordState(this.observed);
+    this.observed = { ...this.observed, leaseEvents: this.ledger.origins.events };
     this.changeExplainer.update(this.observed);
-    for (const listener of this.#observedChangeListeners) listener();
+    this.wake();
+  }
+
+  /** Makes every reconciler run a round, because something that it depends on has happened. */
+  wake(): void {
+    for (const listener of this.#wakeListeners) listener();
     this.#wakeUp.abort();
     this.#wakeUp = createWakeUpController();
   }
 
-  /** Calls a listener after every update of the observed state. A reconciler's round, in contrast, may cover several updates at once. */
-  onObservedChange(listener: () => void): void {
-    this.#observedChangeListeners.push(listener);
+  /** Calls a listener each time that the reconcilers are woken. A reconciler's round, in contrast, may cover several updates at once. */
+  onWake(listener: () => void): void {
+    this.#wakeListeners.push(listener);
   }
 
   /** Runs `round` until the session ends: after each change of the observed state, every minute, and shortly after it returns false. */
@@ -208,23 +209,25 @@ export class WatchSession {
     if (hasRecovered && isLeaseSource) this.lastRelistAt = this.clock.monotonicMs();
     if (hasRecovered) conditions.log('info', `Connected to ${source}`, { source });
 
-    const isUnchanged = (error !== null) === this.#connectionErrors.has(source);
+    const isUnchanged = (error !== null) === this.connectionErrors.has(source);
     if (isUnchanged) return;
-    if (error === null) this.#connectionErrors.delete(source);
-    else this.#connectionErrors.set(source, error);
+    const errors = new Map(this.connectionErrors);
+    if (error === null) errors.delete(source);
+    else errors.set(source, error);
+    this.connectionErrors = errors;
     if (isLeaseSource) this.leaseVersion++;
-    this.updateObserved({});
+    this.wake();
   }
 
   /** Returns false if the last attempt to reach `source` failed. `source` is `etcd`, `kubernetes` or the name of a BIG-IP. */
   isConnected(source: string): boolean {
-    return !this.#connectionErrors.has(source);
+    return !this.connectionErrors.has(source);
   }
 
   /** True if a connection is failing or has no usable kubeconfig, and a certificate, password file or kubeconfig has changed since. */
   get shouldReloadCredentials(): boolean {
     const isFailing =
-      this.#connectionErrors.size > 0 || getUnusableKubeconfig(this.watched.access) !== undefined;
+      this.connectionErrors.size > 0 || getUnusableKubeconfig(this.watched.access) !== undefined;
     return isFailing && this.watched.haveCredentialsChanged();
   }
 
@@ -243,7 +246,7 @@ export class WatchSession {
   getStateForDisplay(): ObservedState {
     const { observed } = this;
     const prepare = <T>(source: string, result: ReadResult<T>): ReadResult<T> => {
-      const error = this.#connectionErrors.get(source);
+      const error = this.connectionErrors.get(source);
       if (error && result.state !== 'failed') return { state: 'failed', at: source, why: error };
       return result.state === 'pending' ? { state: 'skipped', why: result.why } : result;
     };

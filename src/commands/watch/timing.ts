@@ -47,7 +47,7 @@ export const FORGOTTEN_POOL_MS = 300_000;
 
 // Polling
 
-/** A BIG-IP whose REST service is starting or busy is polled again after this delay, so that its routes follow soon after it recovers. */
+/** A BIG-IP that cannot be reached, or whose REST service is starting, is polled again after this delay, so that its routes follow soon after it recovers. */
 export const UNAVAILABLE_POLL_INTERVAL_MS = 5_000;
 /** The pool members that hold back a change are polled this often, so that the change follows within seconds once they are down. */
 export const MEMBER_POLL_INTERVAL_MS = 4_000;
@@ -64,19 +64,9 @@ export const SUPPORT_CHECK_INTERVAL_MS = 300_000;
 
 // Work on the whole cluster, such as the diagnosis
 
+/** A node that joins is unreachable for a moment, so only a node that stays unreachable for this long is logged. */
+export const UNREACHABLE_LOG_DELAY_MS = 10_000;
 /** A burst of changes counts as finished after this long without one. */
 export const QUIET_PERIOD_MS = 5_000;
-/** The nodes of a large cluster may never stop changing, so the work waits at most this long, apart from the extra delay below. */
+/** The nodes of a large cluster may never stop changing, so the work waits at most this long. */
 export const MAX_POSTPONEMENT_MS = 30_000;
-/** After this wait, the work starts as soon as a change has been written. Each kind of work then gets a turn before the limit above. */
-export const POSTPONEMENT_UNTIL_NEXT_WRITE_MS = 20_000;
-/** A change of the nodes interrupts a diagnosis for this long. That is enough for a write, and a slow BIG-IP cannot hold up the alerts. */
-export const PAUSE_FOR_CHANGE_MS = 500;
-/** A report that is expected to stay the same may wait this much longer, because a node that joins during the work is delayed by it. */
-export const UNCHANGED_REPORT_DELAY_MS = 270_000;
-/** The status page counts as being viewed, and is updated more often, for this long after its last request. */
-export const PAGE_VISIT_TIMEOUT_MS = 600_000;
-/** `watch` logs "In sync" only after the checks have run. If the site may have just converged, they wait at most this long. */
-export const MAX_PAUSE_UNTIL_IN_SYNC_MS = 5_000;
-/** The wait for the next diagnosis is recalculated this often. A visit to the status page, or the end of a route attempt, is not an event. */
-export const REEVALUATION_INTERVAL_MS = 250;

@@ -17,7 +17,6 @@ import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
 import { reconcileLeases } from './leases/lease-reconciler.ts';
 import { monitorOtherStore } from './leases/other-store-monitor.ts';
-import { recordLeases } from './ledger/origins.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
 import { NodeFeed } from './nodes/node-feed.ts';
@@ -75,7 +74,6 @@ export async function watchSite(
     loginHistory: new LoginHistory(runtime.clock, true),
     unsavedChanges: new UnsavedChanges(runtime, conditions),
     recentRestores: [],
-    lastPageVisitAt: Number.NEGATIVE_INFINITY,
   };
   if (service.dryRun) log('info', 'Dry run: changes are logged but not written');
 
@@ -85,7 +83,8 @@ export async function watchSite(
       listen,
       service.metrics,
       () => getReadiness(service, hasStarted),
-      (autoReload) => handlePageVisit(service, page, autoReload),
+      (autoReload) =>
+        page.render(listCurrentConditions(service), service.recentRestores, autoReload),
       signal,
     );
     log('info', `Serving the status page at http://${address}/`);
@@ -103,9 +102,11 @@ export async function watchSite(
     sessionController = new AbortController();
     const isFirstSession = !hasStarted;
     try {
-      const sessionEnded = runSession(await loadSite(), service, options, sessionController);
+      const watched = await loadSite();
+      const sessionEnded = runSession(watched, service, options, sessionController);
       hasStarted = true;
       await sessionEnded;
+      if (!signal.aborted) conditions.log('info', await describeReload(watched));
     } catch (error) {
       if (isFirstSession || !(error instanceof CliError)) throw error;
       // Reconciliation stops until the site file is valid again.
@@ -123,6 +124,13 @@ export async function watchSite(
   log('info', 'Stopped');
 }
 
+async function describeReload(watched: WatchedSite): Promise<string> {
+  if (!(await watched.isSiteFileUnchanged())) return 'Reloading, because the site file has changed';
+  return watched.haveCredentialsChanged()
+    ? 'Reloading, because a certificate, password file or kubeconfig has changed'
+    : 'Reloading the site file';
+}
+
 function getReadiness(service: WatchService, hasStarted: boolean) {
   if (!hasStarted) return { isReady: false, notes: ['watch is starting.'] };
   const conditions = listCurrentConditions(service);
@@ -132,17 +140,6 @@ function getReadiness(service: WatchService, hasStarted: boolean) {
     // Each condition gets one line, even if its fix has several.
     notes: conditions.map(({ message }) => message.replace(/\n\s*/g, ' ')),
   };
-}
-
-/** Records a request for the status page, and returns its HTML. */
-async function handlePageVisit(
-  service: WatchService,
-  page: WatchPage,
-  autoReload: boolean,
-): Promise<string> {
-  service.lastPageVisitAt = service.runtime.clock.monotonicMs();
-  await service.lastDiagnosisEnded;
-  return page.render(listCurrentConditions(service), service.recentRestores, autoReload);
 }
 
 function listCurrentConditions(service: WatchService): readonly ActiveCondition[] {
@@ -287,7 +284,8 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
 
     const { etcd: previous } = session.observed;
     const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
-    recordLeases(session.ledger, result.isFromEvent ? 'event' : 'list', knownLeases, keys.leases);
+    const origin = result.isFromEvent ? 'event' : 'list';
+    session.ledger.origins.recordLeases(origin, knownLeases, keys.leases);
     session.updateObserved({ etcd: result });
   }
 }

@@ -48,8 +48,6 @@ interface WriterContext extends ChangeLogContext {
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
 export class WatchWriter {
   writesInProgress = 0;
-  /** Holds the monotonic time at which the last write ended. */
-  lastWriteAt = Number.NEGATIVE_INFINITY;
 
   constructor(readonly session: WriterContext) {}
 
@@ -101,7 +99,6 @@ export class WatchWriter {
     this.writesInProgress--;
     if (outcome === null) return null;
 
-    this.lastWriteAt = service.runtime.clock.monotonicMs();
     logWrites(this.session, outcome.written, explanations, outcome.backups);
     return outcome.written;
   }

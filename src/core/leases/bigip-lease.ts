@@ -4,6 +4,7 @@
  */
 
 import { addressToString, findByFamily, sameAddress } from '../../util/net/address.ts';
+import { oncePerObjectAndSettings } from '../../util/once-per-object.ts';
 import { isNodeLease, type Lease, type LeaseValue, leasePublicIPs } from '../flannel/lease.ts';
 import { formatLeaseKey } from '../flannel/lease-key.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
@@ -59,17 +60,24 @@ export function filterNodeLeases<L extends Lease>(
 export function filterPodLeases<L extends Lease>(
   leases: readonly L[],
   { bigips }: Pick<Site, 'bigips'>,
-): L[] {
-  return leases.filter((lease) => {
-    if (lease.hasPods === false) return false;
-    if (isNodeLease(lease)) return !bigips.some((bigip) => isBigipLease(lease, bigip));
-    return (
-      lease.subnets.length > 0 &&
-      !hasBigipPublicIP(lease, bigips) &&
-      !bigips.some((bigip) => hasReservationKey(lease, bigip))
-    );
-  });
+): readonly L[] {
+  // Returning the same list each time lets the callers share what they derive from it.
+  const podLeases: readonly Lease[] = selectPodLeases(leases, bigips);
+  return podLeases as readonly L[];
 }
+
+const selectPodLeases = oncePerObjectAndSettings(
+  (leases: readonly Lease[], bigips: Site['bigips']) =>
+    leases.filter((lease) => {
+      if (lease.hasPods === false) return false;
+      if (isNodeLease(lease)) return !bigips.some((bigip) => isBigipLease(lease, bigip));
+      return (
+        lease.subnets.length > 0 &&
+        !hasBigipPublicIP(lease, bigips) &&
+        !bigips.some((bigip) => hasReservationKey(lease, bigip))
+      );
+    }),
+);
 
 /** Returns whether a lease has the public IP of one of the BIG-IPs. */
 export function hasBigipPublicIP(lease: Lease, bigips: readonly BigIp[]): boolean {

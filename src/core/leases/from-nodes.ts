@@ -6,6 +6,7 @@ import {
   parseAddress,
   type Subnet,
 } from '../../util/net/address.ts';
+import { oncePerObjectAndSettings } from '../../util/once-per-object.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import {
   BACKEND_DATA,
@@ -38,7 +39,9 @@ const LINK_LOCAL: Subnet = { family: 6, base: 0xfe80n << 112n, length: 10 };
  * Converts the Nodes that the site manages into `Lease` objects, for clusters that store pod subnets in Kubernetes
  * instead of etcd.
  */
-export function buildLeasesFromNodes(nodes: readonly KubeNode[], site: Site): readonly Lease[] {
+export const buildLeasesFromNodes = oncePerObjectAndSettings(convertNodesToLeases);
+
+function convertNodesToLeases(nodes: readonly KubeNode[], site: Site): readonly Lease[] {
   const bigipsByNode = new Map(site.bigips.map((bigip) => [findBigipNode(bigip, nodes), bigip]));
   // In a node list without `status` fields, a real machine looks the same as the placeholder Node of a BIG-IP.
   const isStatusStripped = nodes.every(

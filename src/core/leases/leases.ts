@@ -1,6 +1,7 @@
 /** Gives access to a site's leases, whether they are stored in etcd or in Kubernetes. */
 
 import { formatSubnet, type Subnet, subnetContains } from '../../util/net/address.ts';
+import { oncePerObject } from '../../util/once-per-object.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { getKnownPods } from '../model/pod.ts';
@@ -17,12 +18,16 @@ export function getObservedLeases(
 ): readonly Lease[] | null {
   if (site !== null && storesSubnetsInKubernetes(site)) {
     if (nodes.state !== 'read') return null;
-    const leases = linkLeftoverNodes(buildLeasesFromNodes(nodes.value, site));
+    const leases = resolveLeftoverNodes(buildLeasesFromNodes(nodes.value, site));
     // The pods of a NotReady Node stay listed after its machine is gone, so the Ready condition decides first.
-    return dropStaleSubnetAssignments(dropSubnetsOfSuccessors(leases), getKnownPods(pods));
+    return dropStaleSubnetAssignments(leases, getKnownPods(pods));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
 }
+
+const resolveLeftoverNodes = oncePerObject((leases: readonly Lease[]) =>
+  dropSubnetsOfSuccessors(linkLeftoverNodes(leases)),
+);
 
 /** Returns whether the site's leases are unknown because their read failed, is still pending, or is outdated. */
 export function areLeasesUnknown(observed: ObservedState, site: Site): boolean {

@@ -182,8 +182,10 @@ function listRemainingLeases(
     etcd && options.prune && only('etcd')
       ? findPrunableReservations(site, etcd.keys, observed.nodes)
       : [];
+  const leases = getObservedLeases(observed, site);
+  if (leases === null || prunedLeases.length === 0) return leases;
   const prunedKeys = new Set(prunedLeases.map(({ object }) => object));
-  return getObservedLeases(observed, site)?.filter(({ object }) => !prunedKeys.has(object)) ?? null;
+  return leases.filter(({ object }) => !prunedKeys.has(object));
 }
 
 /**

@@ -1,7 +1,8 @@
 // Identifies the objects that flannel-bigip created for a site. Several sites may share a BIG-IP, so each object has the site's
 // name in its own name and in its description (the "owner tag").
 
-import { formatSubnet, type Subnet } from '../../util/net/address.ts';
+import { formatAddress, type Subnet } from '../../util/net/address.ts';
+import { oncePerObjectAndSettings } from '../../util/once-per-object.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { appendRouteDomain, isAddressInSubnet } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
@@ -83,32 +84,41 @@ function formatObjectName(prefix: string, siteName: string, address: string): st
 
 /** Formats a subnet in BIG-IP notation, which includes the route domain: `10.244.23.0%2/24`. */
 export function formatRouteNetwork(subnet: Subnet, routeDomain: number): string {
-  const [address = '', length] = formatSubnet(subnet).split('/');
-  return `${appendRouteDomain(address, routeDomain)}/${length}`;
+  const address = formatAddress(subnet.family, subnet.base);
+  return `${appendRouteDomain(address, routeDomain)}/${subnet.length}`;
 }
 
 /** Returns the subnets of all leases in BIG-IP notation, for comparison with the networks of routes. */
-export function collectLeasedNetworks(
-  leases: readonly Lease[],
-  routeDomain: number,
-): ReadonlySet<string> {
-  const subnets = leases.flatMap((lease) => lease.subnets);
-  return new Set(subnets.map((subnet) => formatRouteNetwork(subnet, routeDomain)));
-}
+export const collectLeasedNetworks = oncePerObjectAndSettings(
+  (leases: readonly Lease[], routeDomain: number): ReadonlySet<string> => {
+    const subnets = leases.flatMap((lease) => lease.subnets);
+    return new Set(subnets.map((subnet) => formatRouteNetwork(subnet, routeDomain)));
+  },
+);
 
 /** Lists the routes that belong to a site: those whose name starts with `flannel-` or `pods-`, and whose description names the site. */
 export function listOwnedRoutes(
   { routes }: Pick<DeviceState, 'routes'>,
-  site: SiteIdentity,
+  { name, formerName }: SiteIdentity,
 ): readonly Named<StaticRoute>[] {
-  const hasKnownPrefix = (name: string) => NAME_PREFIXES.some((prefix) => name.startsWith(prefix));
-  return routes.filter((route) => {
-    if (!hasKnownPrefix(getObjectName(route.path))) return false;
-    if (isRouteTaggedFor(route, site.name)) return true;
-    // A blackhole, pool or interface route that has the site's former name is not taken over by `--adopt=NAME`.
-    return route.gateway !== null && isRouteTaggedFor(route, site.formerName);
-  });
+  return selectOwnedRoutes(routes, [name, formerName]);
 }
+
+const selectOwnedRoutes = oncePerObjectAndSettings(
+  (
+    routes: DeviceState['routes'],
+    [siteName, formerName]: readonly [string, string | undefined],
+  ) => {
+    const hasKnownPrefix = (name: string) =>
+      NAME_PREFIXES.some((prefix) => name.startsWith(prefix));
+    return routes.filter((route) => {
+      if (!hasKnownPrefix(getObjectName(route.path))) return false;
+      if (isRouteTaggedFor(route, siteName)) return true;
+      // A blackhole, pool or interface route that has the site's former name is not taken over by `--adopt=NAME`.
+      return route.gateway !== null && isRouteTaggedFor(route, formerName);
+    });
+  },
+);
 
 /** Returns whether `--adopt` may take over a route: it was created manually, and it is not a blackhole, pool or interface route. */
 export function isAdoptableRoute(route: Named<StaticRoute>): boolean {

@@ -1,9 +1,8 @@
 // The model of one BIG-IP's traffic to a cluster: its pools, and its paths to pod subnets and nodes. The safety gate, `doctor`, `watch`
 // and `list` all read it, so they cannot disagree about one observed state. It has no wording, and computes each part on first use.
 
-import { clearHostBits, formatSubnet, parseSubnet } from '../../util/net/address.ts';
+import { parseSubnet } from '../../util/net/address.ts';
 import { once } from '../../util/once.ts';
-import type { Steps } from '../../util/steps.ts';
 import { usesNodesAsMembers } from '../cis/deployment.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import { createSubnetLookup } from '../leases/pod-placement.ts';
@@ -45,6 +44,7 @@ import {
   type Reachability,
   selectServedFamilies,
 } from './routing/reachability.ts';
+import { traceAllSubnets } from './routing/subnet-traces.ts';
 
 export class Traffic {
   /**
@@ -140,15 +140,6 @@ export class Traffic {
     return this.#getNodes();
   }
 
-  /** Computes the slowest parts of the model ahead of their first use, so that no single step of a diagnosis has to compute them all. */
-  *evaluateInSteps(): Steps<void> {
-    const parts = [this.#getWitnesses, () => this.trace('cluster'), this.#getPaths, this.#getNodes];
-    for (const computePart of parts) {
-      computePart();
-      yield;
-    }
-  }
-
   /** Returns the path to the subnet that contains a pod address. */
   findPath(address: string): SubnetPath | undefined {
     return this.#getPathLookup()(address);
@@ -189,20 +180,10 @@ export class Traffic {
   private traceWith(
     device: DeviceState,
     { members, readyDownPods, indirectPaths }: Omit<TraceEvidence, 'getObservedTraces'>,
-  ): Reachability[] {
+  ): readonly Reachability[] {
     const { leases, site } = this.cluster;
-    const tracer = new PacketTracer(
-      leases,
-      { ...device, members },
-      this.bigip,
-      site,
-      readyDownPods,
-    );
-    return leases.flatMap((lease) =>
-      lease.subnets.map((subnet) =>
-        tracer.traceSubnet(lease, subnet, indirectPaths.get(formatSubnet(clearHostBits(subnet)))),
-      ),
-    );
+    const settings = { bigip: this.bigip, site, readyDownPods, indirectPaths };
+    return traceAllSubnets(leases, { ...device, members }, settings);
   }
 
   private collectEvidence(

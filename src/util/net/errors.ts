@@ -1,16 +1,23 @@
 /** Translates low-level connection errors into messages and fixes, for etcd, BIG-IPs and the Kubernetes API server. */
 
+const NETWORK_FAILURE_KINDS = [
+  'unreachable',
+  'closed',
+  'timeout',
+  'tls-untrusted',
+  'tls-name',
+  'tls-expired',
+  'tls-client-certificate',
+  'tls-mismatch',
+  'tls-version',
+] as const;
+
 /** The category of a failed connection to a server. */
-export type NetworkFailureKind =
-  | 'unreachable'
-  | 'closed'
-  | 'timeout'
-  | 'tls-untrusted'
-  | 'tls-name'
-  | 'tls-expired'
-  | 'tls-client-certificate'
-  | 'tls-mismatch'
-  | 'tls-version';
+export type NetworkFailureKind = (typeof NETWORK_FAILURE_KINDS)[number];
+
+export function isNetworkFailure(kind: string): boolean {
+  return NETWORK_FAILURE_KINDS.some((networkKind) => networkKind === kind);
+}
 
 /** The details about a server that connection error messages need. */
 export interface ServerDescription {

@@ -38,7 +38,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     render: () => '',
   };
   const options = {
-    diagnoser: { diagnose: skipDiagnosis, remember: () => undefined },
+    diagnoser: { diagnose: () => null, remember: () => undefined },
     page,
     listen: undefined,
     dryRun: false,
@@ -55,12 +55,6 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     },
   );
   return actor;
-}
-
-/** Has one empty step, so that `watch` runs it like a real diagnosis. */
-function* skipDiagnosis() {
-  yield;
-  return null;
 }
 
 async function openSite(runtime: Runtime) {

@@ -5,7 +5,6 @@ import { publishPoolMetrics } from '../../../src/commands/watch/pools/pool-metri
 import { summarizePools } from '../../../src/commands/watch/pools/pool-status.ts';
 import { createWatchMetrics, renderMetrics } from '../../../src/commands/watch/status/metrics.ts';
 import { RiskMetrics } from '../../../src/commands/watch/status/risk-metrics.ts';
-import { runAllSteps } from '../../../src/util/steps.ts';
 import type { Alert } from '../../support/promtool.ts';
 import { CLOCK } from './agreement-properties.ts';
 import { formatCommand, observeWorld } from './observe.ts';
@@ -32,7 +31,7 @@ export function scrapeDryRun(world: World): Promise<string> {
   const { site, observed } = observeWorld(world);
   // `watch` reads neither a sample of the pods nor flannel's ConfigMap.
   const { flannelConfig: _, ...watchedState } = { ...observed, pods: null };
-  const diagnosis = runAllSteps(createDiagnoser(formatCommand, CLOCK).diagnose(site, watchedState));
+  const diagnosis = createDiagnoser(formatCommand, CLOCK).diagnose(site, watchedState);
 
   const statuses = [...diagnosis.trafficByBigip].map(([name, traffic]) => {
     const applications = diagnosis.applications.get(name) ?? [];

@@ -46,8 +46,8 @@ import type { DiagnosisBasis } from './diagnosis-basis.ts';
 
 type Context = DiagnosisBasis & CheckContext;
 
-/** Lists the steps of a diagnosis in stages. `watch` can write routes between two stages. */
-export function listCheckStages(context: Context): readonly (readonly CheckStep[])[] {
+/** Lists the steps of a diagnosis in the order in which they run. */
+export function listCheckSteps(context: Context): readonly CheckStep[] {
   const inputs = collectCheckInputs(context);
   const siteSteps = listSiteSteps(inputs, context);
   const hostSteps = listHostSteps(inputs, context);
@@ -59,17 +59,13 @@ export function listCheckStages(context: Context): readonly (readonly CheckStep[
 
   switch (context.extent.kind) {
     case 'site':
-      return [
-        [...siteSteps, ...hostSteps, ...nodeSteps],
-        bigipSteps,
-        [...pingSteps, ...cisSteps, ...poolSteps],
-      ];
+      return [siteSteps, hostSteps, nodeSteps, bigipSteps, pingSteps, cisSteps, poolSteps].flat();
     case 'pools':
-      return [[...nodeSteps, ...bigipSteps, ...cisSteps, ...poolSteps]];
+      return [nodeSteps, bigipSteps, cisSteps, poolSteps].flat();
     case 'host':
-      return [[...hostSteps, ...pingSteps]];
+      return [hostSteps, pingSteps].flat();
     case 'cis':
-      return [cisSteps];
+      return cisSteps;
   }
 }
 

@@ -2,12 +2,11 @@ import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
-import { runAllSteps, type Steps } from '../../../util/steps.ts';
 import { type Assessment, assessFindings } from './assess.ts';
 import type { Observations } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { StepRunner } from './check-steps.ts';
-import { listCheckStages } from './check-table.ts';
+import { listCheckSteps } from './check-table.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
 import { ApplyFixes } from './fixes/paused-fixes.ts';
@@ -43,26 +42,14 @@ export function diagnose(
   formatCommand: Report['formatCommand'],
   options: DiagnosisOptions = {},
 ): Diagnosis {
-  return runAllSteps(diagnoseInSteps(input, formatCommand, options));
-}
-
-/** Works like `diagnose`, which takes seconds with thousands of nodes. `watch` writes routes between the steps. */
-export function* diagnoseInSteps(
-  input: Observations,
-  formatCommand: Report['formatCommand'],
-  options: DiagnosisOptions = {},
-): Steps<Diagnosis> {
   const { extent = { kind: 'site' } } = options;
   const applyFixes = new ApplyFixes(appendEtcdApiIfAmbiguous(input.observed, formatCommand));
-  const basis = yield* prepareDiagnosis(input, extent, applyFixes.formatCommand);
+  const basis = prepareDiagnosis(input, extent, applyFixes.formatCommand);
 
   const reported: CheckFinding[] = [];
   const report = new Report(applyFixes.formatCommand, (finding) => reported.push(finding));
   const runner = new StepRunner(report);
-  for (const steps of listCheckStages({ ...basis, report })) {
-    for (const step of steps) runner.run(step);
-    yield;
-  }
+  for (const step of listCheckSteps({ ...basis, report })) runner.run(step);
 
   // `watch` retains its last diagnosis, which must not keep the plan in memory.
   const { comparison: _, leases: __, extent: ___, ...diagnosed } = basis;

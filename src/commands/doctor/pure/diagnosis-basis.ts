@@ -15,7 +15,6 @@ import {
 import { getLeasesForReachability } from '../../../core/plan/nodes/node-reservations.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
-import type { Steps } from '../../../util/steps.ts';
 import type { Observations } from './check.ts';
 import type { Report } from './findings.ts';
 import { markHiddenPools } from './restricted-access.ts';
@@ -53,15 +52,15 @@ export interface DiagnosisBasis extends Observations, SiteModel {
   readonly localNode: HostNode | null;
 }
 
-export function* prepareDiagnosis(
+export function prepareDiagnosis(
   input: Observations,
   extent: Extent,
   formatCommand: Report['formatCommand'],
-): Steps<DiagnosisBasis> {
+): DiagnosisBasis {
   const defaults = { extent, comparison: null, leases: null, localNode: null };
   switch (extent.kind) {
     case 'site':
-      return { ...defaults, ...(yield* prepareSite(input, formatCommand)) };
+      return { ...defaults, ...prepareSite(input, formatCommand) };
     case 'pools':
       return { ...defaults, ...preparePools(input) };
     case 'host':
@@ -71,21 +70,19 @@ export function* prepareDiagnosis(
   }
 }
 
-function* prepareSite(
+function prepareSite(
   input: Observations,
   formatCommand: Report['formatCommand'],
-): Steps<Omit<DiagnosisBasis, 'extent'>> {
+): Omit<DiagnosisBasis, 'extent'> {
   const resolved = resolveObservations(input);
   const observations = input.isSiteDerived
     ? { ...resolved, site: ignoreNodesLeftOutByCis(resolved) }
     : resolved;
   const { site, observed } = observations;
 
-  // The plan is the longest step. It comes first, because `watch` chooses a quiet moment only for the start of a diagnosis.
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, countsReachableNodes: false };
   const sitePlan = planApply(site, observed, () => true, planOptions);
   const plan = renderPlanAdvice(addIgnoreNodesAdvice(sitePlan, observations), formatCommand);
-  yield;
 
   const observedLeases = getLeasesForReachability(observed, site);
   const etcdUnusedError = findEtcdUnusedError(observedLeases, observations);
@@ -96,11 +93,7 @@ function* prepareSite(
       ? identifyHostNode(observed.host.value, leases, site.network.config, site.bigips)
       : null;
   const trafficByBigip = modelSiteTraffic(observations, leases);
-  yield;
-
-  for (const traffic of trafficByBigip.values()) yield* traffic.evaluateInSteps();
   const model = evaluateSite(observations, trafficByBigip);
-  yield;
 
   const comparison = { plan, unmatched, etcdUnusedError };
   return { ...observations, ...model, comparison, leases, localNode };

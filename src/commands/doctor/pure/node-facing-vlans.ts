@@ -3,7 +3,7 @@ import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import type { RoutedBigIp, Site } from '../../../core/site/site.ts';
 import { findPublicIpVlan } from '../../../core/traffic/routing/connected-networks.ts';
-import { ForwardingTable } from '../../../core/traffic/routing/forwarding-table.ts';
+import { getResolver } from '../../../core/traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 import { parseAddress } from '../../../util/net/address.ts';
 
@@ -14,7 +14,7 @@ export function listNodeFacingVlans(
   site: Site,
 ): readonly string[] {
   const { routeDomain } = resolveDeviceNames(bigip);
-  const table = new ForwardingTable(device, routeDomain);
+  const table = getResolver(device).getTable(routeDomain);
   const routes = listOwnedRoutes(device, site).filter(
     ({ network }) => parseRouteDomain(network) === routeDomain,
   );

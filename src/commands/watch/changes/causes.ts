@@ -2,7 +2,7 @@
 // the later event counts. Nothing here does I/O.
 
 import type { Change } from '../../../core/model/change.ts';
-import type { SubnetHolder } from '../ledger/ledger.ts';
+import type { SubnetHolder } from '../ledger/holders.ts';
 import type { Cause } from './explanation.ts';
 import { type ObjectRecord, replacesOwnWrite } from './object-history.ts';
 

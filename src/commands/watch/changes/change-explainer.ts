@@ -8,6 +8,7 @@ import {
   parseVtepMacAsJson,
 } from '../../../core/flannel/annotations.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
+import { formatReservationKey } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import { listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { stripRouteDomain, stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
@@ -15,9 +16,10 @@ import type { Change, DeviceChange, NodeChange } from '../../../core/model/chang
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { findNodeNamesByLease } from '../../../core/plan/nodes/node-names.ts';
+import { vxlanBigips } from '../../../core/site/site.ts';
 import { findPodSubnet } from '../../../core/traffic/route-subnets.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import type { Ledger, SubnetHolder } from '../ledger/ledger.ts';
+import type { SubnetHolder, SubnetHolders } from '../ledger/holders.ts';
 import {
   type ClusterEvent,
   findArrival,
@@ -46,19 +48,22 @@ export class ChangeExplainer {
     (node) => (this.#isLeaseInEtcd || node.kubelet === undefined ? formatAnnotations(node) : null),
   );
 
-  constructor(readonly ledger: Ledger) {
-    const { site } = ledger;
+  constructor(readonly holders: SubnetHolders) {
+    const { site } = holders;
     this.#isLeaseInEtcd = !storesSubnetsInKubernetes(site);
     this.#devices = new Map(site.bigips.map(({ name }) => [name, new DeviceHistory(site)]));
   }
 
   /** Call this after every update of the observed state, once the ledger has recorded the holders. */
   update(observed: ObservedState): void {
-    const { version } = this.ledger;
+    const { version } = this.holders;
     const { etcd, nodes } = observed;
     this.#nodes = getKnownNodes(nodes);
 
-    if (etcd.state === 'read') this.#leaseHistory.update(etcd.value.keys.leases, version);
+    if (etcd.state === 'read') {
+      const removedKeys = this.#leaseHistory.update(etcd.value.keys.leases, version);
+      for (const key of removedKeys) if (!this.isBigipKey(key)) this.#leaseHistory.forget(key);
+    }
     if (nodes.state === 'read') {
       const removedNames = this.#nodeHistory.update(nodes.value, version);
       if (this.#isLeaseInEtcd) for (const name of removedNames) this.#nodeHistory.forget(name);
@@ -71,7 +76,7 @@ export class ChangeExplainer {
 
   /** Records a successful write, so that its effect is not attributed to another client. */
   recordWrite(change: Change): void {
-    this.findHistory(change)?.recordWrite(change, this.ledger.version);
+    this.findHistory(change)?.recordWrite(change, this.holders.version);
   }
 
   /** Explains each change. Call this before the changes are written. */
@@ -88,6 +93,12 @@ export class ChangeExplainer {
       subnet: holder?.subnet,
       ...explanation,
     }));
+  }
+
+  private isBigipKey(key: string): boolean {
+    return vxlanBigips(this.holders.site).some((bigip) =>
+      key.endsWith(formatReservationKey(bigip)),
+    );
   }
 
   private findHistory(change: Change) {
@@ -119,14 +130,14 @@ export class ChangeExplainer {
       getText(after ?? before, 'network') ?? this.#devices.get(place)?.findDestination(object);
     const subnet = stripRouteDomain(destination ?? '');
     const podSubnet = findPodSubnet(subnet, {
-      has: (candidate) => this.ledger.listCurrentHolders(candidate).length > 0,
+      has: (candidate) => this.holders.listCurrentHolders(candidate).length > 0,
     });
-    const holders = this.ledger.listCurrentHolders(podSubnet);
+    const holders = this.holders.listCurrentHolders(podSubnet);
     const holder = chooseHolder(holders, getAddress(after, 'gateway'));
 
     if (holder === undefined) {
       const cause = action === 'delete' ? ({ id: 'stale' } as const) : null;
-      return { change, cause, subnet, holder: this.ledger.listHolders(subnet).at(-1) };
+      return { change, cause, subnet, holder: this.holders.listHolders(subnet).at(-1) };
     }
     if (podSubnet !== subnet && action !== 'update') {
       const cause = action === 'delete' ? ({ id: 'overlap' } as const) : null;
@@ -149,7 +160,7 @@ export class ChangeExplainer {
     oldAddress: string | null,
     nodeIp: string | null,
   ): UnnamedExplanation {
-    const holders = this.ledger.listCurrentHolders(mac);
+    const holders = this.holders.listCurrentHolders(mac);
     const holder = chooseHolder(holders, nodeIp);
     if (holder === undefined) return this.explainUnusedMac(change, mac);
     // Cloned machines share a MAC, and only an IP address tells them apart.
@@ -163,8 +174,8 @@ export class ChangeExplainer {
 
   private explainUnusedMac(change: DeviceChange, mac: string): UnnamedExplanation {
     if (change.action !== 'delete') return { change, cause: null };
-    const holder = this.ledger.listHolders(mac).at(-1);
-    const successor = this.ledger.listCurrentHolders(holder?.subnet ?? '').at(-1);
+    const holder = this.holders.listHolders(mac).at(-1);
+    const successor = this.holders.listCurrentHolders(holder?.subnet ?? '').at(-1);
     const cause = successor && this.findEndOfAddress(mac, successor)?.cause;
     return { change, holder, cause: cause?.id === 'mac-changed' ? cause : { id: 'stale' } };
   }
@@ -173,7 +184,7 @@ export class ChangeExplainer {
     const { object: name, before, after } = change;
     const node = this.#nodeHistory.current.get(name);
     const mac = parseMacAnnotation({ ...node?.annotations, ...after });
-    const holders = this.ledger.listCurrentHolders(mac ?? '');
+    const holders = this.holders.listCurrentHolders(mac ?? '');
     const holder = chooseHolder(holders, getText(after, PUBLIC_IP));
     const leaseEvent =
       holder &&
@@ -204,7 +215,7 @@ export class ChangeExplainer {
   }
 
   private findEndOfAddress(address: string | null, holder: SubnetHolder): ClusterEvent | null {
-    const holders = this.ledger.listHolders(holder.subnet);
+    const holders = this.holders.listHolders(holder.subnet);
     return findEndOfAddress(address, holder, holders, this.#isLeaseInEtcd);
   }
 
@@ -214,7 +225,7 @@ export class ChangeExplainer {
       return new Map(holders.map((holder) => [holder, holder.lease.object]));
 
     const ips = new Set(holders.flatMap(({ ips }) => ips));
-    const sources = { includesAnnotations: true, declaredIn: this.ledger.site };
+    const sources = { includesAnnotations: true, declaredIn: this.holders.site };
     const hasHolderIp = (node: KubeNode) => listNodeIps(node, sources).some((ip) => ips.has(ip));
     const nodes = ips.size > 0 ? this.#nodes.filter(hasHolderIp) : [];
 
@@ -222,7 +233,7 @@ export class ChangeExplainer {
     const holderGroups = groupBy([...new Set(holders)], ({ endedAt }) => String(endedAt === null));
     const entries = [...holderGroups.values()].flatMap((group) => {
       const leases = group.map(({ lease }) => lease);
-      const namesByKey = findNodeNamesByLease(leases, nodes, this.ledger.site);
+      const namesByKey = findNodeNamesByLease(leases, nodes, this.holders.site);
       return group.flatMap((holder) => {
         const name = namesByKey.get(holder.lease.object);
         return name === undefined ? [] : [[holder, name] as const];

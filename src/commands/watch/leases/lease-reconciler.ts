@@ -7,9 +7,21 @@ import type { BigipPoller } from '../bigip-poller.ts';
 import { combineRoundResults, type RoundResult, type WatchSession } from '../session.ts';
 import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
 
+type LeaseContext = Pick<
+  WatchSession,
+  | 'abortController'
+  | 'clock'
+  | 'isAwaitingFirstRead'
+  | 'metrics'
+  | 'observed'
+  | 'service'
+  | 'watched'
+  | 'writer'
+>;
+
 /** Restores the lease of a BIG-IP in etcd when it is deleted, modified or taken by a node. */
 export async function reconcileLeases(
-  session: WatchSession,
+  session: LeaseContext,
   pollers: readonly BigipPoller[],
 ): Promise<RoundResult> {
   const { watched, abortController, service, clock } = session;
@@ -38,7 +50,7 @@ export async function reconcileLeases(
 }
 
 /** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's IPs while the BIG-IP is unreachable. */
-function planTasks(session: WatchSession): LeaseTask[] {
+function planTasks(session: LeaseContext): LeaseTask[] {
   const { observed, watched, service } = session;
   const { site } = watched;
   for (const lease of getObservedLeases(observed, site) ?? []) {
@@ -49,7 +61,7 @@ function planTasks(session: WatchSession): LeaseTask[] {
 }
 
 /** Blocks a restore if another client keeps changing the lease. Restores resume after SIGHUP, or when the lease is in sync again. */
-function blockIfRepeatedlyRestored(session: WatchSession, task: LeaseTask): LeaseTask {
+function blockIfRepeatedlyRestored(session: LeaseContext, task: LeaseTask): LeaseTask {
   const { leaseRestores } = session.service;
   const { bigip, changes, leaseState, objection } = task;
   if (changes.length === 0 && objection === null) leaseRestores.resume(bigip);
@@ -64,7 +76,7 @@ function blockIfRepeatedlyRestored(session: WatchSession, task: LeaseTask): Leas
 }
 
 async function restoreLease(
-  session: WatchSession,
+  session: LeaseContext,
   { bigip, ...task }: LeaseTask,
 ): Promise<RoundResult> {
   const { observed, service } = session;

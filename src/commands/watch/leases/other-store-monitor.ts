@@ -6,11 +6,16 @@ import type { Condition } from '../log.ts';
 import type { WatchSession } from '../session.ts';
 import { RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from '../timing.ts';
 
+type OtherStoreContext = Pick<
+  WatchSession,
+  'abortController' | 'clock' | 'observed' | 'service' | 'waitForRead' | 'watched'
+>;
+
 /**
  * Warns while nodes may use the etcd store (v2 or v3) that `watch` does not follow. That store is polled, because a node that moves there
  * causes no event in the followed store.
  */
-export async function monitorOtherStore(session: WatchSession): Promise<void> {
+export async function monitorOtherStore(session: OtherStoreContext): Promise<void> {
   const { watched, service, clock } = session;
   const { signal } = session.abortController;
   const provider = getRequiredProvider(watched.access.etcd);

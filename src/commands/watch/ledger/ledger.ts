@@ -1,39 +1,27 @@
-// The ledger is what `watch` remembers about the pod subnets. The other files of this folder record observations in the ledger and
-// query it, and have no state of their own. The ledger refers to no session or connection.
+// The ledger is what `watch` remembers about the pod subnets. It refers to no session or connection. Subnets are in CIDR notation without
+// a route domain, unless a field says otherwise.
 
-import type { Lease } from '../../../core/flannel/lease.ts';
+import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState, PoolListing } from '../../../core/model/bigip/device-state.ts';
-import type { KubeNode } from '../../../core/model/kube-node.ts';
-import type { Risk } from '../../../core/model/risk.ts';
-import type { LeaseEvents } from '../../../core/model/state.ts';
-import type { Site } from '../../../core/site/site.ts';
+import type { StaticRoute } from '../../../core/model/bigip/objects.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
+import { type BigIp, hasPodRoutes, type Site } from '../../../core/site/site.ts';
 import type { Clock } from '../../../util/clock.ts';
-import type { FamilyRange } from '../../../util/net/overlap.ts';
-import { ListTracker } from '../changes/list-tracker.ts';
+import { createOverlapTest, type FamilyRange, parseRange } from '../../../util/net/overlap.ts';
+import { SubnetHolders } from './holders.ts';
+import { LeaseOrigins } from './origins.ts';
+import { ShownRisks } from './shown-risks.ts';
 
-/**
- * A node during the time in which it had one pod subnet and the same addresses. Times are versions of the observed state, and 0 stands
- * for the first read.
- */
-export interface SubnetHolder {
-  readonly lease: Lease;
-  readonly subnet: string;
-  readonly ips: readonly string[];
-  readonly mac: string | null;
-  readonly since: number;
-  /** Null while the node still has the subnet and the addresses. */
-  endedAt: number | null;
-  /** How and when the node got the subnet. Null if the node already had the subnet at the first read. */
-  readonly arrival: { readonly kind: 'new-node' | 'new-subnet'; readonly at: number } | null;
-  /** The VTEP MAC that the node had before `mac`. Null if it has had no other. */
-  readonly formerMac: string | null;
-}
+/** Some CNI plugins rarely reuse a subnet. Of the subnets that have neither a node nor a route, only this many are remembered. */
+const MAX_VACATED_SUBNETS = 500;
 
 /** The history of the pod subnets on one BIG-IP. */
 interface BigipRecord {
   /** The pool members that were down at the last read of all pools, by member key. Times are monotonic. */
   downMembers?: { readonly readAt: number; readonly downSince: ReadonlyMap<string, number> };
   lastDevice?: DeviceState | null;
+  /** The site's routes at the last successful read. */
+  lastRoutes?: readonly StaticRoute[];
   /** The destinations of the site's routes at the first read, with their route domain. */
   routedAtStart?: ReadonlySet<string>;
   /** The destinations of all routes that the site has had since startup. */
@@ -55,36 +43,21 @@ interface BigipRecord {
   hasStartupWaitExpired?: boolean;
 }
 
-/** Subnets are in CIDR notation without a route domain, unless a field says otherwise. */
 export class Ledger {
+  readonly holders: SubnetHolders;
+  readonly origins: LeaseOrigins;
+  readonly shownRisks = new ShownRisks();
   readonly #bigips = new Map<string, BigipRecord>();
-  /** By subnet, the monotonic time at which a full list, rather than an event, showed the subnet's Node as new or changed. */
-  readonly listedAt = new Map<string, number>();
-  /** The risks to live traffic that reads have shown, by BIG-IP and risk. Each names its subnets. */
-  readonly shownRisks = new Map<string, Risk>();
-  /** The IP and MAC addresses that each Node had before events changed them. They follow the Node, which may get its subnet later. */
-  readonly formerAddressesByNode = new Map<string, ReadonlySet<string>>();
-  /** Identifies the differences between leases and Node annotations that a full list has revealed. */
-  listedVtepKeys: ReadonlySet<string> = new Set();
-  /** True if the Nodes or changed leases have been listed since `listedVtepKeys` was updated. */
-  hasNewList = false;
-
-  /** Counts the updates of the observed state, so that events can be put in order. */
-  version = 0;
-  /** What events have shown about each subnet. Observed states share this value, so it is replaced rather than modified. */
-  events: LeaseEvents = { formerAddresses: new Map(), newSubnets: new Set() };
-  /** The current holders, by Node name or etcd key. A Node that joins gets its entry together with its first subnet. */
-  readonly holdersByLease = new Map<string, readonly SubnetHolder[]>();
-  /** The current and former holders, oldest first. */
-  readonly holdersBySubnetOrMac = new Map<string, readonly SubnetHolder[]>();
-  readonly nodeTracker = new ListTracker<KubeNode>(({ name }) => name);
-  readonly leaseTracker = new ListTracker<Lease>(({ object }) => object);
 
   constructor(
     readonly site: Site,
     readonly clock: Clock,
-  ) {}
+  ) {
+    this.holders = new SubnetHolders(site);
+    this.origins = new LeaseOrigins(site, clock);
+  }
 
+  /** Only the files of this folder use the record. Other code calls their functions. */
   getBigip(name: string): BigipRecord {
     const record = this.#bigips.get(name) ?? {
       routedEarlier: new Map(),
@@ -95,13 +68,48 @@ export class Ledger {
     return record;
   }
 
-  /** Lists the current and former holders of a pod subnet or a VTEP MAC, oldest first. */
-  listHolders(subnetOrMac: string): readonly SubnetHolder[] {
-    return this.holdersBySubnetOrMac.get(subnetOrMac) ?? [];
+  /** Call this after every update of the observed state. */
+  recordState(observed: ObservedState): void {
+    const vacatedCount = this.holders.vacatedSubnets.size;
+    this.holders.recordState(observed);
+    if (this.holders.vacatedSubnets.size > vacatedCount) this.forgetOldestSubnets();
   }
 
-  /** Lists the current holders of a pod subnet or a VTEP MAC. There are several only in a conflict, or for cloned machines. */
-  listCurrentHolders(subnetOrMac: string): SubnetHolder[] {
-    return this.listHolders(subnetOrMac).filter(({ endedAt }) => endedAt === null);
+  /**
+   * Copies what reads of the pools have shown before the site file was reloaded, because the next read may fail. The history of the
+   * subnets starts over, because the file may now name another cluster.
+   */
+  inheritPoolEvidence(previous: Ledger): void {
+    if (this.site.name !== previous.site.name) return;
+    const isSameDevice = ({ name, management }: BigIp) =>
+      previous.site.bigips.some(
+        (bigip) => bigip.name === name && bigip.management?.url === management?.url,
+      );
+
+    for (const { name } of this.site.bigips.filter(hasPodRoutes).filter(isSameDevice)) {
+      const { lastPools } = previous.getBigip(name);
+      if (lastPools) this.getBigip(name).lastPools = lastPools;
+      for (const risk of previous.shownRisks.list(name)) this.shownRisks.record(risk);
+    }
+  }
+
+  /** A subnet that still has a route stays, because its history shows that the route is stale for a known reason. */
+  private forgetOldestSubnets(): void {
+    const oldestSubnets = [...this.holders.vacatedSubnets].slice(0, -MAX_VACATED_SUBNETS);
+    if (oldestSubnets.length === 0) return;
+    const bigips = [...this.#bigips.values()];
+    const routes = bigips.flatMap(({ lastRoutes = [] }) => lastRoutes);
+    const hasRoute = createOverlapTest(
+      routes.map(({ network }) => parseRange(stripRouteDomain(network))),
+    );
+
+    for (const subnet of oldestSubnets.filter((subnet) => !hasRoute(parseRange(subnet)))) {
+      this.holders.forgetSubnet(subnet);
+      this.origins.forgetSubnet(subnet);
+      for (const { routedEarlier, joinedAt } of bigips) {
+        routedEarlier.delete(subnet);
+        joinedAt.delete(subnet);
+      }
+    }
   }
 }

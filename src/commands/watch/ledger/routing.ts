@@ -19,7 +19,7 @@ import type { Site } from '../../../core/site/site.ts';
 import { groupMembersByNetwork } from '../../../core/traffic/members-by-subnet.ts';
 import { findSubnetsBehindWiderRoutes } from '../../../core/traffic/paths/wider-routes.ts';
 import { findPodSubnet } from '../../../core/traffic/route-subnets.ts';
-import { Resolver } from '../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../core/traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
@@ -39,7 +39,10 @@ export function recordRoutes(ledger: Ledger, place: string, observed: ObservedSt
   const networks = routes.map(({ network }) => network);
   for (const network of networks.map(stripRouteDomain))
     if (!bigip.routedEarlier.has(network)) bigip.routedEarlier.set(network, parseRange(network));
-  if (device !== null) bigip.routedAtStart ??= new Set(networks);
+  if (device !== null) {
+    bigip.lastRoutes = routes;
+    bigip.routedAtStart ??= new Set(networks);
+  }
   if (bigip.unroutedSinceStart?.size === 0) return;
 
   const subnets = listPodSubnets(ledger.site, observed);
@@ -142,7 +145,7 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
   if (device === null || !storesSubnetsInKubernetes(ledger.site)) return [];
 
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   // Only the addresses that Nodes report count, because no event shows a change of a declared next hop.
   const listReportedIps = (node: KubeNode) => listNodeIps(node, { includesAnnotations: true });
   const readyAddresses = new Set(nodes.filter(({ isReady }) => isReady).flatMap(listReportedIps));
@@ -158,13 +161,12 @@ function explainOutdatedRoutes(ledger: Ledger, place: string, observed: Observed
 
     const isReportedByNode = listReportedIps(node).includes(target);
     const outdatedAddress = isReportedByNode ? vtepMac : target;
-    const formerAddresses = ledger.formerAddressesByNode.get(node.name);
-    if (outdatedAddress !== null && formerAddresses?.has(outdatedAddress))
+    if (outdatedAddress !== null && ledger.origins.wasFormerAddress(node.name, outdatedAddress))
       return [{ kind: 'node-readdressed', place, subnet }];
     if (isReportedByNode) return [];
 
-    const listedAt = ledger.listedAt.get(subnet) ?? Number.NEGATIVE_INFINITY;
-    const isReadyStatusCurrent = ledger.clock.monotonicMs() - listedAt >= READY_CONFIRMATION_MS;
+    const isReadyStatusCurrent =
+      ledger.origins.getTimeSinceListedMs(subnet) >= READY_CONFIRMATION_MS;
     const areBothReady = node.isReady && readyAddresses.has(target) && isReadyStatusCurrent;
     return areBothReady ? [{ kind: 'moved-between-ready-nodes', place, subnet }] : [];
   });

@@ -9,35 +9,42 @@ import type { Risk } from '../../../core/model/risk.ts';
 import { isCausedByUnreadPools, RISK_TRAITS } from '../../../core/model/risk-traits.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { listObservedHaPeers } from '../../../core/plan/bigip/ha-pair.ts';
-import type { Ledger } from './ledger.ts';
 
-/**
- * Records the risks of a plan for some BIG-IPs. Returns the earlier risks that the plan omits only because a read has failed, or because
- * they belong to an HA peer that is planned separately.
- */
-export function recordRisks(
-  { shownRisks }: Ledger,
-  bigipNames: readonly string[],
-  plan: Plan,
-  observed: ObservedState,
-): Risk[] {
-  const plannedRisks = plan.risks.filter(({ id }) => RISK_TRAITS[id].cause === 'live-traffic');
-  for (const risk of plannedRisks.filter(isShownByRead)) shownRisks.set(formatKey(risk), risk);
+export class ShownRisks {
+  readonly #risksByKey = new Map<string, Risk>();
 
-  const plannedKeys = new Set(plannedRisks.map(formatKey));
-  const peerNames = bigipNames.flatMap((name) => listObservedHaPeers(name, observed));
-  const retainedRisks: Risk[] = [];
-  for (const [key, risk] of shownRisks) {
-    if (plannedKeys.has(key)) continue;
-    if (!bigipNames.includes(risk.place)) {
-      if (peerNames.includes(risk.place)) retainedRisks.push(risk);
-    } else if (isRetainedWithoutEvidence(risk, observed)) {
-      retainedRisks.push(risk);
-    } else if (!isReplacedByUnknownPools(risk, plan)) {
-      shownRisks.delete(key);
-    }
+  /** Lists the risks to live traffic that reads have shown on a BIG-IP. Each names its subnets. */
+  list(place: string): Risk[] {
+    return [...this.#risksByKey.values()].filter((risk) => risk.place === place);
   }
-  return retainedRisks;
+
+  record(risk: Risk): void {
+    this.#risksByKey.set(formatKey(risk), risk);
+  }
+
+  /**
+   * Records the risks of a plan for some BIG-IPs. Returns the earlier risks that the plan omits only because a read has failed, or because
+   * they belong to an HA peer that is planned separately.
+   */
+  recordPlan(bigipNames: readonly string[], plan: Plan, observed: ObservedState): Risk[] {
+    const plannedRisks = plan.risks.filter(({ id }) => RISK_TRAITS[id].cause === 'live-traffic');
+    for (const risk of plannedRisks.filter(isShownByRead)) this.record(risk);
+
+    const plannedKeys = new Set(plannedRisks.map(formatKey));
+    const peerNames = bigipNames.flatMap((name) => listObservedHaPeers(name, observed));
+    const retainedRisks: Risk[] = [];
+    for (const [key, risk] of this.#risksByKey) {
+      if (plannedKeys.has(key)) continue;
+      if (!bigipNames.includes(risk.place)) {
+        if (peerNames.includes(risk.place)) retainedRisks.push(risk);
+      } else if (isRetainedWithoutEvidence(risk, observed)) {
+        retainedRisks.push(risk);
+      } else if (!isReplacedByUnknownPools(risk, plan)) {
+        this.#risksByKey.delete(key);
+      }
+    }
+    return retainedRisks;
+  }
 }
 
 /** `pools-unknown` protects the BIG-IP itself until its pools are read again, but not its HA peer. */

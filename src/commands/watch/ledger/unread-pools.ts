@@ -1,5 +1,6 @@
 // Answers which new routes must wait for a BIG-IP's pools, and which can do without them.
 
+import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
 import { RISK_TRAITS } from '../../../core/model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import type { SubnetFact } from '../../../core/plan/gate/approval.ts';
@@ -8,7 +9,19 @@ import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partition
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
 import { getPoolReadFailure, omitSubnetsWithMembers } from '../pools/pool-cache.ts';
 import { listOtherPaths } from '../routes/route-decision.ts';
+import { recordDownMembers } from './down-members.ts';
 import type { Ledger } from './ledger.ts';
+
+/** Records a successful read of all pools. */
+export function recordPools(ledger: Ledger, place: string, listing: PoolListing): void {
+  ledger.getBigip(place).lastPools = listing;
+  recordDownMembers(ledger, place, listing.members);
+}
+
+/** Records that the subnets that existed at startup have waited for the pools in vain. */
+export function recordExpiredStartupWait(ledger: Ledger, place: string): void {
+  ledger.getBigip(place).hasStartupWaitExpired = true;
+}
 
 /** Returns whether a failed read would release the route of a subnet that has had none since startup, and so may have another path. */
 export function needsStartupWait(
@@ -19,9 +32,9 @@ export function needsStartupWait(
   const { unroutedSinceStart, hasStartupWaitExpired } = ledger.getBigip(place);
   if (hasStartupWaitExpired) return false;
 
-  const retainedRisks = [...ledger.shownRisks.values()].filter(
-    (risk) => risk.place === place && RISK_TRAITS[risk.id].whileUnreadable === 'retained',
-  );
+  const retainedRisks = ledger.shownRisks
+    .list(place)
+    .filter(({ id }) => RISK_TRAITS[id].whileUnreadable === 'retained');
   const protectedSubnets = new Set(retainedRisks.flatMap(({ objects }) => objects));
   return withheld
     .filter(({ risk }) => risk.place === place && risk.awaitsPoolRead)
@@ -48,11 +61,12 @@ export function listNewUnusedSubnets(
   if (otherPaths === 'unknown') return [];
 
   // A subnet that passes from a deleted node to a new one is recorded with its former addresses.
-  const { newSubnets, formerAddresses } = ledger.events;
+  const { newSubnets, formerAddresses } = ledger.origins.events;
   const overlapsOtherPath = createOverlapTest(otherPaths);
   const unrouted = [...new Set([...newSubnets, ...formerAddresses.keys()])]
     .filter(
-      (subnet) => !unroutedSinceStart?.has(subnet) && ledger.listCurrentHolders(subnet).length > 0,
+      (subnet) =>
+        !unroutedSinceStart?.has(subnet) && ledger.holders.listCurrentHolders(subnet).length > 0,
     )
     .filter((subnet) => !overlapsOtherPath(parseRange(subnet)));
   return omitSubnetsWithMembers(unrouted, lastPools);

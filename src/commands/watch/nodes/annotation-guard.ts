@@ -13,7 +13,6 @@ import {
 } from '../../../core/plan/nodes/vtep-changes.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
-import { recordVtepChanges } from '../ledger/origins.ts';
 import type { Condition } from '../log.ts';
 import type { ReadTimes } from '../pools/pool-reader.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
@@ -23,6 +22,11 @@ import {
   OUTAGE_TOLERANCE_MS,
   RESYNC_INTERVAL_MS,
 } from '../timing.ts';
+
+export type AnnotationGuardContext = Pick<
+  WatchSession,
+  'clock' | 'hasEnded' | 'isConnected' | 'ledger' | 'setWithheldCount' | 'wake' | 'watched'
+>;
 
 /** A BIG-IP with all its pools, from a read that started after the differences were found. */
 interface Evidence {
@@ -39,7 +43,7 @@ export class AnnotationGuard {
   readonly #evidence = new Map<string, Evidence>();
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: AnnotationGuardContext,
     readonly pollers: readonly BigipPoller[],
   ) {}
 
@@ -50,10 +54,10 @@ export class AnnotationGuard {
    */
   assess(observed: ObservedState, hasDrift: boolean): Risk[] {
     const { site } = this.session.watched;
-    const { ledger } = this.session;
-    const needsComparison = hasDrift && (ledger.hasNewList || ledger.listedVtepKeys.size > 0);
+    const { origins } = this.session.ledger;
+    const needsComparison = hasDrift && origins.mayHaveListedVtepChanges;
     const changes = needsComparison ? listVtepChanges(site, observed) : [];
-    const { listed, hasNewChange } = recordVtepChanges(ledger, changes);
+    const { listed, hasNewChange } = origins.recordVtepChanges(changes);
     if (hasNewChange || listed.length === 0) {
       this.#evidence.clear();
       for (const { pools } of this.pollers) pools.schedule('annotations', null);
@@ -107,7 +111,7 @@ export class AnnotationGuard {
     const cancelTimer = session.clock.startTimer(FIRST_READ_TIMEOUT_MS, () => {
       if (evidence.device !== 'pending') return;
       evidence.device = 'unreadable';
-      session.updateObserved({});
+      session.wake();
     });
     const configuration = await attemptRead({ at: provider.at, read: () => provider.read(false) });
     const listing = configuration.state === 'read' && !session.hasEnded && (await pools.readAll());

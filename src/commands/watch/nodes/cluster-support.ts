@@ -10,6 +10,11 @@ import type { Condition } from '../log.ts';
 import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
 import { SUPPORT_CHECK_INTERVAL_MS } from '../timing.ts';
 
+type ClusterSupportContext = Pick<
+  WatchSession,
+  'clock' | 'getStateForDisplay' | 'observed' | 'service' | 'wake' | 'watched'
+>;
+
 /**
  * Reports a cluster that `apply` rejects as unsupported, and decides whether `watch` may write routes to its pods.
  *
@@ -25,7 +30,7 @@ export class ClusterSupportMonitor implements Reconciler {
   #latestRead: Promise<void> = Promise.resolve();
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: ClusterSupportContext,
     readonly provider: KubernetesProvider,
   ) {}
 
@@ -86,7 +91,7 @@ export class ClusterSupportMonitor implements Reconciler {
     const hadVerdict = this.#verdict !== null;
     this.#verdict = findUnsupportedCluster(evidence, session.watched.site.cni);
     this.#isConfirmed = this.#verdict === null && hasEnoughPodIpsToIdentifyCni(evidence);
-    if (hadVerdict || this.#verdict !== null) session.updateObserved({});
+    if (hadVerdict || this.#verdict !== null) session.wake();
   }
 }
 

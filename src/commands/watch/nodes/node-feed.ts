@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { buildLeasesFromNodes } from '../../../core/leases/from-nodes.ts';
-import type { KubeNode } from '../../../core/model/kube-node.ts';
+import { type KubeNode, parsePodSubnets } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { selectOverlappingSubnets } from '../../../core/plan/gate/change-subnets.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
@@ -9,9 +9,26 @@ import {
   type NodeWatchEvent,
   watchNodes,
 } from '../../../providers/kubernetes/watch-nodes.ts';
-import { indexAddressesBySubnet, recordNodes } from '../ledger/origins.ts';
+import { takeWaitingValues } from '../../../util/batches.ts';
+import { createOverlapTest, parseRange, subnetToRange } from '../../../util/net/overlap.ts';
+import { indexAddressesBySubnet } from '../ledger/origins.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { FRESHNESS_MS } from '../timing.ts';
+
+type NodeFeedContext = Pick<
+  WatchSession,
+  | 'abortController'
+  | 'clock'
+  | 'lastRelistAt'
+  | 'ledger'
+  | 'recordConnectionStatus'
+  | 'service'
+  | 'updateObserved'
+  | 'watched'
+>;
+
+/** Stands for the name of the Node in a full list or a lost connection. */
+const ALL_NODES = '*';
 
 /** Watches the cluster's Nodes, and publishes them to the session. */
 export class NodeFeed {
@@ -23,7 +40,7 @@ export class NodeFeed {
   #lastEventAt = Number.NEGATIVE_INFINITY;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: NodeFeedContext,
     readonly provider: KubernetesProvider,
   ) {}
 
@@ -33,9 +50,8 @@ export class NodeFeed {
     while (!sessionSignal.aborted) {
       this.#restart = new AbortController();
       const signal = AbortSignal.any([sessionSignal, this.#restart.signal]);
-      for await (const event of watchNodes(await this.provider.client(), signal)) {
-        this.handleEvent(event);
-      }
+      const events = watchNodes(await this.provider.client(), signal);
+      for await (const batch of takeWaitingValues(events)) this.handleEvents(batch);
     }
   }
 
@@ -52,11 +68,14 @@ export class NodeFeed {
     const listed = await attemptRead(this.provider);
     if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 
+    const overlapsSubnets = createOverlapTest([...subnets].map(parseRange));
+    const hasRelevantSubnet = (node: KubeNode) =>
+      parsePodSubnets(node).map(subnetToRange).some(overlapsSubnets);
     const indexHolders = (nodes: Iterable<KubeNode>) => {
-      const leases = buildLeasesFromNodes([...nodes], this.session.watched.site);
-      const holders = indexAddressesBySubnet(leases);
-      const relevant = selectOverlappingSubnets(new Set(holders.keys()), subnets);
-      return new Map([...holders].filter(([subnet]) => relevant.has(subnet)));
+      const relevantNodes = [...nodes].filter(hasRelevantSubnet);
+      const leases = buildLeasesFromNodes(relevantNodes, this.session.watched.site);
+      const holders = [...indexAddressesBySubnet(leases)];
+      return new Map(holders.filter(([subnet]) => overlapsSubnets(parseRange(subnet))));
     };
     if (isDeepStrictEqual(indexHolders(listed.value), indexHolders(this.nodes?.values() ?? [])))
       return true;
@@ -73,12 +92,31 @@ export class NodeFeed {
   }
 
   private haveChangedInEvents(subnets: ReadonlySet<string>): boolean {
-    const { formerAddresses, newSubnets } = this.session.ledger.events;
+    const { formerAddresses, newSubnets } = this.session.ledger.origins.events;
     const changedSubnets = new Set([...formerAddresses.keys(), ...newSubnets]);
     return selectOverlappingSubnets(subnets, changedSubnets).size === subnets.size;
   }
 
-  private handleEvent(event: NodeWatchEvent): void {
+  /** Publishes a burst of events as one update. A Node that changes twice is published twice, so that no state goes unnoticed. */
+  handleEvents(events: readonly NodeWatchEvent[]): void {
+    const unpublishedNames = new Set<string>();
+    const publish = () => {
+      if (this.nodes !== null && unpublishedNames.size > 0)
+        this.session.updateObserved({ nodes: this.toReadResult(this.nodes) });
+      unpublishedNames.clear();
+    };
+
+    for (const event of events) {
+      const name = getNodeName(event);
+      if (name === ALL_NODES || unpublishedNames.has(name)) publish();
+      if (this.applyEvent(event)) unpublishedNames.add(name);
+      if (name === ALL_NODES) publish();
+    }
+    publish();
+  }
+
+  /** @returns whether the Nodes have changed */
+  private applyEvent(event: NodeWatchEvent): boolean {
     const { session } = this;
     session.recordConnectionStatus('kubernetes', event.kind === 'lost' ? event.error : null);
     if (event.kind !== 'lost') this.#lastEventAt = session.clock.monotonicMs();
@@ -87,11 +125,14 @@ export class NodeFeed {
       this.#isRestarting = false;
       session.lastRelistAt = session.clock.monotonicMs();
     }
-    if (this.nodes === null) return;
+    if (this.nodes === null) return false;
 
-    recordNodes(session.ledger, event, this.nodes);
-    if (!applyNodeEvent(this.nodes, event)) return;
-
-    session.updateObserved({ nodes: this.toReadResult(this.nodes) });
+    session.ledger.origins.recordNodes(event, this.nodes);
+    return applyNodeEvent(this.nodes, event);
   }
+}
+
+function getNodeName(event: NodeWatchEvent): string {
+  if (event.kind === 'changed') return event.node.name;
+  return event.kind === 'gone' ? event.name : ALL_NODES;
 }

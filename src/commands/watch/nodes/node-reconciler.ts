@@ -19,8 +19,25 @@ import {
   type WatchSession,
 } from '../session.ts';
 import type { ReconcileTask } from '../writer.ts';
-import { AnnotationGuard, describeWithheldAnnotations } from './annotation-guard.ts';
+import {
+  AnnotationGuard,
+  type AnnotationGuardContext,
+  describeWithheldAnnotations,
+} from './annotation-guard.ts';
 import type { NodeFeed } from './node-feed.ts';
+
+type NodeReconcilerContext = AnnotationGuardContext &
+  Pick<
+    WatchSession,
+    | 'activity'
+    | 'isAwaitingFirstRead'
+    | 'lastLeaseChangeAt'
+    | 'metrics'
+    | 'observed'
+    | 'service'
+    | 'updateObserved'
+    | 'writer'
+  >;
 
 /**
  * Reconciles Kubernetes Nodes. If flannel stores its leases in etcd, it copies each lease to the
@@ -37,12 +54,12 @@ export class NodeReconciler implements Reconciler {
   #lastProcessedLeaseChangeAt = 0;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: NodeReconcilerContext,
     readonly feed: NodeFeed,
     pollers: readonly BigipPoller[],
   ) {
     this.#guard = new AnnotationGuard(session, pollers);
-    this.#postponement = new Postponement(session);
+    this.#postponement = new Postponement(session.activity);
   }
 
   async runRound(): Promise<RoundResult> {
@@ -79,8 +96,7 @@ export class NodeReconciler implements Reconciler {
 
   /** Returns whether only the annotations that `watch` wrote have changed. It is false while the guard still has to assess a full list. */
   private isUnchangedSinceAnnotating(observed: ObservedState): boolean {
-    const { hasNewList, listedVtepKeys } = this.session.ledger;
-    if (hasNewList || listedVtepKeys.size > 0) return false;
+    if (this.session.ledger.origins.mayHaveListedVtepChanges) return false;
     const annotated = this.#annotatedState;
     if (observed.etcd !== annotated?.etcd || observed.bigips !== annotated.bigips) return false;
 

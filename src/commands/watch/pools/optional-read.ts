@@ -1,6 +1,8 @@
 import type { WatchSession } from '../session.ts';
 import { OPTIONAL_READ_PATIENCE_MS } from '../timing.ts';
 
+type OptionalReadContext = Pick<WatchSession, 'hasEnded' | 'waitForRead'>;
+
 /** Holds data that `watch` can do without, such as Services. A slow read continues in the background, and serves later decisions. */
 export class OptionalRead<T> {
   /** The result of the last read that has finished. */
@@ -8,7 +10,7 @@ export class OptionalRead<T> {
   /** The wait for the read in progress, which all callers share. */
   #wait: Promise<unknown> | null = null;
 
-  constructor(readonly session: WatchSession) {}
+  constructor(readonly session: OptionalReadContext) {}
 
   /** Starts a read unless one is in progress, and waits briefly for its result. */
   async refresh(read: () => Promise<T | null>): Promise<void> {

@@ -6,9 +6,11 @@ import type { BigipPoller } from '../bigip-poller.ts';
 import type { WatchSession } from '../session.ts';
 import { addPools } from './pool-cache.ts';
 import { publishPoolMetrics } from './pool-metrics.ts';
-import { type PoolReading, PoolReporter } from './pool-reporter.ts';
+import { type PoolReading, PoolReporter, type PoolReporterContext } from './pool-reporter.ts';
 import type { PoolStatus } from './pool-status.ts';
 import type { SliceReader } from './slice-reader.ts';
+
+type PoolMonitorContext = PoolReporterContext & Pick<WatchSession, 'repeat' | 'wake'>;
 
 /** These checks of `doctor` cannot pass without the pool members. */
 const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-pool-members', 'bigip-self-ip'];
@@ -21,7 +23,7 @@ export class PoolMonitor {
   #publishedStatuses: ReadonlyMap<string, PoolStatus> = new Map();
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: PoolMonitorContext,
     pollers: readonly BigipPoller[],
     slices: SliceReader,
   ) {
@@ -34,18 +36,13 @@ export class PoolMonitor {
     return this.#reporters.some(({ mayHaveOutage }) => mayHaveOutage);
   }
 
-  /** Counts the successful reads of all BIG-IPs. */
-  get readCount(): number {
-    return this.#reporters.reduce((sum, { readCount }) => sum + readCount, 0);
-  }
-
   get readings(): PoolReadings {
     return new Map(
       this.#reporters.flatMap(({ name, reading }) => (reading ? [[name, reading]] : [])),
     );
   }
 
-  /** Updates the log and the metrics from a diagnosis of these readings. Newer ones may have arrived during the diagnosis. */
+  /** Updates the log and the metrics from a diagnosis of these readings. */
   evaluate(diagnosis: Diagnosis, readings: PoolReadings): void {
     for (const reporter of this.#reporters) {
       const reading = readings.get(reporter.name);
@@ -75,7 +72,7 @@ export class PoolMonitor {
     for (const reporter of this.#reporters) {
       if (reporter.reading === null || reporter.reading.expiresAt > now) continue;
       reporter.reading = null;
-      session.updateObserved({});
+      session.wake();
     }
 
     const isUnchanged = this.#reporters.every(

@@ -12,7 +12,7 @@ import { getObservedDevice, type ReadResult } from '../../../core/model/state.ts
 import type { BigipProvider } from '../../../providers/bigip/provider.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { recordDownMembers } from '../ledger/down-members.ts';
+import { recordExpiredStartupWait, recordPools } from '../ledger/unread-pools.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import {
   LATE_POOLS_WARNING_MS,
@@ -24,6 +24,20 @@ import {
 } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
 import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
+
+export type PoolReaderContext = Pick<
+  WatchSession,
+  | 'abortController'
+  | 'clock'
+  | 'hasEnded'
+  | 'isConnected'
+  | 'ledger'
+  | 'observed'
+  | 'onWake'
+  | 'service'
+  | 'waitForRead'
+  | 'wake'
+>;
 
 /** The interval between reads of all pools is at least this many times a read's duration, so a BIG-IP spends at most 5% of its time on them. */
 const PERIOD_PER_READ_DURATION = 20;
@@ -79,12 +93,12 @@ export class PoolReader {
   #startupWait: Promise<void> | null = null;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: PoolReaderContext,
     readonly provider: BigipProvider,
   ) {
     this.#policies = new OptionalRead(session);
     this.#dataGroups = new OptionalRead(session);
-    session.onObservedChange(() => {
+    session.onWake(() => {
       // Any pool may change while the BIG-IP is unreachable.
       if (!session.isConnected(provider.name))
         this.#cache.recordFailure(this.#cache.startRead(), POOLS_NOT_REQUESTED);
@@ -126,8 +140,7 @@ export class PoolReader {
         this.#cache.recordAll(readId, listing);
         this.#usualDurationMs = clock.monotonicMs() - startedAt;
         this.#hasWarnedOfDelay = false;
-        this.session.ledger.getBigip(this.provider.name).lastPools = listing;
-        recordDownMembers(this.session.ledger, this.provider.name, listing.members);
+        recordPools(this.session.ledger, this.provider.name, listing);
       },
       limit,
     );
@@ -211,7 +224,7 @@ export class PoolReader {
       await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
       if (typeof this.latest !== 'string') return;
       if (clock.monotonicMs() + RETRY_INTERVAL_MS >= deadline) {
-        ledger.getBigip(provider.name).hasStartupWaitExpired = true;
+        recordExpiredStartupWait(ledger, provider.name);
         return;
       }
       await clock.sleep(RETRY_INTERVAL_MS, abortController.signal);
@@ -257,7 +270,7 @@ export class PoolReader {
     await entry.poll?.read();
     entry.poll = null;
     entry.previous = { startedAt, endedAt: clock.monotonicMs() };
-    this.session.updateObserved({});
+    this.session.wake();
   }
 
   private async read<T>(
@@ -291,7 +304,7 @@ export class PoolReader {
       this.#hasOverdueRead = true;
       void Promise.allSettled([attempt]).then(() => {
         this.#hasOverdueRead = false;
-        if (!this.session.hasEnded) this.session.updateObserved({});
+        if (!this.session.hasEnded) this.session.wake();
       });
     }
     return result;

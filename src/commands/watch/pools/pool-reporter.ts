@@ -15,6 +15,18 @@ import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
 import { needsConfirmation, type PoolStatus, summarizePools } from './pool-status.ts';
 import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader.ts';
 
+export type PoolReporterContext = Pick<
+  WatchSession,
+  | 'clock'
+  | 'getStateForDisplay'
+  | 'hasEnded'
+  | 'isConnected'
+  | 'metrics'
+  | 'observed'
+  | 'service'
+  | 'watched'
+>;
+
 /** A read of the pools stays valid for this many read intervals, so that one or two failed reads do not clear a firing alert. */
 const PERIODS_UNTIL_OUTDATED = 3;
 
@@ -41,8 +53,6 @@ export class PoolReporter {
   readonly name: string;
   /** Null before the first successful read, and after the latest result has expired. */
   reading: PoolReading | null = null;
-  /** Counts the successful reads. */
-  readCount = 0;
   /** The latest reading that a diagnosis has covered. It is retained after it expires, so that the next one can log recoveries. */
   #evaluation: { readonly reading: PoolReading; readonly status: PoolStatus } | null = null;
   #lastOutcome: 'none' | 'read' | 'failed' = 'none';
@@ -51,7 +61,7 @@ export class PoolReporter {
   #lastSlices: { readonly listing: PoolListing; readonly slices: SliceState } | null = null;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: PoolReporterContext,
     readonly poller: BigipPoller,
     readonly sliceReader: SliceReader,
   ) {
@@ -93,8 +103,7 @@ export class PoolReporter {
     if (reading.succeededAt)
       session.metrics.lastPoolRead.set({ bigip: name }, reading.succeededAt.getTime() / 1000);
 
-    // A read that has ended during the diagnosis already confirms or refutes the outage.
-    this.#needsConfirmation = reading === this.reading && needsConfirmation(status);
+    this.#needsConfirmation = needsConfirmation(status);
     if (this.#needsConfirmation) this.scheduleRead();
   }
 
@@ -161,7 +170,6 @@ export class PoolReporter {
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
     const succeededAt = hiddenPoolsError ? null : clock.now();
     this.reading = { listing, slices, fallbackSlices, succeededAt, endedAt: now, expiresAt };
-    this.readCount++;
   }
 
   /**

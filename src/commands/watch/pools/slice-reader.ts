@@ -1,10 +1,12 @@
 import type { CisDeployment } from '../../../core/model/cis.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../../core/model/state.ts';
 import { getKubernetesProvider } from '../../../engine/providers.ts';
-import { refreshClusterId } from '../cluster-id.ts';
+import { type ClusterIdContext, refreshClusterId } from '../cluster-id.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { CIS_POLL_INTERVAL_MS, DEPLOYMENT_READ_INTERVAL_MS, FRESHNESS_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
+
+type SliceReaderContext = ClusterIdContext & Pick<WatchSession, 'clock' | 'hasEnded'>;
 
 export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
 
@@ -21,7 +23,7 @@ export class SliceReader {
   #deploymentsWait = Promise.resolve();
   #deploymentsReadAt = Number.NEGATIVE_INFINITY;
 
-  constructor(readonly session: WatchSession) {
+  constructor(readonly session: SliceReaderContext) {
     this.#services = new OptionalRead(session);
     this.#deployments = new OptionalRead(session);
   }

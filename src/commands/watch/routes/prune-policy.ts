@@ -23,7 +23,7 @@ import type { Site } from '../../../core/site/site.ts';
 import { mayCarryTraffic } from '../../../core/traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../../core/traffic/members-by-subnet.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
-import { Resolver } from '../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../core/traffic/routing/resolver.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { planBigips } from './route-decision.ts';
 import { listRoutesOfDepartedNodes } from './stale-routes.ts';
@@ -103,7 +103,7 @@ function listDeparturesWithoutMembers(place: string, input: PruneInput): SubnetF
   const routes = listRoutesDueForPruning(place, input);
   const networks = routes.map(({ network }) => network);
   const networksWithMembers = groupMembersByNetwork(device.members, networks);
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const leadsToDepartedNode = (route: StaticRoute) => {
     const formerAddresses = observed.leaseEvents?.formerAddresses.get(getRouteSubnet(route));
     return formerAddresses?.has(resolver.identifyNode(route));

@@ -26,6 +26,20 @@ import {
   updatePruneTimers,
 } from './stale-routes.ts';
 
+type PruneContext = Pick<
+  WatchSession,
+  | 'clock'
+  | 'hasEnded'
+  | 'isConnected'
+  | 'leaseVersion'
+  | 'metrics'
+  | 'observed'
+  | 'onWake'
+  | 'waitForRead'
+  | 'watched'
+  | 'writer'
+>;
+
 const formatStaleRoutesKey = (bigipName: string) => `the stale routes of ${bigipName}`;
 const formatPostponedPruningKey = (bigipName: string) => `the postponed pruning of ${bigipName}`;
 
@@ -40,14 +54,14 @@ export class PruneReconciler implements Reconciler {
   #conditions: readonly Condition[] = [];
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: PruneContext,
     readonly units: readonly RoutedUnit[],
     readonly clusterSupport: ClusterSupportMonitor | null,
     readonly slices: SliceReader,
     readonly pruneAfterMs: number,
   ) {
     // A round can take long, and a node that returns briefly in the meantime must still reset its timer.
-    session.onObservedChange(() => this.updateTimers());
+    session.onWake(() => this.updateTimers());
   }
 
   async runRound(): Promise<RoundResult> {

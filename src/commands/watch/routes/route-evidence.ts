@@ -31,6 +31,18 @@ import {
 import type { RoutedUnit } from './routed-unit.ts';
 import type { PeerPatience } from './slow-units.ts';
 
+export type RouteEvidenceContext = Pick<
+  WatchSession,
+  | 'clock'
+  | 'getStateForPlanning'
+  | 'ledger'
+  | 'observed'
+  | 'service'
+  | 'waitForRead'
+  | 'wake'
+  | 'watched'
+>;
+
 /** Members that are up through a wider route or a routing protocol are polled this many times less often. */
 const OTHER_PATH_SLOWDOWN = 5;
 
@@ -47,7 +59,7 @@ export class RouteEvidence {
   #expeditedSubnets: ReadonlySet<string> = new Set();
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: RouteEvidenceContext,
     readonly slices: SliceReader,
     readonly firstUnitName: string,
     readonly patience: PeerPatience,
@@ -116,7 +128,7 @@ export class RouteEvidence {
       decision = decide(this.getState(units));
     }
     this.#decidedAt = this.session.clock.monotonicMs();
-    this.session.updateObserved({});
+    this.session.wake();
     return decision;
   }
 

@@ -7,23 +7,26 @@ import type { NodeFeed } from '../nodes/node-feed.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
 import { Postponement } from '../postponement.ts';
 import { describeWithheldChanges } from '../route-conditions.ts';
-import type { Reconciler, RoundResult, WatchSession } from '../session.ts';
-import { MAX_CATCH_UP_MS, UNCHANGED_REPORT_DELAY_MS } from '../timing.ts';
+import type { Reconciler, RoundResult } from '../session.ts';
+import { MAX_CATCH_UP_MS } from '../timing.ts';
 import {
   areRoutesMaintainedByCis,
   listSubnetsAwaitingPoolRead,
   listUnchangedRoutesInSubnets,
 } from './route-decision.ts';
-import { RouteEvidence } from './route-evidence.ts';
+import { RouteEvidence, type RouteEvidenceContext } from './route-evidence.ts';
 import { RoutePlanner } from './route-planner.ts';
-import { type RouteDecision, RouteWriter } from './route-writer.ts';
+import { type RouteDecision, RouteWriter, type RouteWriterContext } from './route-writer.ts';
 import { groupRoutedUnits, type RoutedUnit } from './routed-unit.ts';
 import {
   listUnitsWithTimedOutWrite,
   logSlowUnit,
   PeerPatience,
+  type SlowUnitsContext,
   SlowUnitsError,
 } from './slow-units.ts';
+
+type RouteReconcilerContext = RouteEvidenceContext & RouteWriterContext & SlowUnitsContext;
 
 /**
  * Reconciles the routes, FDB records and ARP entries of an HA group with the leases. Like `apply`, it plans and writes the whole group at
@@ -42,7 +45,7 @@ export class RouteReconciler implements Reconciler {
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
   constructor(
-    readonly session: WatchSession,
+    readonly session: RouteReconcilerContext,
     readonly unit: RoutedUnit,
     readonly allUnits: readonly RoutedUnit[],
     readonly clusterSupport: ClusterSupportMonitor | null,
@@ -50,7 +53,7 @@ export class RouteReconciler implements Reconciler {
     slices: SliceReader,
   ) {
     this.#planner = new RoutePlanner(session.watched.site);
-    this.#wholePlanPostponement = new Postponement(session);
+    this.#wholePlanPostponement = new Postponement(session.activity);
     this.#patience = new PeerPatience(session);
     this.#evidence = new RouteEvidence(session, slices, unit.name, this.#patience);
     this.#writer = new RouteWriter(session, this.#planner, this.#evidence, this);
@@ -81,7 +84,7 @@ export class RouteReconciler implements Reconciler {
         logSlowUnit(this.session, unit.name);
       }
       this.#writer.backoff.reset();
-      this.session.updateObserved({});
+      this.session.wake();
       return { conditions: this.#conditions, isDone: true };
     }
   }
@@ -125,12 +128,8 @@ export class RouteReconciler implements Reconciler {
     await this.rereadRoutesOfNewSubnets(units, newSubnets, decision);
     if (!decision.isPartial) return this.report(units, decision);
 
-    // The whole plan updates the report and marks the new nodes as settled. Without a new problem, that can wait longer.
-    const hasNewProblem = didWrite
-      ? results.some(({ status }) => status !== 'done')
-      : decision.plan.findings.length > 0;
-    const extraDelayMs = hasNewProblem ? 0 : UNCHANGED_REPORT_DELAY_MS;
-    if ((didWrite || isIdle(decision)) && this.#wholePlanPostponement.mustWait(extraDelayMs))
+    // The whole plan updates the report and marks the new nodes as settled.
+    if ((didWrite || isIdle(decision)) && this.#wholePlanPostponement.mustWait())
       return { conditions: this.#conditions, isDone: true };
     this.#planner.requireWholePlan();
     return this.reconcile(units);
@@ -198,7 +197,7 @@ export class RouteReconciler implements Reconciler {
       if (caughtUpLeaseVersion === this.session.leaseVersion) continue;
       unit.isCatchingUp = false;
       // The group's reconciler may already have handled this change of the leases without the unit.
-      this.session.updateObserved({});
+      this.session.wake();
     }
   }
 
@@ -210,7 +209,7 @@ export class RouteReconciler implements Reconciler {
 
     this.#rejoinAt = null;
     this.unit.isCatchingUp = false;
-    this.session.updateObserved({});
+    this.session.wake();
   }
 
   /**

@@ -7,7 +7,6 @@ import { decideWrites, type WriteDecision } from '../../../core/plan/gate/gate.t
 import { createRecheck } from '../../../engine/recheck.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { listFacts } from '../ledger/routing.ts';
-import { recordRisks } from '../ledger/shown-risks.ts';
 import { listFactsFromLastPools } from '../ledger/unread-pools.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
@@ -23,6 +22,19 @@ import {
 import type { RouteEvidence } from './route-evidence.ts';
 import type { RoutePlanner, RoutePlanning } from './route-planner.ts';
 import type { RoutedUnit } from './routed-unit.ts';
+
+export type RouteWriterContext = Pick<
+  WatchSession,
+  | 'activity'
+  | 'clock'
+  | 'getStateForPlanning'
+  | 'lastRelistAt'
+  | 'leaseVersion'
+  | 'ledger'
+  | 'service'
+  | 'watched'
+  | 'writer'
+>;
 
 /** The changes that the safety gate allows and withholds, with the observed state from which they were planned. */
 export interface RouteDecision extends WriteDecision, RoutePlanning {
@@ -51,7 +63,7 @@ export class RouteWriter {
   readonly backoff: RetryBackoff;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: RouteWriterContext,
     readonly planner: RoutePlanner,
     readonly evidence: RouteEvidence,
     readonly context: GroupContext,
@@ -65,7 +77,7 @@ export class RouteWriter {
     const planning = this.planner.plan(bigipNames, observed);
     const { plan: applyPlan, plannedState } = planning;
     const rivalRisks = units.flatMap((unit) => unit.assessRivalSite(applyPlan));
-    const retainedRisks = recordRisks(ledger, bigipNames, applyPlan, observed);
+    const retainedRisks = ledger.shownRisks.recordPlan(bigipNames, applyPlan, observed);
     const plan = { ...applyPlan, risks: [...applyPlan.risks, ...rivalRisks, ...retainedRisks] };
 
     const needsFacts = plan.risks.length > 0 && plan.changes.length > 0;
@@ -92,16 +104,11 @@ export class RouteWriter {
     }
 
     if (work !== '' && this.backoff.isDue(work)) {
-      this.session.routeAttemptsInProgress++;
-      try {
-        const attempt = (await this.mayWriteRoutes())
-          ? await this.decideAndWrite(units, cachedDecision)
-          : withoutWrites;
-        this.backoff.recordAttempt(work);
-        return attempt;
-      } finally {
-        this.session.routeAttemptsInProgress--;
-      }
+      const attempt = await this.session.activity.runRouteAttempt(async () =>
+        (await this.mayWriteRoutes()) ? this.decideAndWrite(units, cachedDecision) : withoutWrites,
+      );
+      this.backoff.recordAttempt(work);
+      return attempt;
     }
     if (!this.session.writer.areWritesDisabled) return withoutWrites;
 

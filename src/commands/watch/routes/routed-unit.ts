@@ -1,3 +1,4 @@
+import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import {
@@ -24,7 +25,19 @@ import {
 import type { WatchSession } from '../session.ts';
 import { describeTaskFailure, findWriteError } from '../writer.ts';
 import { describeDuplicateNodes } from './duplicate-nodes.ts';
-import { listStaleRoutes } from './stale-routes.ts';
+import { listRoutesOfDepartedNodes, listStaleRoutes } from './stale-routes.ts';
+
+type RoutedUnitContext = Pick<
+  WatchSession,
+  | 'clock'
+  | 'ledger'
+  | 'metrics'
+  | 'observed'
+  | 'onWake'
+  | 'service'
+  | 'setWithheldCount'
+  | 'watched'
+>;
 
 /** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
 export class RoutedUnit {
@@ -45,7 +58,7 @@ export class RoutedUnit {
   #hasRival = false;
 
   constructor(
-    readonly session: WatchSession,
+    readonly session: RoutedUnitContext,
     readonly poller: BigipPoller,
   ) {
     this.name = poller.name;
@@ -54,7 +67,7 @@ export class RoutedUnit {
     session.metrics.routeWrites.inc({ bigip: this.name }, 0);
     // Update on every event rather than once per round. A slow BIG-IP can delay the first round, so that a node that joined in the meantime
     // would seem to have existed at startup.
-    session.onObservedChange(() => recordRoutes(session.ledger, this.name, session.observed));
+    session.onWake(() => recordRoutes(session.ledger, this.name, session.observed));
   }
 
   /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */
@@ -163,19 +176,33 @@ export class RoutedUnit {
   private reportStaleRoutes(plan: Plan, observed: ObservedState): Condition[] {
     if (observed.bigips.get(this.name)?.state !== 'read') return [];
     const { watched, service } = this.session;
-    const context = {
-      site: watched.site,
-      plan,
-      isPruningEnabled: service.pruneAfterMs !== undefined,
+    const { site } = watched;
+    const isPruningEnabled = service.pruneAfterMs !== undefined;
+    const describe = (networks: readonly string[]) => {
+      const isOrdinaryDeparture = isPruningEnabled && this.sawNodesLeave(networks, observed);
+      const context = { site, plan, isPruningEnabled, isOrdinaryDeparture };
+      return { isOrdinaryDeparture, condition: describeStaleRoutes(this.name, networks, context) };
     };
     const networks = listStaleNetworks(this.name, plan, observed);
 
     const newNetworks = service.conditions.selectNew(CONDITION_KEYS.oldRoutes(this.name), networks);
     if (newNetworks.length > 0) {
-      const { message, reason, fix } = describeStaleRoutes(this.name, newNetworks, context);
-      service.conditions.log('warn', message, { reason, fix });
+      const { isOrdinaryDeparture, condition } = describe(newNetworks);
+      const { message, reason, fix } = condition;
+      service.conditions.log(isOrdinaryDeparture ? 'info' : 'warn', message, { reason, fix });
     }
-    return networks.length > 0 ? [describeStaleRoutes(this.name, networks, context)] : [];
+    return networks.length > 0 ? [describe(networks).condition] : [];
+  }
+
+  /** Returns whether an event showed the departure of each network's node. A full list does not count, because it may come from another cluster. */
+  private sawNodesLeave(networks: readonly string[], observed: ObservedState): boolean {
+    const routes = listRoutesOfDepartedNodes(this.name, this.session.watched.site, observed);
+    const departedNetworks = new Set(routes.map(({ network }) => network));
+    return networks.every(
+      (network) =>
+        departedNetworks.has(network) &&
+        observed.leaseEvents?.formerAddresses.has(stripRouteDomain(network)),
+    );
   }
 }
 

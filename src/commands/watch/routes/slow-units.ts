@@ -9,6 +9,11 @@ import type { WatchSession } from '../session.ts';
 import { SLOW_BIGIP_PATIENCE_MS } from '../timing.ts';
 import type { RoutedUnit } from './routed-unit.ts';
 
+export type SlowUnitsContext = Pick<
+  WatchSession,
+  'clock' | 'hasEnded' | 'observed' | 'onWake' | 'service' | 'updateObserved' | 'waitForRead'
+>;
+
 /** Ends the round of an HA group, so that it can be repeated without the slow units. */
 export class SlowUnitsError extends Error {
   constructor(readonly units: readonly RoutedUnit[]) {
@@ -21,7 +26,7 @@ export class PeerPatience {
   #remainingMs = SLOW_BIGIP_PATIENCE_MS;
   #hasRunInGroup = false;
 
-  constructor(readonly session: WatchSession) {}
+  constructor(readonly session: SlowUnitsContext) {}
 
   /** At startup, one unit has already waited for the first read of the other. */
   startRound(units: readonly RoutedUnit[]): void {
@@ -66,13 +71,13 @@ export function listUnitsWithTimedOutWrite(
 }
 
 /** At startup, an active unit waits for the first read of its standby peer. If that takes too long, the peer counts as unreachable until it ends. */
-export function limitWaitForFirstReads(session: WatchSession): void {
+export function limitWaitForFirstReads(session: SlowUnitsContext): void {
   const isAnyUnitWaiting = () =>
     [...session.observed.bigips.keys()].some((name) =>
       mayHaveUnreadStandby(name, session.observed),
     );
   let cancelTimer: (() => void) | undefined;
-  session.onObservedChange(() => {
+  session.onWake(() => {
     if (session.hasEnded || !isAnyUnitWaiting()) {
       cancelTimer?.();
       cancelTimer = undefined;
@@ -84,7 +89,7 @@ export function limitWaitForFirstReads(session: WatchSession): void {
   });
 }
 
-function markPendingBigipsAsFailed(session: WatchSession): void {
+function markPendingBigipsAsFailed(session: SlowUnitsContext): void {
   const bigips = new Map(session.observed.bigips);
   for (const [name, { state }] of bigips) {
     if (state !== 'pending') continue;
@@ -95,7 +100,7 @@ function markPendingBigipsAsFailed(session: WatchSession): void {
   session.updateObserved({ bigips });
 }
 
-export function logSlowUnit({ service }: WatchSession, name: string): void {
+export function logSlowUnit({ service }: SlowUnitsContext, name: string): void {
   const message = `Not waiting for ${name}, which responds slowly or not at all`;
   const reason = `Its HA peer is written without it, and ${name} gets its changes when it responds.`;
   service.conditions.log('warn', message, { source: name, reason });

@@ -9,7 +9,7 @@ import { getObservedDevice, type ObservedState } from '../../../core/model/state
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { isInSiteNetwork, isStaleRoute } from '../../../core/traffic/route-subnets.ts';
-import { Resolver } from '../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../core/traffic/routing/resolver.ts';
 import { collectLeasedNetworks, listOwnedRoutes } from '../../../core/traffic/site-objects.ts';
 
 /** Lists the site's routes on a BIG-IP whose subnet has no lease. Returns null if the BIG-IP or the leases were not read. */
@@ -55,7 +55,7 @@ export function listRoutesOfDepartedNodes(
       .filter((addresses) => !addresses.some((address) => leasedAddresses.has(address)))
       .flat(),
   );
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   return routes.filter((route) => !addressesWithoutLease.has(resolver.identifyNode(route)));
 }
 

@@ -25,15 +25,14 @@ export async function serveStatusEndpoints(
   address: string,
   { registry, ready, isPaused }: WatchMetrics,
   getReadiness: () => Readiness,
-  renderPage: (autoReload: boolean) => string | Promise<string>,
+  renderPage: (autoReload: boolean) => string,
   signal: AbortSignal,
 ): Promise<string> {
   const { host, port } = parseListenAddress(address);
 
   const route = async (url: string): Promise<HttpResponse> => {
     const [path, query] = url.split('?');
-    if (path === '/')
-      return [200, await renderPage(query !== 'paused'), 'text/html; charset=utf-8'];
+    if (path === '/') return [200, renderPage(query !== 'paused'), 'text/html; charset=utf-8'];
     if (path === '/metrics') {
       // Readiness is evaluated for each request, so that the gauge cannot differ from `/readyz`.
       const readiness = getReadiness();

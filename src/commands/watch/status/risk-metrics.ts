@@ -20,6 +20,11 @@ export class RiskMetrics {
     this.reset();
   }
 
+  /** The nodes in the metric `node_unreachable`, by BIG-IP. */
+  get namedNodes(): ReadonlyMap<string, readonly string[]> {
+    return this.#namedNodes;
+  }
+
   publish(diagnosis: Diagnosis): void {
     this.reset();
     this.publishFailedChecks(diagnosis);
@@ -59,6 +64,9 @@ export class RiskMetrics {
   }
 
   private publishUnreachableNodes({ trafficByBigip, observed }: Diagnosis): void {
+    for (const bigip of this.#namedNodes.keys())
+      if (!trafficByBigip.has(bigip)) this.#namedNodes.set(bigip, []);
+
     for (const [bigip, traffic] of trafficByBigip) {
       const arePathsNeeded = traffic.needsPodPaths || !arePoolsKnown(bigip, observed);
       const leaseNames = arePathsNeeded ? listNodesWithoutPath(traffic) : [];

@@ -163,11 +163,14 @@ export function listCisArpEntries(device: DeviceState): readonly Named<ArpEntry>
  */
 export function scopeToRouteDomain(device: DeviceState, routeDomain: number): DeviceState {
   const isInScope = (address: string) => parseRouteDomain(address) === routeDomain;
+  // Most BIG-IPs have one route domain. Keeping their lists also keeps the indexes that were built for them.
+  const select = <T>(objects: readonly T[], isSelected: (object: T) => boolean) =>
+    objects.every(isSelected) ? objects : objects.filter(isSelected);
   return {
     ...device,
-    selfIps: device.selfIps.filter(({ address }) => isInScope(address)),
-    arp: device.arp.filter(({ ipAddress }) => isInScope(ipAddress)),
-    routes: device.routes.filter(({ network }) => isInScope(network)),
+    selfIps: select(device.selfIps, ({ address }) => isInScope(address)),
+    arp: select(device.arp, ({ ipAddress }) => isInScope(ipAddress)),
+    routes: select(device.routes, ({ network }) => isInScope(network)),
     members: device.members.filter(({ address }) => isInScope(address)),
   };
 }

@@ -8,7 +8,7 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
 import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { chooseMoreSpecificRoute, findGatewayRoute } from './redirect-risks.ts';
@@ -24,8 +24,8 @@ export function assessMembersOfLeftoverNodes(traffic: Traffic, after: DeviceStat
   if (before === after || !hasLeftover) return [];
 
   const { routeDomain } = resolveDeviceNames(bigip);
-  const resolverBefore = new Resolver(before);
-  const resolverAfter = new Resolver(after);
+  const resolverBefore = getResolver(before);
+  const resolverAfter = getResolver(after);
   const unidentifiedMembers = scopeToRouteDomain(before, routeDomain).members.filter(
     (member) => isUntested(member) && isInService(member) && !cluster.isPodOfSubnetOwner(member),
   );

@@ -6,7 +6,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { isMarkedDown, isUntested } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
 
 /**
@@ -36,7 +36,7 @@ export function mayNeedAllEndpoints(
     ...etcdLeases.map((lease) => ({ subnets: lease.subnets, addresses: listLeaseNodeIps(lease) })),
   ]);
   return devices.some((device) => {
-    const resolver = new Resolver(device);
+    const resolver = getResolver(device);
     return listMembersToIdentify(device).some(({ address }) => {
       const { target, entry } = resolver.resolveAddress(address) ?? {};
       const owner = findOwner(address);

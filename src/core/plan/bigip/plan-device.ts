@@ -92,9 +92,11 @@ export function planBigip(givenInput: DevicePlanInput, observed: ObservedState):
       : finding,
   );
 
+  const keepingLeftovers = addRisks({ ...keeping, findings });
+  const planPruning = () => (needsPruneVariant ? addRisks(pruning) : keepingLeftovers);
   return {
-    keepingLeftovers: addRisks({ ...keeping, findings }),
-    pruningLeftovers: isSafeToPrune ? addRisks(pruning) : null,
+    keepingLeftovers,
+    pruningLeftovers: isSafeToPrune ? planPruning() : null,
     isWaitingForPeer: keeping.isWaitingForPeer,
   };
 }

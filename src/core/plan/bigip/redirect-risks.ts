@@ -16,7 +16,11 @@ import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { isDefaultEntry } from '../../traffic/routing/forwarding-table.ts';
 import { createSameNodePredicate } from '../../traffic/routing/next-hops.ts';
-import { type ResolvedAddress, Resolver } from '../../traffic/routing/resolver.ts';
+import {
+  getResolver,
+  type ResolvedAddress,
+  type Resolver,
+} from '../../traffic/routing/resolver.ts';
 import { collectLeasedNetworks, isRouteTaggedFor } from '../../traffic/site-objects.ts';
 import type { BigipRisk, PlanImpact } from './plan-impact.ts';
 
@@ -31,8 +35,8 @@ export function assessRedirectedMembers(impact: PlanImpact): BigipRisk[] {
 
   const { routeDomain } = resolveDeviceNames(bigip);
   const podSubnets = collectLeasedNetworks(nodes, routeDomain);
-  const resolverBefore = new Resolver(before);
-  const resolverAfter = new Resolver(after);
+  const resolverBefore = getResolver(before);
+  const resolverAfter = getResolver(after);
   const redirected = scopeToRouteDomain(before, routeDomain).members.flatMap((member) => {
     if (membersBehindWiderRoutes.has(member) || isMarkedDown(member)) return [];
     const oldTarget = findGatewayRoute(member, resolverBefore);
@@ -62,8 +66,8 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   if (!moves.some(({ from, to }) => from !== null && to === null)) return [];
 
   const { routeDomain } = resolveDeviceNames(bigip);
-  const resolverBefore = new Resolver(before);
-  const resolverAfter = new Resolver(after);
+  const resolverBefore = getResolver(before);
+  const resolverAfter = getResolver(after);
   const abandoned = scopeToRouteDomain(before, routeDomain).members.filter(
     (member) =>
       provesPath(member) &&

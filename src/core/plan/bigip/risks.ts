@@ -1,12 +1,12 @@
 import { groupBy } from '../../../util/group-by.ts';
 import { formatSubnet, parseAddress } from '../../../util/net/address.ts';
+import { once } from '../../../util/once.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import {
   parseBigipSubnet,
   stripRouteDomain,
   stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -92,13 +92,13 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
       .map(({ path }) => path),
   );
   const leasedNetworks = collectLeasedNetworks(nodes, routeDomain);
-  const tableAfter = new ForwardingTable(
-    { ...after, routes: listOwnedRoutes(after, site) as DeviceState['routes'] },
-    routeDomain,
+  const getTableAfter = once(
+    () => new ForwardingTable({ ...after, routes: listOwnedRoutes(after, site) }, routeDomain),
   );
   const isLost = ({ path, network }: Named<StaticRoute>) => {
+    if (remainingPaths.has(path)) return false;
     const baseAddress = parseAddress(stripRouteDomainAndMask(network));
-    const fallback = baseAddress && tableAfter.lookup(baseAddress);
+    const fallback = baseAddress && getTableAfter().lookup(baseAddress);
     // Another route or self IP may take over the deleted route's traffic. A self IP with a shorter prefix does not count, because
     // it reaches only the pods for which CIS has written ARP entries.
     const isReplaced =
@@ -106,7 +106,7 @@ function assessDeletedRoutes(impact: PlanImpact): BigipRisk[] {
         ? !fallback.object.blackhole
         : fallback && getPrefixLength(fallback.object.address) >= getPrefixLength(network);
     // A temporary route, to part of a node's subnet, is not stale. `assessLostReachability` checks whether that node stays reachable.
-    return !remainingPaths.has(path) && !isReplaced && isStaleRoute({ network }, leasedNetworks);
+    return !isReplaced && isStaleRoute({ network }, leasedNetworks);
   };
 
   const activeMembers = before.members.filter(mayCarryTraffic);

@@ -4,7 +4,7 @@
 import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 
 /** A change in where a network's traffic goes: its route is created or deleted, or gets another node or VTEP MAC as its target. */
 export interface RouteMove {
@@ -21,7 +21,7 @@ export interface RouteMove {
 /** Lists the networks whose route leads somewhere else after a plan. */
 export function listRouteMoves(before: DeviceState, after: DeviceState): RouteMove[] {
   const indexTargets = (device: DeviceState) => {
-    const resolver = new Resolver(device);
+    const resolver = getResolver(device);
     return new Map(device.routes.map((route) => [route.network, resolver.resolveRoute(route)]));
   };
   const oldTargets = indexTargets(before);
@@ -53,7 +53,7 @@ export function classifyNewRoutes(
   const creations = moves.filter(({ isNew }) => isNew);
   if (creations.length === 0) return { covered, uncovered };
 
-  const resolver = new Resolver(before);
+  const resolver = getResolver(before);
   const table = resolver.getTable(routeDomain);
   // No traffic is diverted if the old route drops packets, or leads into the site's own tunnel and so to the same nodes.
   // A missing ARP entry does not prove a drop, because the entries of other partitions are not read.

@@ -29,7 +29,7 @@ import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
 import { leadsToNode } from '../../traffic/routing/next-hops.ts';
 import { isReached, type Reachability } from '../../traffic/routing/reachability.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../../traffic/site-objects.ts';
 import { Traffic } from '../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../options.ts';
@@ -358,7 +358,7 @@ export class SourceEvidence {
   private compareRoutesWithLeases(): ComparedRoute[] {
     const { site } = this.input;
     const device = this.scopedDevice;
-    const resolver = new Resolver(device);
+    const resolver = getResolver(device);
     const formerAddresses = this.cluster.leaseEvents?.formerAddresses ?? new Map();
     const traceBySubnet = new Map(this.traces.map((trace) => [formatSubnet(trace.subnet), trace]));
     const knownSubnets = new Set([...traceBySubnet.keys(), ...formerAddresses.keys()]);

@@ -18,8 +18,9 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import { isUntested, provesPath } from '../../traffic/member-state.ts';
 import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
-import { type ForwardingEntry, ForwardingTable } from '../../traffic/routing/forwarding-table.ts';
+import type { ForwardingEntry } from '../../traffic/routing/forwarding-table.ts';
 import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { assessDivertedForeignMembers } from './foreign-member-risks.ts';
 import { formatRouteWithNextHop } from './path-wording.ts';
@@ -43,7 +44,7 @@ export function assessWiderRouteTakeovers(
   const { bigip, device: before } = traffic;
   if (before === after || coveredSubnets.length === 0) return { risks: [], findings: [] };
   const { routeDomain } = resolveDeviceNames(bigip);
-  const tableAfter = new ForwardingTable(after, routeDomain);
+  const tableAfter = getResolver(after).getTable(routeDomain);
   const listSourcesBefore = createSourceAddressLookup(before, routeDomain);
   const listSourcesAfter = createSourceAddressLookup(after, routeDomain);
 
@@ -129,7 +130,7 @@ function listActiveMembers({ route, members }: MovedSubnet): readonly PoolMember
  * the self IPs on the VLAN or tunnel through which the packets leave.
  */
 export function createSourceAddressLookup(device: DeviceState, routeDomain: number) {
-  const table = new ForwardingTable(device, routeDomain);
+  const table = getResolver(device).getTable(routeDomain);
   const { selfIps } = scopeToRouteDomain(device, routeDomain);
   return (entry: ForwardingEntry, family: Family): readonly string[] => {
     const gateway =

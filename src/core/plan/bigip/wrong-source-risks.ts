@@ -15,7 +15,7 @@ import type { FdbRecord, StaticRoute } from '../../model/bigip/objects.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
 import { createSameNodePredicate, leadsToNode } from '../../traffic/routing/next-hops.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver } from '../../traffic/routing/resolver.ts';
 import {
   listOwnedFdbRecords,
   listOwnedRoutes,
@@ -119,7 +119,7 @@ export function assessDeletedFdbRecords(impact: PlanImpact): BigipRisk[] {
   const lostRecords = ownedRecords.filter(({ endpoint }) => !remainingEndpoints.has(endpoint));
   if (!isMajority(lostRecords) || tunnel === null) return [];
 
-  const resolver = new Resolver(before);
+  const resolver = getResolver(before);
   const routesByMac = groupBy(
     listOwnedRoutes(before, site),
     (route) => resolver.resolveRoute(route).vtepMac,

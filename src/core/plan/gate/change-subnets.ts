@@ -2,6 +2,7 @@
 // ARP entry resolves the next hop of a route, and an FDB record resolves the MAC of an ARP entry.
 
 import { groupBy } from '../../../util/group-by.ts';
+import { createOverlapTest, type FamilyRange, parseRange } from '../../../util/net/overlap.ts';
 import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { applyAttributes } from '../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -72,11 +73,17 @@ export function selectOverlappingSubnets(
   subnets: ReadonlySet<string>,
   objects: ReadonlySet<string>,
 ): ReadonlySet<string> {
-  const inside = [...subnets].filter(
-    (network) => objects.has(network) || findEnclosingNetwork({ network }, objects) !== null,
-  );
+  const overlapsObject = createOverlapTest([...objects].map(parseNetworkRange));
+  const isInsideObject = (network: string) =>
+    overlapsObject(parseNetworkRange(network)) &&
+    findEnclosingNetwork({ network }, objects) !== null;
+  const inside = [...subnets].filter((network) => objects.has(network) || isInsideObject(network));
   const enclosing = [...objects]
     .filter((network) => !subnets.has(network))
     .flatMap((network) => findEnclosingNetwork({ network }, subnets) ?? []);
   return new Set([...inside, ...enclosing]);
+}
+
+function parseNetworkRange(network: string): FamilyRange | null {
+  return parseRange(stripRouteDomain(network));
 }

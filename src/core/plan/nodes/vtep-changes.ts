@@ -14,7 +14,7 @@ import { getKnownNodes, getObservedDevice, type ObservedState } from '../../mode
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { provesPath } from '../../traffic/member-state.ts';
-import { Resolver } from '../../traffic/routing/resolver.ts';
+import { getResolver, type Resolver } from '../../traffic/routing/resolver.ts';
 import { matchManagedNodesToLeases } from './annotations.ts';
 
 /** A Node whose annotations name another VTEP MAC or address than its lease does. */
@@ -83,7 +83,7 @@ export function findLiveMemberPerNode(
   bigip: TunnelBigIp,
   device: DeviceState,
 ): ReadonlyMap<string, PoolMember> {
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const changesOfUsedVteps = changes.filter(({ annotated, leased }) => {
     const endpoint = resolver.findEndpoint(annotated.mac);
     const isInFdb = endpoint !== null && endpoint === (annotated.publicIP ?? endpoint);

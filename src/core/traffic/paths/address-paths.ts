@@ -5,7 +5,7 @@ import { appendRouteDomain } from '../../model/bigip/addresses.ts';
 import { mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { toCanonicalIP } from '../pools/service-index.ts';
-import { type ResolvedAddress, Resolver } from '../routing/resolver.ts';
+import { getResolver, type ResolvedAddress } from '../routing/resolver.ts';
 import { decidePathStatus, type Passage } from './path-state.ts';
 import type { Destination, PathInput } from './paths.ts';
 
@@ -24,7 +24,7 @@ export function evaluateAddressPaths({
   scale,
   members,
 }: PathInput): AddressPath[] {
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const { routeDomain } = resolveDeviceNames(bigip);
   const nodeMembers = members.filter(({ kind }) => kind === 'node');
   const membersByAddress = groupBy(nodeMembers, ({ address }) => toCanonicalIP(address));

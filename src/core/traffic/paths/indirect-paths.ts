@@ -18,8 +18,9 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { isMarkedDown, provesPath } from '../member-state.ts';
 import { groupMembersBySubnet } from '../members-by-subnet.ts';
-import { ForwardingTable, wouldLearnedRouteTakePrecedence } from '../routing/forwarding-table.ts';
+import { wouldLearnedRouteTakePrecedence } from '../routing/forwarding-table.ts';
 import type { IndirectPath } from '../routing/reachability.ts';
+import { getResolver } from '../routing/resolver.ts';
 import { findSubnetsBehindWiderRoutes } from './wider-routes.ts';
 
 /** A pod subnet without a route of its own, with the path that may carry its traffic. */
@@ -78,7 +79,7 @@ function listSubnetsLeftToRoutingProtocols(
   const routingProtocols = listRoutingProtocols(device, routeDomain) ?? [];
   if (routingProtocols.length === 0) return [];
 
-  const table = new ForwardingTable(device, routeDomain);
+  const table = getResolver(device).getTable(routeDomain);
   const hasNoStaticRoute = (subnet: Subnet) =>
     table
       .sampleAddresses(subnet)

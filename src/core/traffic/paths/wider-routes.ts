@@ -18,7 +18,7 @@ import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.t
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { groupMembersBySubnet } from '../members-by-subnet.ts';
-import { ForwardingTable } from '../routing/forwarding-table.ts';
+import { getResolver } from '../routing/resolver.ts';
 import { listOwnedRoutes } from '../site-objects.ts';
 
 /** A pod subnet to which a BIG-IP currently forwards packets through a wider route. */
@@ -51,7 +51,7 @@ export function findSubnetsBehindWiderRoutes(
   if (foreignRoutes.size === 0) return [];
 
   const { routeDomain } = resolveDeviceNames(bigip);
-  const table = new ForwardingTable(device, routeDomain);
+  const table = getResolver(device).getTable(routeDomain);
   const findWiderRoute = (address: Address, subnet: Subnet) => {
     const entry = table.lookup(address);
     if (entry?.kind !== 'route' || !foreignRoutes.has(entry.object)) return null;

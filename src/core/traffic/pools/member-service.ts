@@ -11,7 +11,7 @@ import {
 } from '../member-state.ts';
 import type { AddressPath } from '../paths/address-paths.ts';
 import { createUntestedCarrierLookup } from '../paths/untested-paths.ts';
-import { Resolver } from '../routing/resolver.ts';
+import { getResolver, type Resolver } from '../routing/resolver.ts';
 import type { Traffic } from '../traffic.ts';
 import { listDownNodes } from '../traffic.ts';
 import { createEvidenceLookup, type MemberEvidence } from './member-evidence.ts';
@@ -89,7 +89,7 @@ export class MemberEvaluator {
     this.#poolsOnClosedPort = new Set(
       traffic.clusterPools.filter((pool) => usesClosedPort(pool, traffic)).map(({ path }) => path),
     );
-    this.#resolver = new Resolver(traffic.device);
+    this.#resolver = getResolver(traffic.device);
 
     // A single pod that is down does not condemn its node, because the pod itself may be broken.
     const downNodes = listDownNodes(traffic).filter(({ evidence }) =>

@@ -24,7 +24,7 @@ import { provesPath } from '../member-state.ts';
 import { isDefaultEntry } from '../routing/forwarding-table.ts';
 import { PacketTracer } from '../routing/packet-tracer.ts';
 import { isReached, type Reachability } from '../routing/reachability.ts';
-import { Resolver } from '../routing/resolver.ts';
+import { getResolver, type Resolver } from '../routing/resolver.ts';
 import { listOwnedRoutes } from '../site-objects.ts';
 import { toCanonicalIP } from './service-index.ts';
 
@@ -84,7 +84,7 @@ export class PoolOwnershipRules {
     readonly multiClusterScopes: ReadonlyMap<string, PoolScope>,
   ) {
     this.#routeDomain = resolveDeviceNames(bigip).routeDomain;
-    this.#resolver = new Resolver(device);
+    this.#resolver = getResolver(device);
     this.#siteRoutes = new Set(listOwnedRoutes(device, cluster.site));
   }
 

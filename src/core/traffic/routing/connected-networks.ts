@@ -10,6 +10,7 @@ import {
   formatSubnet,
   subnetRange,
 } from '../../../util/net/address.ts';
+import { oncePerObjectAndSettings } from '../../../util/once-per-object.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { isInNodeStatus, listLeaseNodeAddresses } from '../../leases/node-addresses.ts';
@@ -49,7 +50,24 @@ export function listConnectedNetworks({
 
 type AddressRanges = readonly (AddressRange & { readonly family: Family })[];
 
-type DeviceNetworking = Pick<DeviceState, 'selfIps' | 'routes' | 'tunnel' | 'otherTunnels'>;
+export type DeviceNetworking = Pick<DeviceState, 'selfIps' | 'routes' | 'tunnel' | 'otherTunnels'>;
+
+/** Returns the index of the leases for a BIG-IP. It stays the same while only the BIG-IP's routes to gateways change. */
+export function getNodeAddressIndex(
+  leases: readonly Lease[],
+  bigip: BigIp,
+  site: Site,
+  device: DeviceNetworking,
+): NodeAddressIndex {
+  const networkGroups = groupConnectedNetworksByPreference(bigip, site, device);
+  // Duplicate addresses are not tracked for leases in etcd, where one node may have two leases until the older one expires.
+  return indexNodeAddresses(storesSubnetsInKubernetes(site) ? leases : [], networkGroups);
+}
+
+const indexNodeAddresses = oncePerObjectAndSettings(
+  (leases: readonly Lease[], networkGroups: readonly AddressRanges[] | null) =>
+    new NodeAddressIndex(leases, networkGroups),
+);
 
 /** Finds the addresses of nodes in a BIG-IP's connected networks, and the nodes that share an address. */
 export class NodeAddressIndex {
@@ -60,11 +78,8 @@ export class NodeAddressIndex {
   /** The Nodes whose flanneld selected each address as its public IP at startup. */
   readonly #nodesByFlannelAddress = new Map<string, string[]>();
 
-  constructor(leases: readonly Lease[], bigip: BigIp, site: Site, device: DeviceNetworking) {
-    this.#networkGroups = groupConnectedNetworksByPreference(bigip, site, device);
-    // Duplicate addresses are not tracked for leases in etcd, where one node may have two leases until the older one expires.
-    if (!storesSubnetsInKubernetes(site)) return;
-
+  constructor(leases: readonly Lease[], networkGroups: readonly AddressRanges[] | null) {
+    this.#networkGroups = networkGroups;
     for (const lease of leases) {
       const addresses = [
         ...this.listOnLinkAddresses(lease, 4),

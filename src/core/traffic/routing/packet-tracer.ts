@@ -32,7 +32,7 @@ import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { mayCarryTraffic } from '../member-state.ts';
 import { isRouteTaggedFor } from '../site-objects.ts';
-import { NodeAddressIndex } from './connected-networks.ts';
+import { getNodeAddressIndex, type NodeAddressIndex } from './connected-networks.ts';
 import type { ForwardingEntry, ForwardingTable } from './forwarding-table.ts';
 import { wouldLearnedRouteTakePrecedence } from './forwarding-table.ts';
 import { listDeclaredNextHops } from './next-hops.ts';
@@ -43,7 +43,7 @@ import {
   NO_ROUTE,
   type Reachability,
 } from './reachability.ts';
-import { Resolver } from './resolver.ts';
+import { getResolver, type Resolver } from './resolver.ts';
 
 type Trace = Omit<Reachability, 'lease' | 'subnet'>;
 
@@ -67,10 +67,10 @@ export class PacketTracer {
     readonly readyDownPods: ReadonlySet<string> = new Set(),
   ) {
     const { routeDomain } = resolveDeviceNames(bigip);
-    this.#resolver = new Resolver(device);
+    this.#resolver = getResolver(device);
     this.#routeDomain = routeDomain;
     this.#table = this.#resolver.getTable(routeDomain);
-    this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
+    this.#nodeAddresses = getNodeAddressIndex(leases, bigip, site, device);
   }
 
   /** Returns the pod IPs of each node, from the ARP entries of CIS and from the pool members that are ready or not marked down. */
@@ -99,6 +99,9 @@ export class PacketTracer {
     const traces = this.#table
       .sampleAddresses(subnet)
       .map((address) => this.traceAddress(lease, subnet, address, indirectPath));
+    const [onlyTrace, secondTrace] = traces;
+    if (onlyTrace && !secondTrace) return { lease, subnet: leasedSubnet, ...onlyTrace };
+
     const [worst] = ['none', 'some', 'listed', 'all'].flatMap(
       (level) => traces.find(({ reaches }) => reaches === level) ?? [],
     );

@@ -46,9 +46,32 @@ const NO_EGRESS: Egress = {
   target: null,
 };
 
+type ForwardingState = Pick<DeviceState, 'routes' | 'selfIps' | 'arp' | 'fdb' | 'tunnel'>;
+
+const latestByRoutes = new WeakMap<
+  DeviceState['routes'],
+  { readonly state: ForwardingState; readonly resolver: Resolver }
+>();
+
+/** Returns the resolver of a device. Indexing thousands of routes is slow, so all devices that have the same objects share one. */
+export function getResolver({ routes, selfIps, arp, fdb, tunnel }: ForwardingState): Resolver {
+  const latest = latestByRoutes.get(routes);
+  const isCurrent =
+    latest?.state.selfIps === selfIps &&
+    latest.state.arp === arp &&
+    latest.state.fdb === fdb &&
+    latest.state.tunnel === tunnel;
+  if (isCurrent) return latest.resolver;
+
+  const state = { routes, selfIps, arp, fdb, tunnel };
+  const resolver = new Resolver(state);
+  latestByRoutes.set(routes, { state, resolver });
+  return resolver;
+}
+
 /** Tells where one BIG-IP sends packets. Each lookup stays within the route domain of the address that it is given. */
 export class Resolver {
-  readonly #device: DeviceState;
+  readonly #tunnel: DeviceState['tunnel'];
   readonly #arpEntryByAddress: ReadonlyMap<string, Named<ArpEntry>>;
   readonly #endpointByMac: ReadonlyMap<string, string>;
   readonly #routesByRouteDomain: ReadonlyMap<number, DeviceState['routes']>;
@@ -57,8 +80,8 @@ export class Resolver {
   /** Many addresses share one route, so each gateway is resolved once. */
   readonly #egressByGateway = new Map<string, Egress>();
 
-  constructor(device: DeviceState) {
-    this.#device = device;
+  constructor(device: ForwardingState) {
+    this.#tunnel = device.tunnel;
     this.#arpEntryByAddress = new Map(
       device.arp.map((entry) => [toArpKey(entry.ipAddress), entry]),
     );
@@ -137,7 +160,7 @@ export class Resolver {
   }
 
   private resolveNextHop(nextHop: string, link: ForwardingEntry | null): Egress {
-    const { tunnel } = this.#device;
+    const tunnel = this.#tunnel;
     const arpEntry = this.findArpEntry(nextHop);
     const isInTunnel = link !== null && tunnel !== null && getInterfacePath(link) === tunnel.path;
     const firstHop = { ...NO_EGRESS, link, isInTunnel, arpEntry };

@@ -3,7 +3,6 @@ import { createDiagnoser } from '../../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../../src/commands/watch/page.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
-import { runAllSteps } from '../../../../src/util/steps.ts';
 import { flannelNode, member, observeCluster, routeTo } from '../doctor/pure/node-cluster.ts';
 
 function renderAfter(...devices: Partial<DeviceState>[]): string {
@@ -15,7 +14,7 @@ function renderAfter(...devices: Partial<DeviceState>[]): string {
       device: { routes: [routeTo(11)], ...device },
       observed: { serviceSlices: [] },
     });
-    const diagnosis = runAllSteps(diagnoser.diagnose(site, observed));
+    const diagnosis = diagnoser.diagnose(site, observed);
     diagnoser.remember(diagnosis);
     page.update(diagnosis, []);
   }
@@ -42,7 +41,7 @@ it('does not recommend apply for missing routes that CIS maintains', () => {
     device: { routes: [], members: [member('10.244.11.5', 'down')] },
     observed: { cisDeployments: [cis] },
   });
-  const { checks } = runAllSteps(createDiagnoser(String, systemClock).diagnose(site, observed));
+  const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed);
 
   const failure = JSON.stringify(checks.find(({ id }) => id === 'bigip-routes'));
   expect(failure).toContain('CIS maintains');
@@ -52,9 +51,7 @@ it('does not recommend apply for missing routes that CIS maintains', () => {
 it('recommends apply for a missing route, but not during a pause', () => {
   const { site, observed } = observeCluster({ nodes: [flannelNode(11)], device: { routes: [] } });
   const listFixCommands = (isPaused: boolean) => {
-    const { checks } = runAllSteps(
-      createDiagnoser(String, systemClock).diagnose(site, observed, isPaused),
-    );
+    const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed, isPaused);
     return checks.flatMap(({ remediation }) => remediation?.commands ?? []);
   };
 

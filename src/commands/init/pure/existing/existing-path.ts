@@ -17,7 +17,7 @@ import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../../../../core/model/bigip/objects.ts';
 import { provesPath } from '../../../../core/traffic/member-state.ts';
-import { Resolver } from '../../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { addressToString } from '../../../../util/net/address.ts';
 
@@ -160,7 +160,7 @@ function findLeaseOfBigip(leases: readonly Lease[], bigipAddresses: readonly str
 }
 
 function listRoutesThroughTunnel(device: DeviceState, tunnel: Named<Tunnel>) {
-  const resolver = new Resolver({ ...device, tunnel });
+  const resolver = getResolver({ ...device, tunnel });
   return device.routes.filter((route) => resolver.resolveRoute(route).isInTunnel);
 }
 

@@ -6,7 +6,7 @@ import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { collectClusterNextHops, findNextHopSource } from '../../../traffic/routing/next-hops.ts';
-import { Resolver } from '../../../traffic/routing/resolver.ts';
+import { getResolver } from '../../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import type { DeviceStep } from '../step.ts';
@@ -47,7 +47,7 @@ function describeRoutesContradictingNodes(
   observed: Pick<ObservedState, 'nodes'>,
 ): string | null {
   const { bigip, site, device, leases } = input;
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const routes = listOwnedRoutes(device, site);
   const targets = routes.flatMap((route) => resolver.resolveRoute(route).target ?? []);
 

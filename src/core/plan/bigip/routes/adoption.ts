@@ -10,7 +10,7 @@ import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { findEnclosingNetwork, groupTemporaryRoutes } from '../../../traffic/route-subnets.ts';
 import { collectClusterNextHops } from '../../../traffic/routing/next-hops.ts';
-import { Resolver } from '../../../traffic/routing/resolver.ts';
+import { getResolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
   isAdoptableRoute,
@@ -43,7 +43,7 @@ export function findRoutesOfOtherCluster(
   if (manualRoutes.length === 0 && temporaryRoutes.size === 0) return [];
 
   const nodeAddresses = collectClusterNextHops(input, observed);
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const leadsToCluster = (route: DeviceRoute) => nodeAddresses.has(resolver.identifyNode(route));
   if (manualRoutes.some(leadsToCluster)) return [];
 

@@ -19,8 +19,10 @@ import type { Finding } from '../../../model/finding.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestGatewayEdit, suggestSiteEdit } from '../../../site/snippets.ts';
 import {
+  type DeviceNetworking,
+  getNodeAddressIndex,
   NODE_NETWORK_PREFIX_LENGTHS,
-  NodeAddressIndex,
+  type NodeAddressIndex,
   selectAddressesInNetworks,
 } from '../../../traffic/routing/connected-networks.ts';
 import type { OffLinkNode } from './off-link-nodes.ts';
@@ -52,9 +54,9 @@ export class GatewayFinder {
     leases: readonly Lease[],
     readonly bigip: RoutedBigIp,
     readonly site: Site,
-    device: ConstructorParameters<typeof NodeAddressIndex>[3],
+    device: DeviceNetworking,
   ) {
-    this.#nodeAddresses = new NodeAddressIndex(leases, bigip, site, device);
+    this.#nodeAddresses = getNodeAddressIndex(leases, bigip, site, device);
     this.#leftoverNames = collectLeftoverNames(leases);
   }
 

@@ -13,7 +13,7 @@ import { provesPath } from '../../../traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../../traffic/members-by-subnet.ts';
 import { isInSiteNetwork, isStaleRoute } from '../../../traffic/route-subnets.ts';
 import { collectClusterNextHops } from '../../../traffic/routing/next-hops.ts';
-import { Resolver } from '../../../traffic/routing/resolver.ts';
+import { getResolver } from '../../../traffic/routing/resolver.ts';
 import {
   collectLeasedNetworks,
   findRouteSite,
@@ -33,7 +33,7 @@ export interface RoutedSite {
 /** Lists the sites that are named in the descriptions of a BIG-IP's routes. */
 export function listSitesWithRoutes(device: DeviceState): readonly RoutedSite[] {
   const routesBySite = groupBy(device.routes, (route) => findRouteSite(route) ?? '');
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   return [...routesBySite]
     .filter(([name]) => name !== '')
     .map(([name, routes]) => ({
@@ -82,8 +82,10 @@ export function disownRoutesOfSameNamedSite(
       : entry,
   );
 
+  const isUnchanged =
+    foreignRoutes.size === 0 && arp.every((entry, index) => entry === device.arp[index]);
   return {
-    device: { ...device, routes, arp },
+    device: isUnchanged ? device : { ...device, routes, arp },
     findings: [
       ...outsideRoutes.map((route) => createRouteOutsideClusterCidrWarning(route, site)),
       ...routesInUse.map((route) => createRouteInUseWarning(route, site)),
@@ -100,7 +102,7 @@ function findRoutesServingUnknownNodes(
   if (routes.length === 0) return [];
   const { device } = input;
   const nodeAddresses = collectClusterNextHops(input, observed);
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const suspectRoutes = routes.filter((route) => !nodeAddresses.has(resolver.identifyNode(route)));
 
   const healthyMembers = device.members.filter(provesPath);

@@ -27,7 +27,7 @@ import { type Finding, liveError, liveWarning } from '../../../model/finding.ts'
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { canRunWatch } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
-import { Resolver } from '../../../traffic/routing/resolver.ts';
+import { getResolver } from '../../../traffic/routing/resolver.ts';
 import { findRouteSite, formatOwnerTag } from '../../../traffic/site-objects.ts';
 import { adviseOnSharedSubnet } from '../../nodes/shared-subnet.ts';
 import type { DevicePlanInput } from '../../options.ts';
@@ -124,7 +124,7 @@ export function createStaleRouteWarnings(
     filterPodLeases(leases ?? [], site),
     site,
   );
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
 
   return routes.map((route) => {
     const message = `No ${ownerOfSubnet} ${route.network}, so the route to that subnet is stale and will be deleted.`;

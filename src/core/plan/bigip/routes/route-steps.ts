@@ -85,7 +85,9 @@ export function chooseNetworkRoutes(
   if (hasForeignRoute || mustStay)
     return { ...current, parts: buildTemporaryRoutes(desired, current.parts, options) };
   if (!receivesRoutesBySync) {
-    const route = isInPlace ? applyAttributes(existing, { gateway: desired.gateway }) : desired;
+    if (!isInPlace) return { whole: [desired], parts: [] };
+    const { gateway } = desired;
+    const route = existing.gateway === gateway ? existing : applyAttributes(existing, { gateway });
     return { whole: [route], parts: [] };
   }
 

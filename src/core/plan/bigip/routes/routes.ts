@@ -377,18 +377,17 @@ function planRoutesOfNetwork(
     chooseNetworkRoutes(desired, current, hasForeignRoute, { ...options, ...overrides });
   const result = chooseNetworkRoutes(desired, current, hasForeignRoute, options);
   const resultWithPeer = options.canMoveRoutes ? result : chooseWith({ canMoveRoutes: true });
-  const resultWithoutSync = options.receivesRoutesBySync
-    ? chooseWith({ receivesRoutesBySync: false })
-    : current;
+  const planStepsWithoutSync = () => {
+    const next = chooseWith({ receivesRoutesBySync: false });
+    return planRouteSteps([{ wanted: desired, now: current, next }], options);
+  };
 
   return {
     wanted: desired,
     now: current,
     next: result,
     isWaitingForPeer: resultWithPeer.whole[0]?.path !== result.whole[0]?.path,
-    isWaitingForSync:
-      planRouteSteps([{ wanted: desired, now: current, next: resultWithoutSync }], options).length >
-      0,
+    isWaitingForSync: options.receivesRoutesBySync && planStepsWithoutSync().length > 0,
   };
 }
 

@@ -1,14 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { ChangeExplainer } from '../../../../../src/commands/watch/changes/change-explainer.ts';
 import { describeChange } from '../../../../../src/commands/watch/changes/describe-change.ts';
-import { recordHolders } from '../../../../../src/commands/watch/ledger/holders.ts';
-import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
+import { SubnetHolders } from '../../../../../src/commands/watch/ledger/holders.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { Change } from '../../../../../src/core/model/change.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { buildDeviceStep, stepToChange } from '../../../../../src/core/plan/bigip/step.ts';
-import { FakeClock } from '../../../../support/fake-clock.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 import {
   buildClusterSite,
@@ -31,12 +29,12 @@ const updateRoute = (from: number, to: number) =>
   buildChange('route', ROUTE, { gateway: `10.1.10.${from}` }, { gateway: `10.1.10.${to}` });
 
 function showState(explainer: ChangeExplainer, observed: ObservedState): void {
-  recordHolders(explainer.ledger, observed);
+  explainer.holders.recordState(observed);
   explainer.update(observed);
 }
 
 function startExplainer(nodes: readonly KubeNode[], device: Partial<DeviceState> = {}) {
-  const explainer = new ChangeExplainer(new Ledger(buildClusterSite(), new FakeClock()));
+  const explainer = new ChangeExplainer(new SubnetHolders(buildClusterSite()));
   const observe = (nodes: readonly KubeNode[], device: Partial<DeviceState> = {}) =>
     showState(explainer, observeCluster({ nodes, device }).observed);
   const describeAll = (...changes: Change[]) =>
@@ -116,9 +114,7 @@ it('explains the deletion of a route that overrides a part of a pod subnet', () 
 describe('with leases in etcd', () => {
   /** Shows the explainer each version of the lease of 10.244.11.0/24, given by the last number of its address, and explains a change. */
   function explain(addresses: readonly number[], nodes: readonly KubeNode[], change: Change) {
-    const explainer = new ChangeExplainer(
-      new Ledger(buildSite({ bigips: [ROUTED_BIGIP] }), new FakeClock()),
-    );
+    const explainer = new ChangeExplainer(new SubnetHolders(buildSite({ bigips: [ROUTED_BIGIP] })));
     const routes = change.action === 'create' ? [] : [routeTo(11)];
     for (const address of addresses) {
       const lease = node(11);

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
-import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
-import { recordLeases } from '../../../../../src/commands/watch/ledger/origins.ts';
+import { LeaseOrigins } from '../../../../../src/commands/watch/ledger/origins.ts';
 import { decodeSnapshot } from '../../../../../src/core/flannel/snapshot.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
@@ -8,7 +7,7 @@ import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 const toLeases = (...leases: ReturnType<typeof node>[]) => buildSnapshot({ leases }).leases;
 const moved = (subnet: number, host: number) => node(subnet, { PublicIP: `10.1.10.${host}` });
 
-function listFormerIps({ events }: Ledger) {
+function listFormerIps({ events }: LeaseOrigins) {
   const entries = [...events.formerAddresses].map(([subnet, addresses]) => [
     subnet,
     [...addresses].filter((address) => address.includes('.')),
@@ -17,27 +16,27 @@ function listFormerIps({ events }: Ledger) {
 }
 
 it('remembers every address that a subnet had, also after its node has left', () => {
-  const ledger = new Ledger(buildSite(), new FakeClock());
-  recordLeases(ledger, 'event', toLeases(node(21), node(22)), toLeases(moved(21, 121), node(22)));
-  recordLeases(ledger, 'event', toLeases(moved(21, 121), node(22)), toLeases(node(22)));
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
+  origins.recordLeases('event', toLeases(node(21), node(22)), toLeases(moved(21, 121), node(22)));
+  origins.recordLeases('event', toLeases(moved(21, 121), node(22)), toLeases(node(22)));
 
-  expect(listFormerIps(ledger)).toEqual({ '10.244.21.0/24': ['10.1.10.21', '10.1.10.121'] });
+  expect(listFormerIps(origins)).toEqual({ '10.244.21.0/24': ['10.1.10.21', '10.1.10.121'] });
 });
 
 it('counts a subnet as new only when it is leased for the first time', () => {
-  const ledger = new Ledger(buildSite(), new FakeClock());
-  recordLeases(ledger, 'event', toLeases(node(21)), []);
-  recordLeases(ledger, 'event', [], toLeases(moved(21, 121), node(22)));
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
+  origins.recordLeases('event', toLeases(node(21)), []);
+  origins.recordLeases('event', [], toLeases(moved(21, 121), node(22)));
 
-  expect([...ledger.events.newSubnets]).toEqual(['10.244.22.0/24']);
+  expect([...origins.events.newSubnets]).toEqual(['10.244.22.0/24']);
 });
 
 it('does not count a subnet as new if an unchanged lease already has it', () => {
-  const ledger = new Ledger(buildSite(), new FakeClock());
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
   const known = toLeases(node(21));
-  recordLeases(ledger, 'event', known, [...known, ...toLeases(moved(21, 121))]);
+  origins.recordLeases('event', known, [...known, ...toLeases(moved(21, 121))]);
 
-  expect(ledger.events.newSubnets.size).toBe(0);
+  expect(origins.events.newSubnets.size).toBe(0);
 });
 
 it('gets an unchanged lease as the same object, also after an earlier key was deleted', () => {
@@ -48,19 +47,19 @@ it('gets an unchanged lease as the same object, also after an earlier key was de
 });
 
 it('keeps the history if a list shows the known leases', () => {
-  const ledger = new Ledger(buildSite(), new FakeClock());
-  recordLeases(ledger, 'event', toLeases(node(21), node(22)), toLeases(node(22)));
-  recordLeases(ledger, 'list', toLeases(node(22)), toLeases(node(22)));
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
+  origins.recordLeases('event', toLeases(node(21), node(22)), toLeases(node(22)));
+  origins.recordLeases('list', toLeases(node(22)), toLeases(node(22)));
 
-  expect(listFormerIps(ledger)).toEqual({ '10.244.21.0/24': ['10.1.10.21'] });
+  expect(listFormerIps(origins)).toEqual({ '10.244.21.0/24': ['10.1.10.21'] });
 });
 
 it('keeps only the history of unchanged leases if a list differs', () => {
-  const ledger = new Ledger(buildSite(), new FakeClock());
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
   const known = toLeases(moved(21, 121), moved(22, 122), node(24));
-  recordLeases(ledger, 'event', toLeases(node(21), node(22), node(23)), known);
-  recordLeases(ledger, 'list', known, toLeases(moved(21, 121), moved(22, 222), node(24)));
+  origins.recordLeases('event', toLeases(node(21), node(22), node(23)), known);
+  origins.recordLeases('list', known, toLeases(moved(21, 121), moved(22, 222), node(24)));
 
-  expect(listFormerIps(ledger)).toEqual({ '10.244.21.0/24': ['10.1.10.21'] });
-  expect(ledger.events.newSubnets.size).toBe(0);
+  expect(listFormerIps(origins)).toEqual({ '10.244.21.0/24': ['10.1.10.21'] });
+  expect(origins.events.newSubnets.size).toBe(0);
 });

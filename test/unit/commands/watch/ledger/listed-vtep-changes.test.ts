@@ -1,10 +1,5 @@
 import { expect, it } from 'vitest';
-import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
-import {
-  recordLeases,
-  recordNodes,
-  recordVtepChanges,
-} from '../../../../../src/commands/watch/ledger/origins.ts';
+import { LeaseOrigins } from '../../../../../src/commands/watch/ledger/origins.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 
@@ -19,42 +14,43 @@ const buildChange = (annotated: number, leased: number) => ({
 });
 const CHANGE = buildChange(1, 2);
 
-const listNodes = (ledger: Ledger) => recordNodes(ledger, { kind: 'all', nodes: [] }, new Map());
+const listNodes = (origins: LeaseOrigins) =>
+  origins.recordNodes({ kind: 'all', nodes: [] }, new Map());
 
-function createLedgerAfterList(): Ledger {
-  const ledger = new Ledger(buildSite(), new FakeClock());
-  listNodes(ledger);
-  return ledger;
+function createOriginsAfterList(): LeaseOrigins {
+  const origins = new LeaseOrigins(buildSite(), new FakeClock());
+  listNodes(origins);
+  return origins;
 }
 
 it('selects a difference from a list for as long as it lasts, and calls it new only once', () => {
-  const ledger = createLedgerAfterList();
-  expect(recordVtepChanges(ledger, [CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: true });
-  expect(recordVtepChanges(ledger, [CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: false });
-  listNodes(ledger);
-  expect(recordVtepChanges(ledger, [CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: false });
+  const origins = createOriginsAfterList();
+  expect(origins.recordVtepChanges([CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: true });
+  expect(origins.recordVtepChanges([CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: false });
+  listNodes(origins);
+  expect(origins.recordVtepChanges([CHANGE])).toEqual({ listed: [CHANGE], hasNewChange: false });
 });
 
 it('omits a difference that appears between two lists', () => {
-  const ledger = createLedgerAfterList();
-  recordVtepChanges(ledger, []);
-  expect(recordVtepChanges(ledger, [CHANGE]).listed).toEqual([]);
+  const origins = createOriginsAfterList();
+  origins.recordVtepChanges([]);
+  expect(origins.recordVtepChanges([CHANGE]).listed).toEqual([]);
 });
 
 it.each([
   ['lease', buildChange(1, 3)],
   ['annotation', buildChange(3, 2)],
 ])('drops a difference once an event alters the %s', (_, altered) => {
-  const ledger = createLedgerAfterList();
-  recordVtepChanges(ledger, [CHANGE]);
-  expect(recordVtepChanges(ledger, [altered]).listed).toEqual([]);
+  const origins = createOriginsAfterList();
+  origins.recordVtepChanges([CHANGE]);
+  expect(origins.recordVtepChanges([altered]).listed).toEqual([]);
 });
 
 it('trusts a lease from an event until a list changes that lease', () => {
-  const ledger = createLedgerAfterList();
-  recordLeases(ledger, 'event', buildLeases(1), buildLeases(2));
-  expect(recordVtepChanges(ledger, [CHANGE]).listed).toEqual([]);
+  const origins = createOriginsAfterList();
+  origins.recordLeases('event', buildLeases(1), buildLeases(2));
+  expect(origins.recordVtepChanges([CHANGE]).listed).toEqual([]);
 
-  recordLeases(ledger, 'list', buildLeases(2), buildLeases(1));
-  expect(recordVtepChanges(ledger, [buildChange(2, 1)]).listed).toHaveLength(1);
+  origins.recordLeases('list', buildLeases(2), buildLeases(1));
+  expect(origins.recordVtepChanges([buildChange(2, 1)]).listed).toHaveLength(1);
 });

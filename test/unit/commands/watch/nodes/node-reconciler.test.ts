@@ -3,6 +3,7 @@ import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
 import { ConditionTracker } from '../../../../../src/commands/watch/log.ts';
 import { NodeFeed } from '../../../../../src/commands/watch/nodes/node-feed.ts';
 import { NodeReconciler } from '../../../../../src/commands/watch/nodes/node-reconciler.ts';
+import { ClusterActivity } from '../../../../../src/commands/watch/postponement.ts';
 import type { WatchSession } from '../../../../../src/commands/watch/session.ts';
 import { createWatchMetrics } from '../../../../../src/commands/watch/status/metrics.ts';
 import type { ReconcileTask } from '../../../../../src/commands/watch/writer.ts';
@@ -48,10 +49,10 @@ function start() {
     },
     writer: { runTask },
     lastLeaseChangeAt: 0,
-    leaseVersionAt: 0,
+    activity: new ClusterActivity(clock),
     updateObserved: vi.fn(),
-    onObservedChange: vi.fn(),
   } as unknown as WatchSession;
+  session.activity.recordChange(session.observed);
 
   const nodes = new Map<string, KubeNode>(NUMBERS.map((n) => [`node-${n}`, buildBareNode(n)]));
   const feed = new NodeFeed(session, { name: 'nodes', at: 'cluster' } as KubernetesProvider);
@@ -99,7 +100,7 @@ it('at once copies a lease that appeared during the writes', async () => {
 it('plans at once after a full list, even if the list shows no change', async () => {
   const { session, reconciler, writesByPlan } = start();
   await reconciler.runRound();
-  session.ledger.hasNewList = true;
+  session.ledger.origins.recordNodes({ kind: 'all', nodes: [] }, new Map());
   await reconciler.runRound();
 
   expect(writesByPlan).toEqual([250, 0]);

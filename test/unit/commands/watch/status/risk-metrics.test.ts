@@ -3,7 +3,6 @@ import { createDiagnoser } from '../../../../../src/commands/watch/diagnoser.ts'
 import { createWatchMetrics } from '../../../../../src/commands/watch/status/metrics.ts';
 import { RiskMetrics } from '../../../../../src/commands/watch/status/risk-metrics.ts';
 import { systemClock } from '../../../../../src/system-clock.ts';
-import { runAllSteps } from '../../../../../src/util/steps.ts';
 import { flannelNode, observeCluster, routeTo } from '../../doctor/pure/node-cluster.ts';
 
 const NUMBERS = Array.from({ length: 30 }, (_, index) => index + 11);
@@ -16,7 +15,7 @@ it('names at most ten unreachable nodes, and keeps naming the same ones while mo
       nodes: NUMBERS.map((number) => flannelNode(number)),
       device: { routes: routedNumbers.map((number) => routeTo(number)) },
     });
-    riskMetrics.publish(runAllSteps(createDiagnoser(String, systemClock).diagnose(site, observed)));
+    riskMetrics.publish(createDiagnoser(String, systemClock).diagnose(site, observed));
     const { values } = await risks.isNodeUnreachable.get();
     const [count] = (await risks.unreachableNodeCount.get()).values;
     return { nodes: values.map(({ labels }) => labels.node), count: count?.value };

@@ -15,7 +15,7 @@ import {
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../../../../core/plan/bigip/vxlan/entries-only.ts';
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
-import { Resolver } from '../../../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
@@ -223,7 +223,7 @@ export function reportStaleRoutes(
   const areSubnetsInKubernetes = storesSubnetsInKubernetes(site);
   const paths = new Set(staleRoutes.map(({ object }) => object));
   const routes = device.routes.filter(({ path }) => paths.has(path));
-  const resolver = new Resolver(device);
+  const resolver = getResolver(device);
   const nodes = truncatedList(routes.map((route) => resolver.identifyNode(route)));
   const message = `${name} has stale routes to nodes that ${areSubnetsInKubernetes ? 'no longer exist in Kubernetes' : 'have no flannel lease'}: ${nodes}.`;
   report.warn('bigip-routes', {

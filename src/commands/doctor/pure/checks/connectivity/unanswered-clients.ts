@@ -10,7 +10,7 @@ import type { Application } from '../../../../../core/traffic/applications.ts';
 import { provesPort } from '../../../../../core/traffic/member-state.ts';
 import { usesSnat } from '../../../../../core/traffic/pools/pool-usage.ts';
 import type { Member, Pool } from '../../../../../core/traffic/pools/pools.ts';
-import { Resolver } from '../../../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckDetails } from '../../findings.ts';
@@ -70,7 +70,7 @@ function describeSource(
   if (pools.some((pool) => usesSnat(pool, 'pool')))
     return 'a SNAT pool, whose addresses the monitors and pings do not test';
 
-  const entry = member && new Resolver(device).resolveAddress(member.address)?.entry;
+  const entry = member && getResolver(device).resolveAddress(member.address)?.entry;
   if (!entry || !pools.some((pool) => usesSnat(pool, 'automap')))
     return "the virtual server's SNAT address or the clients' own";
 

@@ -23,7 +23,7 @@ import { scopeToSite } from '../../../../../core/site/route-domain.ts';
 import { mayCarryTraffic, provesPath } from '../../../../../core/traffic/member-state.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
-import { Resolver } from '../../../../../core/traffic/routing/resolver.ts';
+import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { parseAddress } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
@@ -137,7 +137,7 @@ function findMembersInFormerSubnets(
   const routesToNodes = site.bigips.flatMap(({ name }) => {
     const device = getObservedDevice(observed, name);
     if (device === null) return [];
-    const resolver = new Resolver(device);
+    const resolver = getResolver(device);
     return scopeToSite(device, site, name).routes.flatMap((route) => {
       const address = resolver.identifyNode(route);
       const lease = findReturnedNode(address);

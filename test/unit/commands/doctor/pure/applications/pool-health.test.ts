@@ -154,7 +154,7 @@ describe('a pool whose members are all down', () => {
   it('is not reported if the site file ignores it', () => {
     const parts = { site: { ...site, ignorePools: ['/k8s/cms'] }, serviceSlices: [WEB_SLICE] };
     const pools = [WEB, pool('cms', 'down', [A2])];
-    expect(checkPools(pools, parts)).toMatchObject([result('pass', 'ignores pool /k8s/cms')]);
+    expect(checkPools(pools, parts)).toMatchObject([result('pass', 'Ignored: pool /k8s/cms')]);
     expect(checkPools(pools, parts, 'bigip-pool-members')).toMatchObject([{ status: 'pass' }]);
   });
 

@@ -1,0 +1,44 @@
+import { advise, citeCommand } from '../../../core/model/advice.ts';
+import type { Clock } from '../../../util/clock.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import type { ConditionTracker } from '../log.ts';
+import { UNREACHABLE_LOG_DELAY_MS } from '../timing.ts';
+
+/** Logs each node that stays in the metric `node_unreachable`. The cause may be one that no reconciler reports, such as a missing flanneld. */
+export class UnreachableNodeLog {
+  /** By BIG-IP and node, the monotonic time at which the node is logged. It is infinite once that has happened. */
+  readonly #logTimesByBigip = new Map<string, ReadonlyMap<string, number>>();
+
+  constructor(
+    readonly conditions: ConditionTracker,
+    readonly clock: Clock,
+  ) {}
+
+  /** The time until `update` has a node to log. */
+  get remainingMs(): number {
+    const logTimes = [...this.#logTimesByBigip.values()].flatMap((times) => [...times.values()]);
+    return Math.min(...logTimes) - this.clock.monotonicMs();
+  }
+
+  update(nodesByBigip: ReadonlyMap<string, readonly string[]>): void {
+    const now = this.clock.monotonicMs();
+    for (const [bigip, nodes] of nodesByBigip) {
+      const knownTimes = this.#logTimesByBigip.get(bigip);
+      const logTimes = new Map(
+        nodes.map((node) => [node, knownTimes?.get(node) ?? now + UNREACHABLE_LOG_DELAY_MS]),
+      );
+      const dueNodes = [...logTimes].filter(([, time]) => time <= now).map(([node]) => node);
+      for (const node of dueNodes) logTimes.set(node, Number.POSITIVE_INFINITY);
+      this.#logTimesByBigip.set(bigip, logTimes);
+      if (dueNodes.length > 0) this.log(bigip, dueNodes);
+    }
+  }
+
+  private log(bigip: string, nodes: readonly string[]): void {
+    this.conditions.log('warn', `${bigip} has no path to the pods on ${truncatedList(nodes)}`, {
+      source: bigip,
+      nodes: nodes.join(),
+      fix: advise`Run ${citeCommand('doctor')} to find the cause.`,
+    });
+  }
+}

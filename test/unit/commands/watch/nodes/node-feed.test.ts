@@ -1,0 +1,41 @@
+import { expect, it, vi } from 'vitest';
+import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
+import { NodeFeed } from '../../../../../src/commands/watch/nodes/node-feed.ts';
+import type { WatchSession } from '../../../../../src/commands/watch/session.ts';
+import { getKnownNodes, type ObservedState } from '../../../../../src/core/model/state.ts';
+import type { KubernetesProvider } from '../../../../../src/providers/kubernetes/provider.ts';
+import type { NodeWatchEvent } from '../../../../../src/providers/kubernetes/watch-nodes.ts';
+import { FakeClock } from '../../../../support/fake-clock.ts';
+import { buildSite } from '../../../snapshots.ts';
+import { kubeNode } from '../../doctor/pure/observations.ts';
+
+const join = (number: number): NodeWatchEvent => ({ kind: 'changed', node: kubeNode(number) });
+const leave = (number: number): NodeWatchEvent => ({ kind: 'gone', name: `node-${number}` });
+
+/** Delivers a list with node-1, and then the events at once. Returns the names of the Nodes in each update. */
+function listUpdates(events: readonly NodeWatchEvent[]): string[] {
+  const updates: string[] = [];
+  const clock = new FakeClock();
+  const session = {
+    clock,
+    ledger: new Ledger(buildSite(), clock),
+    recordConnectionStatus: vi.fn(),
+    updateObserved: ({ nodes }: ObservedState) =>
+      updates.push(
+        getKnownNodes(nodes)
+          .map(({ name }) => name)
+          .join(),
+      ),
+  } as unknown as WatchSession;
+  const feed = new NodeFeed(session, { at: 'cluster' } as KubernetesProvider);
+  feed.handleEvents([{ kind: 'all', nodes: [kubeNode(1)] }, ...events]);
+  return updates;
+}
+
+it('publishes a burst of events as one update', () => {
+  expect(listUpdates([join(2), join(3), leave(1)])).toEqual(['node-1', 'node-2,node-3']);
+});
+
+it('publishes a Node that joins and leaves within a burst', () => {
+  expect(listUpdates([join(2), leave(2)])).toEqual(['node-1', 'node-1,node-2', 'node-1']);
+});

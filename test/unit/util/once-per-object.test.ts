@@ -1,0 +1,16 @@
+import { expect, it, vi } from 'vitest';
+import { oncePerObjectAndSettings } from '../../../src/util/once-per-object.ts';
+
+it('computes once for each object and each value of the settings', () => {
+  const compute = vi.fn((items: number[], { factor }: { factor: number }) =>
+    items.map((item) => item * factor),
+  );
+  const scale = oncePerObjectAndSettings(compute);
+  const items = [1, 2];
+  const doubled = scale(items, { factor: 2 });
+
+  expect(scale(items, { factor: 3 })).toEqual([3, 6]);
+  expect(scale(items, { factor: 2 })).toBe(doubled);
+  expect(scale([1, 2], { factor: 2 })).not.toBe(doubled);
+  expect(compute).toHaveBeenCalledTimes(3);
+});
