@@ -148,17 +148,18 @@ async function printJoinLatency() {
   printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, '256 MB');
 }
 
-/** Returns the command lines of this build and of the releases with which `watch` is compared, by name. */
+/** Returns the command lines of this build and of the release with which `watch` is compared, by name. */
 async function prepareComparedBuilds() {
-  const builds = new Map([[CURRENT_BUILD, npmBuild]]);
-  for (const version of ['0.7.0', '0.6.0'])
-    builds.set(version, await buildEarlierRelease(version, folder));
-  return builds;
+  const release = await buildEarlierRelease('0.8.0', folder);
+  return new Map([
+    [CURRENT_BUILD, npmBuild],
+    ['0.8.0', release],
+  ]);
 }
 
 /** Prints one figure of this build, followed by that of each release. */
 function printBesideReleases(title, results, getFigure, unit, limit) {
-  const formatFigure = (name) => `${Number(getFigure(results.get(name), name).toPrecision(3))}`;
+  const formatFigure = (name) => `${Number(getFigure(results.get(name)).toPrecision(3))}`;
   const versions = [...results.keys()].filter((name) => name !== CURRENT_BUILD);
   const releases = versions.map((version) => `${version}: ${formatFigure(version)}`).join(', ');
   printResult(title, `${formatFigure(CURRENT_BUILD)} ${unit} (${releases})`, limit);
@@ -178,39 +179,33 @@ async function printAnnotationLatency() {
 
   const printField = (title, field, unit, limit) =>
     printBesideReleases(title, results, (result) => result[field], unit, limit);
-  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', '1.2 x 0.6.0');
-  printField('  99th percentile', 'p99', 'ms', '1.2 x 0.6.0');
+  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', '1.1 x 0.8.0');
+  printField('  99th percentile', 'p99', 'ms');
   printField('  CPU time', 'cpuTime', 'ms');
   printField('  memory', 'megabytes', 'MB', '150 MB');
-  printField('  peak memory', 'peakMegabytes', 'MB', 'that of 0.7.0');
+  printField('  peak memory', 'peakMegabytes', 'MB', '1.1 x 0.8.0');
 }
 
 /** Prints the time from a new Node, and from a Node's new address, to the route. */
 async function printNodeChangeLatency() {
-  const builds = await prepareComparedBuilds();
-  const getMedianJoin = ({ joins }) => median(joins);
-  const getSlowestJoin = ({ joins }) => Math.max(...joins);
-  const measureAndPrint = async (size) => {
-    const results = await benchNodeChanges(builds, folder, size);
-    const print = (title, getFigure, unit, limit) =>
-      printBesideReleases(title, results, getFigure, unit, limit);
-    print(
-      `watch, ${size.nodeCount} Nodes: address change`,
-      (result) => median(result.addressChanges),
-      'ms',
-    );
-    print('  peak memory', (result) => result.peakMegabytes, 'MB', 'that of 0.7.0');
-    print('  measured', (result) => result.joins.length, 'joins');
-    print('  median join', getMedianJoin, 'ms');
-    print('  slowest join', getSlowestJoin, 'ms');
-    return results;
-  };
+  const size = { nodeCount: NODE_COUNT, poolCount: POOL_COUNT };
+  const results = await benchNodeChanges(await prepareComparedBuilds(), folder, size);
+  const print = (title, getFigure, unit, limit) =>
+    printBesideReleases(title, results, getFigure, unit, limit);
+  const getMedianChange = (field) => (result) =>
+    median(result.addressChanges.map((change) => change[field]));
 
-  const small = await measureAndPrint(SMALL_CLUSTER);
-  const large = await measureAndPrint({ nodeCount: NODE_COUNT, poolCount: POOL_COUNT });
-  const getRatio = (result, name) => getSlowestJoin(result) / getMedianJoin(small.get(name));
-  const title = `  slowest join / median at ${SMALL_CLUSTER.nodeCount} Nodes`;
-  printBesideReleases(title, large, getRatio, 'x', '5 x');
+  print(`watch, ${NODE_COUNT} Nodes: address change`, getMedianChange('duration'), 'ms');
+  print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', '0.5 x 0.8.0');
+  print(
+    `watch, ${NODE_COUNT} Nodes: median join`,
+    ({ joins }) => median(joins),
+    'ms',
+    '1.1 x 0.8.0',
+  );
+  print('  slowest join', ({ joins }) => Math.max(...joins), 'ms');
+  print('  longest wait for /healthz', (result) => result.longestHealthWait, 'ms');
+  print('  peak memory', (result) => result.peakMegabytes, 'MB', '1.1 x 0.8.0');
 }
 
 async function printDoctorScaling() {

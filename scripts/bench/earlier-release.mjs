@@ -4,7 +4,6 @@ import path from 'node:path';
 import { buildCommit } from '../lib/build-commit.mjs';
 
 const COMMITS_BY_VERSION = {
-  '0.6.0': '18db3e0e94434ce44a2381d27dc12b428aa2999f',
   '0.7.0': 'd7ec2fdd17138a395026ec2e499add485f81bdcd',
   '0.8.0': '26e5b9f8c9d3c3285ca8409617d8952785e4d716',
 };

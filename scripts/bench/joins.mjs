@@ -17,11 +17,9 @@ export const SIMULTANEOUS_JOINS = 100;
 /** These joins take over a minute, so that they coincide with polls and with the work that `watch` postpones. */
 const SUSTAINED_JOINS = 50;
 const ADDRESS_CHANGES = 3;
-/** This pause lets the postponed work finish, so that it does not count towards an address change. */
-const PAUSE_BEFORE_ADDRESS_CHANGE_MS = 10_000;
-/** Release 0.6.0 needs many seconds for each change in a large cluster, so a series ends early after these times. */
-const MAX_JOIN_SERIES_MS = 120_000;
-const MAX_ADDRESS_SERIES_MS = 40_000;
+/** `watch` counts as idle once it has used no CPU time for this long. Postponed work starts after 5 seconds. */
+const IDLE_MS = 6_000;
+const HEALTH_CHECK_INTERVAL_MS = 100;
 const TIMEOUT_MS = 300_000;
 
 /** Delays each request to the simulator. Returns lists that receive the times at which routes are created and updated. */
@@ -65,9 +63,9 @@ async function withWatch(setup, { hasDefaultRoute, flags }, measure) {
     await waitUntil(() => routeCreationTimes.length >= addedNodes.length);
     return routeCreationTimes.at(-1) - startTime;
   };
-  /** Gives an added Node an unused address, and returns the milliseconds until its route follows. */
+  /** Gives the first added Node an unused address, and returns the milliseconds until its route follows. */
   const changeAddress = async (index) => {
-    const node = addedNodes[index];
+    const node = addedNodes[0];
     const address = nodeIp(nodeCount + addedNodes.length + index);
     const status = { ...node.status, addresses: [{ type: 'InternalIP', address }] };
     const { name } = node.metadata;
@@ -127,23 +125,73 @@ function measureSimultaneousJoins(setup) {
   });
 }
 
-/** Adds Nodes one at a time at the default interval, and then changes the addresses of some. */
-function measureNodeChanges(setup) {
-  return withWatch(setup, { hasDefaultRoute: true }, async ({ join, changeAddress, pid }) => {
-    const joins = [];
-    const joinDeadline = performance.now() + MAX_JOIN_SERIES_MS;
-    while (joins.length < SUSTAINED_JOINS && performance.now() < joinDeadline) {
-      joins.push(await join(1));
-      await sleep(PAUSE_BETWEEN_JOINS_MS);
-    }
+/** Returns the CPU seconds of a process as soon as it is idle. */
+async function readCpuSecondsWhenIdle(pid) {
+  const samples = [];
+  const sampleCount = IDLE_MS / 500;
+  // Timers and health checks use a little CPU time even in an idle process.
+  while (samples.length <= sampleCount || samples.at(-1) - samples.at(-1 - sampleCount) > 0.3) {
+    samples.push(readCpuSeconds(pid));
+    await sleep(500);
+  }
+  return samples.at(-1);
+}
 
-    const addressChanges = [];
-    const addressDeadline = performance.now() + MAX_ADDRESS_SERIES_MS;
-    while (addressChanges.length < ADDRESS_CHANGES && performance.now() < addressDeadline) {
-      await sleep(PAUSE_BEFORE_ADDRESS_CHANGE_MS);
-      addressChanges.push(await changeAddress(addressChanges.length));
+/** Requests `/healthz` continually while `measure` runs, and adds the longest wait to its result. */
+async function withHealthChecks(waitUntil, measure) {
+  let url;
+  await waitUntil((log) => {
+    url = /status page at (\S+)/.exec(log)?.[1];
+    return url !== undefined;
+  });
+
+  let isRunning = true;
+  let longestHealthWait = 0;
+  const checkHealth = async () => {
+    while (isRunning) {
+      const startTime = performance.now();
+      // A blocked server closes an idle connection as soon as it runs again.
+      await (await fetch(`${url}healthz`, { headers: { connection: 'close' } })).text();
+      longestHealthWait = Math.max(longestHealthWait, performance.now() - startTime);
+      await sleep(HEALTH_CHECK_INTERVAL_MS);
     }
-    return { joins, addressChanges, peakMegabytes: readMegabytes(pid, 'VmHWM') };
+  };
+  const measureAndStop = () =>
+    measure().finally(() => {
+      isRunning = false;
+    });
+  const [result] = await Promise.all([measureAndStop(), checkHealth()]);
+  return { ...result, longestHealthWait };
+}
+
+/** Adds Nodes one at a time at the default interval. */
+function measureSustainedJoins(setup) {
+  const options = { hasDefaultRoute: true, flags: ['--listen', '127.0.0.1:0'] };
+  return withWatch(setup, options, ({ join, pid, waitUntil }) =>
+    withHealthChecks(waitUntil, async () => {
+      const joins = [];
+      while (joins.length < SUSTAINED_JOINS) {
+        joins.push(await join(1));
+        await sleep(PAUSE_BETWEEN_JOINS_MS);
+      }
+      return { joins, peakMegabytes: readMegabytes(pid, 'VmHWM') };
+    }),
+  );
+}
+
+/** Changes the address of a Node several times. The long interval keeps the periodic poll out of the CPU time. */
+function measureAddressChanges(setup) {
+  const options = { hasDefaultRoute: true, flags: ['--interval', '1h'] };
+  return withWatch(setup, options, async ({ changeAddress, pid }) => {
+    const addressChanges = [];
+    let cpuSecondsBefore = await readCpuSecondsWhenIdle(pid);
+    while (addressChanges.length < ADDRESS_CHANGES) {
+      const duration = await changeAddress(addressChanges.length);
+      const cpuSecondsAfter = await readCpuSecondsWhenIdle(pid);
+      addressChanges.push({ duration, cpuSeconds: cpuSecondsAfter - cpuSecondsBefore });
+      cpuSecondsBefore = cpuSecondsAfter;
+    }
+    return { addressChanges };
   });
 }
 
@@ -151,8 +199,11 @@ function measureNodeChanges(setup) {
 export function benchNodeChanges(builds, folder, size) {
   return withCluster(folder, size, async (cluster) => {
     const results = new Map();
-    for (const [name, commandLine] of builds)
-      results.set(name, await measureNodeChanges({ ...cluster, commandLine }));
+    for (const [name, commandLine] of builds) {
+      const setup = { ...cluster, commandLine };
+      const joins = await measureSustainedJoins(setup);
+      results.set(name, { ...joins, ...(await measureAddressChanges(setup)) });
+    }
     return results;
   });
 }
