@@ -46,8 +46,10 @@ spec:
             - { name: metrics, containerPort: 9100 }
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
+            timeoutSeconds: 20
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
+            timeoutSeconds: 20
           resources:
             requests: { cpu: 10m, memory: 128Mi }
             limits: { memory: 256Mi }

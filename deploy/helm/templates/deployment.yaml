@@ -75,10 +75,10 @@ spec:
             - { name: metrics, containerPort: 9756 }
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
-            timeoutSeconds: 5
+            timeoutSeconds: 20
           readinessProbe:
             httpGet: { path: "/readyz?paused=ok", port: metrics }
-            timeoutSeconds: 5
+            timeoutSeconds: 20
           volumeMounts:
             - { name: site, mountPath: /etc/flannel-bigip/site, readOnly: true }
             - { name: login, mountPath: /etc/flannel-bigip/login, readOnly: true }

@@ -50,8 +50,10 @@ spec:
             - { name: metrics, containerPort: 9100 }
           livenessProbe:
             httpGet: { path: /healthz, port: metrics }
+            timeoutSeconds: 20
           readinessProbe:
             httpGet: { path: "/readyz?paused=ok", port: metrics }
+            timeoutSeconds: 20
           resources:
             requests: { cpu: 10m, memory: 128Mi }
             limits: { memory: 256Mi }
