@@ -94,7 +94,7 @@ it('says in the same terms what a dry run would write', async () => {
 });
 
 it.each([
-  ['info', 'Nothing needs to be done', ['--prune-after', '1h']],
+  ['info', '--prune-after will delete the routes', ['--prune-after', '1h']],
   ['warn', 'apply --confirm', []],
 ])(
   'logs at the level %s that two of three nodes have left, with the advice "%s"',
@@ -112,6 +112,15 @@ it.each([
     expect(records.at(-1)?.['fix']).toContain(advice);
   },
 );
+
+it('warns if all nodes leave at once, although no route then counts as stale', async () => {
+  const { site, server } = await createRoutedSite([await startDevice()]);
+  const watch = await startWatch(site, '--prune-after', '1h');
+  await watch.untilLogged('In sync with the site file');
+
+  for (const { metadata } of server.store.all()) server.store.remove(metadata.name);
+  expect(await watch.untilLogged('The cluster has no nodes left')).toMatchObject({ level: 'warn' });
+});
 
 it('warns of a stale route that it found at startup, even with --prune-after', async () => {
   const { site, server } = await createRoutedSite([await startDevice()]);

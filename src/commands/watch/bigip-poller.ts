@@ -147,11 +147,13 @@ export class BigipPoller implements Reconciler {
   }
 
   /** Returns the monotonic time at which to repeat a failed read. It is infinite if the read can wait for the next regular poll. */
-  private chooseRetryTime(error: DeviceError): number {
+  private chooseRetryTime(error: DeviceError, readDurationMs: number): number {
     const { clock, service } = this.session;
-    return isNetworkFailure(error.kind) || error.kind === 'starting'
-      ? clock.monotonicMs() + UNAVAILABLE_POLL_INTERVAL_MS
-      : service.loginHistory.getRetryTime(error);
+    if (!isNetworkFailure(error.kind) && error.kind !== 'starting')
+      return service.loginHistory.getRetryTime(error);
+    // A BIG-IP that times out may be overloaded, so it gets a break as long as the read.
+    const breakMs = error.kind === 'timeout' ? readDurationMs : 0;
+    return clock.monotonicMs() + Math.max(UNAVAILABLE_POLL_INTERVAL_MS, breakMs);
   }
 
   private getTimeUntilSaveMs(): number {
@@ -192,8 +194,11 @@ export class BigipPoller implements Reconciler {
     this.lastReadAt = startedAt;
     const error = result.state === 'failed' ? result.why : null;
     const errorKind = error instanceof DeviceError ? error.kind : null;
+    const durationMs = session.clock.monotonicMs() - startedAt;
     this.#retryAt =
-      error instanceof DeviceError ? this.chooseRetryTime(error) : Number.POSITIVE_INFINITY;
+      error instanceof DeviceError
+        ? this.chooseRetryTime(error, durationMs)
+        : Number.POSITIVE_INFINITY;
     // After a TLS error, close the connection so that the next read reloads the CA file. After other
     // errors, keep the connection and its auth token, because a BIG-IP issues only a few tokens.
     if (errorKind === 'tls-untrusted') await provider.close();
@@ -220,9 +225,9 @@ export class BigipPoller implements Reconciler {
     );
     // Keeping an equal result lets the planner recognize unchanged routes without comparing them.
     const known = session.observed.bigips.get(name);
-    if (known && isSameConfiguration(known, configuration)) session.wake();
-    else
+    if (!known || !isSameConfiguration(known, configuration))
       session.updateObserved({ bigips: new Map(session.observed.bigips).set(name, configuration) });
+    else if (configuration.state === 'read') session.wake();
   }
 
   /** Saves the BIG-IP's configuration, so that the changes of `watch` survive a reboot. */

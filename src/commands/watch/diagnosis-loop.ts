@@ -60,7 +60,7 @@ export class DiagnosisLoop {
     );
   }
 
-  /** @returns false if a write was in progress or the diagnosis failed, so that the round must be repeated soon */
+  /** @returns false if a write was in progress, so that the round must be repeated soon */
   private async runRound(): Promise<boolean> {
     const { session, poolMonitor } = this;
     // The same event also wakes the reconcilers. Yield once, so that they can report their problems first.
@@ -78,7 +78,7 @@ export class DiagnosisLoop {
         listSkippedTargets(session.watched.site, session.observed),
       );
     }
-    return isIdle && this.#failingSince === null;
+    return isIdle;
   }
 
   /** While a diagnosis is postponed, the log waits for it too, because the nodes may have become reachable. */

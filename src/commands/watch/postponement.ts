@@ -6,11 +6,14 @@ import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { MAX_POSTPONEMENT_MS, QUIET_PERIOD_MS } from './timing.ts';
 
-const LARGE_CLUSTER_NODE_COUNT = 250;
+/** A cluster is large if it has this many nodes, or if a BIG-IP has this many pool members. */
+const LARGE_NODE_COUNT = 250;
+const LARGE_MEMBER_COUNT = 2_500;
 
 /** Knows whether `watch` is busy with the changes of a large cluster. */
 export class ClusterActivity {
-  #isClusterLarge = false;
+  #hasManyNodes = false;
+  #hasManyMembers = false;
   #changedAt = Number.NEGATIVE_INFINITY;
   #routeAttemptCount = 0;
 
@@ -18,7 +21,7 @@ export class ClusterActivity {
 
   /** The time until the cluster counts as quiet, if nothing else happens. It is zero in a small cluster. */
   get timeUntilQuietMs(): number {
-    if (!this.#isClusterLarge) return 0;
+    if (!this.#hasManyNodes && !this.#hasManyMembers) return 0;
     if (this.#routeAttemptCount > 0) return QUIET_PERIOD_MS;
     return this.#changedAt + QUIET_PERIOD_MS - this.clock.monotonicMs();
   }
@@ -27,8 +30,13 @@ export class ClusterActivity {
   recordChange({ nodes, etcd }: Pick<ObservedState, 'nodes' | 'etcd'>): void {
     const leaseCount = etcd.state === 'read' ? etcd.value.keys.leases.length : 0;
     const nodeCount = Math.max(getKnownNodes(nodes).length, leaseCount);
-    this.#isClusterLarge = nodeCount >= LARGE_CLUSTER_NODE_COUNT;
+    this.#hasManyNodes = nodeCount >= LARGE_NODE_COUNT;
     this.#changedAt = this.clock.monotonicMs();
+  }
+
+  /** Records a read of all pools of a BIG-IP. */
+  recordMemberCount(count: number): void {
+    this.#hasManyMembers ||= count >= LARGE_MEMBER_COUNT;
   }
 
   /** Runs the reads and writes for a change of routes. */

@@ -13,7 +13,7 @@ import { CONDITION_KEYS } from '../../core/model/watch-status.ts';
 import type { Withholding } from '../../core/plan/gate/gate.ts';
 import { needsNewTunnel } from '../../core/plan/gate/unattended-changes.ts';
 import { type Site, vxlanBigips } from '../../core/site/site.ts';
-import { listRoutesBypassingTunnel } from '../../core/traffic/site-objects.ts';
+import { listOwnedRoutes, listRoutesBypassingTunnel } from '../../core/traffic/site-objects.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../util/wording.ts';
 import type { Condition } from './log.ts';
@@ -184,11 +184,35 @@ export function describeStaleRoutes(
     message: `${bigipName} has stale routes`,
     reason,
     fix: isOrdinaryDeparture
-      ? 'Nothing needs to be done, because --prune-after will delete the routes.'
+      ? '--prune-after will delete the routes once no pool member uses them.'
       : (suggestApplyIfMostRoutesAreStale([bigipName], plan, site) ?? usualFix),
     level: null,
     isHarmless: true,
   };
+}
+
+/** Warns if all nodes are gone although a BIG-IP has the site's routes. Those routes do not count as stale, and are never pruned. */
+export function describeRoutesWithoutNodes(
+  bigipName: string,
+  { findings }: Plan,
+  site: Site,
+  observed: ObservedState,
+): Condition[] {
+  const finding = findings.find(
+    ({ rule, place }) => rule === 'routes-no-leases' && place === bigipName,
+  );
+  const device = getObservedDevice(observed, bigipName);
+  if (!finding || !device || listOwnedRoutes(device, site).length === 0) return [];
+  return [
+    {
+      about: CONDITION_KEYS.oldRoutes(bigipName),
+      message: 'The cluster has no nodes left',
+      reason: finding.message,
+      fix: finding.fix,
+      level: 'warn',
+      isHarmless: true,
+    },
+  ];
 }
 
 /** Recommends `apply --confirm` if more than half of a BIG-IP's routes are stale, because `watch` may not prune that many. Otherwise returns null. */

@@ -28,6 +28,7 @@ import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
 export type PoolReaderContext = Pick<
   WatchSession,
   | 'abortController'
+  | 'activity'
   | 'clock'
   | 'hasEnded'
   | 'isConnected'
@@ -141,6 +142,7 @@ export class PoolReader {
         this.#usualDurationMs = clock.monotonicMs() - startedAt;
         this.#hasWarnedOfDelay = false;
         recordPools(this.session.ledger, this.provider.name, listing);
+        this.session.activity.recordMemberCount(listing.members.length);
       },
       limit,
     );

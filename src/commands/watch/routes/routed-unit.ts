@@ -18,6 +18,7 @@ import {
   describeMissingCisRoutes,
   describePlanErrors,
   describeRevertedObjects,
+  describeRoutesWithoutNodes,
   describeStaleRoutes,
   describeTunnelBypass,
   listStaleNetworks,
@@ -125,6 +126,7 @@ export class RoutedUnit {
     );
     return [
       ...this.reportStaleRoutes(plan, observed),
+      ...describeRoutesWithoutNodes(name, plan, this.session.watched.site, observed),
       ...describeDuplicateNodes(name, plan),
       ...(tunnelBypass ? [tunnelBypass] : []),
       ...describeTaskFailure(CONDITION_KEYS.routes(name), { ...planErrors, objection }, writeError),
@@ -178,8 +180,12 @@ export class RoutedUnit {
     const { watched, service } = this.session;
     const { site } = watched;
     const isPruningEnabled = service.pruneAfterMs !== undefined;
+    const mayPrune =
+      isPruningEnabled &&
+      !service.dryRun &&
+      !plan.findings.some(({ rule }) => rule === 'route-in-use');
     const describe = (networks: readonly string[]) => {
-      const isOrdinaryDeparture = isPruningEnabled && this.sawNodesLeave(networks, observed);
+      const isOrdinaryDeparture = mayPrune && this.sawNodesLeave(networks, observed);
       const context = { site, plan, isPruningEnabled, isOrdinaryDeparture };
       return { isOrdinaryDeparture, condition: describeStaleRoutes(this.name, networks, context) };
     };

@@ -33,6 +33,12 @@ it.each([
   expect(await start(nodeCount).waitForWork()).toBe(expectedMs);
 });
 
+it('also waits in a cluster with few nodes and 2,500 pool members', async () => {
+  const { activity, waitForWork } = start(10);
+  activity.recordMemberCount(2_500);
+  expect(await waitForWork()).toBe(5_000);
+});
+
 it('waits at most 30 seconds if the nodes keep changing', async () => {
   const { changeNodes, waitForWork } = start(250);
   expect(await waitForWork(changeNodes)).toBe(30_000);
