@@ -16,14 +16,15 @@ export function oncePerObject<Input extends object, Result extends object>(
 export function oncePerObjectAndSettings<Input extends object, Settings, Result>(
   compute: (input: Input, settings: Settings) => Result,
 ): (input: Input, settings: Settings) => Result {
-  const getEntries = oncePerObject((_input: Input): { settings: Settings; result: Result }[] => []);
+  const entriesByInput = new WeakMap<Input, readonly { settings: Settings; result: Result }[]>();
   return (input, settings) => {
-    const entries = getEntries(input);
+    const entries = entriesByInput.get(input) ?? [];
     const known = entries.find((entry) => isDeepEqual(entry.settings, settings));
     if (known) return known.result;
 
     const result = compute(input, settings);
-    entries.push({ settings, result });
+    // Unlike `push`, `concat` reserves no spare room, which would add up over thousands of Nodes.
+    entriesByInput.set(input, entries.concat({ settings, result }));
     return result;
   };
 }

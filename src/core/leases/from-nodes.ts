@@ -58,31 +58,46 @@ function convertNodesToLeases(nodes: readonly KubeNode[], site: Site): readonly 
     .filter((node) => !isVirtualKubeletNode(node) && !driver.isOnHybridOverlay?.(node));
 
   return routableNodes.flatMap((node): Lease[] => {
-    const subnets = parsePodSubnets(node);
     const isPlaceholder = isKnownPlaceholder(node);
     // A machine without a subnet is included, because Kubernetes may still allocate its podCIDR.
-    if (subnets.length === 0 && isPlaceholder) return [];
+    if (isPlaceholder && parsePodSubnets(node).length === 0) return [];
 
     const bigip = bigipsByNode.get(node);
+    // Name a BIG-IP's lease after the subnet in the site file, so that the lease is found even if the Node has another subnet.
+    const name = bigip?.mode === 'vxlan' ? formatReservationKey(bigip) : node.name;
     return [
-      {
-        // Name a BIG-IP's lease after the subnet in the site file, so that the lease is found even if the Node has another subnet.
-        name: bigip?.mode === 'vxlan' ? formatReservationKey(bigip) : node.name,
-        object: node.name,
-        subnets,
-        value: site.cni === 'flannel' ? parseFlannelAnnotations(node) : NON_FLANNEL_VALUE,
-        network: node.network,
-        holder: bigip || isPlaceholder ? 'reservation' : 'node',
-        ...(isPlaceholder ? { hasPods: false } : {}),
-        ...(node.isReady === false ? { isUnready: true } : {}),
-        addresses: parseRoutableAddresses(node),
-        ...readSecondaryAddresses(node, site),
-      },
+      convertNode(node, { name, cni: site.cni, isBigip: bigip !== undefined, isPlaceholder }),
     ];
   });
 }
 
-function readSecondaryAddresses(node: KubeNode, { cni }: Site): Pick<Lease, 'secondaryAddresses'> {
+interface NodeRole {
+  readonly name: string;
+  readonly cni: Site['cni'];
+  readonly isBigip: boolean;
+  readonly isPlaceholder: boolean;
+}
+
+/** Successive lists of Nodes differ in few of them, so the lists share the leases of the others. */
+const convertNode = oncePerObjectAndSettings(
+  (node: KubeNode, { name, cni, isBigip, isPlaceholder }: NodeRole): Lease => ({
+    name,
+    object: node.name,
+    subnets: parsePodSubnets(node),
+    value: cni === 'flannel' ? parseFlannelAnnotations(node) : NON_FLANNEL_VALUE,
+    network: node.network,
+    holder: isBigip || isPlaceholder ? 'reservation' : 'node',
+    ...(isPlaceholder ? { hasPods: false } : {}),
+    ...(node.isReady === false ? { isUnready: true } : {}),
+    addresses: parseRoutableAddresses(node),
+    ...readSecondaryAddresses(node, cni),
+  }),
+);
+
+function readSecondaryAddresses(
+  node: KubeNode,
+  cni: Site['cni'],
+): Pick<Lease, 'secondaryAddresses'> {
   const secondaryAddresses = CNI_DRIVERS[cni].secondaryInterfaces?.listAddresses(node) ?? [];
   return secondaryAddresses.length > 0 ? { secondaryAddresses } : {};
 }
