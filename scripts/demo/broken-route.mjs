@@ -1,6 +1,7 @@
 import { copyFileSync } from 'node:fs';
 import path from 'node:path';
 import { createCommandRunner, credentialsFor, printComment } from './terminal.mjs';
+import { startVirtualServer } from './virtual-server.mjs';
 
 const SITE_NAME = 'prod';
 const POD_PORT = 8080;
@@ -11,15 +12,9 @@ const NODE_152 = describeNode(152, 61);
 const NODES = [NODE_151, NODE_152];
 
 /** Each application is a Service in the namespace `shop`, whose pods run on one node. */
-const APPLICATIONS = [
-  { name: 'web', destination: '192.0.2.80:443', node: NODE_151, pods: ['10.244.23.7'] },
-  {
-    name: 'checkout',
-    destination: '192.0.2.81:443',
-    node: NODE_152,
-    pods: ['10.244.61.8', '10.244.61.9'],
-  },
-];
+const WEB = { name: 'web', node: NODE_151, pods: ['10.244.23.7'] };
+const CHECKOUT = { name: 'checkout', node: NODE_152, pods: ['10.244.61.8', '10.244.61.9'] };
+const APPLICATIONS = [WEB, CHECKOUT];
 
 function describeNode(number, subnetNumber) {
   const subnet = `10.244.${subnetNumber}.0/24`;
@@ -33,12 +28,13 @@ export async function showBrokenRoute(folder, simulators, trackServer) {
   const device = await trackServer(simulators.startBigIp({ isAnswering }));
   for (const node of NODES) putRoute(device, node.subnet, node.address);
   runMonitors(device, simulators);
-  for (const { name, destination } of APPLICATIONS) {
-    simulators.putVirtualServer(device, `/Common/${name}_https`, {
-      destination,
-      pool: `/Common/${name}`,
-    });
-  }
+  const canServe = () => CHECKOUT.pods.some((address) => canReach(device, address));
+  const { destination } = await trackServer(startVirtualServer(canServe));
+  simulators.putVirtualServer(device, '/Common/web_https', { pool: '/Common/web' });
+  simulators.putVirtualServer(device, '/Common/checkout_http', {
+    destination,
+    pool: '/Common/checkout',
+  });
 
   copyFileSync(device.ca, path.join(folder, 'ca.pem'));
   copyFileSync(cluster.kubeconfig('admin'), path.join(folder, 'config'));
@@ -56,6 +52,12 @@ export async function showBrokenRoute(folder, simulators, trackServer) {
   await run(`doctor ${bigipFlag} ${clusterFlag}`, 2);
 
   printComment(
+    'A local server stands for the virtual server of checkout. Real requests to it fail.',
+  );
+  const probe = `doctor trace http://${destination}/ --probe`;
+  await run(`${probe} ${bigipFlag} ${clusterFlag}`, 2, { grep: 'Request' });
+
+  printComment(
     'Run the fix that doctor printed. init writes a site file, and apply repairs the route.',
   );
   await run(`init ${bigipFlag} --name ${SITE_NAME} ${clusterFlag} --yes`);
@@ -63,8 +65,8 @@ export async function showBrokenRoute(folder, simulators, trackServer) {
   await run(`apply ${clusterFlag} --yes`);
   runMonitors(device, simulators);
 
-  printComment('The pool members are up again.');
-  await run('doctor --only bigip-pools');
+  printComment('The pool members are up again, and the same requests get an answer.');
+  await run(probe);
 }
 
 async function startCluster(simulators) {

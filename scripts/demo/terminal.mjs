@@ -1,8 +1,12 @@
-// Prints the demo as a shell session: comments, commands, and the unchanged output of the commands.
+// Prints the demo as a shell session: comments, commands, and the output of the commands.
+
 import { spawn } from 'node:child_process';
 import path from 'node:path';
+import { createInterface } from 'node:readline';
 import { styleText } from 'node:util';
 import { root } from '../lib/root.mjs';
+
+const AS_TERMINAL = new URL('../lib/as-terminal.mjs', import.meta.url).href;
 
 const useColour = process.stdout.isTTY && !process.env.NO_COLOR;
 const paint = (style, text) => (useColour ? styleText(style, text) : text);
@@ -17,7 +21,7 @@ export function printCommand(commandLine) {
 
 /**
  * Returns a function that prints a flannel-bigip command, runs it in `folder`, and checks its exit status. The command does not inherit
- * the user's environment, so it cannot find a real cluster, etcd or BIG-IP.
+ * the user's environment, so it cannot find a real cluster, etcd or BIG-IP. With `grep`, only the lines with that text are shown.
  */
 export function createCommandRunner(folder, extraEnv = {}) {
   const env = {
@@ -31,17 +35,25 @@ export function createCommandRunner(folder, extraEnv = {}) {
     ...extraEnv,
   };
 
-  return async (command, expectedStatus = 0) => {
-    printCommand(`flannel-bigip ${command}`);
-    const args = [path.join(root, 'bin/flannel-bigip.js'), ...command.split(' ')];
-    const stdio = ['ignore', 'inherit', 'inherit'];
+  return async (command, expectedStatus = 0, { grep } = {}) => {
+    printCommand(`flannel-bigip ${command}${grep ? ` | grep ${grep}` : ''}`);
+    const program = path.join(root, 'bin/flannel-bigip.js');
+    const args = ['--import', AS_TERMINAL, program, ...command.split(' ')];
+    const stdio = ['ignore', grep ? 'pipe' : 'inherit', 'inherit'];
     const child = spawn(process.execPath, args, { cwd: folder, env, stdio });
+    if (grep) printMatchingLines(child.stdout, grep);
 
     const status = await new Promise((resolve) => child.once('close', resolve));
     if (status !== expectedStatus) {
       throw new Error(`The command exited with status ${status} instead of ${expectedStatus}.`);
     }
   };
+}
+
+function printMatchingLines(stream, text) {
+  createInterface({ input: stream }).on('line', (line) => {
+    if (line.includes(text)) console.log(line);
+  });
 }
 
 export const credentialsFor = ({ user, password }) => ({

@@ -17,6 +17,9 @@ import { COLUMNS, renderTerminalSvg } from './terminal-picture.mjs';
 
 const program = path.join(root, 'bin/flannel-bigip.js');
 
+/** The diagram is drawn manually, and page-picture.mjs captures the status page. */
+const OTHER_PICTURES = ['network.svg', 'status-page.png'];
+
 /** Pictures show this path instead of the temporary folder. Both have the same length, so lines wrap alike. */
 const DISPLAYED_FOLDER = '/home/operator';
 const TEMP_FOLDER_PREFIX = '/tmp/fb-';
@@ -65,7 +68,8 @@ function captureDemo(folder) {
     .slice(first, last + 1)
     .join('\n')
     .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/g, '$1:8443')
-    .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443');
+    .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443')
+    .replace(/(?<= 127\.0\.0\.1:)\d{5}/, '18080');
 
   return renderTerminalSvg(report, 'flannel-bigip doctor finds a broken route');
 }
@@ -92,6 +96,7 @@ function capturePictures() {
 function listExistingPictures() {
   return readdirSync(path.join(root, 'docs/pictures'), { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile())
+    .filter(({ name }) => !OTHER_PICTURES.includes(name))
     .map((entry) => path.relative(root, path.join(entry.parentPath, entry.name)));
 }
 

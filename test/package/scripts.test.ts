@@ -46,20 +46,25 @@ describe('npm run demo', () => {
         '$ flannel-bigip apply --yes',
         '$ flannel-bigip list',
         '$ flannel-bigip doctor --bigip https://HOST,ca=ca.pem --kubeconfig config',
+        '$ flannel-bigip doctor trace http://HOST/ --probe --bigip https://HOST,ca=ca.pem --kubeconfig config | grep Request',
         '$ flannel-bigip init --bigip https://HOST,ca=ca.pem --name prod --kubeconfig config --yes',
         '$ flannel-bigip apply --kubeconfig config --yes',
-        '$ flannel-bigip doctor --only bigip-pools',
+        '$ flannel-bigip doctor trace http://HOST/ --probe',
         '$ cat flannel-bigip.yaml',
         '$ flannel-bigip apply --yes',
         '$ flannel-bigip diff',
       ]);
     });
 
-    it('names the application that the broken route cuts off, and verifies traffic after the repair', () => {
-      expect(output.match(/^Traffic is [^.]*/gm)).toEqual([
-        'Traffic is lost: all requests to shop/checkout fail',
-        'Traffic is verified for 2 pools on 2 nodes',
-      ]);
+    it('names the application that the broken route cuts off, in the layout for terminals', () => {
+      expect(output).toContain('\n✗ bigip-routes: ');
+      expect(output).toContain('\nTraffic is lost: all requests to shop/checkout fail');
+    });
+
+    it('sends requests that fail before the repair, and succeed after it', () => {
+      expect(
+        output.match(/[✓✗] Request +\d of 4 answered/g)?.map((line) => line.replace(/ +/g, ' ')),
+      ).toEqual(['✗ Request 0 of 4 answered', '✓ Request 4 of 4 answered']);
     });
 
     it('repairs the route with the commands that doctor printed', () => {
