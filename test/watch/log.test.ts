@@ -149,7 +149,7 @@ it('logs a Ready Node on which flanneld does not start, but none that soon gets 
     server.store.create({
       ...node,
       metadata: { ...metadata, annotations: {} },
-      status: { ...status, conditions: [{ type: 'Ready', status: 'True' }] },
+      status: { ...(status as object), conditions: [{ type: 'Ready', status: 'True' }] },
     });
   }
   await watch.untilMetric('ready_nodes_unreachable{bigip="bigip-1"} 2');

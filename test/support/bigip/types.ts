@@ -176,6 +176,8 @@ export interface BigIpSimulator {
   save(): void;
   /** Discards unsaved changes and invalidates all tokens. */
   reboot(): void;
+  /** Accepts connections again after `stop`, on the same port. */
+  listen(): Promise<void>;
   stop(): Promise<void>;
 }
 
