@@ -157,8 +157,11 @@ function startProgram(args, options) {
   const program = path.join(root, 'bin/flannel-bigip.js');
   let child;
   const result = new Promise((resolve) => {
-    child = execFile(process.execPath, ['--import', AS_TERMINAL, program, ...args], options, (error, stdout, stderr) =>
-      resolve({ status: error ? error.code : 0, stdout, stderr }),
+    child = execFile(
+      process.execPath,
+      ['--import', AS_TERMINAL, program, ...args],
+      options,
+      (error, stdout, stderr) => resolve({ status: error ? error.code : 0, stdout, stderr }),
     );
   });
   return { child, result };

@@ -72,7 +72,7 @@ it.each([
   onTestFinished(() => api.stop());
   api.lists.set(ENDPOINT_SLICES_PATH, [FLANNEL_PODS]);
   const cwd = temporaryFolder({
-    'nodes.json': JSON.stringify({ kind: 'List', items: listed ?? [] }),
+    'cluster.json': JSON.stringify({ kind: 'List', items: listed ?? [] }),
   });
   const env = {
     ...{ BIGIP_USERNAME: unit.user, BIGIP_PASSWORD: unit.password },

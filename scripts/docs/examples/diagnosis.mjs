@@ -40,14 +40,14 @@ export async function captureExamples() {
       /^! cis-publications: No CIS watches this VirtualServer.*(\n {2}.*)*/m,
       VERDICT,
     ),
-    'doctor-missing-route': excerpt(
-      missingRoute,
-      /^POOL[\s\S]*?Impact.*/m,
+    'doctor-missing-route': excerpt(missingRoute, /^POOL[\s\S]*?Impact.*/m, VERDICT),
+    'doctor-new-node': excerpt(newNode, /^✗ bigip-routes: .*\n.*/m, VERDICT),
+    'doctor-router': excerpt(router, /^ {2}✓ bigip-routes .*(\n {4}.*)*/m, VERDICT),
+    'doctor-hidden-partition': excerpt(
+      hiddenPartition,
+      matchCheck('✗', 'bigip-reachable'),
       VERDICT,
     ),
-    'doctor-new-node': excerpt(newNode, /^✗ bigip-routes: .*/m, VERDICT),
-    'doctor-router': excerpt(router, /^ {2}✓ bigip-routes .*(\n {4}.*)*/m, VERDICT),
-    'doctor-hidden-partition': excerpt(hiddenPartition, matchCheck('✗', 'bigip-reachable'), VERDICT),
     'doctor-denied-virtual-servers': excerpt(
       deniedVirtualServers,
       matchCheck('!', 'bigip-reachable'),
