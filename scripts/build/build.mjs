@@ -58,9 +58,6 @@ const { metafile, outputFiles } = await build({
   chunkNames: 'chunks/[name]-[hash]',
   bundle: true,
   splitting: true,
-  // This makes the package a tenth smaller. Names are kept, so that stack traces stay readable.
-  minifyWhitespace: true,
-  lineLimit: 200,
   format: 'esm',
   platform: 'node',
   target: 'node20.19',
