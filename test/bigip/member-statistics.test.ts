@@ -34,7 +34,7 @@ const namePools = (prefix: string, count: number) =>
   Array.from({ length: count }, (_, index) => `/k8s/Shared/${prefix}${index}`);
 
 describe('members that get client packets and do not reply', () => {
-  it('are told from members that reply, are idle, get a stray packet or are foreign', async () => {
+  it('are told from members that reply, are idle, get a stray packet or are in a foreign pool', async () => {
     const { bigip, sample } = await createSetup();
     const member = { address: POD, state: 'up', traffic: 'unanswered' } as const;
     putPool(bigip, WEB, [
@@ -46,10 +46,15 @@ describe('members that get client packets and do not reply', () => {
       { address: POD, port: 85, state: 'up', connections: 3 },
       { ...member, address: VIRTUAL_MACHINE, port: 80 },
     ]);
+    putPool(bigip, '/Common/foreign', [{ ...member, address: VIRTUAL_MACHINE, port: 81 }]);
+    putVirtualServer(bigip, '/Common/foreign_vs', { pool: '/Common/foreign', snat: 'none' });
 
     expect(await sample()).toMatchObject({
       activeMembers: [POD],
-      oneWayMembers: [80, 81].map((port) => ({ pool: WEB, address: POD, port })),
+      oneWayMembers: [
+        ...[80, 81].map((port) => ({ pool: WEB, address: POD, port })),
+        { pool: WEB, address: VIRTUAL_MACHINE, port: 80 },
+      ],
     });
   });
 
@@ -59,7 +64,7 @@ describe('members that get client packets and do not reply', () => {
     expect((await sample())?.oneWayMembers).toEqual([{ pool: WEB, address: POD, port: 80 }]);
   });
 
-  it('are sought in 20 pools: those without SNAT, and those that prove the paths', async () => {
+  it('are sought in 20 pools that lack SNAT or prove the paths, and in ten more without a monitor', async () => {
     const { bigip, sample, listSampledPools } = await createSetup();
     const members = [{ address: POD, port: 80, traffic: 'unanswered' }] as const;
     putPool(bigip, WEB, [...members, { address: '10.244.61.5', port: 80 }]);
@@ -72,9 +77,10 @@ describe('members that get client packets and do not reply', () => {
       putVirtualServer(bigip, `${pool}_vs`, { pool, snat: 'none' });
     }
 
-    expect((await sample())?.oneWayMembers).toHaveLength(20);
-    expect(listSampledPools()).toHaveLength(40);
-    expect(listSampledPools().filter((pool) => !pool.includes('without_snat'))).toEqual([WEB, WEB]);
+    expect((await sample())?.oneWayMembers).toHaveLength(30);
+    const sampledPools = [...new Set(listSampledPools())];
+    const countPools = (name: string) => sampledPools.filter((pool) => pool.includes(name)).length;
+    expect([WEB, 'without_snat', 'automap'].map(countPools)).toEqual([1, 19, 10]);
   });
 });
 
@@ -91,6 +97,8 @@ describe('the reasons why members are down', () => {
       { ...member, port: 83, state: 'user-down' },
       { ...member, address: VIRTUAL_MACHINE, port: 80 },
     ]);
+    putPool(bigip, '/Common/foreign', [{ ...member, address: VIRTUAL_MACHINE, port: 81 }]);
+    putVirtualServer(bigip, '/Common/foreign_vs', { pool: '/Common/foreign', snat: 'none' });
 
     expect((await sample())?.downReasons).toEqual([
       { pool: WEB, address: POD, port: 80, cause: 'member-monitor', text: lastError },

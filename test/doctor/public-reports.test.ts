@@ -47,7 +47,7 @@ it.each([
     'ratio-no-local-service',
     ['doctor', 'trace', 'http://web.example.test'],
     0,
-    ['serves the clients'],
+    ['is served only by a pool of its split that was not traced'],
   ],
   [
     'local-policy-checking',

@@ -1,6 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
 import { discoverCluster } from '../../src/commands/doctor/discover-cluster.ts';
+import { rejectEtcdFlagsWithoutEtcd } from '../../src/commands/doctor/mistaken-flags.ts';
 import { WIZARD_PROVIDERS } from '../../src/commands/init/connect.ts';
 import type { InitOptions } from '../../src/commands/init/pure/options.ts';
 import { systemClock } from '../../src/system-clock.ts';
@@ -14,7 +15,7 @@ const etcd = useEtcd({ args: [FAST_BCRYPT_FLAG] });
 const PASSWORD_REQUEST = 'The password for auditor is required';
 
 /** Finds the cluster as `doctor --bigip URL --user auditor` does, but with another default endpoint for etcd. */
-function discoverAsAuditor(defaultEndpoint: string, flags: Partial<InitOptions> = {}) {
+async function discoverAsAuditor(defaultEndpoint: string, flags: Partial<InitOptions> = {}) {
   const cwd = temporaryFolder();
   const streams = {
     stdin: new PassThrough(),
@@ -22,11 +23,14 @@ function discoverAsAuditor(defaultEndpoint: string, flags: Partial<InitOptions> 
     stderr: new PassThrough(),
   };
   const runtime = createTestRuntime({ ...streams, cwd, env: { HOME: cwd }, clock: systemClock });
-  return discoverCluster({ user: 'auditor', ...flags } as InitOptions, runtime, {
+  const options = { user: 'auditor', ...flags } as InitOptions;
+  const providers: typeof WIZARD_PROVIDERS = {
     ...WIZARD_PROVIDERS,
     resolveEtcd: (etcdFlags, ...otherArguments) =>
       WIZARD_PROVIDERS.resolveEtcd({ ...etcdFlags, endpoints: defaultEndpoint }, ...otherArguments),
-  });
+  };
+  await rejectEtcdFlagsWithoutEtcd(options, runtime, providers);
+  return discoverCluster(options, runtime, providers);
 }
 
 it('explains BIGIP_USERNAME if --user is the only sign of etcd', async () => {

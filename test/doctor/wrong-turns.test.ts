@@ -24,7 +24,7 @@ it("--cacert beside --bigip leads to the BIG-IP's own setting", async () => {
   });
 });
 
-it('the help of --node-list names the kinds that --only cis needs', async () => {
+it('the help of --node-list points to the export that has the resources of CIS', async () => {
   const { stdout } = await runCliFast(['doctor', '--help']);
-  expect(stdout).toMatch(/services,endpointslices,deployments/);
+  expect(stdout).toMatch(/docs\/prerequisites\.md, which include the resources of CIS/);
 });

@@ -85,7 +85,7 @@ const CASES = {
     says: [
       /✓ bigip-routes .*CIS maintains the routes/,
       /0 warnings/,
-      /Traffic is verified for 1 pool on 3 nodes\.\n$/,
+      /Traffic is verified for 1 pool on 3 nodes\. Not read: the Services, AS3 ConfigMaps\.\n$/,
     ],
     neverSays: /flannel-bigip apply/,
   },
@@ -100,7 +100,7 @@ const CASES = {
     says: [
       /✓ bigip-routes .*\(BGP\) maintains the routes/,
       /0 warnings/,
-      /Traffic is verified for 1 pool on 3 nodes\.\n$/,
+      /Traffic is verified for 1 pool on 3 nodes\. Not read: the Services, AS3 ConfigMaps\.\n$/,
     ],
     neverSays: /flannel-bigip apply/,
   },

@@ -60,10 +60,12 @@ describe.each(['standalone', 'pair'] as const)('a REST service that restarts (%s
   );
 });
 
-it('a BIG-IP that refuses connections is left to the next poll', async () => {
+it('a BIG-IP that refused connections gets its route within six seconds of its return', async () => {
   const outage = { type: 'unit-is-away', unit: 0, seconds: 20 } as const;
   const { getLastTime } = await simulate(MONITORED, [1, watch], [3, outage], [1, nodeJoins]);
-  expect(getLastTime(ROUTE_WRITE) - getLastTime(/\* watch/)).toBeGreaterThan(60);
+  const delaySeconds = getLastTime(ROUTE_WRITE) - getLastTime(/unit-is-away/) - outage.seconds;
+  expect(delaySeconds).toBeGreaterThan(0);
+  expect(delaySeconds).toBeLessThan(6);
 });
 
 describe('a refused login', () => {

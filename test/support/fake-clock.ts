@@ -6,6 +6,12 @@ interface Timer {
   readonly fire: () => void;
 }
 
+/** Code that has been woken may wait for a turn of the event loop itself, which must take no time on this clock. */
+async function letWokenCodeRun(): Promise<void> {
+  await nextEventLoopTurn();
+  await nextEventLoopTurn();
+}
+
 /** A clock that stands still until a test advances it. */
 export class FakeClock implements Clock {
   #elapsedMs = 0;
@@ -46,12 +52,12 @@ export class FakeClock implements Clock {
   /** Advances the time and fires the due timers in order. The code that a timer wakes runs before the next timer fires. */
   async advance(durationMs: number): Promise<void> {
     const endsAt = this.#elapsedMs + durationMs;
-    await nextEventLoopTurn();
+    await letWokenCodeRun();
     for (let timer = this.#timers[0]; timer && timer.dueAt <= endsAt; timer = this.#timers[0]) {
       this.#timers.shift();
       this.#elapsedMs = timer.dueAt;
       timer.fire();
-      await nextEventLoopTurn();
+      await letWokenCodeRun();
     }
     this.#elapsedMs = endsAt;
   }

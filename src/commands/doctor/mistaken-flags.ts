@@ -12,12 +12,16 @@ export const BIGIP_CA_ADVICE = "To trust the BIG-IP's CA, pass --bigip URL,ca=FI
 type Flags = InitOptions & { readonly passwordFile?: string | undefined };
 
 /** @throws CliError (exit 64) if one of these flags is set, although nothing else points to an etcd */
-export async function rejectEtcdFlagsWithoutEtcd(flags: Flags, runtime: Runtime): Promise<void> {
+export async function rejectEtcdFlagsWithoutEtcd(
+  flags: Flags,
+  runtime: Runtime,
+  providers = WIZARD_PROVIDERS,
+): Promise<void> {
   const { env } = runtime;
   const hasEtcdPassword =
     flags.passwordFile || env['ETCDCTL_PASSWORD'] || env['FLANNELD_ETCD_PASSWORD'];
   if (flags.user === undefined && flags.cacert === undefined) return;
-  if (hasEtcdPassword || (await hasEtcd(flags, runtime))) return;
+  if (hasEtcdPassword || (await hasEtcd(flags, runtime, providers))) return;
 
   if (flags.user !== undefined) {
     throw usageError(
@@ -32,9 +36,13 @@ export async function rejectEtcdFlagsWithoutEtcd(flags: Flags, runtime: Runtime)
 }
 
 /** If no other setting selects an etcd, the default endpoint is tried without a login. */
-async function hasEtcd(flags: Flags, runtime: Runtime): Promise<boolean> {
+async function hasEtcd(
+  flags: Flags,
+  runtime: Runtime,
+  providers: typeof WIZARD_PROVIDERS,
+): Promise<boolean> {
   const createReaders = (otherFlags: Flags) =>
-    createLeaseStoreReaders(otherFlags, runtime.cwd, runtime, WIZARD_PROVIDERS);
+    createLeaseStoreReaders(otherFlags, runtime.cwd, runtime, providers);
   const flagsWithoutUser = { ...flags, user: undefined };
   const { clusterReader } = createReaders({ ...flagsWithoutUser, cacert: undefined });
   if (clusterReader.etcdSelectedBy !== null) return true;

@@ -9,11 +9,11 @@ import {
   type NodeWatchEvent,
   watchNodes,
 } from '../../../providers/kubernetes/watch-nodes.ts';
-import { takeWaitingValues } from '../../../util/batches.ts';
 import { createOverlapTest, parseRange, subnetToRange } from '../../../util/net/overlap.ts';
 import { indexAddressesBySubnet } from '../ledger/origins.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { FRESHNESS_MS } from '../timing.ts';
+import { takeWaitingValues } from './batches.ts';
 
 type NodeFeedContext = Pick<
   WatchSession,

@@ -1,6 +1,6 @@
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { takeWaitingValues } from '../../../src/util/batches.ts';
+import { takeWaitingValues } from '../../../../../src/commands/watch/nodes/batches.ts';
 
 it('groups the values that are waiting, and does not wait for later ones', async () => {
   const batches: (readonly number[])[] = [];
