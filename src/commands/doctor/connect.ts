@@ -38,7 +38,7 @@ import {
  *
  * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
  */
-export async function loadProbeContext(
+async function loadProbeContext(
   flags: ConnectionFlags & SiteFlags,
   context: CommandContext,
 ): Promise<ProbeContext> {

@@ -25,7 +25,7 @@ import {
 import { type ClusterRequest, resolveClusterTarget } from './cluster-target.ts';
 
 /** The JSON output has these fields, so they must not be renamed. */
-export interface TracedBackend {
+interface TracedBackend {
   readonly resource: string;
   readonly service: string | null;
   readonly hops: readonly ClusterHop[];
