@@ -83,6 +83,7 @@ function observeVirtualServers(
       path: `${pool}_vs_${port}`,
       pool: isSelectedByIrule ? null : pool,
       destination: `${virtualAddress}:${port}`,
+      protocol: 'tcp',
       rules: isSelectedByIrule ? ['/Common/select-pool'] : [],
       ...(!isEnabled && { isDisabled: true as const }),
     }));
@@ -94,6 +95,7 @@ function observeVirtualServers(
       path: `${pool}_vs`,
       pool,
       destination: `10.2.2.${index + 1}:443`,
+      protocol: 'tcp',
       rules: [],
     }));
 
