@@ -12,7 +12,6 @@ import {
 } from '../../engine/connect/providers.ts';
 import {
   type LoadedSiteDraft,
-  loadOptionalSiteDraft,
   loadPlaceholderSite,
   type SiteFlags,
   throwMissingSiteFile,
@@ -38,14 +37,6 @@ import {
  *
  * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
  */
-async function loadProbeContext(
-  flags: ConnectionFlags & SiteFlags,
-  context: CommandContext,
-): Promise<ProbeContext> {
-  return openProbeContext(flags, await loadOptionalSiteDraft(flags, context.runtime), context);
-}
-
-/** Works like `loadProbeContext` for a caller that has loaded the site file, which may be a pipe. */
 export async function openProbeContext(
   flags: ConnectionFlags & SiteFlags,
   loaded: LoadedSiteDraft | null,
