@@ -32,7 +32,7 @@ import {
 } from './pure/check-selection.ts';
 
 /**
- * Loads the site file and creates the context for `doctor`. If `--only` selects only checks of this
+ * Creates the context for `doctor` from the loaded site file. If `--only` selects only checks of this
  * host, the site file is optional, because the etcd settings can be taken from this host's flanneld.
  *
  * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
