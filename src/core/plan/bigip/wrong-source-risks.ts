@@ -58,9 +58,10 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
  */
 export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
   const { bigip, site, before, evidence } = impact;
-  const redirections = listRedirections(impact);
-  if (redirections.length === 0) return [];
+  const changedRoutes = impact.moves.filter(changesExistingRoute);
+  if (changedRoutes.length === 0) return [];
 
+  const redirections = listRedirections(impact);
   const getPodSubnet = createPodSubnetLookup(impact);
   const listCountedSubnets = (routes: readonly Pick<StaticRoute, 'network'>[]) =>
     [...new Set(routes.map(getPodSubnet))].filter(
@@ -74,10 +75,14 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
     const isInFamily = (route: Pick<StaticRoute, 'network'>) => getRouteFamily(route) === family;
     const routedSubnets = new Set(routes.map(getPodSubnet));
     const isRouted = (subnet: string) => routedSubnets.has(subnet);
-    const redirected = listCountedSubnets(redirections).filter(isRouted);
+    const unknown = (evidence?.listUnknownSubnetsInService(family) ?? []).filter(isRouted);
+    // If the cluster does not know most subnets, a node with the same IP but another VTEP MAC counts as another node.
+    const areMostUnknown = unknown.length * 2 > routedSubnets.size;
+    const redirected = listCountedSubnets(areMostUnknown ? changedRoutes : redirections).filter(
+      isRouted,
+    );
     const contradicted = listCountedSubnets(bypassingRoutes).filter(isRouted);
     const abandoned = (evidence?.listSubnetsLeftByOtherNode() ?? []).filter(isRouted);
-    const unknown = (evidence?.listUnknownSubnetsInService(family) ?? []).filter(isRouted);
     const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned, ...unknown]);
     const count = countedSubnets.size;
     // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others. After a restart, it no
@@ -187,10 +192,14 @@ function addSuspicion(
 
 /** Lists the routes that lead to another node after the plan. */
 function listRedirections({ nodes, moves }: PlanImpact): RouteMove[] {
-  const changedRoutes = moves.filter(({ from, to }) => from !== null && to !== null);
+  const changedRoutes = moves.filter(changesExistingRoute);
   if (changedRoutes.length === 0) return [];
   const isSameNode = createSameNodePredicate(nodes);
   return changedRoutes.filter(({ from, to }) => !isSameNode(from ?? '', to ?? ''));
+}
+
+function changesExistingRoute({ from, to }: RouteMove): boolean {
+  return from !== null && to !== null;
 }
 
 function createPodSubnetLookup({ nodes }: PlanImpact) {

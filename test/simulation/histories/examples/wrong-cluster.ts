@@ -103,6 +103,18 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [3, podsRestart],
     [25, apply],
   ),
+  "watch does not follow the VTEP MAC of a one-node cluster that shares a node's IP and subnet":
+    history(
+      {
+        ...withId,
+        mode: 'vxlan',
+        members: 'unmonitored',
+        nodeCount: 6,
+        otherCluster: { nodeCount: 1 },
+      },
+      [1, watch],
+      [1, { type: 'store-serves-other-cluster', sharedNode: 0 }],
+    ),
   'watch follows the nodes after a restore has changed the ID of etcd': history(
     { ...withId, leases: 'etcd' },
     [1, watch],
