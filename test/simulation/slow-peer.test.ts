@@ -66,6 +66,18 @@ it('a standby unit that does not respond at the start delays its peer by at most
   expect(active).toBeLessThanOrEqual(10);
 });
 
+it('a slow standby unit gets a route first once its members no longer withhold it', async () => {
+  const { active, standby } = await timeWrites(
+    history(
+      { ...PAIR, widerRoute: 'unlisted-bgp', start: 'empty' },
+      [1, { type: 'pool-list-is-slow', unit: 1, latencyMs: 10_000, seconds: 25 }],
+      [0, watch],
+      [0, { type: 'pods-restart', seconds: 90 }],
+    ),
+  );
+  expect(active).toBeGreaterThan(standby);
+});
+
 it('two equally slow units are still written in order', async () => {
   const slow = { ...slowUnit, latencyMs: 3_000, seconds: 400 };
   const { active, standby } = await timeWrites(

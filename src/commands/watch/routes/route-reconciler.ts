@@ -60,7 +60,6 @@ export class RouteReconciler implements Reconciler {
   }
 
   async runRound(): Promise<RoundResult> {
-    this.regroupAfterLeaseChange();
     if (this.unit.isCatchingUp)
       this.#rejoinAt ??= this.session.clock.monotonicMs() + MAX_CATCH_UP_MS;
     else this.#rejoinAt = null;
@@ -80,7 +79,7 @@ export class RouteReconciler implements Reconciler {
       if (!(error instanceof SlowUnitsError)) throw error;
       for (const unit of error.units) {
         unit.isCatchingUp = true;
-        unit.caughtUpLeaseVersion = null;
+        unit.hasOnlyWithheldChanges = false;
         logSlowUnit(this.session, unit.name);
       }
       this.#writer.backoff.reset();
@@ -117,6 +116,9 @@ export class RouteReconciler implements Reconciler {
       return this.monitorCisRoutes(units);
 
     const cachedDecision = this.#writer.decide(units, this.#evidence.getCachedState(units));
+    if (this.#writer.isAttemptDue(cachedDecision) && this.recallSlowUnits())
+      return { conditions: this.#conditions, isDone: true };
+
     const { ledger, lastRelistAt } = session;
     const newSubnets = recordRound(ledger, this.unit.name, cachedDecision, lastRelistAt);
     const { decision, results } = await this.#writer.attemptPendingWork(units, cachedDecision);
@@ -188,23 +190,26 @@ export class RouteReconciler implements Reconciler {
 
   /**
    * A unit that has only withheld changes left stays on its own, because the reads for those changes would hold up its peer again. It
-   * returns to its group when the leases change, so that the standby unit gets the new writes first.
+   * returns to its group before either unit starts new work, so that the standby unit gets the writes first.
+   *
+   * @returns whether a unit has returned. The group's reconciler then does the work in its next round.
    */
-  private regroupAfterLeaseChange(): void {
-    for (const unit of this.allUnits) {
-      const { isCatchingUp, caughtUpLeaseVersion } = unit;
-      if (!isCatchingUp || caughtUpLeaseVersion === null) continue;
-      if (caughtUpLeaseVersion === this.session.leaseVersion) continue;
-      unit.isCatchingUp = false;
-      // The group's reconciler may already have handled this change of the leases without the unit.
-      this.session.wake();
-    }
+  private recallSlowUnits(): boolean {
+    const groups = groupRoutedUnits(this.allUnits, this.session.observed);
+    const returningUnits = (groups.find((units) => units.includes(this.unit)) ?? []).filter(
+      (unit) => unit.isCatchingUp && unit.hasOnlyWithheldChanges,
+    );
+    if (returningUnits.length === 0) return false;
+
+    for (const unit of returningUnits) unit.isCatchingUp = false;
+    this.session.wake();
+    return true;
   }
 
   private rejoinGroupIfDue(decision: RouteDecision): void {
     if (this.#rejoinAt === null) return;
     const hasWork = decision.changes.length > 0 || listSubnetsAwaitingPoolRead(decision).length > 0;
-    this.unit.caughtUpLeaseVersion = hasWork ? null : decision.leaseVersion;
+    this.unit.hasOnlyWithheldChanges = !hasWork;
     if (!isIdle(decision) && this.session.clock.monotonicMs() < this.#rejoinAt) return;
 
     this.#rejoinAt = null;

@@ -91,6 +91,12 @@ export class RouteWriter {
     return { ...planning, ...decision, observed, leaseVersion: this.session.leaseVersion };
   }
 
+  /** Returns whether a decision calls for writes or pool reads, and no backoff delays them. */
+  isAttemptDue(decision: RouteDecision): boolean {
+    const work = this.formatPendingWorkKey(decision);
+    return work !== '' && this.backoff.isDue(work);
+  }
+
   /** Performs the pool reads and route writes that `cachedDecision` requires. Repeating the same work is subject to a backoff. */
   async attemptPendingWork(
     units: readonly RoutedUnit[],
@@ -103,7 +109,7 @@ export class RouteWriter {
       for (const unit of units) unit.recordWrites(EMPTY_PLAN, []);
     }
 
-    if (work !== '' && this.backoff.isDue(work)) {
+    if (this.isAttemptDue(cachedDecision)) {
       const attempt = await this.session.activity.runRouteAttempt(async () =>
         (await this.mayWriteRoutes()) ? this.decideAndWrite(units, cachedDecision) : withoutWrites,
       );

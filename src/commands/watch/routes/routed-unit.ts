@@ -46,8 +46,8 @@ export class RoutedUnit {
   readonly pools: PoolReader;
   /** True while the unit is reconciled apart from its HA group, which has stopped waiting for it. See `slow-units.ts`. */
   isCatchingUp = false;
-  /** The session's `leaseVersion` for which a unit that is catching up has only withheld changes left. Null while it has other work. */
-  caughtUpLeaseVersion: number | null = null;
+  /** True if a unit that is catching up has only withheld changes left. */
+  hasOnlyWithheldChanges = false;
   readonly #restores: RestoreHistory;
   /** The results of the last attempt to write to this BIG-IP. */
   #writeResults: readonly WriteResult[] = [];
