@@ -51,6 +51,12 @@ describe('subnets without a route at startup', () => {
     expect(secondsUntil(WRITE)).toBe(NEVER);
   });
 
+  it('stay on BGP if a brief outage interrupts a slow pool list', async () => {
+    const outage = { type: 'unit-is-away', unit: 0, seconds: 12 } as const;
+    const secondsUntil = await run(history(BGP, [1, slowPools(10)], [0, watch], [9, outage]));
+    expect(secondsUntil(WRITE)).toBe(NEVER);
+  });
+
   it('leave BGP only with a warning if the pools stay unreadable', async () => {
     const secondsUntil = await run(history(BGP, [1, failPools('busy')], [0, watch]));
     expect(secondsUntil(WRITE)).toBeGreaterThan(27);
@@ -71,6 +77,14 @@ describe('subnets without a route at startup', () => {
       expect(secondsUntil(UNCHECKED)).toBeLessThan(31);
     },
   );
+});
+
+it('a node that joins unnoticed stays on BGP like the others, although the pool list is slow', async () => {
+  const outage = { type: 'store-fails', seconds: 30 } as const;
+  const secondsUntil = await run(
+    history(BGP, [1, slowPools(20)], [0, watch], [3, outage], [3, nodeJoins]),
+  );
+  expect(secondsUntil(WRITE)).toBe(NEVER);
 });
 
 describe('a reload of the site file', () => {

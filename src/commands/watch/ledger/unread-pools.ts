@@ -23,7 +23,10 @@ export function recordExpiredStartupWait(ledger: Ledger, place: string): void {
   ledger.getBigip(place).hasStartupWaitExpired = true;
 }
 
-/** Returns whether a failed read would release the route of a subnet that has had none since startup, and so may have another path. */
+/**
+ * Returns whether a failed read would release the route of a subnet that may have another path. That is true of a subnet that has had no
+ * route since startup, and of every subnet once the BIG-IP has reached members through an unknown path.
+ */
 export function needsStartupWait(
   ledger: Ledger,
   place: string,
@@ -36,10 +39,12 @@ export function needsStartupWait(
     .list(place)
     .filter(({ id }) => RISK_TRAITS[id].whileUnreadable === 'retained');
   const protectedSubnets = new Set(retainedRisks.flatMap(({ objects }) => objects));
+  const hasUnknownPath = retainedRisks.some(({ id }) => id === 'unknown-path-in-use');
+  const mayHaveOtherPath = (subnet: string) => hasUnknownPath || unroutedSinceStart?.has(subnet);
   return withheld
     .filter(({ risk }) => risk.place === place && risk.awaitsPoolRead)
     .flatMap(({ objects }) => objects)
-    .some((subnet) => unroutedSinceStart?.has(subnet) && !protectedSubnets.has(subnet));
+    .some((subnet) => mayHaveOtherPath(subnet) && !protectedSubnets.has(subnet));
 }
 
 /**

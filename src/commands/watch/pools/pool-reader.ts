@@ -9,8 +9,10 @@ import type {
 } from '../../../core/model/bigip/objects.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { getObservedDevice, type ReadResult } from '../../../core/model/state.ts';
+import { DeviceError } from '../../../providers/bigip/errors.ts';
 import type { BigipProvider } from '../../../providers/bigip/provider.ts';
 import { groupBy } from '../../../util/group-by.ts';
+import { isNetworkFailure } from '../../../util/net/errors.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { recordExpiredStartupWait, recordPools } from '../ledger/unread-pools.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
@@ -221,10 +223,14 @@ export class PoolReader {
   private async readUntilKnown(): Promise<void> {
     const { session, provider } = this;
     const { clock, ledger, abortController } = session;
-    const deadline = clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS;
+    const latestDeadline = clock.monotonicMs() + 2 * STARTUP_POOL_PATIENCE_MS;
+    let deadline = clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS;
     while (!session.hasEnded && session.isConnected(provider.name)) {
-      await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
+      const result = await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
       if (typeof this.latest !== 'string') return;
+      // No route can be written to an unreachable BIG-IP either, so the wait starts over. Otherwise, a brief outage would cut off a slow read.
+      if (isConnectionFailure(result))
+        deadline = Math.min(clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS, latestDeadline);
       if (clock.monotonicMs() + RETRY_INTERVAL_MS >= deadline) {
         recordExpiredStartupWait(ledger, provider.name);
         return;
@@ -321,6 +327,11 @@ export class PoolReader {
       if (!this.#hasOverdueRead && limit()) return null;
     }
   }
+}
+
+function isConnectionFailure(result: ReadResult<unknown>): boolean {
+  if (result.state !== 'failed' || !(result.why instanceof DeviceError)) return false;
+  return isNetworkFailure(result.why.kind) && result.why.kind !== 'timeout';
 }
 
 /** Returns the time from the start of one read of all pools to the start of the next. A slow read stretches the interval. */
