@@ -197,6 +197,7 @@ async function printNodeChangeLatency() {
 
   print(`watch, ${NODE_COUNT} Nodes: address change`, getMedianChange('duration'), 'ms');
   print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', '0.5 x 0.8.0');
+  print('  peak memory', (result) => result.addressChangePeakMegabytes, 'MB', '1.1 x 0.8.0');
   print(
     `watch, ${NODE_COUNT} Nodes: median join`,
     ({ joins }) => median(joins),

@@ -191,7 +191,7 @@ function measureAddressChanges(setup) {
       addressChanges.push({ duration, cpuSeconds: cpuSecondsAfter - cpuSecondsBefore });
       cpuSecondsBefore = cpuSecondsAfter;
     }
-    return { addressChanges };
+    return { addressChanges, addressChangePeakMegabytes: readMegabytes(pid, 'VmHWM') };
   });
 }
 

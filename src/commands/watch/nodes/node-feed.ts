@@ -12,7 +12,7 @@ import {
 import { createOverlapTest, parseRange, subnetToRange } from '../../../util/net/overlap.ts';
 import { indexAddressesBySubnet } from '../ledger/origins.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
-import { FRESHNESS_MS } from '../timing.ts';
+import { FRESHNESS_MS, LIST_MS_PER_NODE } from '../timing.ts';
 import { takeWaitingValues } from './batches.ts';
 
 type NodeFeedContext = Pick<
@@ -64,7 +64,10 @@ export class NodeFeed {
    */
   async isCurrent(subnets: ReadonlySet<string>): Promise<boolean> {
     if (this.#isRestarting) return false;
-    if (this.session.clock.monotonicMs() - this.#lastEventAt < FRESHNESS_MS) return true;
+    const listDurationMs = (this.nodes?.size ?? 0) * LIST_MS_PER_NODE;
+    const eventAgeMs = this.session.clock.monotonicMs() - this.#lastEventAt;
+    if (eventAgeMs < FRESHNESS_MS + listDurationMs) return true;
+
     const listed = await attemptRead(this.provider);
     if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 

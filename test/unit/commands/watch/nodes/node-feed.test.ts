@@ -39,3 +39,35 @@ it('publishes a burst of events as one update', () => {
 it('publishes a Node that joins and leaves within a burst', () => {
   expect(listUpdates([join(2), leave(2)])).toEqual(['node-1', 'node-1,node-2', 'node-1']);
 });
+
+it.each([
+  { nodeCount: 1, ageMs: 1_000, listCount: 0 },
+  { nodeCount: 1, ageMs: 3_000, listCount: 1 },
+  { nodeCount: 2_000, ageMs: 3_000, listCount: 0 },
+  { nodeCount: 2_000, ageMs: 5_000, listCount: 1 },
+])(
+  'lists $nodeCount Nodes $listCount times before a write that follows an event after $ageMs ms',
+  async ({ nodeCount, ageMs, listCount }) => {
+    const clock = new FakeClock();
+    const site = buildSite();
+    const session = {
+      clock,
+      watched: { site },
+      ledger: new Ledger(site, clock),
+      recordConnectionStatus: vi.fn(),
+      updateObserved: vi.fn(),
+    } as unknown as WatchSession;
+    const nodes = Array.from({ length: nodeCount }, (_, index) => ({
+      ...kubeNode(1),
+      name: `node-${index}`,
+    }));
+    const read = vi.fn(async () => nodes);
+    const feed = new NodeFeed(session, { at: 'cluster', read } as unknown as KubernetesProvider);
+
+    feed.handleEvents([{ kind: 'all', nodes }]);
+    await clock.advance(ageMs);
+
+    expect(await feed.isCurrent(new Set(['10.244.200.0/24']))).toBe(true);
+    expect(read).toHaveBeenCalledTimes(listCount);
+  },
+);
