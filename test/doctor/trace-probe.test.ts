@@ -78,6 +78,12 @@ describe('doctor trace --probe', () => {
     ['a redirect', () => respondWith(302, { location: '/' }), 'pass', 'may come from the BIG-IP'],
     ['long headers', () => respondWith(200, { link: 'x'.repeat(30_000) }), 'pass', 'HTTP 200'],
     [
+      'an upgrade that it did not ask for',
+      () => respondWith(101, { connection: 'Upgrade', upgrade: 'websocket' }),
+      'pass',
+      'HTTP 101',
+    ],
+    [
       'another protocol',
       () => net.createServer((socket) => socket.write('SSH-2.0\r\n')),
       'fail',

@@ -105,6 +105,8 @@ class ProbeConnection {
       headers: { Host: host, 'User-Agent': `${PROGRAM}/${VERSION}`, Accept: '*/*' },
       maxHeaderSize: MAX_HEADER_BYTES,
     });
+    // Node reports a 101 response only with this event. Without a listener, it closes the socket and reports no error.
+    outgoing.on('upgrade', (response) => outgoing.emit('response', response));
     const [response] = await this.waitFor(outgoing, 'response');
     return (response as http.IncomingMessage).statusCode ?? 0;
   }
