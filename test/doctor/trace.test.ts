@@ -63,6 +63,14 @@ describe('doctor trace', () => {
     expect(JSON.parse(bundled.stdout)).toMatchObject({ ok, message, pools });
   });
 
+  it('names the missing kubeconfig, and not --namespace, if there is nothing to read', async () => {
+    const setup = await serveShop();
+    const env = { KUBECONFIG: 'missing.yaml' };
+    expect(await setup.run(['doctor', 'trace', 'web', '-n', 'shop'], { env })).toEndWith(64, {
+      stderr: ['missing.yaml does not exist'],
+    });
+  });
+
   it('works with a site file', async () => {
     const setup = await serveShop();
     expect(await setup.run(['init', '--yes', ...setup.flags])).toEndWith(0);

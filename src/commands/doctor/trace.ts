@@ -79,7 +79,9 @@ export const doctorTraceCommand = defineCommand({
 
     const hasBigip =
       flags.from !== undefined || flags.bigip !== undefined || hasSiteFile(flags, context);
-    const isClusterOnly = !hasBigip && hasClusterWithoutSite(flags, context.runtime);
+    const usesCluster =
+      flags.namespace !== undefined || hasClusterWithoutSite(flags, context.runtime);
+    const isClusterOnly = !hasBigip && usesCluster;
     const isWorking = isClusterOnly
       ? await traceWithoutBigip(target, flags, context)
       : await traceThroughBigip(target, flags, context);
