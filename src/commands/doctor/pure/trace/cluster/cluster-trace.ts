@@ -127,21 +127,20 @@ export function decideClusterVerdict(
   const failedProbes = probes?.filter(({ status }) => status === 'fail') ?? [];
   if (failedProbes.length > 0) return reject(`${intro}, but ${describeFailure(failedProbes)}.`);
 
-  const successes = (probes ?? [])
-    .flatMap(({ attempts }) => attempts)
-    .filter((attempt) => !hasFailed(attempt));
-  if (successes.length === 0) {
-    const canProbe = probes === undefined && plannedProbes.some(({ count }) => count > 0);
-    const fix = canProbe ? 'Add --probe, or pass' : 'Pass';
+  const attempts = probes?.flatMap((result) => result.attempts) ?? [];
+  if (attempts.every(hasFailed)) {
+    // A probe that only opens a connection gets no answer, so it cannot verify the trace.
+    const canSendRequest = plannedProbes.some(
+      ({ request, count }) => request !== null && count > 0,
+    );
+    const fix = probes === undefined && canSendRequest ? 'Add --probe, or pass' : 'Pass';
     return reject(
       `${intro}, but is not verified, because no BIG-IP was read and no request was answered. ${fix} --file or --bigip.`,
     );
   }
 
-  const isAnswered = successes.some(({ outcome }) => outcome === 'answered');
-  const result = isAnswered ? 'answers requests' : 'accepts connections';
   const sentences = [
-    `${label} ${intro}, and ${result} from this host. No BIG-IP was read.`,
+    `${label} ${intro}, and answers requests from this host. No BIG-IP was read.`,
     ...describeCaveats(probes ?? []),
   ];
   return { ok: true, message: sentences.join(' ') };

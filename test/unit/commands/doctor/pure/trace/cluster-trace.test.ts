@@ -25,12 +25,16 @@ const PROBE = {
   skippedBecause: null,
 } as const;
 
-function decide(attempts: Omit<ProbeAttempt, 'milliseconds'>[], hopStatus = 'pass') {
-  const trace = {
+function buildTrace(hopStatus: string, plannedProbe: object = PROBE) {
+  return {
     subject: { kind: 'service', names: ['shop/web'] },
     backends: [{ hops: [{ status: hopStatus, text: 'No pod is ready' }] }],
-    plannedProbes: [PROBE],
+    plannedProbes: [plannedProbe],
   } as unknown as ClusterTrace;
+}
+
+function decide(attempts: Omit<ProbeAttempt, 'milliseconds'>[], hopStatus = 'pass') {
+  const trace = buildTrace(hopStatus);
   const probe = { ...PROBE, skippedBecause: attempts.length > 0 ? null : 'it uses UDP' };
   const timedAttempts = attempts.map((attempt) => ({ ...attempt, milliseconds: 1 }));
   return decideClusterVerdict(trace, [evaluateProbe(probe, timedAttempts)]);
@@ -42,6 +46,7 @@ it.each([
   ['a 5xx status', [{ outcome: 'answered', httpStatus: 503 }], false],
   ['no connection', [{ outcome: 'not-connected' }], false],
   ['a failure that only warns', [{ outcome: 'reset' }], false],
+  ['a connection without a request', [{ outcome: 'connected' }], false],
   ['a skipped probe', [], false],
 ] as const)('a trace without a BIG-IP, after %s', (_, attempts, ok) => {
   expect(decide([...attempts]).ok).toBe(ok);
@@ -52,4 +57,12 @@ it('an answer clears no broken hop', () => {
     ok: false,
     message: 'Service shop/web has a broken hop. No pod is ready.',
   });
+});
+
+it.each([
+  ['would send a request', PROBE, 'Add --probe, or pass --file'],
+  ['would only open a connection', { ...PROBE, request: null }, 'answered. Pass --file'],
+])('offers --probe only if it can verify the trace: it %s', (_, probe, fix) => {
+  const trace = buildTrace('pass', probe);
+  expect(decideClusterVerdict(trace, undefined).message).toContain(fix);
 });
