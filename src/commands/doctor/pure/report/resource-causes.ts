@@ -39,6 +39,9 @@ export function identifyCause({ cause, publication: { resource } }: AffectedPubl
     const lacksIpam = cause.watchers.some(({ settings }) => settings?.usesIpam === false);
     return `no-address ${kind} ${address !== undefined} ${ipamLabel !== undefined} ${lacksIpam}`;
   }
+  // The advice to start CIS must not stand for a partition that another cluster may serve.
+  if (cause.id === 'cis-unavailable' || cause.id === 'unknown')
+    return `${cause.id} ${cause.contestedPartition ?? ''}`;
   if (cause.id !== 'status') return cause.id;
 
   const namespace = extractNamespace(resource.name);
