@@ -121,9 +121,12 @@ async function traceWithoutBigip(
   const { stdout, env } = context.runtime;
   const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
   const diagnosis = await diagnoseCisWithoutSite(flags, context, { readsPods: true });
-  const hops = traceInCluster(diagnosis, target);
-  const probes = flags.probe ? await runProbes(hops.plannedProbes, flags, context) : undefined;
-  const trace = { ...hops, ...decideClusterVerdict(hops, probes), ...(probes && { probes }) };
+  const plainTrace = traceInCluster(diagnosis, target);
+  const probes = flags.probe
+    ? await runProbes(plainTrace.plannedProbes, flags, context)
+    : undefined;
+  const verdict = decideClusterVerdict(plainTrace, probes);
+  const trace = { ...plainTrace, ...verdict, ...(probes && { probes }) };
 
   if (flags.output === 'json')
     await writeDocument(stdout, 'json', clusterTraceToJson(trace, diagnosis));

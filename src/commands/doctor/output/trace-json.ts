@@ -1,11 +1,10 @@
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { toPublicationRow } from '../pure/publications/rows.ts';
 import { describeScope } from '../pure/report/scope-summary.ts';
-import type { ClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
+import type { ConcludedClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
 import { describeHops } from '../pure/trace/hops.ts';
 import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
 import type { Trace } from '../pure/trace/trace.ts';
-import type { TraceVerdict } from '../pure/trace/trace-verdict.ts';
 import { checkToJson } from './json.ts';
 
 /** Builds the output of `doctor trace -o json`. */
@@ -28,7 +27,7 @@ export function traceToJson(trace: Trace, diagnosis: Diagnosis): Record<string, 
 
 /** Has the same fields as `traceToJson`. The hops are in `backends`, because no pool was read. */
 export function clusterTraceToJson(
-  trace: ClusterTrace & TraceVerdict & Pick<Trace, 'probes'>,
+  trace: ConcludedClusterTrace,
   diagnosis: Diagnosis,
 ): Record<string, unknown> {
   const { subject, ok, message, notes, requests, backends, curlCommands } = trace;

@@ -1,12 +1,11 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
-import type { ClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
+import type { ConcludedClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
 import { type Probe, planProbes } from '../pure/trace/probe/probe-plan.ts';
 import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
 import { listResourceProblems, type ResourceProblem } from '../pure/trace/request-wording.ts';
 import type { Trace } from '../pure/trace/trace.ts';
-import type { TraceVerdict } from '../pure/trace/trace-verdict.ts';
 import { formatScope } from './text.ts';
 import { formatCheckDetails } from './text-full.ts';
 import { formatHops } from './trace-hop.ts';
@@ -24,10 +23,6 @@ export function formatTrace(
   style: Style,
   { canProbe = false }: { readonly canProbe?: boolean } = {},
 ): string {
-  const { colour } = style;
-  const formatSentence = (text: string) => wrapLine(escapeUnprintable(text), style, 2);
-  const verdict = (trace.ok ? colour.green : colour.red)(formatSentence(trace.message));
-
   const parts = [
     formatScope(diagnosis, style),
     ...trace.pools.map((pool) => formatTracedPool(pool, trace, style)),
@@ -35,27 +30,20 @@ export function formatTrace(
     ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
     ...listResourceProblems(trace.requests).map((problem) => formatResourceProblem(problem, style)),
     ...trace.causes.map((check) => formatCheckDetails(check, style, 'Failed check')),
-    [
-      ...formatRequestHint(trace, canProbe ? planProbes(trace) : []),
-      ...trace.notes.map(formatSentence),
-      verdict,
-    ].join('\n'),
+    formatConclusion(trace, canProbe ? planProbes(trace) : [], style),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
 
 /** Formats the output of `doctor trace` if no BIG-IP was read. */
 export function formatClusterTrace(
-  trace: ClusterTrace & TraceVerdict & Pick<Trace, 'probes'>,
+  trace: ConcludedClusterTrace,
   diagnosis: Diagnosis,
   style: Style,
 ): string {
-  const formatSentence = (text: string) => wrapLine(escapeUnprintable(text), style, 2);
-  const verdict = (trace.ok ? style.colour.green : style.colour.red)(formatSentence(trace.message));
   const problems = listResourceProblems(
     trace.requests.map(({ result }) => ({ result, pools: [] })),
   );
-  const hint = formatRequestHint(trace, trace.plannedProbes);
 
   const parts = [
     formatScope(diagnosis, style),
@@ -64,7 +52,7 @@ export function formatClusterTrace(
     ),
     ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
     ...problems.map((problem) => formatResourceProblem(problem, style)),
-    [...hint, ...trace.notes.map(formatSentence), verdict].join('\n'),
+    formatConclusion(trace, trace.plannedProbes, style),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
 }
@@ -94,6 +82,20 @@ function formatResourceProblem(problem: ResourceProblem, style: Style): string {
     { ...problem, id: 'cis-publications', status: 'warn', subjects: [] },
     style,
   );
+}
+
+function formatConclusion(
+  trace: Trace | ConcludedClusterTrace,
+  possibleProbes: readonly Probe[],
+  style: Style,
+): string {
+  const formatSentence = (text: string) => wrapLine(escapeUnprintable(text), style, 2);
+  const paint = trace.ok ? style.colour.green : style.colour.red;
+  return [
+    ...formatRequestHint(trace, possibleProbes),
+    ...trace.notes.map(formatSentence),
+    paint(formatSentence(trace.message)),
+  ].join('\n');
 }
 
 /** The commands are not wrapped, so that they can be copied. */

@@ -1,7 +1,7 @@
 // `doctor trace` with only a kubeconfig. The cluster can show that an application is broken, but only a request can show that it works. So
 // this trace passes only after a successful probe, and a pipeline that has lost its site file does not pass by accident.
 
-import { formatResource } from '../../../../../core/cis/publication.ts';
+import { formatResource, type Publication } from '../../../../../core/cis/publication.ts';
 import { appendPort, appendRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT } from '../../../../../core/model/errors.ts';
 import { ServiceIndex } from '../../../../../core/traffic/pools/service-index.ts';
@@ -38,6 +38,11 @@ export interface ClusterTrace {
   readonly notes: readonly string[];
   readonly curlCommands: readonly string[];
   readonly plannedProbes: readonly Probe[];
+}
+
+export interface ConcludedClusterTrace extends ClusterTrace, TraceVerdict {
+  /** The results of `--probe`. Absent without that flag. */
+  readonly probes?: readonly ProbeResult[];
 }
 
 /** @throws CliError if the cluster was not read, or if the target is unknown */
@@ -85,20 +90,15 @@ function traceBackends(
   );
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined) return [];
-    const { resource, service, host, path, weight } = first.publication;
+    const { resource, service } = first.publication;
 
     // The iRule of an A/B split skips an empty pool.
-    const hasServingSibling =
-      weight !== undefined &&
-      publications.some(
-        ({ publication: other }) =>
-          other.resource === resource &&
-          other.host === host &&
-          other.path === path &&
-          other.service !== service &&
-          other.weight !== 0 &&
-          countReadyPods(other, readings) > 0,
-      );
+    const hasServingSibling = publications.some(
+      ({ publication }) =>
+        isInSameSplit(first.publication, publication) &&
+        publication.weight !== 0 &&
+        countReadyPods(publication, readings) > 0,
+    );
     const isExcused = ({ label, status }: ClusterHop) =>
       hasServingSibling && status === 'fail' && (label === 'Service' || label === 'Pods');
     const hops = listClusterHops([first, ...others], readings).map(
@@ -106,6 +106,17 @@ function traceBackends(
     );
     return { resource: formatResource(resource), service, hops };
   });
+}
+
+/** Returns whether another Service shares the requests of a publication in an A/B split. */
+function isInSameSplit(publication: Publication, other: Publication): boolean {
+  return (
+    publication.weight !== undefined &&
+    other.resource === publication.resource &&
+    other.host === publication.host &&
+    other.path === publication.path &&
+    other.service !== publication.service
+  );
 }
 
 /** @param probes undefined without `--probe` */
