@@ -26,7 +26,9 @@ const PROBLEMS_OF_LEFTOVERS: readonly (PoolProblem | null)[] = [
 
 /** Orders problems that lose no traffic, so that leftovers cannot push an outage off a shortened list. A lower rank comes first. */
 export function rankProblem(problem: PoolProblem | null): number {
-  return problem === 'pods-not-ready' ? 0 : PROBLEMS_OF_LEFTOVERS.indexOf(problem) + 2;
+  if (problem === 'pods-not-ready') return 0;
+  if (!PROBLEMS_OF_LEFTOVERS.includes(problem)) return 1;
+  return 2 + PROBLEMS_OF_LEFTOVERS.indexOf(problem);
 }
 
 /** Returns whether monitors mark all pods as down, so that members of lower priority get the clients. They may be a sorry server, or another site. */

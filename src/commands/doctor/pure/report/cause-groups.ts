@@ -1,14 +1,17 @@
 // In a cluster with many applications, a row for each pool and a warning for each resource would bury the outage. The abridged report then
 // states each cause once, with the applications that it affects and one fix.
 
-import { formatResource } from '../../../../core/cis/publication.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { withFullStop } from '../../../../util/wording.ts';
 import { type Check, type CheckId, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import { isUnpublished, type PublicationResult } from '../publications/results.ts';
+import {
+  isUnpublished,
+  listResourceNames,
+  type PublicationResult,
+} from '../publications/results.ts';
 import { findCauses } from '../trace/causes.ts';
 import { describePoolProblem, nameApplication, rankProblem } from './application-wording.ts';
 import { type AffectedPublication, describeSharedCause, identifyCause } from './resource-causes.ts';
@@ -48,17 +51,9 @@ type AffectedResource = PublicationResult & AffectedPublication;
 
 /** Returns null if so few applications are affected that the report needs no groups. */
 export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
-  const checksResources = diagnosis.checks.some(({ id }) => id === 'cis-publications');
   const pools = listAffectedPools(diagnosis);
-  const resources = diagnosis.publications
-    .filter(
-      (result): result is AffectedResource =>
-        checksResources && result.isRelevant && result.cause !== null,
-    )
-    .filter((result) => namesCause(result) || listEmptyPools([result], pools).length === 0);
-  const explainedPaths = new Set(
-    resources.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []),
-  );
+  const resources = listAffectedResources(diagnosis, pools);
+  const explainedPaths = collectEmptyPoolPaths(resources);
   const unexplainedPools = pools.filter(
     ({ application }) => !explainedPaths.has(application.pool.path),
   );
@@ -66,13 +61,11 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
   const resourceGroups = [...groupBy(resources, identifyCause).values()]
     .flatMap((group) => splitByEffect(group, pools))
     .flatMap((group) => describeResources(group, pools));
-  const poolGroups = [
-    ...groupBy(
-      unexplainedPools,
-      (pool) =>
-        findPoolFailure(pool, diagnosis) ?? `${pool.application.problem} ${findEffect(pool)}`,
-    ).values(),
-  ].flatMap((group) => describePools(group, diagnosis));
+  const identifyPoolCause = (pool: AffectedPool) =>
+    findPoolFailure(pool, diagnosis) ?? `${pool.application.problem} ${findEffect(pool)}`;
+  const poolGroups = [...groupBy(unexplainedPools, identifyPoolCause).values()].flatMap((group) =>
+    describePools(group, diagnosis),
+  );
   const groups = [...resourceGroups, ...poolGroups].toSorted(
     (a, b) => EFFECTS.indexOf(a.effect) - EFFECTS.indexOf(b.effect) || a.rank - b.rank,
   );
@@ -94,9 +87,17 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
   return { groups, covers };
 }
 
-/** Without a cause in the resource, the problem of its empty pool is the more precise finding. */
-function namesCause({ cause }: AffectedResource): boolean {
-  return cause.id !== 'log' && cause.id !== 'unknown';
+function listAffectedResources(
+  { checks, publications }: Diagnosis,
+  pools: readonly AffectedPool[],
+): AffectedResource[] {
+  if (!checks.some(({ id }) => id === 'cis-publications')) return [];
+
+  // If the resource shows no cause, the problem of its empty pool is the more precise finding.
+  const namesCause = ({ cause }: AffectedResource) => cause.id !== 'log' && cause.id !== 'unknown';
+  return publications
+    .filter((result): result is AffectedResource => result.isRelevant && result.cause !== null)
+    .filter((result) => namesCause(result) || listEmptyPools([result], pools).length === 0);
 }
 
 function listAffectedPools({ trafficByBigip, applications }: Diagnosis): AffectedPool[] {
@@ -114,11 +115,15 @@ function findEffect({ application, traffic }: AffectedPool): CauseGroup['effect'
   return isIdle ? 'Not serving' : 'Needs attention';
 }
 
+function collectEmptyPoolPaths(results: readonly AffectedResource[]): Set<string> {
+  return new Set(results.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []));
+}
+
 function listEmptyPools(
   results: readonly AffectedResource[],
   pools: readonly AffectedPool[],
 ): AffectedPool[] {
-  const paths = new Set(results.flatMap(({ isEmpty, match }) => (isEmpty && match?.pools) || []));
+  const paths = collectEmptyPoolPaths(results);
   return paths.size > 0 ? pools.filter(({ application }) => paths.has(application.pool.path)) : [];
 }
 
@@ -155,7 +160,7 @@ function describeResources(
       status: losesTraffic ? 'fail' : 'warn',
       effect: findWorstEffect(results, pools),
       rank: rankProblem(emptyPools[0]?.application.problem ?? null),
-      names: [...new Set(results.map(({ publication }) => formatResource(publication.resource)))],
+      names: listResourceNames(results),
       ...describeSharedCause([first, ...others]),
     },
   ];

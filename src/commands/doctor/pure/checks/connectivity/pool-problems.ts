@@ -179,18 +179,8 @@ function reportProblem(
   const id = problem === 'not-ready' ? 'bigip-pool-members' : 'bigip-pools';
   const { message, advice } = describeProblem(problem, { applications, members, traffic, context });
   const paragraphs = [advice ?? [], describeOtherReadings(applications, traffic, context)].flat();
-  const notes = first.hasZeroWeight
-    ? ['No traffic is lost, because the backend has a weight of 0.']
-    : [];
-  const downPools = new Set(
-    applications.flatMap(({ pool }) => listDownPoolsOfOtherClusters(pool, traffic)),
-  );
-  if (downPools.size > 0)
-    notes.push(
-      `No member is available in ${formatPools([...downPools])} either, which CIS fills from another cluster.`,
-    );
   context.report.problem(id, {
-    message: [message, ...notes].join(' '),
+    message: [message, ...describeSplits(applications, traffic)].join(' '),
     advice: paragraphs.join('\n') || undefined,
     subjects: [bigipName],
     pools: listPoolPaths(applications),
@@ -211,4 +201,20 @@ function suspectStoppedCis(applications: readonly Application[], traffic: Traffi
 
 function listNodes(members: readonly Member[]): string[] {
   return [...new Set(members.flatMap(({ node }) => node ?? []))];
+}
+
+/** Says what a pool's problem means for the A/B split that the pool belongs to. */
+function describeSplits(applications: readonly Application[], traffic: Traffic): string[] {
+  const notes: string[] = [];
+  if (applications[0]?.hasZeroWeight)
+    notes.push('No traffic is lost, because the backend has a weight of 0.');
+
+  const downPools = new Set(
+    applications.flatMap(({ pool }) => listDownPoolsOfOtherClusters(pool, traffic)),
+  );
+  if (downPools.size > 0)
+    notes.push(
+      `No member is available in ${formatPools([...downPools])} either, which CIS fills from another cluster.`,
+    );
+  return notes;
 }
