@@ -17,16 +17,16 @@ const SNAT_LABELS = { automap: 'Automap', pool: 'SNAT pool', none: 'None' };
 
 /** Formats the hops of one pool, from its resources to its Services. */
 export function formatTracedPool(tracedPool: TracedPool, trace: Trace, style: Style): string {
-  const { areHopsOk: isTraceOk, probes } = trace;
+  const { areHopsOk, probes } = trace;
   const pool = describeHops(tracedPool);
   const hops = [
     ...listResourceHops(tracedPool.requests),
-    ...listVirtualServerHops(pool, isTraceOk),
+    ...listVirtualServerHops(pool, areHopsOk),
     ...listTlsHops(tracedPool, probes),
     ...listRuleHops(pool.iRules),
     ...listSelectionHops(tracedPool),
     ...listSnatHops(pool),
-    tracedPool.isIdleInSplit ? describeIdlePool(pool) : describePool(pool, isTraceOk),
+    tracedPool.isIdleInSplit ? describeIdlePool(pool) : describePool(pool, areHopsOk),
     ...listMemberHops(pool.members, style),
     describeService(pool),
   ];
@@ -36,7 +36,7 @@ export function formatTracedPool(tracedPool: TracedPool, trace: Trace, style: St
 /** A missing or disabled virtual server is only a warning if clients reach the application through another one. */
 function listVirtualServerHops(
   { virtualServers, possibleVirtualServers }: PoolHops,
-  isTraceOk: boolean,
+  areHopsOk: boolean,
 ): Hop[] {
   const label = 'Virtual server';
   if (possibleVirtualServers.length > 0) {
@@ -44,7 +44,7 @@ function listVirtualServerHops(
     return [{ status: 'skip', label, text }];
   }
 
-  const isHarmless = isTraceOk || virtualServers.some(({ enabled }) => enabled);
+  const isHarmless = areHopsOk || virtualServers.some(({ enabled }) => enabled);
   const closedStatus = isHarmless ? 'warn' : 'fail';
   if (virtualServers.length === 0)
     return [{ status: closedStatus, label, text: 'None is known to use this pool' }];
@@ -85,9 +85,9 @@ function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
 
 function describePool(
   { pool, serving, members, loss, message }: PoolHops,
-  isTraceOk: boolean,
+  areHopsOk: boolean,
 ): Hop {
-  const isBroken = loss !== null || (serving === 0 && !isTraceOk);
+  const isBroken = loss !== null || (serving === 0 && !areHopsOk);
   const harmlessStatus = message === null ? 'pass' : 'warn';
   return {
     status: isBroken ? 'fail' : harmlessStatus,

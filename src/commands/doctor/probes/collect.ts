@@ -21,8 +21,7 @@ import {
 import { HostProvider } from '../../../providers/host/provider.ts';
 import type { TraceTarget } from '../../../providers/host/trace.ts';
 import { addressToString } from '../../../util/net/address.ts';
-import type { Observations } from '../pure/check.ts';
-import { isHealthy } from '../pure/check.ts';
+import { isHealthy, type Observations } from '../pure/check.ts';
 import {
   isProviderNeededForChecks,
   selectsCisChecks,
@@ -30,7 +29,7 @@ import {
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
-import { describeGreenResult, offerProbe } from '../pure/probe-offer.ts';
+import { describePassedRun, offerProbe } from '../pure/probe-offer.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
 import { readCisDeployments, readCisResources } from './cis.ts';
 import type { ProbeContext } from './context.ts';
@@ -118,7 +117,7 @@ export async function diagnoseLive(
     if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected, formatCommand);
     const diagnosis = diagnose(observations, formatCommand, { extent, isSelected });
     const probeOffer = isHealthy(diagnosis.checks) ? offerProbe(diagnosis, formatCommand) : null;
-    return probeOffer ? { ...diagnosis, nextStep: describeGreenResult(probeOffer) } : diagnosis;
+    return probeOffer ? { ...diagnosis, nextStep: describePassedRun(probeOffer) } : diagnosis;
   };
   return withProviders(access, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {

@@ -17,6 +17,6 @@ export function offerProbe(
   return `doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic, formatCommand)}`;
 }
 
-export function describeGreenResult(probeOffer: string | null): string {
+export function describePassedRun(probeOffer: string | null): string {
   return `No check failed, but ${probeOffer ?? 'doctor sent no client request.'}`;
 }

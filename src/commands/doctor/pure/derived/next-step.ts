@@ -3,7 +3,7 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { mayBeWrongCluster } from '../cluster-identity.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import { describeGreenResult } from '../probe-offer.ts';
+import { describePassedRun } from '../probe-offer.ts';
 import type { Derivation } from './derivation.ts';
 
 interface NextCommands {
@@ -95,7 +95,7 @@ function chooseStepWithoutFailure(
     verdict.traffic === 'not-verified';
   return lacksEvidence
     ? `No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
-    : describeGreenResult(commands.probeOffer);
+    : describePassedRun(commands.probeOffer);
 }
 
 /** The fix may write to the BIG-IP, which would be wrong for another cluster. */

@@ -19,8 +19,7 @@ import {
   type TargetSources,
 } from './known-targets.ts';
 import { type DeclaredRequest, listDeclaredRequests } from './requests.ts';
-import type { ResolvedTarget, TraceSubject } from './subject.ts';
-import { selectPools } from './subject.ts';
+import { type ResolvedTarget, selectPools, type TraceSubject } from './subject.ts';
 import { createAmbiguityError, createUnknownTargetError } from './target-errors.ts';
 import { findWebRequests } from './web-requests.ts';
 import { formatWebTarget, parseWebTarget } from './web-target.ts';
@@ -29,22 +28,22 @@ import { formatWebTarget, parseWebTarget } from './web-target.ts';
 export function resolveTarget(
   target: string,
   units: readonly Traffic[],
-  diagnosis: TargetSources,
+  sources: TargetSources,
 ): ResolvedTarget {
   const pools = units.flatMap((traffic) => traffic.pools);
   const servers = listVirtualServers(units);
-  const declared = units.flatMap((traffic) => listDeclaredRequests(traffic, diagnosis));
+  const declared = units.flatMap((traffic) => listDeclaredRequests(traffic, sources));
 
   const subject =
-    findService(target, diagnosis) ??
+    findService(target, sources) ??
     findByAddress(target, servers, pools) ??
     findByName(target, servers, pools) ??
-    findResource(target, diagnosis);
+    findResource(target, sources);
   if (subject !== null)
     return { subject, requests: declared.filter((request) => concernsSubject(request, subject)) };
 
   const resolved = resolveWebTarget(target, units, declared);
-  if (resolved === null) throw createUnknownTargetError(target, servers, pools, diagnosis);
+  if (resolved === null) throw createUnknownTargetError(target, servers, pools, sources);
   return resolved;
 }
 
@@ -87,12 +86,12 @@ export function findService(
 }
 
 /** As in kubectl, the case of the kind does not matter. `Service/NAMESPACE/NAME` also names a Service that publishes nothing itself. */
-export function findResource(target: string, diagnosis: TargetSources): TraceSubject | null {
-  const resource = diagnosis.publications
+export function findResource(target: string, sources: TargetSources): TraceSubject | null {
+  const resource = sources.publications
     .map(({ publication }) => publication.resource)
     .find((candidate) => isNameOfResource(target, candidate));
   if (resource !== undefined) return { kind: 'resource', names: [formatResource(resource)] };
-  return findService(target.replace(/^service\//i, ''), diagnosis);
+  return findService(target.replace(/^service\//i, ''), sources);
 }
 
 function resolveWebTarget(

@@ -74,7 +74,7 @@ export function describeUncheckedProblems({ publications }: VerdictInput): strin
 }
 
 /** Many sites run no CIS, so beside a BIG-IP the unread resources are named only if the cluster shows that it uses CIS. */
-export function describeUnreadResources(input: VerdictInput): string[] {
+export function describeUnreadCisInputs(input: VerdictInput): string[] {
   const { checks, cisCalls, publications } = input;
   const isChecked = checks.some(
     (check) => check.id === 'cis-publications' && isCheckApplicable(check),

@@ -9,7 +9,7 @@ import { type Check, CIS_CHECKS, findFirstFailure } from '../check.ts';
 import { mayRepliesBeForeign } from '../cluster-identity.ts';
 import {
   describeUncheckedProblems,
-  describeUnreadResources,
+  describeUnreadCisInputs,
   summarizeResources,
 } from './cis-summary.ts';
 import {
@@ -81,7 +81,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
         ...unpublishedNote,
         ...describeUncheckedProblems(input),
         ...describePossiblePools(testedUnits),
-        ...describeUnreadResources(input),
+        ...describeUnreadCisInputs(input),
         pointToCauseOfLoss(input),
       ].join(' '),
     };
@@ -109,7 +109,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
     ...unpublishedNote,
     ...describeUncheckedProblems(input),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
-    ...describeUnreadResources(input),
+    ...describeUnreadCisInputs(input),
     ...(firstFailure ? describeRisk(firstFailure, doubt === null, input) : []),
   ];
   return {

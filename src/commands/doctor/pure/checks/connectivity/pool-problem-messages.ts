@@ -322,10 +322,10 @@ function isServedByStaticMembers({ pool, members }: Application): boolean {
 }
 
 function listServingAddresses(applications: readonly Application[]): string[] {
-  const services = applications.flatMap(({ members }) =>
+  const servingMembers = applications.flatMap(({ members }) =>
     members.filter(({ isServing }) => isServing),
   );
-  return [...new Set(services.map(({ member }) => member.address))];
+  return [...new Set(servingMembers.map(({ member }) => member.address))];
 }
 
 export function formatPoolsOf(applications: readonly Application[]): string {

@@ -1,8 +1,11 @@
 /** Reports the pools that have a problem, with one result for each kind of problem. The traffic model makes the decisions. */
 
 import { CNI_DRIVERS } from '../../../../../core/cni/registry.ts';
-import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
-import { HARMLESS_IF_DOWN } from '../../../../../core/traffic/applications.ts';
+import {
+  type Application,
+  HARMLESS_IF_DOWN,
+  type PoolProblem,
+} from '../../../../../core/traffic/applications.ts';
 import {
   isInService,
   isMarkedDown,

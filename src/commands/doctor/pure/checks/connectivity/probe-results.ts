@@ -98,7 +98,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     });
   };
   const adviseOn = (unreachable: readonly ProbeTarget[]) =>
-    adviseOnSilence(describeIgnoredPings(unreachable, traffic, context), report.formatCommand);
+    adviseOnSilence(describeUnansweredPings(unreachable, traffic, context), report.formatCommand);
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
     reportLoss(lost, message, suggestFixForSilentNodes(lost, pings) ?? adviseOn(lost));
@@ -129,7 +129,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   }
 }
 
-function describeIgnoredPings(
+function describeUnansweredPings(
   targets: readonly ProbeTarget[],
   traffic: Traffic,
   { applications }: CheckContext,
@@ -137,10 +137,12 @@ function describeIgnoredPings(
   const pods = targets
     .flatMap((target) => target.pods)
     .filter(({ ip }) => traffic.options.pings?.answers[ip] === false);
-  const pools = new Set(targets.flatMap(({ members }) => members.map(({ service }) => service)));
+  const poolPaths = new Set(
+    targets.flatMap(({ members }) => members.map(({ service }) => service)),
+  );
   const servingApplication = applications
     .get(traffic.bigip.name)
-    ?.find(({ pool, loss }) => pools.has(pool.path) && loss === null);
+    ?.find(({ pool, loss }) => poolPaths.has(pool.path) && loss === null);
   return {
     traffic,
     services: [...new Set(pods.flatMap(({ ip }) => traffic.cluster.findPod(ip)?.service ?? []))],

@@ -13,7 +13,7 @@ import { listCurlCommands, toDirectRequest } from '../curl.ts';
 import { describeUnreadResources } from '../notes.ts';
 import { type Probe, planProbesOf } from '../probe/probe-plan.ts';
 import { hasFailed, type ProbeResult } from '../probe/probe-result.ts';
-import { describeCaveats, describeFailure } from '../probe/probed-trace.ts';
+import { describeFailedProbes, describeProbeCaveats } from '../probe/probed-trace.ts';
 import { nameSubject, type TraceSubject } from '../subject.ts';
 import type { TraceVerdict } from '../trace-verdict.ts';
 import {
@@ -136,7 +136,8 @@ export function decideClusterVerdict(
 
   const intro = 'has no broken hop in the cluster';
   const failedProbes = probes?.filter(({ status }) => status === 'fail') ?? [];
-  if (failedProbes.length > 0) return reject(`${intro}, but ${describeFailure(failedProbes)}.`);
+  if (failedProbes.length > 0)
+    return reject(`${intro}, but ${describeFailedProbes(failedProbes)}.`);
 
   const attempts = probes?.flatMap((result) => result.attempts) ?? [];
   if (attempts.every(hasFailed)) {
@@ -152,7 +153,7 @@ export function decideClusterVerdict(
 
   const sentences = [
     `${label} ${intro}, and answers requests from this host. No BIG-IP was read.`,
-    ...describeCaveats(probes ?? []),
+    ...describeProbeCaveats(probes ?? []),
   ];
   return { ok: true, message: sentences.join(' ') };
 }

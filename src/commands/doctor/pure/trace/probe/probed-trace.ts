@@ -8,16 +8,21 @@ import { hasFailed, hasNoConnection, type ProbeResult } from './probe-result.ts'
 
 /** Adds the results of `--probe` to a trace. If the trace has already failed, its verdict keeps the cause. */
 export function addProbeResults(trace: Trace, probes: readonly ProbeResult[]): Trace {
-  const failedProbes = probes.filter(({ status }) => status === 'fail');
   if (!trace.ok) return { ...trace, probes };
-  if (failedProbes.length === 0)
-    return { ...trace, probes, message: [trace.message, ...describeCaveats(probes)].join(' ') };
 
-  const message = `${nameSubject(trace.subject)} has no broken hop in its configuration, but ${describeFailure(failedProbes)}.`;
+  const failedProbes = probes.filter(({ status }) => status === 'fail');
+  if (failedProbes.length === 0)
+    return {
+      ...trace,
+      probes,
+      message: [trace.message, ...describeProbeCaveats(probes)].join(' '),
+    };
+
+  const message = `${nameSubject(trace.subject)} has no broken hop in its configuration, but ${describeFailedProbes(failedProbes)}.`;
   return { ...trace, probes, ok: false, message };
 }
 
-export function describeCaveats(probes: readonly ProbeResult[]): string[] {
+export function describeProbeCaveats(probes: readonly ProbeResult[]): string[] {
   const describe = (wantedStatus: ProbeResult['status'], predicate: string) => {
     const results = probes.filter(({ status }) => status === wantedStatus);
     const targets = truncatedList(results.map(({ probe }) => probe.target));
@@ -26,7 +31,7 @@ export function describeCaveats(probes: readonly ProbeResult[]): string[] {
   return [...describe('warn', 'has a warning'), ...describe('skip', 'was skipped')];
 }
 
-export function describeFailure(failedProbes: readonly ProbeResult[]): string {
+export function describeFailedProbes(failedProbes: readonly ProbeResult[]): string {
   const reachedProbes = failedProbes.filter(({ attempts }) => !hasNoConnection(attempts));
   if (reachedProbes.length === 0) {
     const addresses = new Set(
