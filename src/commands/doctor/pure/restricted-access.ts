@@ -82,7 +82,7 @@ function reportUnreadStatistics(pings: Observations['pings']): CheckFinding[] {
     if (statisticsDenial === undefined && unsampledPoolCount === undefined) return [];
     const message = statisticsDenial
       ? `The client traffic of pool members on ${name} was not checked. ${statisticsDenial}`
-      : `The client traffic of ${pluralize(unsampledPoolCount ?? 0, 'pool')} on ${name} was not checked, to limit the number of requests. doctor trace checks that of its target.`;
+      : `The client traffic of ${pluralize(unsampledPoolCount ?? 0, 'pool')} on ${name} was not checked, to limit the number of requests. doctor trace always checks the pools of its target.`;
     return [{ id: 'bigip-pools', kind: 'skip', subjects: [name], message, isAside: true }];
   });
 }

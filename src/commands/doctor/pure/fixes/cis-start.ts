@@ -26,7 +26,7 @@ export function findContestedPartition(
   );
 }
 
-/** One pool is enough. Within a pool, a majority decides, because two clusters with the same pod network share some addresses by coincidence. */
+/** A partition is foreign if one of its pools is. Within a pool, a majority decides, because two clusters with the same pod network share some addresses by coincidence. */
 const collectForeignPartitions = oncePerObject((traffic: Traffic): ReadonlySet<string> => {
   const isMostlyForeign = ({ members, declaredMembers }: Pool) => {
     const unknownMembers = members.filter(

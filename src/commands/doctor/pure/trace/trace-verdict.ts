@@ -100,7 +100,7 @@ function describeSilentNodes(pools: readonly TracedPool[]): string | null {
       .filter((node) => traffic.nodes.get(node)?.cause === 'no-reply'),
   );
   if (nodes.length === 0) return null;
-  return `is not verified, because no pod on ${truncatedList([...new Set(nodes)])} answers pings. Either the path is broken, or the pods only ignore pings. Real requests tell which.`;
+  return `is not verified, because no pod on ${truncatedList([...new Set(nodes)])} answers pings. Either the path is broken, or the pods only ignore pings. To find out, send real requests.`;
 }
 
 function isExposed({ virtualServers, possibleServers }: TracedPool): boolean {

@@ -97,7 +97,7 @@ function listUnreadInputs(input: VerdictInput): string[] {
   ];
 }
 
-/** A CIS for Ingresses or Routes also watches ConfigMaps by default. It counts only if AS3 labels exist, or if nothing else explains it. */
+/** A CIS for Ingresses or Routes also watches ConfigMaps by default. The ConfigMaps count only if AS3 labels exist, or if that CIS watches no other resource. */
 function mayUseConfigMaps({ cisCalls, publications }: VerdictInput): boolean {
   const hasAs3Labels = publications.some(({ publication }) => publication.poolPath !== undefined);
   const instances = listCisDeployments(cisCalls);

@@ -1,5 +1,5 @@
-// A healthy and a broken site can give the same observations. The result then stays a failure or a warning, and the advice names the
-// harmless reading too, with the way to tell the two apart.
+// A healthy and a broken site can give the same observations. The result then stays a failure or a warning, and the advice also gives the
+// harmless explanation, and says how to tell the two apart.
 
 import type { Application } from '../../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';

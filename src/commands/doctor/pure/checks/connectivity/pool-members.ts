@@ -1,3 +1,5 @@
+/** Reports pools whose members differ from the pods of their Service. */
+
 import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';

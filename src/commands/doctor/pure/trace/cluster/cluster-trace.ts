@@ -128,7 +128,7 @@ export function decideClusterVerdict(
   const reject = (predicate: string) => ({ ok: false, message: `${label} ${predicate}` });
   if (backends.length === 0)
     return reject(
-      'is not named by any resource that was read. Only a BIG-IP can show another way to it, so pass --file or --bigip.',
+      'is not named by any resource that was read. A BIG-IP may still have a pool for it. To check that, pass --file or --bigip.',
     );
 
   const brokenHop = backends.flatMap(({ hops }) => hops).find(({ status }) => status === 'fail');

@@ -36,7 +36,7 @@ interface TracedObjects {
   readonly pools: readonly TracedPool[];
 }
 
-/** A virtual server and request, with what may serve it. */
+/** One request to one virtual server, with the number of backends that may answer it. */
 export interface EntryPoint {
   /** The path is null if the virtual server is only declared. */
   readonly listener: Pick<Listener, 'destination' | 'protocol' | 'isDisabled'> & {
@@ -64,7 +64,7 @@ export function planProbesOf(entryPoints: readonly EntryPoint[]): Probe[] {
   return limitTotal(probes);
 }
 
-/** A virtual server that only may select a pool is left out, because it may belong to another application. */
+/** Leaves out a virtual server that is not known to select the pool, because that server may belong to another application. */
 function listEntryPoints({ requests, pools }: TracedObjects): EntryPoint[] {
   const requestEntryPoints = requests.flatMap((traced): EntryPoint[] => {
     const { listener } = traced;
