@@ -10,6 +10,13 @@ import {
 
 const REFUSED_NETWORKS = {
   'link-local': ['169.254.0.0/16', 'fe80::/10'],
+  // These are the addresses of AWS, Google Cloud, Alibaba Cloud and Azure that are not link-local.
+  'cloud metadata': [
+    'fd00:ec2::254/128',
+    'fd20:ce::254/128',
+    '100.100.100.200/32',
+    '168.63.129.16/32',
+  ],
   multicast: ['224.0.0.0/4', 'ff00::/8'],
   wildcard: ['0.0.0.0/8', '::/128'],
 };

@@ -24,6 +24,8 @@ describe('the plan of --probe', () => {
     ['169.254.0.1%2:80', 'link-local'],
     ['::ffff:a9fe:a9fe.80', 'link-local'],
     ['fe80::1.443', 'link-local'],
+    ['fd00:ec2::254.80', 'metadata'],
+    ['100.100.100.200:80', 'metadata'],
     ['224.0.0.1:80', 'multicast'],
     ['ff02::1.443', 'multicast'],
     ['0.0.0.0:80', 'wildcard'],
