@@ -19,8 +19,8 @@ export const MAX_CATCH_UP_MS = 300_000;
 
 /** A write waits this long for an HA peer, or for an optional read of the pools, so that the route is still written within ten seconds. */
 export const SLOW_BIGIP_PATIENCE_MS = 8_000;
-/** A subnet without a route at startup may be reached through BGP, which only the pools reveal. Its route waits this long for them. */
-export const STARTUP_POOL_PATIENCE_MS = 30_000;
+/** Only the pools reveal whether a subnet is already reached through BGP. Where that is plausible, its route waits this long for them. */
+export const LONG_POOL_PATIENCE_MS = 30_000;
 /** If routes wait for the pools, `watch` warns once the read takes this much longer than usual. The read may take a minute to fail. */
 export const LATE_POOLS_WARNING_MS = 2_000;
 /** The gate waits this long for the EndpointSlices or the cluster's ID. It then decides without them, so that a repair does not wait for ever. */

@@ -39,8 +39,8 @@ interface BigipRecord {
   readonly joinedAt: Map<string, number>;
   /** The result of the last successful read of all pools, however old it is. */
   lastPools?: PoolListing;
-  /** True once the subnets that existed at startup have waited for the pools in vain. */
-  hasStartupWaitExpired?: boolean;
+  /** True once a long wait for the pools has ended without a result. Later routes get only the short wait. */
+  hasLongPoolWaitExpired?: boolean;
 }
 
 export class Ledger {

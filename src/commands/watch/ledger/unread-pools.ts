@@ -18,22 +18,22 @@ export function recordPools(ledger: Ledger, place: string, listing: PoolListing)
   recordDownMembers(ledger, place, listing.members);
 }
 
-/** Records that the subnets that existed at startup have waited for the pools in vain. */
-export function recordExpiredStartupWait(ledger: Ledger, place: string): void {
-  ledger.getBigip(place).hasStartupWaitExpired = true;
+/** Records that a long wait for the pools has ended without a result. */
+export function recordExpiredLongPoolWait(ledger: Ledger, place: string): void {
+  ledger.getBigip(place).hasLongPoolWaitExpired = true;
 }
 
 /**
  * Returns whether a failed read would release the route of a subnet that may have another path. That is true of a subnet that has had no
  * route since startup, and of every subnet once the BIG-IP has reached members through an unknown path.
  */
-export function needsStartupWait(
+export function needsLongPoolWait(
   ledger: Ledger,
   place: string,
   { withheld }: WriteDecision,
 ): boolean {
-  const { unroutedSinceStart, hasStartupWaitExpired } = ledger.getBigip(place);
-  if (hasStartupWaitExpired) return false;
+  const { unroutedSinceStart, hasLongPoolWaitExpired } = ledger.getBigip(place);
+  if (hasLongPoolWaitExpired) return false;
 
   const retainedRisks = ledger.shownRisks
     .list(place)

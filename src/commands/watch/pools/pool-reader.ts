@@ -14,15 +14,15 @@ import type { BigipProvider } from '../../../providers/bigip/provider.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { isNetworkFailure } from '../../../util/net/errors.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { recordExpiredStartupWait, recordPools } from '../ledger/unread-pools.ts';
+import { recordExpiredLongPoolWait, recordPools } from '../ledger/unread-pools.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import {
   LATE_POOLS_WARNING_MS,
+  LONG_POOL_PATIENCE_MS,
   POLL_GRACE_MS,
   RESYNC_INTERVAL_MS,
   RETRY_INTERVAL_MS,
   SLOW_BIGIP_PATIENCE_MS,
-  STARTUP_POOL_PATIENCE_MS,
 } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
 import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
@@ -93,7 +93,7 @@ export class PoolReader {
   /** True from the warning about a late read until a read of all pools succeeds. */
   #hasWarnedOfDelay = false;
   /** The wait of `readAllPatiently` that is in progress. A unit that leaves its HA group continues the same wait. */
-  #startupWait: Promise<void> | null = null;
+  #longWait: Promise<void> | null = null;
 
   constructor(
     readonly session: PoolReaderContext,
@@ -152,12 +152,12 @@ export class PoolReader {
     return result;
   }
 
-  /** Reads all pools for the subnets that existed at startup, and repeats a failed read while there is time. */
+  /** Reads all pools for the subnets that may have another path, and repeats a failed read while there is time. */
   readAllPatiently(): Promise<void> {
-    this.#startupWait ??= this.readUntilKnown().finally(() => {
-      this.#startupWait = null;
+    this.#longWait ??= this.readUntilKnown().finally(() => {
+      this.#longWait = null;
     });
-    return this.#startupWait;
+    return this.#longWait;
   }
 
   /** Waits for a read on which the routes to some subnets depend, and logs a warning if the read is late. */
@@ -223,16 +223,16 @@ export class PoolReader {
   private async readUntilKnown(): Promise<void> {
     const { session, provider } = this;
     const { clock, ledger, abortController } = session;
-    const latestDeadline = clock.monotonicMs() + 2 * STARTUP_POOL_PATIENCE_MS;
-    let deadline = clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS;
+    const latestDeadline = clock.monotonicMs() + 2 * LONG_POOL_PATIENCE_MS;
+    let deadline = clock.monotonicMs() + LONG_POOL_PATIENCE_MS;
     while (!session.hasEnded && session.isConnected(provider.name)) {
       const result = await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
       if (typeof this.latest !== 'string') return;
       // No route can be written to an unreachable BIG-IP either, so the wait starts over. Otherwise, a brief outage would cut off a slow read.
       if (isConnectionFailure(result))
-        deadline = Math.min(clock.monotonicMs() + STARTUP_POOL_PATIENCE_MS, latestDeadline);
+        deadline = Math.min(clock.monotonicMs() + LONG_POOL_PATIENCE_MS, latestDeadline);
       if (clock.monotonicMs() + RETRY_INTERVAL_MS >= deadline) {
-        recordExpiredStartupWait(ledger, provider.name);
+        recordExpiredLongPoolWait(ledger, provider.name);
         return;
       }
       await clock.sleep(RETRY_INTERVAL_MS, abortController.signal);

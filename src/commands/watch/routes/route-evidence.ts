@@ -6,7 +6,7 @@ import { isUntested, provesPath } from '../../../core/traffic/member-state.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
 import { collectLongDownMembers } from '../ledger/down-members.ts';
 import { getTimeSinceJoinMs } from '../ledger/routing.ts';
-import { listNewUnusedSubnets, needsStartupWait } from '../ledger/unread-pools.ts';
+import { listNewUnusedSubnets, needsLongPoolWait } from '../ledger/unread-pools.ts';
 import { addPools, hasMemberIn, mayOmitPartitions } from '../pools/pool-cache.ts';
 import { getPoolReadPeriodMs, type ReadLimit, type ReadTimes } from '../pools/pool-reader.ts';
 import type { SliceReader } from '../pools/slice-reader.ts';
@@ -102,7 +102,7 @@ export class RouteEvidence {
     const limit = this.chooseReadLimit(readableUnits, decision);
     const readAllPools = () =>
       this.patience.runOnAll(readableUnits, ({ name, pools }) => {
-        const mustWait = needsStartupWait(this.session.ledger, name, decision);
+        const mustWait = needsLongPoolWait(this.session.ledger, name, decision);
         const read = mustWait ? pools.readAllPatiently() : pools.readAll(limit);
         return pools.warnIfLate(read, subnets);
       });
