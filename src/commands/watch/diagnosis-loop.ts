@@ -147,9 +147,8 @@ export class DiagnosisLoop {
   private diagnoseAndPublish(): void {
     const { session, diagnoser, page, poolMonitor } = this;
     const { site } = session.watched;
-    const { readings } = poolMonitor;
     const inputs = this.listInputs();
-    const currentState = addPoolReadings(session.getStateForDisplay(), readings);
+    const currentState = addPoolReadings(session.getStateForDisplay(), poolMonitor.readings);
     // An alert must keep firing while etcd or the API server is unreachable too.
     const stateWithLastLeases = restoreLastLeases(currentState, session.observed);
 
@@ -163,7 +162,7 @@ export class DiagnosisLoop {
       : diagnosis;
     if (diagnosisForAlerts) {
       diagnoser.remember(diagnosisForAlerts);
-      poolMonitor.evaluate(diagnosisForAlerts, readings);
+      poolMonitor.evaluate(diagnosisForAlerts);
       this.#riskMetrics.publish(diagnosisForAlerts);
     }
     this.#latest = { inputs, diagnosis };

@@ -42,12 +42,9 @@ export class PoolMonitor {
     );
   }
 
-  /** Updates the log and the metrics from a diagnosis of these readings. */
-  evaluate(diagnosis: Diagnosis, readings: PoolReadings): void {
-    for (const reporter of this.#reporters) {
-      const reading = readings.get(reporter.name);
-      if (reading) reporter.evaluate(diagnosis, reading);
-    }
+  /** Updates the log and the metrics from a diagnosis of the current readings. */
+  evaluate(diagnosis: Diagnosis): void {
+    for (const reporter of this.#reporters) reporter.evaluate(diagnosis);
     this.expireAndPublishReadings();
   }
 

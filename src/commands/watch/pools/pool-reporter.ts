@@ -87,11 +87,11 @@ export class PoolReporter {
     return hasFailure || status.downNodes.size > 0;
   }
 
-  /** Summarizes the reading that was diagnosed and logs its outages, unless an earlier diagnosis has covered it. */
-  evaluate({ trafficByBigip, applications }: Diagnosis, reading: PoolReading): void {
-    const { session, name } = this;
+  /** Summarizes the current reading and logs its outages, unless an earlier diagnosis has covered it. */
+  evaluate({ trafficByBigip, applications }: Diagnosis): void {
+    const { session, name, reading } = this;
     const traffic = trafficByBigip.get(name);
-    if (reading === this.#evaluation?.reading || traffic === undefined) return;
+    if (reading === null || reading === this.#evaluation?.reading || traffic === undefined) return;
 
     const previous = this.#evaluation?.status ?? null;
     const status = summarizePools(traffic, applications.get(name) ?? [], previous);
