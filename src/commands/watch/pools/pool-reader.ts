@@ -329,6 +329,7 @@ export class PoolReader {
   }
 }
 
+/** A timeout does not count, because the BIG-IP may be reachable and only slow to list its pools. */
 function isConnectionFailure(result: ReadResult<unknown>): boolean {
   if (result.state !== 'failed' || !(result.why instanceof DeviceError)) return false;
   return isNetworkFailure(result.why.kind) && result.why.kind !== 'timeout';

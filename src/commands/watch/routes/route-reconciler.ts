@@ -189,8 +189,8 @@ export class RouteReconciler implements Reconciler {
   }
 
   /**
-   * A unit that has only withheld changes left stays on its own, because the reads for those changes would hold up its peer again. It
-   * returns to its group before either unit starts new work, so that the standby unit gets the writes first.
+   * Returns the slow units that have only withheld changes left to their HA group, so that the standby unit gets the next writes first.
+   * Until there is work to do, such units stay apart, because the reads for their withheld changes would hold up the group again.
    *
    * @returns whether a unit has returned. The group's reconciler then does the work in its next round.
    */
