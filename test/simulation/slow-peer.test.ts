@@ -4,6 +4,7 @@ import {
   history,
   nodeChangesAddress,
   nodeJoins,
+  rejectRequests,
   slowUnit,
   watch,
 } from './histories/examples/shorthand.ts';
@@ -76,6 +77,28 @@ it('a slow standby unit gets a route first once its members no longer withhold i
     ),
   );
   expect(active).toBeGreaterThan(standby);
+});
+
+it('retries of a failing write wait for a slow standby unit only once', async () => {
+  const foreignServer = { kind: 'virtual-machine', subnetIndex: 3, isMonitored: true } as const;
+  const writesFail = { ...rejectRequests('writes'), count: 500 };
+  const events = history(
+    { ...PAIR, poolSelection: 'default-pool', widerRoute: 'default', foreignServer },
+    [1, watch],
+    [5, { type: 'pool-list-is-slow', unit: 1, latencyMs: 12_000, seconds: 900 }],
+    [5, nodeJoins],
+    [60, { type: 'route-is-edited', unit: 0, subnet: 0, edit: 'deleted' }],
+    [30, writesFail],
+    [40, writesFail],
+  );
+  const outcome = await runHistory(events);
+  const report = formatOutcome(events, outcome);
+
+  expect(outcome.violation, report).toBeNull();
+  const firstFailure = outcome.trace.findIndex((line) => /Failed to .*bigip-1/.test(line));
+  expect(firstFailure, report).toBeGreaterThan(0);
+  const laterWaits = outcome.trace.slice(firstFailure).filter((line) => /Not waiting/.test(line));
+  expect(laterWaits, report).toHaveLength(1);
 });
 
 it('two equally slow units are still written in order', async () => {

@@ -14,7 +14,9 @@ import type { Ledger } from './ledger.ts';
 
 /** Records a successful read of all pools. */
 export function recordPools(ledger: Ledger, place: string, listing: PoolListing): void {
-  ledger.getBigip(place).lastPools = listing;
+  const bigip = ledger.getBigip(place);
+  bigip.lastPools = listing;
+  bigip.hasLongPoolWaitExpired = false;
   recordDownMembers(ledger, place, listing.members);
 }
 

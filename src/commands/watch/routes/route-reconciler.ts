@@ -116,7 +116,9 @@ export class RouteReconciler implements Reconciler {
       return this.monitorCisRoutes(units);
 
     const cachedDecision = this.#writer.decide(units, this.#evidence.getCachedState(units));
-    if (this.#writer.isAttemptDue(cachedDecision) && this.recallSlowUnits())
+    // A retry leaves a slow unit alone. Otherwise, each retry would wait for that unit again.
+    const isRetry = units.some(({ hasFailedWrite }) => hasFailedWrite);
+    if (!isRetry && this.#writer.isAttemptDue(cachedDecision) && this.recallSlowUnits())
       return { conditions: this.#conditions, isDone: true };
 
     const { ledger, lastRelistAt } = session;

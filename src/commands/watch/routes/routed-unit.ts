@@ -71,6 +71,11 @@ export class RoutedUnit {
     session.onWake(() => recordRoutes(session.ledger, this.name, session.observed));
   }
 
+  /** True if the last attempt to write to this BIG-IP failed. */
+  get hasFailedWrite(): boolean {
+    return findWriteError(this.#writeResults) !== undefined;
+  }
+
   /** Records the outcome of an attempt to write to this BIG-IP's HA group. Call it with empty lists once nothing is left to write. */
   recordWrites({ changes }: Pick<Plan, 'changes'>, results: readonly WriteResult[]): void {
     this.#writeResults = results.filter(({ change }) => change.place === this.name);
