@@ -16,12 +16,12 @@ export interface DiffFlags {
 /**
  * Prints the `apply` command for a plan, if there is something to apply.
  *
- * @param buildCommand expands a subcommand to a full command line
+ * @param formatCommand expands a subcommand to a full command line
  */
 export function printApplySuggestion(
   plan: Plan,
   flags: DiffFlags,
-  buildCommand: (subcommand: string) => string,
+  formatCommand: (subcommand: string) => string,
   runtime: Runtime,
 ): void {
   const subcommand = buildApplySubcommand(plan, flags);
@@ -32,8 +32,7 @@ export function printApplySuggestion(
   const caution = isNewNetwork
     ? 'check --prefix first: etcd has no keys there, so this creates a new network'
     : '';
-  const command = buildCommand(subcommand);
-  if (command) printNextStep(runtime, 'table', command, caution);
+  printNextStep(runtime, 'table', formatCommand(subcommand), caution);
 }
 
 /** Builds the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */
