@@ -29,7 +29,7 @@ export class AnswerHistory {
     return new Map(answered.filter(({ source }) => source === 'prompt').map(toMapEntry));
   }
 
-  /** The answers that the user can change. Flags are omitted, because they describe a BIG-IP only together. */
+  /** The answers that the user can change. Values from flags are omitted, because the fields of a `--bigip` flag depend on each other. */
   get changeable(): readonly AnsweredQuestion[] {
     return this.#current.filter(
       ({ question, source }) =>
@@ -37,7 +37,7 @@ export class AnswerHistory {
     );
   }
 
-  /** The id of the last prompt. The prompt for a certificate does not count, because it cannot go back any further. */
+  /** The id of the last prompt. The yes/no prompt for a certificate does not count, because the user could not go back from there. */
   get lastPromptId(): string | undefined {
     return this.changeable.findLast(({ source }) => source === 'prompt')?.question.id;
   }

@@ -132,15 +132,18 @@ export class Interview {
     // Validation depends on the earlier answers, so it is skipped if one of them is missing.
     if (value === undefined || this.#unanswered.length > 0) return value;
 
-    // If the user has changed an earlier value, the flag may no longer fit. A prompt then saves the other answers.
+    // After the user has changed an earlier value, the flag may no longer fit. Exiting would then lose the user's answers.
+    const hasReopenedQuestion = this.#reopenedIds.size > 0;
     const error = await this.validate(question, value);
-    if (error !== null && this.#reopenedIds.size === 0) {
+    if (error !== null && !hasReopenedQuestion) {
       const flag = this.script.formatFlag(question, value);
       throw new CliError(`Cannot use ${flag}. ${error}`, { exit: EXIT.usage });
     }
 
     const warning =
-      (await this.findError(question, value)) ?? (await this.findNewWarning(question, value));
+      error ??
+      (await this.findConflict(question, value)) ??
+      (await this.findNewWarning(question, value));
     if (warning === null) return value;
     this.print(`warning: ${warning}`);
     this.#reopenedIds.add(question.id);
@@ -156,9 +159,11 @@ export class Interview {
   }
 
   private async findError(question: Question, input: string): Promise<string | null> {
-    const error = await this.validate(question, input);
-    if (error !== null || !this.isInteractive) return error;
-    return this.script.findConflict(question, input, this.#answers);
+    return (await this.validate(question, input)) ?? this.findConflict(question, input);
+  }
+
+  private async findConflict(question: Question, input: string): Promise<string | null> {
+    return this.isInteractive ? this.script.findConflict(question, input, this.#answers) : null;
   }
 
   /** Returns a warning about suspicious input, but only in interactive runs and not twice in a row. */

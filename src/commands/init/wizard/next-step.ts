@@ -26,9 +26,15 @@ export async function continueWithNewSite(
   if (!providers.hasEtcdSetting('endpoints', flags, runtime)) return offerApply({ file }, context);
 
   // The flag or variable would override the site file in `apply`, although the user may have corrected the endpoints at a prompt.
-  const resolveFileStore = (store: string) => path.resolve(runtime.cwd, path.dirname(file), store);
-  const endpoints = etcd.endpoints?.join(',').replace(/(?<=^file:)[^~].*/, resolveFileStore);
+  const siteFolder = path.resolve(runtime.cwd, path.dirname(file));
+  const endpoints = etcd.endpoints?.map((url) => resolveFileEndpoint(url, siteFolder)).join(',');
   return offerApply({ file, endpoints }, context);
+}
+
+/** Makes the path of a `file:` endpoint absolute, because a flag is not relative to the site file's folder. */
+function resolveFileEndpoint(endpoint: string, siteFolder: string): string {
+  const [, storePath] = /^file:([^~].*)/.exec(endpoint) ?? [];
+  return storePath === undefined ? endpoint : `file:${path.resolve(siteFolder, storePath)}`;
 }
 
 /**
