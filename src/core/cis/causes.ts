@@ -80,11 +80,15 @@ const IPAM_PENDING_ERROR = 'IP address requested';
 /** The status of these kinds reports success even after AS3 has rejected them. */
 const KINDS_WITHOUT_AS3_STATUS: readonly ResourceKind[] = ['Ingress', 'Route', 'Service'];
 
-/** With any other cause, the BIG-IP may still have the virtual server: from an earlier declaration, or with an empty pool. */
+/**
+ * Returns whether a cause certainly keeps CIS from creating the virtual server. With any other cause, the BIG-IP may still have the
+ * virtual server: from an earlier declaration, or with an empty pool.
+ */
 export function preventsPublication(cause: PublicationCause, { resource }: Publication): boolean {
   if (cause.id === 'conflict') return cause.over === 'host';
   if (cause.id === 'service-missing') return resource.kind === 'IngressLink';
-  return cause.id === 'not-watched' ? cause.isCertain : cause.id === 'no-address';
+  if (cause.id === 'not-watched') return cause.isCertain;
+  return cause.id === 'no-address';
 }
 
 export class CauseFinder {
@@ -124,16 +128,14 @@ export class CauseFinder {
     );
   }
 
-  /** An error about one Ingress can stop CIS from publishing the others, so it concerns every Ingress. */
+  /** Returns whether a log line names some resource, and cannot be about this publication. */
   #concernsOnlyOthers(line: string, publication: Publication): boolean {
+    // An error about one Ingress can stop CIS from publishing the others, so it concerns every Ingress.
+    if (publication.resource.kind === 'Ingress') return false;
+
     const isNamed = ({ resource, service }: Publication) =>
       mayNameResource(line, resource, service);
-    if (
-      publication.resource.kind === 'Ingress' ||
-      isNamed(publication) ||
-      mayConcern(line, publication)
-    )
-      return false;
+    if (isNamed(publication) || mayConcern(line, publication)) return false;
 
     const namesSomeResource =
       this.#namesSomeResourceByLine.get(line) ?? this.#publications.some(isNamed);
@@ -277,13 +279,12 @@ function isEvidentWithoutBigip(
   { resource, staticAddresses }: Publication,
 ): boolean {
   if (cause.id === 'service-missing') return staticAddresses === undefined;
-  // A CIS that was not read is likely to require the default label too.
-  if (cause.id === 'not-watched')
-    return (
-      cause.isCertain ||
-      (resource.labels?.['f5cr'] !== 'true' &&
-        cause.exclusions.some(({ exclusion }) => exclusion.by === 'label'))
-    );
+  if (cause.id === 'not-watched') {
+    // A CIS that was not read is likely to require the default label too.
+    const hasDefaultLabel = resource.labels?.['f5cr'] === 'true';
+    const isExcludedByLabel = cause.exclusions.some(({ exclusion }) => exclusion.by === 'label');
+    return cause.isCertain || (isExcludedByLabel && !hasDefaultLabel);
+  }
   if (cause.id === 'port-missing') return cause.isCertain;
   if (cause.id !== 'conflict') return true;
 

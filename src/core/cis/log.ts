@@ -2,7 +2,7 @@ import { redactText } from '../../util/redact.ts';
 import type { CisDeployment } from '../model/cis.ts';
 import type { CisLogs, CisResource } from '../model/cis-resource.ts';
 import { formatDeploymentName } from './deployment.ts';
-import { extractNamespace } from './publication.ts';
+import { extractNamespace, stripNamespace } from './publication.ts';
 
 export const MAX_QUOTED_LINES = 5;
 
@@ -40,7 +40,7 @@ export function collectLoggedErrors(
 
 /** Returns whether a log line of CIS names a resource. CIS often leaves out the namespace. */
 export function mentionsResource(line: string, { kind, name }: CisResource): boolean {
-  const shortName = name.slice(name.indexOf('/') + 1);
+  const shortName = stripNamespace(name);
   if (!line.includes(shortName)) return false;
 
   const [, namespace] = /\bnamespace:? ([\w-]+)/.exec(line) ?? [];
@@ -78,12 +78,11 @@ export function mayNameResource(
   resource: CisResource,
   service: string | null,
 ): boolean {
-  const shortName = resource.name.slice(resource.name.indexOf('/') + 1);
   return (
     mentionsResource(line, resource) ||
     mentionsService(line, service) ||
     line.includes(`Service ${service} `) ||
-    line.endsWith(`virtual server ${shortName}`) ||
+    line.endsWith(`virtual server ${stripNamespace(resource.name)}`) ||
     (line.includes('TLSProfile') && resource.rules.some(({ scheme }) => scheme === 'https'))
   );
 }

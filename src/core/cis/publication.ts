@@ -28,6 +28,10 @@ export function extractNamespace(qualifiedName: string): string {
   return qualifiedName.slice(0, qualifiedName.indexOf('/'));
 }
 
+export function stripNamespace(qualifiedName: string): string {
+  return qualifiedName.slice(qualifiedName.indexOf('/') + 1);
+}
+
 /** Returns whether the namespace of `NAMESPACE/NAME` is among those that were read. */
 export function wasNamespaceRead(
   { namespace }: Pick<CisResources, 'namespace'>,

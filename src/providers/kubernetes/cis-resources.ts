@@ -19,7 +19,7 @@ import { NAMESPACES_PATH } from './ovn-gateways.ts';
 const INGRESS_CLASSES_PATH = '/apis/networking.k8s.io/v1/ingressclasses';
 
 /** Not every cluster has these API groups, so an export often omits them. Only an object of a group shows that the group was requested. */
-const OPTIONAL_KINDS: readonly (readonly ResourceKind[])[] = [
+const KINDS_BY_OPTIONAL_GROUP: readonly (readonly ResourceKind[])[] = [
   ['VirtualServer', 'TransportServer', 'IngressLink'],
   ['Route'],
 ];
@@ -99,6 +99,12 @@ function explainUnreadKind(kind: ResourceKind, error: unknown): Omit<UnreadKind,
   };
 }
 
+function listKindsOfAbsentGroups(presentKinds: ReadonlySet<ResourceKind>): ResourceKind[] {
+  const isAbsent = (kinds: readonly ResourceKind[]) =>
+    !kinds.some((kind) => presentKinds.has(kind));
+  return KINDS_BY_OPTIONAL_GROUP.filter(isAbsent).flat();
+}
+
 function readNamespace(object: unknown): [name: string, labels: Labels] {
   return [readText(object, 'metadata', 'name') ?? '', readLabels(object, 'metadata', 'labels')];
 }
@@ -118,13 +124,10 @@ export function extractCisResources(
   const namespaces = selectKind('Namespace').map(readNamespace);
 
   // An export does not say which kinds were requested. One with Namespaces and Deployments is taken to come from the command in the
-  // manual, which requests all kinds. In other exports, only the kinds that are present count as read.
+  // manual, which requests all kinds of the built-in API groups. In other exports, only the kinds that are present count as read.
   const isComplete = namespaces.length > 0 && selectKind('Deployment').length > 0;
   const presentKinds = new Set(resources.map(({ kind }) => kind));
-  const omissibleKinds = hasCis ? OPTIONAL_KINDS : [];
-  const omittedKinds = omissibleKinds
-    .filter((kinds) => !kinds.some((kind) => presentKinds.has(kind)))
-    .flat();
+  const omittedKinds = hasCis ? listKindsOfAbsentGroups(presentKinds) : [];
   const unreadKinds = LISTED_KINDS.filter(({ kind }) =>
     isComplete ? omittedKinds.includes(kind) : !presentKinds.has(kind),
   );
