@@ -34,7 +34,7 @@ export function isSplitServed(
   });
 }
 
-/** Lists the pools of other clusters that share a split with a pool, and whose members are all unavailable. No check reports them itself. */
+/** Lists the pools of other clusters that share a split with a pool, and whose members are all unavailable. No check reports those pools directly. */
 export function listDownPoolsOfOtherClusters({ path }: Pool, traffic: Traffic): string[] {
   const splitPools = traffic.publications.flatMap(({ pools, selection }) =>
     selection?.isSplit && pools.includes(path) ? listWeightedPools(selection) : [],
@@ -88,7 +88,7 @@ export function excuseUnusedBackends<Application extends EvaluatedPool>(
   });
 }
 
-/** Nothing on the BIG-IP selects the pool of a backend without weight, and its Service may be deleted. Then only the name is left. */
+/** Nothing on the BIG-IP selects the pool of a backend without weight. If the backend's Service was deleted, only the pool's name identifies it. */
 function isPoolOfBackend({ path, services }: Pool, publication: Publication): boolean {
   if (services.includes(publication.service ?? '')) return true;
 

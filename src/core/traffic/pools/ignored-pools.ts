@@ -1,5 +1,5 @@
-// `ignorePools` in the site file and `doctor --ignore` name the pools whose problems do not count. An ignored resource takes along the
-// pools that only it uses.
+// `ignorePools` in the site file and `doctor --ignore` name the pools whose problems do not count. Ignoring a resource also ignores the
+// pools that no other resource uses.
 
 import { groupBy } from '../../../util/group-by.ts';
 import { listBackendPoolNames, listPoolNameForms } from '../../cis/pool-names.ts';
@@ -33,7 +33,7 @@ function listPoolPaths({ members, emptyPools = [] }: DeviceState): string[] {
   return [...new Set([...members.map(({ pool }) => pool), ...emptyPools])];
 }
 
-/** CIS also creates pools that no request reaches, as for a backend without weight. Only its name ties such a pool to a resource. */
+/** CIS also creates pools that no request reaches, as for a backend without weight. Only the pool's name ties it to a resource. */
 function listUnselectedUses(device: DeviceState, matches: readonly PublicationMatch[]) {
   const selectedPools = new Set(matches.flatMap(({ pools }) => pools));
   const backends = matches

@@ -1,4 +1,5 @@
-// A member has two questions: does the path to its address work, and does its port answer? Each observation proves one thing.
+// Collects what is known about a pool member: whether the path to its address works, and whether its port responds. The table lists
+// what each observation proves.
 //
 //   A monitor that connects is up     The path works, and the port answers.
 //   A ping or an ICMP monitor passes  The path works.

@@ -114,7 +114,7 @@ export class MemberEvaluator {
     const { pool, pods } = backend;
     const observed = { member, pool, pods, ...this.#findEvidence(member, pool) };
     const absence = this.findWhyPodIsAbsent(observed);
-    if (absence !== null && !this.isReadinessOutweighed(observed, absence)) {
+    if (absence !== null && !this.losesClientsWhileUnready(observed, absence)) {
       const isDead = isSelected && this.isCertainlyDead(observed, absence);
       const isRollout =
         isDead && OUTDATED_MEMBER_PROBLEMS.includes(absence) && this.isRollingOut(backend);
@@ -133,13 +133,13 @@ export class MemberEvaluator {
     }
     return {
       member,
-      problem: this.findDoubt(observed),
+      problem: this.findProblemWithoutLoss(observed),
       isServing: isSelected,
       losesTraffic: false,
     };
   }
 
-  /** Kubernetes knows nothing about such a member, so only the BIG-IP's routes, monitors and counters count. */
+  /** Kubernetes knows nothing about the health of a member outside the cluster, so only the BIG-IP's routes, monitors and counters count. */
   private evaluateOutsideMember(member: Member, pool: Pool): MemberService {
     const { answersAtAddress, clientLoss } = this.#findEvidence(member, pool);
     // Unless the cluster declares the member, its problems are another owner's.
@@ -148,18 +148,19 @@ export class MemberEvaluator {
       return { member, problem: null, isServing, losesTraffic: false };
     }
 
-    const broken = { member, isServing: false, losesTraffic: true };
+    const notServing = { member, isServing: false };
     if (member.isDisabled || member.isForcedOffline)
-      return { ...broken, problem: 'disabled', losesTraffic: false };
+      return { ...notServing, problem: 'disabled', losesTraffic: false };
     if (!answersAtAddress && isUnroutable(member.address, this.#resolver, this.traffic.device))
-      return { ...broken, problem: 'no-path' };
-    if (isMarkedDown(member)) return { ...broken, problem: 'monitor-down', losesTraffic: false };
-    if (clientLoss === 'certain') return { ...broken, problem: 'one-way' };
+      return { ...notServing, problem: 'no-path', losesTraffic: true };
+    if (isMarkedDown(member))
+      return { ...notServing, problem: 'monitor-down', losesTraffic: false };
+    if (clientLoss === 'certain') return { ...notServing, problem: 'one-way', losesTraffic: true };
     return { member, problem: null, isServing: true, losesTraffic: false };
   }
 
   /** Finds a problem of a reachable member that does not prove a loss. */
-  private findDoubt({
+  private findProblemWithoutLoss({
     member,
     pool,
     answersOnPort,
@@ -171,8 +172,11 @@ export class MemberEvaluator {
     return !answersOnPort && hasUnusedNodePort(member, this.traffic) ? 'unused-node-port' : null;
   }
 
-  /** A pod that is not ready may still respond, so only unanswered clients show that it does not. A pod that shuts down is part of a rollout. */
-  private isReadinessOutweighed(
+  /**
+   * Returns whether clients get no reply from a member whose pod or node is not ready. That counts as a loss, although such a pod may
+   * otherwise still respond. A pod that shuts down is excepted, because it is part of a rollout.
+   */
+  private losesClientsWhileUnready(
     { member, pods, clientLoss }: ObservedMember,
     absence: MemberProblem,
   ): boolean {
@@ -214,10 +218,11 @@ export class MemberEvaluator {
     return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
   }
 
-  /** Finds the reason why no ready pod of the pool's Service is behind a member. An answer on the port outweighs what Kubernetes says, unless clients get none: a monitor may lag. */
+  /** Finds the reason why no ready pod of the pool's Service is behind a member. */
   private findWhyPodIsAbsent(observed: ObservedMember): MemberProblem | null {
     const { member, pool, answersOnPort, clientLoss } = observed;
     if (this.belongsToOtherService(member, pool)) return 'other-service';
+    // A reply on the port outweighs what Kubernetes says. If clients get no reply, however, the monitor's status may be outdated.
     if (answersOnPort && clientLoss !== 'certain') return null;
     if (member.endpoint === 'not-ready' || member.endpoint === 'stale') return member.endpoint;
     if (member.kind === 'node') return this.findWhyNodePortIsClosed(member, observed);
