@@ -111,7 +111,7 @@ function createUnknownOptionError(
   knownOptions: OptionTable,
   helpHint: string,
 ): CliError {
-  // The closest options would be those of etcd.
+  // Suggesting the closest option would mislead, because `--user` and `--password-file` are for etcd.
   const isCredential = /^--(bigip-)?(pass|passwd|password|user|username)$/.test(flag);
   const isForBigip = givenFlags['bigip'] !== undefined || flag.startsWith('--bigip-');
   if (isCredential && isForBigip && 'bigip-password-file' in knownOptions) {

@@ -42,7 +42,8 @@ export function buildFlannelAnnotations(
  * Infers which program wrote a Node's flannel annotations.
  *
  * flanneld writes the VNI (since v0.14), and `null` as the data of a backend that has none. flannel-bigip writes
- * neither, and supports only the vxlan backend.
+ * neither to the Node of a machine, and supports only the vxlan backend. A BIG-IP's Node can have a VNI (`windows-vni.ts`), but it
+ * exists only if the leases are in Kubernetes.
  *
  * @returns `flanneld` if the annotations are certainly flanneld's own lease, `unknown` if flannel-bigip may have
  *   written them, or null if the Node is not annotated for the Kubernetes subnet manager

@@ -24,7 +24,7 @@ const REASON_TIMESTAMP = / ?@\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d\.?/g;
 export interface PoolsToSample {
   /** The pools whose client traffic is measured, with up to three requests each. */
   readonly forTraffic: readonly string[];
-  /** In these pools, replies can take another way, so two samples suffice to show that they are missing. */
+  /** The pools without SNAT. Their replies can bypass the BIG-IP, so two samples suffice to show that replies are missing. */
   readonly withoutSnat: readonly string[];
   /** Further pools, which are read once to learn why their members are down. */
   readonly forDownReasons: readonly string[];
@@ -93,11 +93,12 @@ export async function readMemberStatistics(
     return packets > 0 && replies === 0;
   };
 
-  const changes = [...new Map([...secondSamples, ...thirdSamples])].map(([url, last]) => ({
+  const lastSamples = new Map([...secondSamples, ...thirdSamples]);
+  const increases = [...lastSamples].map(([url, last]) => ({
     member: last.member,
     ...countNewPackets(firstSamples.get(url) ?? last, last),
   }));
-  const replying = changes.filter(({ replies }) => replies > 0);
+  const replying = increases.filter(({ replies }) => replies > 0);
   return {
     activeMembers: replying.filter(({ packets }) => packets > 0).map(({ member }) => member),
     oneWayMembers: suspects.filter(isConfirmed).map(([, { member }]) => member),

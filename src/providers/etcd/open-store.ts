@@ -42,17 +42,14 @@ export async function openStore(
   connection: EtcdConnection,
   api: EtcdApi,
   apiSource?: string,
-  { isInspectOnly, apiIfEmpty }: StoreChoiceOptions = {},
+  options: StoreChoiceOptions = {},
 ): Promise<OpenStore> {
   const [first, second] = await openAvailableStores(connection, api, apiSource);
   if (first === undefined) throw new Error("Neither etcd's v2 store nor its v3 store was opened.");
   if (second === undefined) return first;
 
-  const isEmpty = [first, second].every(({ snapshot }) => !hasFlannelKeys(snapshot));
-  const defaultStore = [first, second].find(({ store }) => isEmpty && store.api === apiIfEmpty);
-  const guess =
-    defaultStore ?? (isInspectOnly ? findOnlyStoreWithConfig(first, second) : undefined);
-  const choice = guess ?? selectStoreWithKeys(first, second, connection);
+  const choice =
+    guessStore([first, second], options) ?? selectStoreWithKeys(first, second, connection);
   for (const opened of [first, second]) {
     if (opened !== choice) opened.store.close();
   }
@@ -60,7 +57,15 @@ export async function openStore(
   return choice;
 }
 
-function findOnlyStoreWithConfig(...stores: readonly OpenStore[]): OpenStore | undefined {
+/** Returns the store that the options select. Returns undefined if they do not apply. */
+function guessStore(
+  stores: readonly OpenStore[],
+  { isInspectOnly, apiIfEmpty }: StoreChoiceOptions,
+): OpenStore | undefined {
+  const areAllEmpty = stores.every(({ snapshot }) => !hasFlannelKeys(snapshot));
+  if (areAllEmpty) return stores.find(({ store }) => store.api === apiIfEmpty);
+  if (!isInspectOnly) return undefined;
+
   const storesWithConfig = stores.filter(({ snapshot }) => snapshot.config !== null);
   return storesWithConfig.length === 1 ? storesWithConfig[0] : undefined;
 }
