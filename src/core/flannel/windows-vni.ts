@@ -3,7 +3,7 @@
 
 import type { NetworkConfig } from './network-config.ts';
 
-const MIN_WINDOWS_VNI = 4096;
+export const MIN_WINDOWS_VNI = 4096;
 
 /** Returns the VNI that a lease must have in this network, or undefined if the network cannot have Windows nodes. */
 export function findRequiredLeaseVni(config: NetworkConfig | null): number | undefined {

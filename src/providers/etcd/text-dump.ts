@@ -1,5 +1,6 @@
 import { parseLeaseValue } from '../../core/flannel/lease.ts';
 import type { StoredKey } from '../../core/flannel/snapshot.ts';
+import { MIN_WINDOWS_VNI } from '../../core/flannel/windows-vni.ts';
 import {
   DUMP_OF_KUBERNETES_OBJECTS,
   DUMP_WITHOUT_KEYS,
@@ -100,15 +101,22 @@ function isJson(text: string): boolean {
 
 /**
  * Builds a key from etcdctl's default output, which does not show whether the key expires. Only leases that flanneld
- * wrote are assumed to expire. A VXLAN lease without a VNI counts as manually created.
+ * wrote are assumed to expire.
  */
 function buildKeyWithGuessedExpiry(key: string, value: string): StoredKey {
-  const lease = parseLeaseValue(value);
-  const isNodeLease =
-    key.includes('/subnets/') &&
-    typeof lease !== 'string' &&
-    (lease.backendType !== 'vxlan' || lease.vni !== null);
+  const isNodeLease = key.includes('/subnets/') && hasFormatOfFlanneld(value);
   return { key, value, revision: '0', expires: isNodeLease, ttl: null };
+}
+
+function hasFormatOfFlanneld(leaseValue: string): boolean {
+  const lease = parseLeaseValue(leaseValue);
+  if (typeof lease === 'string') return false;
+  if (lease.backendType !== 'vxlan') return true;
+  if (lease.vni === null) return false;
+
+  // If the network can have Windows nodes, a BIG-IP's lease has a VNI too. Every flanneld that uses the v3 store also writes
+  // `PublicIPv6`, even without IPv6.
+  return lease.vni < MIN_WINDOWS_VNI || leaseValue.includes('"PublicIPv6"');
 }
 
 /**

@@ -124,6 +124,13 @@ describe('a dump is read from', () => {
     const { leases } = await createStore(lines(LEASE, NODE, OTHER, BIGIP)).store.read();
     expect(leases.map(({ expires }) => expires)).toEqual([true, false]);
   });
+
+  it("plain text, in which a BIG-IP's lease with the VNI for Windows nodes does not expire", async () => {
+    const node = NODE.replace('"VNI":1', '"VNI":4096');
+    const bigip = BIGIP.replace('{"VtepMAC"', '{"VNI":4096,"VtepMAC"');
+    const { leases } = await createStore(lines(LEASE, node, OTHER, bigip)).store.read();
+    expect(leases.map(({ expires }) => expires)).toEqual([true, false]);
+  });
 });
 
 const CURL = `Create a recursive dump:\n  curl 'http://127.0.0.1:2379/v2/keys${PREFIX}?recursive=true'`;
