@@ -2,7 +2,8 @@
 export const CIS_IMAGES = ['k8s-bigip-ctlr', 'cntr-ingress-svcs'] as const;
 
 /** F5's operator, `k8s-bigip-ctlr-operator`, only installs CIS. */
-export function isCisImage(image = ''): boolean {
+export function isCisImage(image: string | null | undefined): boolean {
+  if (!image) return false;
   return CIS_IMAGES.some((name) => image.includes(name) && !image.includes(`${name}-operator`));
 }
 

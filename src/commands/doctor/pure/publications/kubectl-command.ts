@@ -1,4 +1,4 @@
-import { extractNamespace } from '../../../../core/cis/publication.ts';
+import { extractNamespace, stripNamespace } from '../../../../core/cis/publication.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 
 /** Formats a kubectl command for the namespace of `NAMESPACE/NAME`, on an indented line of its own. */
@@ -14,6 +14,6 @@ export function formatObjectCommand(
   qualifiedName: string,
   ...words: string[]
 ): string {
-  const name = qualifiedName.slice(qualifiedName.indexOf('/') + 1);
+  const name = stripNamespace(qualifiedName);
   return formatNamespaceCommand(qualifiedName, verb, `${kind}/${name}`, ...words);
 }
