@@ -39,7 +39,7 @@ interface BigipRecord {
   readonly joinedAt: Map<string, number>;
   /** The result of the last successful read of all pools, however old it is. */
   lastPools?: PoolListing;
-  /** True once a long wait for the pools has ended without a result. Later routes get only the short wait. */
+  /** True if a long wait for the pools has ended without a result. Routes then get only the short wait, until a read succeeds. */
   hasLongPoolWaitExpired?: boolean;
 }
 

@@ -116,7 +116,7 @@ export class RouteReconciler implements Reconciler {
       return this.monitorCisRoutes(units);
 
     const cachedDecision = this.#writer.decide(units, this.#evidence.getCachedState(units));
-    // A retry leaves a slow unit alone. Otherwise, each retry would wait for that unit again.
+    // A slow unit is not recalled for the retry of a failed write. Otherwise, each retry would wait for that unit again.
     const isRetry = units.some(({ hasFailedWrite }) => hasFailedWrite);
     if (!isRetry && this.#writer.isAttemptDue(cachedDecision) && this.recallSlowUnits())
       return { conditions: this.#conditions, isDone: true };
@@ -191,10 +191,10 @@ export class RouteReconciler implements Reconciler {
   }
 
   /**
-   * Returns the slow units that have only withheld changes left to their HA group, so that the standby unit gets the next writes first.
+   * Moves slow units back into their HA group if all their remaining changes are withheld, so that the standby unit gets the next writes first.
    * Until there is work to do, such units stay apart, because the reads for their withheld changes would hold up the group again.
    *
-   * @returns whether a unit has returned. The group's reconciler then does the work in its next round.
+   * @returns whether a unit was moved. The group's reconciler then does the work in its next round.
    */
   private recallSlowUnits(): boolean {
     const groups = groupRoutedUnits(this.allUnits, this.session.observed);

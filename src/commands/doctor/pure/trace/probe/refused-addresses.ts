@@ -10,7 +10,7 @@ import {
 
 const REFUSED_NETWORKS = {
   'link-local': ['169.254.0.0/16', 'fe80::/10'],
-  // These are the addresses of AWS, Google Cloud, Alibaba Cloud and Azure that are not link-local.
+  // AWS, Google Cloud, Alibaba Cloud and Azure also have metadata services at these addresses, which are not link-local.
   'cloud metadata': [
     'fd00:ec2::254/128',
     'fd20:ce::254/128',
