@@ -184,12 +184,16 @@ describe('the site that doctor --bigip derives', () => {
 describe("doctor --bigip without flannel's ConfigMap", () => {
   const NODE_MACS = ['5a:7d:2e:91:00:97', '5a:7d:2e:91:00:98'] as const;
 
-  /** Builds a tunnel with port 4789 and VNI 4096, for Nodes that publish the given VNI. */
-  async function createSetup(nodeVni: number | null, state: 'up' | 'unmonitored') {
+  /** Builds a tunnel with port 4789, for Nodes that publish the given VNI. */
+  async function createSetup(
+    nodeVni: number | null,
+    state: 'up' | 'unmonitored',
+    tunnelVni = 4096,
+  ) {
     const bigip = await startBigip({ role: 'manager' });
     configureVxlanManually(bigip, {
       port: 4789,
-      key: 4096,
+      key: tunnelVni,
       records: { [NODE_MACS[0]]: '10.1.10.151', [NODE_MACS[1]]: '10.1.10.152' },
       arp: { '10.244.23.5': NODE_MACS[0], '10.244.61.5': NODE_MACS[1] },
     });
@@ -238,6 +242,12 @@ describe("doctor --bigip without flannel's ConfigMap", () => {
         message: expect.stringContaining('assumed'),
       }),
     );
+  });
+
+  it("accepts Nodes that publish the tunnel's VNI modulo 65536", async () => {
+    const report = await (await createSetup(34_464, 'unmonitored', 100_000)).diagnose();
+    expect(report.failures).toEqual([]);
+    expect(report.nextStep).toContain('--vni 100000');
   });
 
   it('fails if the Nodes publish another VNI', async () => {

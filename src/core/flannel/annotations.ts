@@ -1,5 +1,6 @@
 import { parseJsonObject } from '../../util/json-object.ts';
 import { parseBackendData } from './lease.ts';
+import { isOversizedLeaseVni } from './windows-vni.ts';
 
 /** The prefix of the Node annotations that flannel's Kubernetes subnet manager writes and CIS reads. */
 export const FLANNEL_ANNOTATION_PREFIX = 'flannel.alpha.coreos.com/';
@@ -108,22 +109,25 @@ export function diffFlannelAnnotations(
  * Lists the annotations of a BIG-IP's Node that must change for flanneld to read the given IP and VTEP MAC. CIS does not need this
  * Node's `backend-data`, so any spelling that flanneld understands is correct.
  *
- * @param requiredVni the VNI that `backend-data` gets if it is written. By default, an existing VNI is kept.
- * @param addsVni true to write `backend-data` even if its MAC is correct
+ * @param requiredVni the VNI that `backend-data` gets if it is written. By default, an existing VNI is kept unless it is too large.
+ * @param correctsVni true to write `backend-data` even if its MAC is correct
  */
 export function diffBigipNodeAnnotations(
   annotations: Readonly<Record<string, string>>,
   publicIP: string,
   mac: string,
-  { requiredVni, addsVni }: { requiredVni?: number | undefined; addsVni?: boolean } = {},
+  { requiredVni, correctsVni }: { requiredVni?: number | undefined; correctsVni?: boolean } = {},
 ): ReturnType<typeof diffFlannelAnnotations> {
   const before = annotations[BACKEND_DATA] ?? null;
   const { vtepMAC, vni } = parseBackendData(before ?? '');
   const otherChanges = diffFlannelAnnotations(annotations, publicIP, mac).filter(
     ({ annotation }) => annotation !== BACKEND_DATA,
   );
-  if (vtepMAC === mac && !addsVni) return otherChanges;
+  const isOversized = isOversizedLeaseVni(vni);
+  const dropsVni = isOversized && otherChanges.length > 0;
+  if (vtepMAC === mac && !correctsVni && !dropsVni) return otherChanges;
 
-  const after = JSON.stringify({ VtepMAC: mac, VNI: requiredVni ?? vni ?? undefined });
+  const keptVni = isOversized ? null : vni;
+  const after = JSON.stringify({ VtepMAC: mac, VNI: requiredVni ?? keptVni ?? undefined });
   return [{ annotation: BACKEND_DATA, before, after }, ...otherChanges];
 }

@@ -20,6 +20,7 @@ import {
   getRestartScopeForInvalidValue,
   RESTART_SCOPE_TEXT,
 } from '../flannel/unreadable-entry.ts';
+import { isOversizedLeaseVni } from '../flannel/windows-vni.ts';
 import { type Advice, advise, citeCommand } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../model/finding.ts';
 import { checkNodeAddresses } from '../site/rules/node-address.ts';
@@ -167,10 +168,12 @@ function checkLeaseValue(
   return findings;
 }
 
-/** Warns about a BIG-IP's lease without the VNI. It is no drift, because a network with a high VNI need not have Windows nodes. */
-export function reportMissingVni(bigipName: string, object: string): Finding {
-  const message = `The lease of ${bigipName} does not have the network's VNI, which Windows nodes need.`;
-  const fix = advise`Run ${citeCommand('apply', '--rewrite')} to add the VNI.`;
+/** Warns about a BIG-IP's lease that some nodes skip for its VNI. It is no drift, because the cluster need not have such nodes. */
+export function reportWrongVni(bigipName: string, object: string, vni: number | null): Finding {
+  const message = isOversizedLeaseVni(vni)
+    ? `The lease of ${bigipName} has VNI ${vni}. Nodes with flannel v0.14 to v0.23 ignore a lease with a VNI above 65535, so they cannot reach ${bigipName}.`
+    : `The lease of ${bigipName} does not have the network's VNI, which Windows nodes need.`;
+  const fix = advise`Run ${citeCommand('apply', '--rewrite')} to correct the lease.`;
   return liveWarning('lease-no-vni', object, message, fix);
 }
 

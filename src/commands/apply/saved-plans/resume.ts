@@ -218,7 +218,10 @@ function omitPortLockdown(change: Change): Change[] {
   return fields.length === 0 ? [] : [{ ...change, fields, before: null, after: null }];
 }
 
-/** Removes the VNI from the change of a BIG-IP's lease. Releases up to 0.8 wrote none, and their saved plans are applied as reviewed. */
+/**
+ * Removes the VNI from the change of a BIG-IP's lease. Releases up to 0.8 wrote none, and 0.9 also wrote one above 65535. Their saved
+ * plans are applied as reviewed.
+ */
 function omitVni(change: Change): Change {
   const strip = (json: string | null | undefined) =>
     json?.replace(/"VNI":\d+,|,"VNI":\d+/g, '') ?? null;
@@ -226,8 +229,11 @@ function omitVni(change: Change): Change {
   if (change.kind === 'lease')
     return { ...change, fields: [], after: null, value: strip(change.value) };
   if (change.kind !== 'node' || !change.about) return change;
-  const after = { ...change.after, [BACKEND_DATA]: strip(change.after[BACKEND_DATA]) };
-  return { ...change, fields: [], after };
+  const { [BACKEND_DATA]: oldData, ...before } = change.before ?? {};
+  const { [BACKEND_DATA]: newData, ...after } = change.after;
+  // A change of only the VNI compares equal to no change of that annotation.
+  const data = strip(newData) === strip(oldData) ? {} : { [BACKEND_DATA]: strip(newData) };
+  return { ...change, fields: [], before, after: { ...after, ...data } };
 }
 
 /** Hashes what a change writes. The revisions on which the write is conditional and its dependencies (`needs`) are omitted. */

@@ -12,7 +12,7 @@ import {
   hasFlannelKeys,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
-import { lacksRequiredVni } from '../../flannel/windows-vni.ts';
+import { isWrongLeaseVni } from '../../flannel/windows-vni.ts';
 import {
   buildReservation,
   filterNodeLeases,
@@ -34,7 +34,7 @@ import {
   filterFindingsThatNeedRestart,
   findBigipSubnetHeldByNode,
   findReservationsNotInSiteFile,
-  reportMissingVni,
+  reportWrongVni,
 } from '../../leases/rules.ts';
 import { checkUnmanagedConfig } from '../../leases/unmanaged-config.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -196,19 +196,19 @@ function planReservation(
   if (isInSync && !options.rewrite) return [];
 
   const desired = buildReservation(bigip, config);
-  const gainsVni = current !== undefined && lacksVni(current, config);
+  const correctsVni = current !== undefined && isWrongLeaseVni(getLeaseVni(current), config);
   const change = buildLeaseChange(store, current, {
     object: `${store.snapshot.prefix}/subnets/${formatReservationKey(bigip)}`,
     about: name,
     after: desired,
     value: JSON.stringify(desired),
-    ...(isInSync && !gainsVni ? { action: 'rewrite' } : {}),
+    ...(isInSync && !correctsVni ? { action: 'rewrite' } : {}),
     ...(awaitsTunnel ? { awaits: name } : {}),
   });
   // Differences in formatting alone are not shown.
   const fields = change.fields.filter(
     ({ field }) =>
-      !isEquivalent || field === TTL_REMOVED_FIELD.field || (gainsVni && isVniField(field)),
+      !isEquivalent || field === TTL_REMOVED_FIELD.field || (correctsVni && isVniField(field)),
   );
   return [{ ...change, fields }];
 }
@@ -325,8 +325,8 @@ function reportReservationNotInSiteFile(
   return liveWarning('undeclared-reservation', lease.stored.key, message, fix);
 }
 
-function lacksVni({ value }: StoredLease, config: NetworkConfig): boolean {
-  return typeof value !== 'string' && lacksRequiredVni(value.vni, config);
+function getLeaseVni({ value }: StoredLease): number | null {
+  return typeof value === 'string' ? null : value.vni;
 }
 
 function checkReservationVnis(
@@ -337,7 +337,10 @@ function checkReservationVnis(
   return vxlanBigips(site).flatMap((bigip) => {
     const lease = store.leases.find((candidate) => isBigipLease(candidate, bigip));
     if (lease === undefined || changedKeys.has(lease.object)) return [];
-    return lacksVni(lease, site.network.config) ? reportMissingVni(bigip.name, lease.object) : [];
+    const vni = getLeaseVni(lease);
+    return isWrongLeaseVni(vni, site.network.config)
+      ? reportWrongVni(bigip.name, lease.object, vni)
+      : [];
   });
 }
 

@@ -9,6 +9,7 @@ import { isAssignableMac } from '../../../util/net/mac.ts';
 import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
 import {
   buildBackendData,
   findBigipForLease,
@@ -205,6 +206,7 @@ export function alignLeasesWithTunnelMacs(
       ...reservation.BackendData,
       ...buildBackendData(tunnel.mac, store.config),
     };
+    if (isOversizedLeaseVni(backendData.VNI)) delete backendData.VNI;
     const after = hasMac ? reservation : { ...reservation, BackendData: backendData };
     const fields = diffLeaseFields(change.before, after);
     if (fields.length === 0) return [];

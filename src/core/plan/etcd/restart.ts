@@ -5,6 +5,7 @@ import { truncatedList } from '../../../util/wording.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import type { StoredLease } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
+import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { checkLeases } from '../../leases/rules.ts';
 import type { Change } from '../../model/change.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
@@ -19,10 +20,10 @@ export function onlyRevertsVniToRunningValue(
 ): boolean {
   const [changedField, ...otherFields] = fields;
   if (changedField?.field !== 'Backend.VNI' || otherFields.length > 0) return false;
-  const vni = changedField.after ?? changedField.byDefault;
+  const vni = Number(changedField.after ?? changedField.byDefault);
   return leases
     .filter(isNodeLease)
-    .every(({ value }) => typeof value === 'object' && value.vni === vni);
+    .every(({ value }) => typeof value === 'object' && matchesPublishedVni(vni, value.vni));
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */

@@ -12,8 +12,8 @@ import {
 } from '../../flannel/annotations.ts';
 import { parseBackendData } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
-import { findRequiredLeaseVni, lacksRequiredVni } from '../../flannel/windows-vni.ts';
-import { reportMissingVni } from '../../leases/rules.ts';
+import { findRequiredLeaseVni, isWrongLeaseVni } from '../../flannel/windows-vni.ts';
+import { reportWrongVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
@@ -53,7 +53,7 @@ import { checkNodesRunVxlan } from './node-backend.ts';
  *
  * @param declaredSite the site as in its file, without the subnets that Kubernetes has allocated
  * @param pendingTunnels the names of the BIG-IPs whose tunnel this plan creates
- * @param rewrite true to add the network's VNI to a Node that lacks it
+ * @param rewrite true to correct a Node whose VNI is missing or too large
  */
 export function planBigipNodes(
   declaredSite: Site,
@@ -158,14 +158,14 @@ function planAnnotationUpdate(
   rewrite: boolean,
 ): Pick<Plan<NodeChange>, 'changes' | 'findings'> {
   const { vni } = parseBackendData(node.annotations[BACKEND_DATA] ?? '');
-  const lacksVni = lacksRequiredVni(vni, config);
+  const hasWrongVni = isWrongLeaseVni(vni, config);
   const differences = diffBigipNodeAnnotations(node.annotations, formatPublicIP(bigip), mac, {
     requiredVni: findRequiredLeaseVni(config),
-    addsVni: lacksVni && rewrite,
+    correctsVni: hasWrongVni && rewrite,
   });
   if (differences.length > 0)
     return { changes: [buildNodeChange(node, differences)], findings: [] };
-  return { changes: [], findings: lacksVni ? [reportMissingVni(bigip.name, node.name)] : [] };
+  return { changes: [], findings: hasWrongVni ? [reportWrongVni(bigip.name, node.name, vni)] : [] };
 }
 
 /**

@@ -7,6 +7,7 @@ import { parseJsonText } from '../../../util/syntax/json.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { CNI_DRIVERS, findCniDriver } from '../../cni/registry.ts';
 import { BACKEND_DATA, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
+import { DEFAULT_VNI } from '../../flannel/backends.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { describeLimitExceededByValue } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease, type Lease, leasePublicIPs, parseBackendData } from '../../flannel/lease.ts';
@@ -15,6 +16,7 @@ import {
   isVxlan,
   type NetworkConfig,
 } from '../../flannel/network-config.ts';
+import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { buildLeasesFromNodes, isMachineNode } from '../../leases/from-nodes.ts';
 import { isRoutableSubnet, usesPodCidr } from '../../leases/leases.ts';
 import { findOmittedNodes } from '../../leases/node-coverage.ts';
@@ -89,13 +91,13 @@ export function checkTunnelMatchesCluster(
   });
 
   const siteVni = network.config.vxlan.vni;
-  const vnis = collectNodeVnis(nodes);
+  const clusterConfig = parseFlannelConfig(flannelConfig ?? null);
+  const vnis = collectNodeVnis(nodes, clusterConfig?.vxlan.vni ?? siteVni);
   if (vnis.size > 0 && !vnis.has(siteVni)) {
     const message = `The nodes use VNI ${[...vnis].join(' and ')}, but the site file specifies ${siteVni}. The nodes would drop all traffic from ${name}.`;
     return toError(message, suggestSiteEdit({ VNI: [...vnis][0] }, 'network.Backend'));
   }
 
-  const clusterConfig = parseFlannelConfig(flannelConfig ?? null);
   if (clusterConfig === null) return null;
   const clusterPort = effectiveVxlanPort(clusterConfig);
   const sitePort = effectiveVxlanPort(network.config);
@@ -104,15 +106,23 @@ export function checkTunnelMatchesCluster(
   return toError(message, suggestSiteEdit({ Port: clusterPort }, 'network.Backend'));
 }
 
-/** Collects the VNIs in the annotations that flanneld wrote. Old releases of flannel do not publish their VNI. */
-export function collectNodeVnis(nodes: readonly KubeNode[]): ReadonlySet<number> {
+/**
+ * Collects the VNIs in the annotations that flanneld wrote. Old releases of flannel do not publish their VNI.
+ *
+ * @param expectedVni replaces a published VNI that equals its low 16 bits, because some releases publish only those
+ */
+export function collectNodeVnis(
+  nodes: readonly KubeNode[],
+  expectedVni: number = DEFAULT_VNI,
+): ReadonlySet<number> {
   const flannelNodes = nodes.filter(
     (node) => node.annotations[KUBE_SUBNET_MANAGER] === 'true' && isMachineNode(node),
   );
+  const publishedVnis = flannelNodes.flatMap(
+    ({ annotations }) => parseBackendData(annotations[BACKEND_DATA] ?? '').vni ?? [],
+  );
   return new Set(
-    flannelNodes.flatMap(
-      ({ annotations }) => parseBackendData(annotations[BACKEND_DATA] ?? '').vni ?? [],
-    ),
+    publishedVnis.map((vni) => (matchesPublishedVni(expectedVni, vni) ? expectedVni : vni)),
   );
 }
 

@@ -28,8 +28,11 @@ export function inferMissingVxlanSettings({ site, observed }: Observations): Sit
   }
 
   const { config } = site.network;
-  const isVniKnown = collectNodeVnis(getKnownNodes(observed.nodes)).size > 0;
-  const vni = isVniKnown ? config.vxlan.vni : device.tunnel.key;
+  const { key: tunnelVni } = device.tunnel;
+  const nodeVnis = collectNodeVnis(getKnownNodes(observed.nodes), tunnelVni);
+  const vni = nodeVnis.size === 0 || nodeVnis.has(tunnelVni) ? tunnelVni : config.vxlan.vni;
+  // The Nodes may publish only the low 16 bits of the VNI, which do not confirm the other bits.
+  const isVniKnown = nodeVnis.size > 0 && vni === config.vxlan.vni;
   // On a node, flannel's own device shows the port.
   const { host } = observed;
   const localDevice =

@@ -298,3 +298,81 @@ describe('in a network with the VNI of Windows nodes', () => {
     });
   });
 });
+
+describe('in a network with a VNI near 65536', () => {
+  const BACKEND_DATA = 'flannel.alpha.coreos.com/backend-data';
+  const WITHOUT_VNI = { [BACKEND_DATA]: '{"VtepMAC":"00:0c:29:2e:db:2e"}' };
+  const buildNetwork = (VNI: number) => ({ ...NETWORK, Backend: { Type: 'vxlan', VNI } });
+
+  function planWithVni(
+    vni: number,
+    nodes: readonly KubeNode[],
+    { rewrite = false, configMapVni = 0 } = {},
+  ) {
+    const site = buildSite({
+      subnetManager: 'kubernetes',
+      network: buildNetwork(vni),
+      bigips: [UNIT],
+    });
+    const observed = buildObservedState(nodes, '10.244.0.0/16');
+    const configMap = configMapVni
+      ? { flannelConfig: JSON.stringify(buildNetwork(configMapVni)) }
+      : {};
+    return planBigipNodes(site, { ...observed, ...configMap }, new Set(), rewrite);
+  }
+
+  function buildMachineWithVni(vni: number): KubeNode {
+    const node = machine(11);
+    const backendData = `{"VNI":${vni},"VtepMAC":"0a:00:00:00:00:11"}`;
+    return { ...node, annotations: { ...node.annotations, [BACKEND_DATA]: backendData } };
+  }
+
+  function buildNodeWithOversizedVni(publicIP: string): KubeNode {
+    const annotations = buildFlannelAnnotations(publicIP, '00:0c:29:2e:db:2e');
+    const backendData = '{"VtepMAC":"00:0c:29:2e:db:2e","VNI":100000}';
+    return buildManualNode({
+      name: 'bigip-1',
+      annotations: { ...annotations, [BACKEND_DATA]: backendData },
+    });
+  }
+
+  it.each([
+    [65_535, { [BACKEND_DATA]: '{"VtepMAC":"00:0c:29:2e:db:2e","VNI":65535}' }],
+    [65_536, WITHOUT_VNI],
+  ])('a new Node has the VNI only if it fits into 16 bits (%i)', (vni, after) => {
+    expect(planWithVni(vni, [machine(11)]).changes).toMatchObject([{ action: 'create', after }]);
+  });
+
+  it('a larger VNI on the Node is a warning, and --rewrite or any other update removes it', () => {
+    const nodes = [machine(11), buildNodeWithOversizedVni('10.1.10.245')];
+    expect(planWithVni(100_000, nodes)).toMatchObject({
+      changes: [],
+      findings: [{ rule: 'lease-no-vni' }],
+    });
+
+    const update = { changes: [{ action: 'update', after: WITHOUT_VNI }], findings: [] };
+    expect(planWithVni(100_000, nodes, { rewrite: true })).toMatchObject(update);
+    expect(
+      planWithVni(100_000, [machine(11), buildNodeWithOversizedVni('10.1.10.9')]),
+    ).toMatchObject(update);
+  });
+
+  it.each([100_000, 34_464])('a node that publishes VNI %i agrees with VNI 100000', (vni) => {
+    expect(planWithVni(100_000, [buildMachineWithVni(vni)]).changes).toMatchObject([
+      { action: 'create' },
+    ]);
+  });
+
+  it('a node that publishes any other VNI does not agree', () => {
+    expect(planWithVni(100_000, [buildMachineWithVni(34_465)]).findings).toMatchObject([
+      { rule: 'network-differs' },
+    ]);
+  });
+
+  it.each([1, 34_464])("a site file with VNI %i is told the ConfigMap's whole VNI", (vni) => {
+    const { findings } = planWithVni(vni, [buildMachineWithVni(34_464)], { configMapVni: 100_000 });
+    expect(findings).toMatchObject([
+      { rule: 'network-differs', fix: expect.stringContaining('100000') },
+    ]);
+  });
+});
