@@ -18,8 +18,8 @@ const LAYERS = {
   ],
 };
 
-/** The only command that each of these commands may import. */
-const COMMAND_USES = { watch: 'doctor', doctor: 'init' };
+/** The only commands that each of these commands may import. */
+const COMMAND_USES = { watch: ['doctor'], doctor: ['init'], add: ['init', 'apply'] };
 
 const COMMAND = '^src/commands/[^/]+';
 const PURE_CODE = `^src/(core|util)/|${COMMAND}/pure/`;
@@ -59,11 +59,11 @@ const commandRules = [
     },
     { path: `${COMMAND}/`, pathNot: '^src/commands/$1/' },
   ),
-  ...Object.entries(COMMAND_USES).map(([command, usedCommand]) =>
+  ...Object.entries(COMMAND_USES).map(([command, usedCommands]) =>
     forbid(
       'command-uses-only-listed-commands',
       { path: `^src/commands/${command}/` },
-      { path: `${COMMAND}/`, pathNot: `^src/commands/(${command}|${usedCommand})/` },
+      { path: `${COMMAND}/`, pathNot: `^src/commands/(${[command, ...usedCommands].join('|')})/` },
     ),
   ),
   forbid(

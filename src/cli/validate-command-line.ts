@@ -33,6 +33,8 @@ export function validateCommandLine({
   const { _: positionals, $0: _program, ...options } = parsed;
   const remainingArgs = positionals.slice(words.split(' ').length).map(String);
 
+  if (words === 'apply') rejectFlagsOfAdd(options);
+
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
   if (takesNoArguments && remainingArgs[0]) {
@@ -60,6 +62,18 @@ export function validateCommandLine({
   const [surplus] = remainingArgs;
   if (surplus !== undefined) throw createUnexpectedArgumentError(surplus, command, words, helpHint);
   return { ...options, ...Object.fromEntries(argumentEntries) };
+}
+
+/** The flags with which `add` and `init` describe a BIG-IP, in camelCase. */
+const BIGIP_VALUE_FLAG = /^(publicIp|vtepMac|bigip(Subnet|PublicIp|VtepMac|SelfIp|Name))$/;
+
+function rejectFlagsOfAdd(flags: Readonly<Record<string, unknown>>): void {
+  const name = Object.keys(flags).find((candidate) => BIGIP_VALUE_FLAG.test(candidate));
+  if (name === undefined) return;
+  throw usageError(
+    `Unknown option --${Parser.decamelize(name)}. apply takes its BIG-IPs from a site file.`,
+    `To add a BIG-IP without a site file, run \`${PROGRAM} add\` with these flags.`,
+  );
 }
 
 function validateOptions(

@@ -3,6 +3,7 @@
  * `flannel-bigip --help` can list the commands without loading them.
  */
 export const COMMAND_DESCRIPTIONS = {
+  add: "Add a BIG-IP's lease to flannel's network in etcd, without a site file",
   init: 'Create a site file, interactively or from the live state',
   validate: 'Validate site files, flannel network configs and ConfigMaps offline',
   diff: 'Show what apply would change (exit code 2 if there are differences)',

@@ -5,6 +5,7 @@ type CommandName = keyof typeof COMMAND_DESCRIPTIONS;
 
 /** The top-level commands, in the order of the manual. Each is imported on demand, which keeps startup fast. */
 export const COMMAND_LOADERS: Readonly<Record<CommandName, () => Promise<Command>>> = {
+  add: async () => (await import('./add/command.ts')).addCommand,
   init: async () => (await import('./init/command.ts')).initCommand,
   validate: async () => (await import('./validate/command.ts')).validateCommand,
   diff: async () => (await import('./diff/command.ts')).diffCommand,

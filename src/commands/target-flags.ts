@@ -25,6 +25,7 @@ const SERVICE_FLAGS = [
 
 /** A subcommand without an entry has the flags of its parent. */
 export const TARGET_FLAGS_BY_COMMAND: Readonly<Record<string, readonly string[]>> = {
+  add: Object.keys({ ...ETCD_OPTIONS, ...KUBERNETES_OPTIONS }),
   init: ALL_FLAGS,
   'init fill': ['file', 'timeout', ...Object.keys(BIGIP_OPTIONS)],
   validate: ['file'],

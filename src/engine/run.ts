@@ -400,6 +400,7 @@ function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): Pl
     confirmation: site ?? prefix,
     commandName: job.commandName,
     coverage: job.coverage,
+    notes: job.listPlanNotes?.() ?? [],
     ...(inSyncMessage === undefined ? {} : { inSyncMessage }),
   };
 }

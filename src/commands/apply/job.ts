@@ -33,15 +33,26 @@ interface ApplyRequest {
 
 /** Changes the selected providers to match the site file, and suggests the next step. */
 export async function applySite(
-  { site, only, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
+  request: ApplyRequest,
+  access: ProviderAccess,
+  context: JobContext,
+): Promise<ExitCode> {
+  const job = createApplyJob(request, access, context);
+  return withProviders(access, context.runtime, (providers) =>
+    executeJob(request.restrictToSavedPlan?.(job) ?? job, providers, context.options),
+  );
+}
+
+export function createApplyJob(
+  { site, only, planOptions, entries, force }: ApplyRequest,
   access: ProviderAccess,
   { runtime, options, formatCommand, qualifyAdvice }: JobContext,
-): Promise<ExitCode> {
+): Job {
   const changedBigips = new Set<string | null>();
   const bigipsWithNewTunnel = new Set<string>();
   /** The BIG-IPs whose lease has a different MAC address than their tunnel, as of the latest read. */
   let bigipsWithStaleMac: readonly string[] = [];
-  const job = {
+  return {
     siteName: site.name,
     summaryVerb: 'Applied',
     ...(entries
@@ -76,8 +87,5 @@ export async function applySite(
       }
       return EXIT.done;
     },
-  } as const satisfies Job;
-  return withProviders(access, runtime, (providers) =>
-    executeJob(restrictToSavedPlan?.(job) ?? job, providers, options),
-  );
+  };
 }

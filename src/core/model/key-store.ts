@@ -64,6 +64,12 @@ export interface KeyStore {
    */
   listNetworkConfigKeys(): Promise<readonly string[]>;
   /**
+   * Reads the DaemonSets that Kubernetes stores in this etcd. Only the v3 store can have them.
+   *
+   * @throws StoreError
+   */
+  readDaemonSets?(): Promise<readonly StoredKey[]>;
+  /**
    * Removes flannel's empty folders from a v2 store that no flanneld uses any more.
    *
    * @throws StoreError

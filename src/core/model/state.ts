@@ -185,6 +185,8 @@ export interface ObservedEtcd {
   readonly otherTtls: ReadonlyMap<string, number>;
   /** All network configs under any prefix. Filled only if a search was requested. */
   readonly networks: readonly NetworkConfigLocation[];
+  /** The key of a DaemonSet that runs flanneld with `--kube-subnet-mgr`. Set only if a search was requested, and found one. */
+  readonly kubeSubnetManagerKey?: string;
 }
 
 /** An etcd key that contains a network config. flanneld reads the key only if it ends with `/config`. */

@@ -53,6 +53,8 @@ export interface EtcdProviderOptions extends StoreChoiceOptions {
   readonly readTtls: boolean;
   /** Receives the selected store's keys, and returns true to search etcd for flannel networks under other prefixes. */
   searchNetworks?(keys: DecodedSnapshot): boolean;
+  /** Receives the selected store's keys, and returns true to search etcd for a flanneld that keeps its leases in Kubernetes. */
+  searchDaemonSets?(keys: DecodedSnapshot): boolean;
   /**
    * Set during a migration to this store. Returns the revision of each lease that the migration has written, by lease
    * name. Any other revision of a node's lease shows that a flanneld already uses this store.
@@ -62,7 +64,7 @@ export interface EtcdProviderOptions extends StoreChoiceOptions {
 
 /** The options that select what a command reads from etcd, and which store it takes. */
 export type EtcdReadOptions = StoreChoiceOptions &
-  Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'searchNetworks'>;
+  Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'searchNetworks' | 'searchDaemonSets'>;
 
 /** The number of writes after which a migration checks again whether any flanneld watches the store. */
 const WRITES_PER_DELAY_CHECK = 100;
@@ -145,7 +147,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     store: KeyStore,
     keys: DecodedSnapshot,
   ): Promise<Omit<ObservedEtcd, 'keys'>> {
-    const { readOtherStore, readTtls, searchNetworks } = this.access;
+    const { readOtherStore, readTtls, searchNetworks, searchDaemonSets } = this.access;
     const isOtherRequired = readOtherStore === 'always';
     const needsOtherStore =
       isOtherRequired || (!this.#isOtherStoreUnreadable && readOtherStore(keys));
@@ -167,6 +169,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
         networks: searchNetworks?.(keys)
           ? await findNetworkConfigs(other ? [store, other.store] : [store])
           : [],
+        ...(searchDaemonSets?.(keys) && (await findKubeSubnetManager(store))),
       };
     } finally {
       other?.store.close();
@@ -298,6 +301,15 @@ async function findNetworkConfigs(stores: readonly KeyStore[]): Promise<NetworkC
     return keys.map((key) => ({ api: store.api, key }));
   });
   return (await Promise.all(locationsByStore)).flat();
+}
+
+/** Kubernetes stores objects as protobuf, in which a container's arguments are plain text. */
+async function findKubeSubnetManager(
+  store: KeyStore,
+): Promise<Pick<ObservedEtcd, 'kubeSubnetManagerKey'>> {
+  const daemonSets = (await store.readDaemonSets?.().catch(ignoreCliError)) ?? [];
+  const daemonSet = daemonSets.find(({ value }) => /--?kube-subnet-mgr(?!=false)/.test(value));
+  return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }
 
 function ignoreCliError(error: unknown): null {

@@ -1,5 +1,6 @@
 /** The tests that `npm test` runs besides the unit tests. They cover the main jobs, and need only etcd, iproute2 and Git. */
 export const QUICK_INTEGRATION_TESTS: readonly string[] = [
+  'test/add/etcd.test.ts',
   'test/cli/bigip-names.test.ts',
   'test/cli/commands.test.ts',
   'test/docs/architecture.test.ts',

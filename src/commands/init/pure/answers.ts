@@ -212,7 +212,7 @@ export function buildBigipEntry(
 }
 
 /** Formats a subnet canonically. Invalid input is returned unchanged, so that validation reports it. */
-function normalizeSubnet(text: string | undefined): string | undefined {
+export function normalizeSubnet(text: string | undefined): string | undefined {
   const subnet = parseLenientSubnet(text ?? '');
   return subnet === null ? text : formatSubnet(subnet);
 }

@@ -44,6 +44,8 @@ export interface PlanTextOptions {
   readonly coverage?: Coverage | undefined;
   /** If true, the printed plan includes the error of each system that could not be read. Otherwise that error appears only when the command exits. */
   readonly showsReadErrors?: boolean;
+  /** Sentences that explain the changes. */
+  readonly notes?: readonly string[];
   /** The command that carries out the plan. The default is `apply`. */
   readonly commandName?: string | undefined;
 }
@@ -78,8 +80,12 @@ export function formatPlan(
 
   const usesTemporaryRoutes = changes.some(({ replacement }) => replacement?.usesTemporaryRoutes);
   const bigipsToName = observed.bigips.size > 1 ? new Set(observed.bigips.keys()) : undefined;
+  const explanations = [
+    ...(usesTemporaryRoutes ? [TEMPORARY_ROUTES_NOTE] : []),
+    ...(options.notes ?? []),
+  ];
   const notes = [
-    ...(usesTemporaryRoutes ? [wrapLine(`  ${TEMPORARY_ROUTES_NOTE}`, style, 2)] : []),
+    ...explanations.map((sentence) => wrapLine(`  ${sentence}`, style, 2)),
     ...formatFindingLines(plan.findings, style, bigipsToName),
     ...listRiskMessages(plan.risks).map((risk) => formatRisk(risk, options, style)),
   ];

@@ -129,6 +129,15 @@ export class V3Store implements KeyStore {
     return this.classifyFailedCompareAndSwap(change, result, wasRetried);
   }
 
+  async readDaemonSets(): Promise<readonly StoredKey[]> {
+    const folder = `${KUBERNETES_KEY_FOLDER}/daemonsets/`;
+    const request_range = { key: Buffer.from(folder), range_end: folderRangeEnd(folder) };
+    return this.withFailover(async (client, deadline) => {
+      const response = await client.kv.txn({ success: [{ request_range }] }, { deadline });
+      return parseRangeResponses(response).flat();
+    });
+  }
+
   async listNetworkConfigKeys(): Promise<readonly string[]> {
     const rangesAroundKubernetes = [
       { key: ZERO_KEY, range_end: Buffer.from(`${KUBERNETES_KEY_FOLDER}/`) },

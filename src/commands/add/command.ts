@@ -1,0 +1,160 @@
+import { isNodeLease } from '../../core/flannel/lease.ts';
+import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
+import { type CliError, usageError } from '../../core/model/errors.ts';
+import { formatListItemLines } from '../../core/site/snippets.ts';
+import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
+import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
+import {
+  NO_PROVIDERS,
+  openForWriting,
+  type ProviderSet,
+  withProviders,
+} from '../../engine/providers.ts';
+import { defineCommand } from '../../io/command-line/define-command.ts';
+import {
+  ADVANCED,
+  defineOutputOption,
+  ETCD_OPTIONS,
+  KUBERNETES_OPTIONS,
+  WRITE_OPTIONS,
+} from '../../io/command-line/options.ts';
+import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { canPrompt } from '../../io/output/runtime.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
+import { addBigip } from './job.ts';
+import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
+import { type AddRequest, type PartialAddRequest, requireCompleteRequest } from './pure/request.ts';
+import { askMissingValues } from './wizard/ask-values.ts';
+
+export const addCommand = defineCommand({
+  usage: 'add [subnet]',
+  describe: COMMAND_DESCRIPTIONS.add,
+  arguments: {
+    subnet: {
+      type: 'string',
+      describe:
+        "The subnet to reserve for the BIG-IP (default: that of the BIG-IP's current lease, or a free subnet)",
+    },
+  },
+  options: {
+    'public-ip': {
+      type: 'string',
+      alias: 'bigip-public-ip',
+      describe: "Local address of the BIG-IP's tunnel",
+    },
+    'vtep-mac': {
+      type: 'string',
+      alias: 'bigip-vtep-mac',
+      describe: "MAC address of the BIG-IP's tunnel",
+    },
+    network: {
+      type: 'string',
+      describe: 'Cluster CIDR, e.g. 10.244.0.0/16, if etcd has no network config yet',
+    },
+    'subnet-min': { type: 'string', describe: 'First subnet that flannel allocates to nodes' },
+    'subnet-max': { type: 'string', describe: 'Last subnet that flannel allocates to nodes' },
+    'bigip-subnet': { ...ADVANCED, type: 'string', describe: 'The same as the subnet argument' },
+    'bigip-name': { ...ADVANCED, type: 'string', describe: 'Name of the BIG-IP in the plan' },
+    'bigip-self-ip': {
+      ...ADVANCED,
+      type: 'string',
+      describe: 'Overlay self IP on the tunnel, which must lie in the subnet',
+    },
+    ...WRITE_OPTIONS,
+    confirm: {
+      ...WRITE_OPTIONS.confirm,
+      describe: 'Confirm a disruptive change. The value must be the etcd prefix',
+    },
+    ...defineOutputOption('table', 'json'),
+    ...ETCD_OPTIONS,
+    ...KUBERNETES_OPTIONS,
+    kubeconfig: {
+      ...KUBERNETES_OPTIONS.kubeconfig,
+      describe: 'Kubeconfig file of the cluster whose Nodes to annotate for CIS',
+    },
+  },
+  examples: [
+    [
+      'flannel-bigip add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e',
+      "Write the BIG-IP's lease, and narrow the allocation range if it includes the subnet",
+    ],
+    ['flannel-bigip add', 'Ask for the values, and propose a subnet'],
+    [
+      'flannel-bigip add --network 10.244.0.0/16',
+      'Also create the network config of a new cluster',
+    ],
+  ],
+  async run(flags, { runtime, formatCommand }) {
+    if (flags.subnet !== undefined && flags.bigipSubnet !== undefined) {
+      throw usageError(
+        '--bigip-subnet cannot be used with a subnet argument.',
+        'Omit one of them.',
+      );
+    }
+    if (flags.context !== undefined && flags.kubeconfig === undefined) {
+      throw usageError('--context requires --kubeconfig.', 'Pass both to annotate the Nodes.');
+    }
+    const given: PartialAddRequest = {
+      name: flags.bigipName ?? 'BIG-IP',
+      subnet: flags.subnet ?? flags.bigipSubnet,
+      publicIP: flags.publicIp,
+      vtepMAC: flags.vtepMac,
+      selfIP: flags.bigipSelfIp,
+      network: flags.network,
+      subnetMin: flags.subnetMin,
+      subnetMax: flags.subnetMax,
+    };
+    const siteFile = findDefaultSiteFile(runtime.cwd);
+    if (siteFile !== null) throw createSiteFileError(siteFile, given);
+    const completeRequest = canPrompt(runtime) ? null : requireCompleteRequest(given);
+
+    const etcd = new EtcdProvider(
+      await resolveEtcdAccess(flags, null, runtime, {
+        readOtherStore: () => true,
+        searchNetworks: ({ snapshot }) => snapshot.config === null,
+        searchDaemonSets: hasNoNodeLeases,
+      }),
+    );
+    const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
+    const access = { ...NO_PROVIDERS, etcd: openForWriting(etcd), nodes };
+    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
+    return withProviders(access, runtime, async (providers) => {
+      const request = completeRequest ?? (await completeAtTerminal(given, etcd, providers));
+      const context = { runtime, options: flags, formatCommand, qualifyAdvice };
+      return addBigip(request, providers, context);
+    });
+  },
+});
+
+function hasNoNodeLeases({ leases }: DecodedSnapshot): boolean {
+  return !leases.some(isNodeLease);
+}
+
+/** Reads etcd first, so that the user is not asked for values that `add` cannot use. */
+async function completeAtTerminal(
+  given: PartialAddRequest,
+  etcdProvider: EtcdProvider,
+  providers: ProviderSet,
+): Promise<AddRequest> {
+  const etcd = await providers.waitWithProgress(etcdProvider, etcdProvider.read());
+  // The plan reports this refusal before it uses any value.
+  if (checkEtcdSupportsAdd(etcd, []) !== null) return { ...given, publicIP: '', vtepMAC: '' };
+  return askMissingValues(given, etcd, providers.runtime);
+}
+
+/** With a site file, the next `apply` would undo the new range, and report the lease as undeclared. */
+function createSiteFileError(siteFile: string, given: PartialAddRequest): CliError {
+  const { subnet = 'SUBNET', publicIP = 'PUBLIC-IP', vtepMAC = 'MAC', selfIP } = given;
+  const entry = { name: 'NAME', subnet, publicIP, vtepMAC, ...(selfIP && { selfIP }) };
+  const entryLines = formatListItemLines(entry).map((line) => `  ${line}`);
+  return usageError(
+    `This folder has the site file ${siteFile}, so its next apply would undo what add writes.`,
+    [
+      'Run `flannel-bigip init` to add the BIG-IP to that file, or add this entry under bigips:',
+      ...entryLines,
+      'Then run `flannel-bigip validate --fix` and `flannel-bigip apply`.',
+    ].join('\n'),
+  );
+}

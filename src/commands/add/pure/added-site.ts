@@ -1,0 +1,157 @@
+// `add` has no site file. It drafts a site from its flags and the keys in etcd, as `init` would, and `apply` plans that site.
+// The site is drafted again after every read, so that a plan never reverts what another client has written in the meantime.
+
+import { ipv4Subnet, isNodeLease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import type { AllocationRange } from '../../../core/flannel/network-config.ts';
+import type { DecodedSnapshot, StoredLease } from '../../../core/flannel/snapshot.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { type Finding, liveWarning } from '../../../core/model/finding.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { ObservedEtcd } from '../../../core/model/state.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { addressToString, formatSubnet } from '../../../util/net/address.ts';
+import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
+import { describeRangeCapacity } from '../../init/pure/range-capacity.ts';
+import type { FlannelDocument } from '../../init/pure/site-draft.ts';
+import {
+  checkSubnetIsExcluded,
+  checkWidenedRange,
+  getRequestedBounds,
+  proposeBounds,
+  setRangeBounds,
+} from './allocation-range.ts';
+import {
+  checkConfigSupportsAdd,
+  checkEtcdSupportsAdd,
+  checkRequestedNetwork,
+} from './check-etcd.ts';
+import {
+  checkOtherLeases,
+  findCurrentLease,
+  NO_WORKING_SUBNET,
+  proposeWorkingSubnet,
+} from './check-leases.ts';
+import { buildDraft, readDraft, selectNetwork } from './draft.ts';
+import { createRefusal } from './refusal.ts';
+import type { AddRequest } from './request.ts';
+
+/** A site with one BIG-IP, and with the network config that etcd should have. */
+export interface AddedSite {
+  readonly site: Site;
+  readonly bigip: TunnelBigIp;
+  readonly warnings: readonly Finding[];
+  /** Sentences that explain the subnet and the range that `add` has chosen. */
+  readonly notes: readonly string[];
+}
+
+/**
+ * Drafts the site with the requested BIG-IP, or returns the error with which `add` refuses it.
+ *
+ * @param nodes empty if the Nodes were not read
+ * @throws CliError (exit 3) if a value is invalid
+ */
+export function draftAddedSite(
+  request: AddRequest,
+  etcd: ObservedEtcd,
+  nodes: readonly KubeNode[],
+): AddedSite | Finding {
+  const etcdRefusal =
+    checkEtcdSupportsAdd(etcd, nodes) ?? checkRequestedNetwork(request.network, etcd);
+  if (etcdRefusal) return etcdRefusal;
+
+  const keys = assignReservationsToNodes(etcd.keys, nodes).etcdState ?? etcd.keys;
+  const network = { ...selectNetwork(request.network, keys), ...getRequestedBounds(request) };
+  const siteWithoutBigip = readDraft(buildDraft(network)).site;
+  const configRefusal = checkConfigSupportsAdd(siteWithoutBigip.network.config);
+  if (configRefusal) return configRefusal;
+
+  const range = getIpv4Range(siteWithoutBigip);
+  const subnet = request.subnet ?? chooseSubnet(request.publicIP, range, keys.leases);
+  if (subnet === null) {
+    return createRefusal('range-includes-bigip', NO_WORKING_SUBNET.message, NO_WORKING_SUBNET.fix);
+  }
+
+  const bigip = readBigip(request, subnet, network);
+  return (
+    checkOtherLeases(bigip, range, keys.leases) ??
+    excludeBigipFromRange(bigip, request, { network, range, keys })
+  );
+}
+
+function getIpv4Range({ network }: Site): AllocationRange {
+  if (network.config.ipv4 === null) throw new Error('add requires an IPv4 network.');
+  return network.config.ipv4;
+}
+
+/** Takes the subnet of the lease without TTL that has this public IP, or else proposes one. Returns null if no subnet works. */
+function chooseSubnet(
+  publicIP: string,
+  range: AllocationRange,
+  leases: readonly StoredLease[],
+): string | null {
+  const reservation = leases.find(
+    (lease) => !isNodeLease(lease) && leasePublicIPs(lease).map(addressToString).includes(publicIP),
+  );
+  const subnet = (reservation && ipv4Subnet(reservation)) ?? proposeWorkingSubnet(range, leases);
+  return subnet && formatSubnet(subnet);
+}
+
+function readBigip(request: AddRequest, subnet: string, network: FlannelDocument): TunnelBigIp {
+  const { name, publicIP, vtepMAC, selfIP } = request;
+  const entry = { name, subnet, publicIP, vtepMAC, ...(selfIP && { selfIP }) };
+  const [bigip] = vxlanBigips(readDraft(buildDraft(network, [entry])).site);
+  if (bigip?.ipv4.vtepMAC) return bigip;
+  throw new CliError('--vtep-mac must be a MAC address, because add does not read the BIG-IP.', {
+    exit: EXIT.invalid,
+  });
+}
+
+/** The network that the BIG-IP joins. Its range already has the ends that the user requested. */
+interface JoinedNetwork {
+  readonly network: FlannelDocument;
+  readonly range: AllocationRange;
+  readonly keys: DecodedSnapshot;
+}
+
+/** Completes the site with an allocation range that excludes the BIG-IP's subnet, or returns the reason why there is none. */
+function excludeBigipFromRange(
+  bigip: TunnelBigIp,
+  request: AddRequest,
+  { network, range, keys }: JoinedNetwork,
+): AddedSite | Finding {
+  const { subnet } = bigip.ipv4;
+  const currentLease = findCurrentLease(bigip, keys.leases);
+  const otherLeases = keys.leases.filter((lease) => lease !== currentLease);
+
+  const bounds = { ...proposeBounds(subnet, range, otherLeases), ...getRequestedBounds(request) };
+  const { site, warnings } = readDraft(buildDraft({ ...network, ...bounds }, [bigip.entry]));
+  const newRange = getIpv4Range(site);
+  const hasLease = currentLease !== undefined;
+  const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, hasLease);
+  if (rangeFinding?.severity === 'error') return rangeFinding;
+
+  const oldRange = keys.config?.ipv4 ?? null;
+  const isRangeNew =
+    oldRange?.subnetMin !== newRange.subnetMin || oldRange.subnetMax !== newRange.subnetMax;
+  const isSubnetProposed = request.subnet === undefined && !hasLease;
+
+  // The draft has only the keys that flannel reads, so the text to write is derived from the stored one.
+  const text = setRangeBounds(keys.snapshot.config?.value ?? site.network.text, bounds);
+  return {
+    site: { ...site, network: { ...site.network, text } },
+    bigip,
+    warnings: [
+      ...warnings.map(({ rule, message, fix }) => liveWarning(rule, undefined, message, fix)),
+      ...(rangeFinding ? [rangeFinding] : []),
+      ...(oldRange ? checkWidenedRange(oldRange, newRange, otherLeases) : []),
+    ],
+    notes: [
+      ...(isSubnetProposed
+        ? [`No subnet was given, so the plan uses the free subnet ${formatSubnet(subnet)}.`]
+        : []),
+      ...(isRangeNew
+        ? [`New allocation range ${describeRangeCapacity(newRange, otherLeases)}.`]
+        : []),
+    ],
+  };
+}

@@ -1,0 +1,120 @@
+// Without a site file, nothing tells `add` which etcd, prefix and network the user means. These checks refuse to write
+// where a lease would have no effect, or where `add` cannot write a complete one.
+
+import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
+import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
+import { configKey, formatEtcdPrefix } from '../../../core/flannel/snapshot.ts';
+import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
+import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
+import type { Finding } from '../../../core/model/finding.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { ObservedEtcd } from '../../../core/model/state.ts';
+import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { createRefusal } from './refusal.ts';
+
+/**
+ * Returns the reason why `add` cannot be used on this etcd with any values, or null.
+ *
+ * @param nodes empty if the Nodes were not read
+ */
+export function checkEtcdSupportsAdd(
+  etcd: ObservedEtcd,
+  nodes: readonly KubeNode[],
+): Finding | null {
+  return checkFlannelUsesEtcd(etcd, nodes) ?? checkStoredConfig(etcd);
+}
+
+function checkFlannelUsesEtcd(
+  { keys, other, kubeSubnetManagerKey }: ObservedEtcd,
+  nodes: readonly KubeNode[],
+): Finding | null {
+  const areNodesAnnotated = checkForKubeSubnetManager(keys.leases, nodes, [])?.severity === 'error';
+  if (areNodesAnnotated || kubeSubnetManagerKey !== undefined) {
+    const evidence = areNodesAnnotated
+      ? "The Nodes have flanneld's annotations"
+      : `The DaemonSet in the etcd key ${kubeSubnetManagerKey} has that flag`;
+    return createRefusal(
+      'leases-in-kubernetes',
+      `flannel runs with --kube-subnet-mgr, so it would ignore a lease in etcd. ${evidence}, and no node has a lease in etcd.`,
+      // The command does not repeat etcd's flags, because they would make `init` use etcd.
+      "Create a site file for kubectl's current cluster, with the BIG-IP's management address:\n  flannel-bigip init --bigip https://BIGIP-ADDRESS,mode=vxlan",
+    );
+  }
+
+  const [otherStoreWarning] = checkNodesUseSameEtcdStore(keys, other, { bigips: [] });
+  if (otherStoreWarning === undefined) return null;
+  const { rule, message } = otherStoreWarning;
+  return createRefusal(rule, message, `Pass --etcd-api ${other?.snapshot.api}.`);
+}
+
+function checkStoredConfig({ keys: { snapshot, config } }: ObservedEtcd): Finding | null {
+  if (snapshot.config === null) return null;
+  if (config !== null) return checkConfigSupportsAdd(config);
+  return createRefusal(
+    'config-unreadable',
+    `The network config in ${snapshot.config.key} is invalid, so flanneld cannot start.`,
+    advise`Run ${citeCommand('init')} to create a site file with a valid config, and apply that file.`,
+  );
+}
+
+/** Checks that flannel's network has the backend and the address family for which `add` can write a lease. */
+export function checkConfigSupportsAdd(config: NetworkConfig): Finding | null {
+  if (!isVxlan(config)) {
+    const init = citeCommand('init', '--bigip', 'https://BIGIP-ADDRESS,mode=static-routes');
+    return createRefusal(
+      'backend-not-vxlan',
+      `flannel's backend is ${config.backendType}, but a BIG-IP can have a lease only in a vxlan network.`,
+      advise`Static routes work with every backend. To set them up, run ${init}.`,
+    );
+  }
+  if (config.ipv6 === null && config.ipv4 !== null) return null;
+  return createRefusal(
+    'family-mismatch',
+    'The network uses IPv6, but add writes only IPv4 leases. Such a lease would crash flanneld on every node that needs a new subnet.',
+    advise`Run ${citeCommand('init')}, which also asks for the BIG-IP's IPv6 values.`,
+  );
+}
+
+/** Checks that `--network` is given if etcd has no network config, and that it does not contradict an existing one. */
+export function checkRequestedNetwork(
+  requestedCidr: string | undefined,
+  etcd: ObservedEtcd,
+): Finding | null {
+  const { snapshot, config } = etcd.keys;
+  if (!config?.ipv4) {
+    if (requestedCidr !== undefined) return null;
+    const fix = 'For a new flannel network, pass its CIDR, as in --network 10.244.0.0/16.';
+    const message = describeMissingConfig(etcd);
+    return createRefusal('config-missing', message, addRestoreAdviceForV2(fix, snapshot));
+  }
+
+  if (requestedCidr === undefined) return null;
+  const requestedNetwork = parseLenientSubnet(requestedCidr);
+  const { network } = config.ipv4;
+  if (requestedNetwork !== null && sameSubnet(requestedNetwork, network)) return null;
+  return createRefusal(
+    'network-differs',
+    `--network is ${requestedCidr}, but the network config in etcd has ${formatSubnet(network)}.`,
+    'Omit --network to use that network. For another network, check --endpoints and --prefix.',
+  );
+}
+
+export function describeMissingConfig(etcd: ObservedEtcd): string {
+  const prefix = formatEtcdPrefix(etcd.keys.snapshot.prefix);
+  const alternative =
+    suggestOtherPrefixes(etcd) ??
+    'If flanneld already runs, compare --endpoints and --prefix with its settings.';
+  return `etcd has no network config under ${prefix}. ${alternative}`;
+}
+
+/** Names the prefixes of other flannel networks in this etcd. Returns null if none was found. */
+export function suggestOtherPrefixes({ keys, networks }: ObservedEtcd): string | null {
+  const prefixOptions = networks
+    .filter(({ key }) => key.endsWith('/config') && key !== configKey(keys.snapshot.prefix))
+    .map(({ key }) => formatShellOption('prefix', key.replace(/\/config$/, '')));
+  if (prefixOptions.length === 0) return null;
+  return `Another prefix has a network config. To use that network, pass ${[...new Set(prefixOptions)].join(' or ')}.`;
+}
