@@ -16,6 +16,15 @@ function validateInput(input: string, ...args: string[]) {
 }
 
 describe('the summary of validate', () => {
+  it("counts a BIG-IP's lease in the script as checked, and fails --strict if it is inside the range", async () => {
+    const script = SCRIPT.replace('.245"', '.245","BackendData":{"VtepMAC":"00:0c:29:2e:db:2e"}');
+    expect(await validateInput(script)).toEndWith(0, { stdout: ['[range-includes-bigip]'] });
+    expect(await validateInput(script, '--strict')).toEndWith(3);
+    expect(await validateInput(script.replace('50.0-24', '100.0-24'), '--strict')).toEndWith(0, {
+      stdout: '1 file checked, all valid, 0 warnings\n',
+    });
+  });
+
   it('says that no BIG-IP subnet was checked, without failing --strict', async () => {
     expect(await validateInput(SCRIPT, '--strict')).toEndWith(0, {
       stdout:

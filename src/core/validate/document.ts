@@ -71,7 +71,12 @@ export function checkDocument(
   options: LintOptions = {},
 ): CheckedDocument {
   const source = parseJsonOrYaml(text, fileName);
-  const configs = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source);
+  const configs = findEmbeddedConfigs(
+    createWholeTextExcerpt(text),
+    fileName,
+    source,
+    options.readScript,
+  );
   const result =
     configs.length > 0
       ? checkConfigs(configs, options)

@@ -4,12 +4,14 @@
  * and parses strings that may contain further documents.
  */
 
+import type { Subnet } from '../../util/net/address.ts';
 import {
   findLastEntry,
   findStringValue,
   type ObjectNode,
   type ParsedText,
   type SourceNode,
+  type Span,
 } from '../../util/syntax/ast.ts';
 import { parseJsonText } from '../../util/syntax/json.ts';
 import { requireSingleDocument } from '../../util/syntax/yaml.ts';
@@ -21,9 +23,12 @@ import {
   mentionsNetworkConfigKeys,
   type ValueContext,
 } from './detect.ts';
+import type { EtcdWrite } from './etcd-writes.ts';
 import { isChartValues, renderChartConfig } from './helm-values.ts';
 import { isManifest, refersToFlannelConfigMap, usesKubeSubnetManager } from './manifest.ts';
 import { type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
+import { listBigipLeaseSubnets } from './script-leases.ts';
+import type { ShellWord } from './shell-commands.ts';
 import { chainExcerptMappings, createScalarExcerpt, type Excerpt } from './source-map.ts';
 
 /** A site or a network config that was found in a file, at any depth. */
@@ -40,7 +45,12 @@ export interface EmbeddedConfig {
   readonly inKubernetes: boolean;
   /** True if the config is known to be for flannel v0.20 or later, as when it comes from flannel's Helm chart. */
   readonly isForRecentFlannel?: boolean;
+  /** The subnets of the BIG-IP leases that the same file writes to etcd. */
+  readonly leaseSubnets?: readonly Subnet[];
 }
+
+/** Finds the writes to etcd in a script. Only `validate` supplies one, so that other commands do not load the shell parser. */
+export type ScriptReader = (script: Excerpt) => EtcdWrite[];
 
 /** The context of a value that is searched for network configs: its key, its source text and what encloses it. */
 interface Scope {
@@ -56,12 +66,26 @@ interface Scope {
   readonly inKubernetes: boolean | null;
   /** The number of enclosing strings that were parsed as documents. */
   readonly depth: number;
+  readonly readScript: ScriptReader;
 }
 
 /** The maximum nesting of documents inside strings that is searched, such as a config in a script in a ConfigMap in a patch. */
 const MAX_DEPTH = 4;
 
 const NET_CONF_NAME = /(?:^|[^\w])net-conf\.json$/;
+
+/** Matches the name of a file in a language with other quoting rules than the shell, such as Markdown, Terraform or Python. */
+const NON_SHELL_FILE_NAME = /(?<!Dockerfile)\.(?!(?:sh|bash|service|local)$)\w+$/i;
+const SHELL_SHEBANG = /^#!.*sh\b/;
+
+/** Matches one of flannel's etcd keys as an argument of a command. */
+const KEY_ARGUMENT = /\/(?:config|subnets\/\d\S{0,99})["']?\s/;
+
+/** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
+const FLANNEL_JSON = /^\s*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
+
+/** Matches the start of a JSON object whose quotes the shell has removed, or has left escaped. */
+const MISQUOTED_JSON = /^\s*\{\s*(?:\w|\\"|$)/;
 
 /** Matches Terraform and Packer variable files, whose arbitrary keys can resemble those of a network config. */
 export const VARIABLES_FILE_NAME = /\.(tf|tfvars|pkr|pkrvars)\.json$/i;
@@ -75,8 +99,11 @@ export function findEmbeddedConfigs(
   source: Excerpt,
   fileName: string,
   parsed: ParsedSource,
+  readScript: ScriptReader = () => [],
 ): EmbeddedConfig[] {
-  return findConfigsInDocuments(parsed, {
+  // The writes of the whole file are collected, because each task of a playbook is a script of its own.
+  const writes: EtcdWrite[] = [];
+  const configs = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
     isWholeDocument: true,
@@ -84,6 +111,21 @@ export function findEmbeddedConfigs(
     isDataEntry: false,
     inKubernetes: null,
     depth: 0,
+    readScript: (script) => {
+      const scriptWrites = readScript(script);
+      for (const write of scriptWrites) writes.push(write);
+      return scriptWrites;
+    },
+  });
+
+  const configWrites = writes.filter(({ leaseName }) => leaseName === null);
+  // The only config of a file belongs to its only write, also if it gets there through a here-document or a temporary file.
+  const soleWrite = configs.length === 1 && configWrites.length === 1 ? configWrites[0] : undefined;
+  return configs.map((config) => {
+    const write = soleWrite ?? configWrites.find(({ value }) => value === config.excerpt);
+    return write
+      ? { ...config, leaseSubnets: listBigipLeaseSubnets(writes, write.prefix) }
+      : config;
   });
 }
 
@@ -100,7 +142,11 @@ function findConfigsInDocuments(
     return [{ ...site, parsed: requireSingleDocument(parsed.roots) }];
   }
 
-  if (parsed.ok && parsed.roots.some(({ kind }) => kind !== 'string')) {
+  if (
+    parsed.ok &&
+    parsed.roots.some(({ kind }) => kind !== 'string') &&
+    !isScript(parsed.roots, scope)
+  ) {
     const inKubernetes = usesKubeSubnetManager(parsed.roots) ?? scope.inKubernetes;
     const context = VARIABLES_FILE_NAME.test(name) ? 'yaml' : language;
     return parsed.roots.flatMap((root) =>
@@ -119,7 +165,66 @@ function findConfigsInDocuments(
   return findConfigsInPlainText(scope);
 }
 
+/** Returns whether valid YAML is really a script. A colon and a space in a command's JSON make YAML take the command for a key. */
+function isScript(roots: readonly SourceNode[], { source }: Scope): boolean {
+  return (
+    SHELL_SHEBANG.test(source.text) ||
+    roots.some(
+      (root) => root.kind === 'object' && root.entries.some(({ key }) => KEY_ARGUMENT.test(key)),
+    )
+  );
+}
+
+/** Finds the configs that commands write to etcd, as the shell passes them, and then any other config in the remaining text. */
 function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {
+  const { source, name, depth } = scope;
+  const mayBeShell =
+    depth > 0 || !NON_SHELL_FILE_NAME.test(name) || SHELL_SHEBANG.test(source.text);
+  const writes = mayBeShell ? scope.readScript(source) : [];
+  const values = writes.flatMap(({ leaseName, value }) =>
+    leaseName === null && value ? [value] : [],
+  );
+  const jsonValues = new Map(
+    values
+      .filter(({ text }) => FLANNEL_JSON.test(text))
+      .map((value) => [locateOpeningBrace(value).start, value]),
+  );
+
+  // The span of a brace that is escaped for the shell starts with the backslash.
+  const braceOffsets = new Set(
+    [...jsonValues.values()].map(locateOpeningBrace).flatMap(({ start, end }) => [start, end - 1]),
+  );
+  const otherConfigs = findJsonObjectsInText(scope).filter(
+    ({ excerpt }) => !braceOffsets.has(locateOpeningBrace(excerpt).start),
+  );
+  // An unresolved value is probably one of the other configs. If there is none, the value is reported as not checked.
+  const unresolvedValues =
+    otherConfigs.length > 0 ? [] : values.filter(({ text }) => text.startsWith('$'));
+  const writtenValues = [...jsonValues.values(), ...unresolvedValues];
+  return [...writtenValues.map((value) => createConfigFromArgument(value, scope)), ...otherConfigs];
+}
+
+/** Returns the position in the file of a JSON object's first brace. It identifies an object that is found twice. */
+function locateOpeningBrace({ text, span }: Excerpt): Span {
+  const start = text.indexOf('{');
+  return span({ start, end: start + 1 });
+}
+
+function createConfigFromArgument(argument: ShellWord, scope: Scope): EmbeddedConfig {
+  const config = createConfigFromJsonText(argument, scope);
+  if (config.parsed.ok || !(argument.isSplit || MISQUOTED_JSON.test(argument.text))) return config;
+
+  const message = argument.isSplit
+    ? 'The shell splits it into several arguments.'
+    : 'After the shell has processed the quotes, its keys are not in double quotes.';
+  const fix = argument.isSplit
+    ? 'Put the JSON in single quotes, or the variable that holds it in double quotes.'
+    : `Put the JSON in single quotes, without backslashes: '{"Network": ...}'.`;
+  const span = { start: 0, end: argument.text.length };
+  return { ...config, parsed: { ok: false, problems: [{ span, message, fix }] } };
+}
+
+function findJsonObjectsInText(scope: Scope): EmbeddedConfig[] {
   return findNetworkConfigsInText(scope.source.text).flatMap(
     ({ excerpt, isIdentifiedByContext }) => {
       const config = createConfigFromJsonText(chainExcerptMappings(scope.source, excerpt), scope);
@@ -138,7 +243,7 @@ function findConfigsInValue(node: SourceNode, scope: Scope): EmbeddedConfig[] {
   if (node.kind !== 'string') return isNetConf ? [createConfigFromNode('config', node, scope)] : [];
 
   const text = String(node.value);
-  if (!isNetConf && !mayConcernFlannel(text)) return [];
+  if (!isNetConf && !mayConcernFlannel(text) && !text.includes('/subnets/')) return [];
   const source = chainExcerptMappings(
     scope.source,
     createScalarExcerpt(text, node.span, scope.source.text),

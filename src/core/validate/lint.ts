@@ -1,4 +1,4 @@
-import type { Subnet } from '../../util/net/address.ts';
+import { type Subnet, sameSubnet } from '../../util/net/address.ts';
 import {
   findLastEntry,
   hasTooManyValues,
@@ -20,7 +20,8 @@ import {
   type TextEdit,
 } from '../site/text-edits.ts';
 import { hasSiteApiVersion } from './detect.ts';
-import type { EmbeddedConfig } from './embedded-configs.ts';
+import type { EmbeddedConfig, ScriptReader } from './embedded-configs.ts';
+import { checkRangeExcludesScriptLeases } from './script-leases.ts';
 import type { Excerpt } from './source-map.ts';
 
 export interface LocatedFinding extends FileFinding {
@@ -37,6 +38,8 @@ export interface LintOptions {
   readonly reserved?: readonly Subnet[];
   /** Rules to ignore in network configs. This does not apply to site files. */
   readonly ignore?: readonly RuleId[];
+  /** Without it, a script is only searched for JSON objects, as any other text is. */
+  readonly readScript?: ScriptReader;
 }
 
 export interface LintResult {
@@ -137,7 +140,14 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
 }
 
 function runNetworkRules(
-  { parsed, excerpt: { text }, mustBeText, inKubernetes, isForRecentFlannel }: EmbeddedConfig,
+  {
+    parsed,
+    excerpt: { text },
+    mustBeText,
+    inKubernetes,
+    isForRecentFlannel,
+    leaseSubnets = [],
+  }: EmbeddedConfig,
   options: LintOptions,
 ): Pick<LintResult, 'findings' | 'ignored'> {
   if (!parsed.ok) return { findings: toSyntaxFindings(parsed, true), ignored: [] };
@@ -154,8 +164,19 @@ function runNetworkRules(
 
   const { api = isForRecentFlannel ? 'v3' : 'auto', release, reserved = [], ignore = [] } = options;
   const withBigip = reserved.length > 0;
+  const { config, findings: configFindings } = checkNetworkConfig(root, {
+    api,
+    release,
+    reserved,
+    withBigip,
+    base: '',
+  });
+  const otherLeaseSubnets = leaseSubnets.filter(
+    (subnet) => !reserved.some((given) => sameSubnet(given, subnet)),
+  );
   const findings = [
-    ...checkNetworkConfig(root, { api, release, reserved, withBigip, base: '' }).findings,
+    ...configFindings,
+    ...(config ? checkRangeExcludesScriptLeases(otherLeaseSubnets, config, root) : []),
     ...(inKubernetes ? checkUnusedAllocationKeys(root) : []),
   ];
 

@@ -3,7 +3,7 @@ import type { LintOptions, LintResult } from './lint.ts';
 
 /** The reason why a file was checked only in part. */
 export type OmittedCheck =
-  /** A network config for etcd was validated without `--bigip-subnet`. */
+  /** A network config for etcd was validated without `--bigip-subnet`, and its file writes no lease of a BIG-IP. */
   | 'subnet-not-given'
   /** Kubernetes allocates the subnets, so the network config cannot reserve one for a BIG-IP. */
   | 'subnet-in-kubernetes'
@@ -19,11 +19,11 @@ export function listOmittedChecks(
   // A file with nothing but templates is already reported as skipped or invalid.
   if (results.every(({ isTemplate }) => isTemplate)) return [];
 
-  return configs.flatMap(({ kind, inKubernetes }, index): OmittedCheck[] => {
+  return configs.flatMap(({ kind, inKubernetes, leaseSubnets = [] }, index): OmittedCheck[] => {
     if (results[index]?.isTemplate) return ['template'];
     // A site file lists the subnets of its BIG-IPs.
     if (kind === 'site') return [];
     if (inKubernetes) return ['subnet-in-kubernetes'];
-    return reserved.length === 0 ? ['subnet-not-given'] : [];
+    return reserved.length + leaseSubnets.length === 0 ? ['subnet-not-given'] : [];
   });
 }

@@ -81,6 +81,53 @@ export function chainExcerptMappings(outer: Excerpt, inner: Excerpt): Excerpt {
   };
 }
 
+/** Returns a part of an excerpt, which maps its positions to the same file. */
+export function sliceExcerpt(excerpt: Excerpt, start: number, end: number): Excerpt {
+  return chainExcerptMappings(excerpt, {
+    text: excerpt.text.slice(start, end),
+    span: (span) => shiftSpan(span, start),
+    edit: (edit) => ({ ...edit, span: shiftSpan(edit.span, start) }),
+  });
+}
+
+/** Concatenates excerpts of one file, such as the differently quoted parts of a shell word. An edit must lie within one part. */
+export function joinExcerpts(parts: readonly Excerpt[]): Excerpt {
+  /** Finds the part that has the character at `offset`, or the last part, and that part's own offset in the joined text. */
+  const findPart = (offset: number): [part: Excerpt | undefined, partStart: number] => {
+    let partStart = 0;
+    for (const part of parts.slice(0, -1)) {
+      if (offset < partStart + part.text.length) return [part, partStart];
+      partStart += part.text.length;
+    }
+    return [parts.at(-1), partStart];
+  };
+  const mapWithPartAt = (offset: number, span: Span): Span => {
+    const [part, partStart] = findPart(offset);
+    const clamp = (position: number) =>
+      Math.min(Math.max(position - partStart, 0), part?.text.length ?? 0);
+    return part?.span({ start: clamp(span.start), end: clamp(span.end) }) ?? span;
+  };
+
+  return {
+    text: parts.map(({ text }) => text).join(''),
+    span: (span) => {
+      const first = mapWithPartAt(span.start, span);
+      const { end } = mapWithPartAt(Math.max(span.start, span.end - 1), span);
+      // The last part may be the value of a variable, which precedes the first part in the file.
+      return { start: first.start, end: Math.max(first.end, end) };
+    },
+    edit: (edit) => {
+      const [part, partStart] = findPart(edit.span.start);
+      const span = shiftSpan(edit.span, -partStart);
+      return part && span.end <= part.text.length ? part.edit({ ...edit, span }) : null;
+    },
+  };
+}
+
+function shiftSpan({ start, end }: Span, distance: number): Span {
+  return { start: start + distance, end: end + distance };
+}
+
 /**
  * Pairs the decoded value of a JSON or YAML string with a mapping from its positions back to the
  * source text.
@@ -134,7 +181,9 @@ export function createExcerpt(
       quoting === 'block'
         ? indentForBlockScalar(text, value, sourceSpan, source)
         : encodeInline(text, quoting);
-    return encoded === null ? null : { span: mapSpan(span), text: encoded };
+    if (encoded === null) return null;
+    const hasCrlf = source.includes('\r\n');
+    return { span: mapSpan(span), text: hasCrlf ? encoded.replace(/\r?\n/g, '\r\n') : encoded };
   };
 
   return { text: value, span: mapSpan, edit: mapEdit };
@@ -211,7 +260,7 @@ function encodeInline(text: string, quoting: Exclude<Quoting, 'block'>): string 
   }
 }
 
-/** Adapts the indentation and line endings of `text` for insertion into a YAML block scalar, whose content is `value`. */
+/** Adapts the indentation of `text` for insertion into a YAML block scalar, whose content is `value`. */
 function indentForBlockScalar(
   text: string,
   value: string,
@@ -221,6 +270,5 @@ function indentForBlockScalar(
   const measureIndent = (lines: string) => /^(?:[ \t]*\r?\n)*( *)/.exec(lines)?.[1]?.length ?? 0;
   const indent =
     measureIndent(source.slice(sourceSpan.start, sourceSpan.end)) - measureIndent(value);
-  const lineBreak = source.includes('\r\n') ? '\r\n' : '\n';
-  return text.replaceAll('\n', lineBreak + ' '.repeat(Math.max(indent, 0)));
+  return text.replaceAll('\n', `\n${' '.repeat(Math.max(indent, 0))}`);
 }

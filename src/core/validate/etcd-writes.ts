@@ -1,0 +1,79 @@
+// Finds the network configs and leases that a script writes to etcd, with etcdctl or with curl.
+
+import { listShellCommands, type ShellCommand, type ShellWord } from './shell-commands.ts';
+import { type Excerpt, sliceExcerpt } from './source-map.ts';
+
+export interface EtcdWrite {
+  /** flannel's etcd prefix, without a leading slash. It may contain placeholders. */
+  readonly prefix: string;
+  /** The name of the key under `subnets/`, or null if the key is the network config. */
+  readonly leaseName: string | null;
+  /** Undefined if the value comes from a file or a here-document. */
+  readonly value: ShellWord | undefined;
+  /** True if the command sets a TTL, or has an unresolved argument that may set one. */
+  readonly mayExpire: boolean;
+}
+
+const FLANNEL_KEY = /^(?<prefix>.*)\/(?:config|subnets\/(?<leaseName>[^/]+))$/;
+const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
+const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
+
+/** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
+const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
+
+/** Lists the writes of flannel's keys in a shell script, systemd unit or Dockerfile. */
+export function findEtcdWrites(script: Excerpt): EtcdWrite[] {
+  return listShellCommands(script).flatMap((command) => {
+    const isOnlyPrinted = /^(?:echo|printf)$/.test(command.words[0]?.text ?? '');
+    return isOnlyPrinted ? [] : (readEtcdctlWrite(command) ?? readCurlWrite(command) ?? []);
+  });
+}
+
+/** The name of the program is not required, because scripts often call etcdctl through a variable or a function. */
+function readEtcdctlWrite({ words, input }: ShellCommand): EtcdWrite | null {
+  const verbIndex = words.findIndex(({ text }) => ETCDCTL_WRITE.test(text));
+  if (verbIndex < 0) return null;
+  const args = words.slice(verbIndex + 1);
+  const keyIndex = args.findIndex(({ text }) => FLANNEL_KEY.test(text));
+  const key = args[keyIndex];
+  if (key === undefined) return null;
+
+  const candidates = [...args.slice(keyIndex + 1), ...(input ? [input] : [])];
+  const value =
+    candidates.find(({ text }) => /^\s*\{/.test(text)) ??
+    candidates.find(({ text }) => text.startsWith('$'));
+  const hasUnresolvedOption = args.some(
+    (word) => word !== key && word !== value && word.text.startsWith('$'),
+  );
+  return createWrite(key.text, value, hasUnresolvedOption || setsTtl(args));
+}
+
+function readCurlWrite({ words }: ShellCommand): EtcdWrite | null {
+  const key = words.map(({ text }) => CURL_URL.exec(text)?.groups?.['key']).find(Boolean);
+  const field = words.find(({ text }) => /^value=\s*[{$@]/.test(text));
+  if (key === undefined || field === undefined) return null;
+
+  const nextField = field.text.search(/&\w+=/);
+  const end = nextField < 0 ? field.text.length : nextField;
+  const value = { ...field, ...sliceExcerpt(field, 'value='.length, end) };
+  return createWrite(key, value.text.startsWith('@') ? undefined : value, setsTtl(words));
+}
+
+function setsTtl(words: readonly ShellWord[]): boolean {
+  return TTL_ARGUMENT.test(words.map(({ text }) => text).join(' '));
+}
+
+function createWrite(
+  key: string,
+  value: ShellWord | undefined,
+  mayExpire: boolean,
+): EtcdWrite | null {
+  const { prefix, leaseName = null } = FLANNEL_KEY.exec(key)?.groups ?? {};
+  if (prefix === undefined) return null;
+  return {
+    prefix: prefix.trim().split('/').filter(Boolean).join('/'),
+    leaseName,
+    value,
+    mayExpire,
+  };
+}
