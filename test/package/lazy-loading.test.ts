@@ -30,6 +30,18 @@ test.each(['src/start.ts', 'src/commands/list/command.ts'])(
   },
 );
 
+test('only validate loads the shell parser', () => {
+  const commands = Object.keys(inputs).filter((file) =>
+    /^src\/commands\/[^/]+\/command\.ts$/.test(file),
+  );
+  const loadsParser = (entry: string) =>
+    findLoadedModules(entry).some((file) => file.includes('node_modules/unbash/'));
+
+  expect(
+    ['src/start.ts', 'src/core/validate/document.ts', ...commands].filter(loadsParser),
+  ).toEqual(['src/commands/validate/command.ts']);
+});
+
 /** Lists the source files in the chunks that a process has loaded, from the coverage that V8 wrote for it. */
 function listLoadedSources(coverageFolder: string): string[] {
   const scripts: { url: string }[] = readdirSync(coverageFolder).flatMap(
