@@ -52,7 +52,7 @@ describe('a prefix without a leading slash', () => {
     expect(await list()).toEqual({
       code: 1,
       stdout: '',
-      stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${PREFIX_WITH_HINT}. flannel uses the v2 store up to v0.17, and the v3 store since v0.18. Check --prefix. If etcd has lost its keys, as the v2 store does when a snapshot is restored, run \`flannel-bigip restore BACKUP --include-nodes --other-cluster\` before you restart any flanneld. \`flannel-bigip backup list\` shows the backups. To create a new network, pass --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.\n`,
+      stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${PREFIX_WITH_HINT}. To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --include-nodes --other-cluster\` before you restart any flanneld.\n`,
     });
   });
 });

@@ -75,10 +75,10 @@ describe('auto, where etcd offers both stores', () => {
     await createEtcdTestClient(both, 'v3').put('/neither/other', CONFIG);
     expect(await problem(both, '/neither')).toEqual({
       message:
-        "Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under /neither. flannel uses the v2 store up to v0.17, and the v3 store since v0.18.",
+        "Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under /neither.",
       exit: 1,
       fix: expect.stringMatching(
-        /^Check --prefix\..* restore BACKUP .* pass --etcd-api v2 or --etcd-api v3/,
+        /^To start a new network, pass --etcd-api v3, or --etcd-api v2 .*\n.*check --prefix\.\n.* restore BACKUP .*$/,
       ),
     });
   });

@@ -5,7 +5,13 @@ import { parse } from 'yaml';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { DECLINE_APPLY, DOWN, ENTER, type PromptResponse } from '../support/cli/prompts.ts';
+import {
+  ACCEPT_RANGE,
+  DECLINE_APPLY,
+  DOWN,
+  ENTER,
+  type PromptResponse,
+} from '../support/cli/prompts.ts';
 import { readCaseKeys } from '../support/etcd/case-keys.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -73,7 +79,9 @@ describe("a node's lease without TTL", () => {
   it.each([IMPORT, 'init --yes'])('is not imported by %s, and stays in the range', async (init) => {
     const site = await createCaseSite();
 
-    expect(await site.run(`${init} --kubeconfig KUBECONFIG`)).toEndWith(0, { stderr: '' });
+    expect(await site.run(`${init} --kubeconfig KUBECONFIG`)).toEndWith(0, {
+      stderr: 'Allocation range: 172.27.1.0 to 172.27.199.0: room for 199 nodes, 2 in use\n',
+    });
 
     expect(site.readSiteFile()).toMatchObject(ONE_BIGIP);
     expect(await site.run('apply --yes')).toEndWith(0);
@@ -116,6 +124,7 @@ describe("a node's lease without TTL", () => {
       ['can belong to a BIG-IP or to a node', ''],
       ['Which BIG-IP do you want to add?', `${DOWN}${ENTER}`],
       ['Add another BIG-IP?', `${DOWN}${DOWN}${ENTER}`],
+      ACCEPT_RANGE,
       ['Write flannel-bigip.yaml?', ENTER],
       DECLINE_APPLY,
     ]);

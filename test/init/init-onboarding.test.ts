@@ -5,6 +5,7 @@ import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import {
+  ACCEPT_RANGE,
   DECLINE_APPLY,
   DOWN,
   ENTER,
@@ -49,6 +50,7 @@ async function createSite() {
     ['bigip-1: overlay self IP on the tunnel: (10.244.255.1)', ENTER],
     ['Does F5 Container Ingress Services (CIS)', `${DOWN}${ENTER}`],
     ['Add another BIG-IP?', ENTER],
+    ACCEPT_RANGE,
     ['Write flannel-bigip.yaml?', ENTER],
   ];
   const env = { BIGIP_USERNAME: bigip.user, BIGIP_PASSWORD: bigip.password };
@@ -56,7 +58,7 @@ async function createSite() {
 }
 
 describe('a bare init', () => {
-  it('writes the site file after 11 prompts, despite an unusable subnet, and applies it', async () => {
+  it('writes the site file after 12 prompts, despite an unusable subnet, and applies it', async () => {
     const { store, bigip, env, cwd, listResponses } = await createSite();
     const responses = listResponses([
       [SUBNET_PROMPT, `10.244.40.0/24${ENTER}`],
@@ -73,7 +75,7 @@ describe('a bare init', () => {
 
     expect(result).toEndWith(0, { screen: ['Applied and verified'] });
     const [interview = ''] = result.screen.split('Wrote flannel-bigip.yaml');
-    expect(interview.match(/✔ /g)).toHaveLength(11);
+    expect(interview.match(/✔ /g)).toHaveLength(12);
     expect((await store.all())[BIGIP_LEASE_KEY]?.value).toContain(TUNNEL_MACS[0]);
     expect(bigip.list('net/route').map(({ network }) => network)).toEqual([
       '10.244.23.0/24',
@@ -131,6 +133,7 @@ it('prompts for the self IP too if the subnet in --bigip is corrected at its pro
   const responses: PromptResponse[] = [
     ['bigip-1: pod subnet to reserve:', `${CLEAR}10.244.255.0/24${ENTER}`],
     ['bigip-1: overlay self IP on the tunnel:', ENTER],
+    ACCEPT_RANGE,
     ['Write flannel-bigip.yaml?', ENTER],
     DECLINE_APPLY,
   ];

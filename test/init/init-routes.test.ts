@@ -175,6 +175,7 @@ describe('init', () => {
     );
     const typed = await runWithPromptsInProcess(['init'], site.folder, [
       ['already defines the site site-a, with bigip-1.', ENTER],
+      ['(Enter: do not log in):', ENTER],
       ['BIG-IP 2: management address', `${bigip.url}${ENTER}`],
       [`${bigip.url} has already been added as bigip-1`, INTERRUPT],
     ]);
@@ -209,7 +210,7 @@ describe('init', () => {
         [next, `${bigip.password}${ENTER}`],
         [question, `<${ENTER}`],
         [next, `${DOWN}${ENTER}`],
-        [`User name for ${bigip.url}:`, `${bigip.user}${ENTER}`],
+        [`User name for ${bigip.url}`, `${bigip.user}${ENTER}`],
         [question, `${bigip.password}${ENTER}`],
         ["is in the nodes' network, so both modes work", ''],
         ["❯ Static routes: requires a self IP in the nodes' network (recommended)", ENTER],

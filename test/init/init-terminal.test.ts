@@ -4,6 +4,7 @@ import { parse } from 'yaml';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import {
+  ACCEPT_RANGE,
   DECLINE_APPLY,
   DOWN,
   ENTER,
@@ -47,6 +48,7 @@ const NEW_SITE: readonly PromptResponse[] = [
   ['Does F5 Container Ingress Services (CIS) run in the cluster?', ENTER],
   ['Path of the kubeconfig', ENTER],
   ['Add another BIG-IP?', ENTER],
+  ACCEPT_RANGE,
   [`Write ${FILE}?`, ENTER],
   DECLINE_APPLY,
 ];
@@ -95,6 +97,32 @@ describe('init at a terminal', () => {
     },
   );
 
+  it.each([80, 60, 40])('wraps its prompts between words at %i columns', async (columns) => {
+    const { screen } = await runWithPromptsInProcess(
+      ['init'],
+      temporaryFolder(),
+      [
+        ...NEW_SITE.slice(0, 7),
+        ['f5-a: underlay self IP', `10.244.3.1${ENTER}`],
+        ['is inside the pod network', `${CLEAR}10.1.10.245${ENTER}`],
+        ...NEW_SITE.slice(8),
+      ],
+      { columns },
+    );
+
+    const words = screen.replace(/\s+/g, ' ');
+    for (const text of [
+      "f5-a: underlay self IP (the tunnel's local address): 10.1.10.245",
+      '10.244.3.1 is inside the pod network 10.244.0.0/16',
+      'f5-a: VTEP MAC (tmsh show net tunnels tunnel NAME all-properties): 00:0c:29:2e:db:2e',
+      "(CIS) run in the cluster? Yes: CIS sends the nodes' MAC addresses to the BIG-IPs",
+      'No: the commands apply and watch send those MAC addresses',
+      'Allocation range for nodes: (10.244.1.0 to 10.244.254.0)',
+      'Continue with apply? It shows the plan, and asks before it changes anything. (y/N)',
+    ])
+      expect(words).toContain(text);
+  });
+
   it('suggests diff --tmsh for a BIG-IP without a management URL', async () => {
     const { screen } = await runWithPromptsInProcess(['init'], temporaryFolder(), [
       ...NEW_SITE.slice(0, 5),
@@ -102,13 +130,14 @@ describe('init at a terminal', () => {
       ['BIG-IP 1: name: (bigip-1)', ENTER],
       ["bigip-1: self IP in the nodes' network:", `10.1.10.245${ENTER}`],
       ['Add another BIG-IP?', ENTER],
+      ACCEPT_RANGE,
       [`Write ${FILE}?`, ENTER],
     ]);
 
     expect(screen).toContain('Next: flannel-bigip diff --tmsh ');
   });
 
-  it.each([0, 4, 8, 14])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {
+  it.each([0, 4, 8, 14, 15])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {
     const folder = temporaryFolder();
     const [question = ''] = NEW_SITE[questionIndex] ?? [];
     expect(
@@ -123,9 +152,9 @@ describe('init at a terminal', () => {
 
   it('prints a command that resumes with the entered values after Ctrl-C', async () => {
     const folder = temporaryFolder();
-    const [question = ''] = NEW_SITE[14] ?? [];
+    const [question = ''] = NEW_SITE[15] ?? [];
     const { screen } = await runWithPromptsInProcess(['init'], folder, [
-      ...NEW_SITE.slice(0, 14),
+      ...NEW_SITE.slice(0, 15),
       [question, INTERRUPT],
     ]);
     const [, line = ''] =
@@ -199,15 +228,16 @@ describe('init at a terminal', () => {
     ],
     [
       'a choice that makes a later prompt unnecessary',
-      [...changeValue(12, 'Does F5 Container'), ['❯ Yes: CIS', `${DOWN}${ENTER}`]],
+      [...changeValue(13, 'Does F5 Container'), ['❯ Yes: CIS', `${DOWN}${ENTER}`]],
       { bigips: [{ ...bigip, cis: false }] },
     ],
     [
       'the subnet, and the self IP that depends on it',
       [
-        ...changeValue(10, 'f5-a: pod subnet to reserve: 10.244.255.0/24'),
+        ...changeValue(11, 'f5-a: pod subnet to reserve: 10.244.255.0/24'),
         ['f5-a: pod subnet to reserve: (10.244.255.0/24)', `10.244.254.0/24${ENTER}`],
         ['f5-a: overlay self IP on the tunnel: (10.244.254.1)', ENTER],
+        ACCEPT_RANGE,
       ],
       {
         network: { ...NEW_DOCUMENT.network, SubnetMax: '10.244.253.0' },
@@ -217,8 +247,9 @@ describe('init at a terminal', () => {
     [
       'a choice that was not asked for',
       [
-        ...changeValue(4, 'Which BIG-IP do you want to add? A new BIG-IP'),
+        ...changeValue(5, 'Which BIG-IP do you want to add? A new BIG-IP'),
         ['None', `${DOWN}${ENTER}`],
+        ACCEPT_RANGE,
       ],
       { network: { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } }, bigips: undefined },
     ],
@@ -246,12 +277,14 @@ describe('init at a terminal', () => {
     const args = `init --offline --endpoints a --name a --network 10.244.0.0/16 --without-cis --bigip ${entry}`;
     await runWithPromptsInProcess(args.split(' '), folder, [
       ['pod subnet to reserve:', ENTER],
+      ACCEPT_RANGE,
       [`Write ${FILE}?`, `${DOWN}${ENTER}`],
+      ['Which value do you want to change?', DOWN],
       ['❯ f5: pod subnet to reserve', ENTER],
       ['(10.244.255.0/24)', `10.244.254.0/24${ENTER}`],
       ["warning: The self IP 10.244.255.9 is outside the BIG-IP's subnet", ''],
       ['overlay self IP on the tunnel: (10.244.254.1)', ENTER],
-      ...NEW_SITE.slice(-2),
+      ...NEW_SITE.slice(-3),
     ]);
 
     expect(siteIn(folder).bigips).toMatchObject([{ selfIP: '10.244.254.1' }]);
@@ -351,6 +384,7 @@ describe('init at a terminal, extending a site file', () => {
     ['bigip-2: overlay self IP on the tunnel: (10.244.99.10)', ENTER],
     ['Path of the kubeconfig', ENTER],
     ['Add another BIG-IP?', ENTER],
+    ACCEPT_RANGE,
   ];
   const file = `# of the Berlin team\n${DEFAULT_SITE_YAML}etcd: { endpoints: ["file:store.json"] }\n`;
 
@@ -439,6 +473,7 @@ describe('init at a terminal, for a running cluster', () => {
         ['Does F5 Container Ingress Services (CIS)', ENTER],
         ['Path of the kubeconfig', ENTER],
         ['Add another BIG-IP?', ENTER],
+        ACCEPT_RANGE,
         [`Write ${FILE}?`, ENTER],
         DECLINE_APPLY,
       ]),
@@ -483,6 +518,7 @@ describe('init at a terminal, for a running cluster', () => {
         [network, `10.9.0.0/16${ENTER}`],
         ['1 running node would get a different subnet', ''],
         ['Press Enter again to use this value anyway.', ENTER],
+        ACCEPT_RANGE,
         ['Network: 10.9.0.0/16', ''],
         [`Write ${FILE}?`, INTERRUPT],
       ]),
@@ -623,6 +659,7 @@ describe('init at a terminal, with a real etcd', () => {
       folder,
       [
         ['Which etcd API version does flanneld use?', ENTER],
+        ACCEPT_RANGE,
         [`Write ${FILE}?`, ENTER],
         DECLINE_APPLY,
       ],
@@ -654,11 +691,12 @@ describe('init at a terminal, with a real etcd', () => {
       folder,
       [
         ['etcd endpoints:', `${address}${ENTER}`],
-        ['etcd CA certificate (PEM file):', `missing.pem${ENTER}`],
+        ['etcd CA certificate file', `missing.pem${ENTER}`],
         ['missing.pem does not exist', `${CLEAR}${ca}${ENTER}`],
-        ['etcd client certificate (PEM file):', `${client.cert}${ENTER}`],
-        ['etcd client key (PEM file):', `${client.key}${ENTER}`],
+        ['etcd client certificate file', `${client.cert}${ENTER}`],
+        ['etcd client key file', `${client.key}${ENTER}`],
         ["flannel's key prefix in etcd:", ENTER],
+        ACCEPT_RANGE,
         [`Write ${FILE}?`, ENTER],
         DECLINE_APPLY,
       ],
@@ -674,6 +712,25 @@ describe('init at a terminal, with a real etcd', () => {
     });
   });
 
+  it('skips a certificate after Enter, and requires the key of an entered certificate', async () => {
+    const result = await runWithPromptsInProcess(
+      ['init', '--endpoints', secure.endpoints.join()],
+      temporaryFolder(),
+      [
+        ['etcd CA certificate file (Enter: skip):', ENTER],
+        ['No, try another endpoint', ENTER],
+        ['etcd endpoints:', `${secure.endpoints[0]}${ENTER}`],
+        ['etcd CA certificate file', `${tls.ca}${ENTER}`],
+        ['etcd client certificate file', `${tls.client.cert}${ENTER}`],
+        ['etcd client key file:', ENTER],
+        ["Enter the path of the client certificate's key.", INTERRUPT],
+      ],
+    );
+
+    expect(result).toEndWith(130);
+    expect(result.screen).not.toContain('is a folder');
+  });
+
   it('accepts ~ at the prompts for certificates, and writes it to the site file', async () => {
     const folder = temporaryFolder();
     const HOME = temporaryFolder({
@@ -687,10 +744,11 @@ describe('init at a terminal, with a real etcd', () => {
       folder,
       [
         ['etcd endpoints:', `${secure.endpoints[0]}${ENTER}`],
-        ['etcd CA certificate (PEM file):', `~/ca.pem${ENTER}`],
-        ['etcd client certificate (PEM file):', `~/cert.pem${ENTER}`],
-        ['etcd client key (PEM file):', `~/key.pem${ENTER}`],
+        ['etcd CA certificate file', `~/ca.pem${ENTER}`],
+        ['etcd client certificate file', `~/cert.pem${ENTER}`],
+        ['etcd client key file', `~/key.pem${ENTER}`],
         ["flannel's key prefix in etcd:", ENTER],
+        ACCEPT_RANGE,
         [`Write ${FILE}?`, ENTER],
         DECLINE_APPLY,
       ],

@@ -4,7 +4,7 @@ import {
   canGetBigipCredentials,
   createBigipProviderFactory,
   createNoManagementUrlError,
-  promptForBigipUser,
+  rememberBigipCredentials,
   requireBigipCredentials,
   requireValidBigipNames,
   warnAboutInsecureTls,
@@ -39,7 +39,7 @@ export const WIZARD_PROVIDERS: WizardProviders = {
   readPodSubnets,
   bigipTimeout: ({ timeout }) => parseTimeout(timeout),
   canGetBigipCredentials,
-  promptForUsername: promptForBigipUser,
+  rememberBigipCredentials,
   warnInsecure: warnAboutInsecureTls,
 };
 

@@ -57,7 +57,7 @@ export const listLeasesCommand = defineCommand({
       'List the leases in etcd without a site file',
     ],
   ],
-  async run(flags, { runtime }) {
+  async run(flags, { runtime, formatCommand }) {
     if (flags.watch && (flags.ttl || !['table', 'json'].includes(flags.output))) {
       throw usageError(
         '--watch cannot be used with --ttl, and supports only -o table and -o json.',
@@ -104,7 +104,8 @@ export const listLeasesCommand = defineCommand({
           readNodes,
         );
       }
-      return showLeases(leaseProvider, loaded, output, readOptions.readTtls, providers, readNodes);
+      const view = { output, withTtls: readOptions.readTtls, formatCommand };
+      return showLeases(leaseProvider, loaded, view, providers, readNodes);
     });
   },
 });

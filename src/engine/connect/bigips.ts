@@ -102,6 +102,19 @@ function listBigipsSkippedWithoutCredentials(site: Site): readonly BigIp[] {
     : vxlanBigips(site).filter(({ management }) => management);
 }
 
+/** For each run of the CLI, the credentials that BIG-IPs have accepted, by management URL. They are kept only in memory. */
+const acceptedCredentials = new WeakMap<Runtime, Map<string, BigipCredentials>>();
+
+/** Lets a later command of the same run log in to a BIG-IP without prompting again, as when `init` continues with `apply`. */
+export function rememberBigipCredentials(
+  runtime: Runtime,
+  url: string,
+  credentials: BigipCredentials,
+): void {
+  const credentialsByUrl = acceptedCredentials.get(runtime) ?? new Map();
+  acceptedCredentials.set(runtime, credentialsByUrl.set(url, credentials));
+}
+
 type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac' | 'needsTunnel'> & {
   readonly management: ManagementEndpoint;
 };
@@ -149,7 +162,8 @@ export function createBigipProviderFactory(
         needsTunnel,
         clock: runtime.clock,
         async getCredentials() {
-          credentials = await sharedCredentials.get();
+          credentials =
+            acceptedCredentials.get(runtime)?.get(url) ?? (await sharedCredentials.get());
           return { ...server, ...credentials };
         },
         async getCredentialsAfterRejection(error) {
@@ -263,14 +277,9 @@ function createMissingCredentialsError(
   });
 }
 
-/**
- * Prompts for a BIG-IP user name.
- *
- * @param target completes the prompt "User name for ...": one BIG-IP's address, or `BIG-IPs`
- */
-export function promptForBigipUser(runtime: Runtime, target: string): Promise<string> {
+function promptForBigipUser(runtime: Runtime): Promise<string> {
   const check = async (text: string) => (text === '' ? 'Enter a user name.' : null);
-  return askText(runtime, { message: `User name for ${target}:`, check });
+  return askText(runtime, { message: 'User name for BIG-IPs:', check });
 }
 
 type BigipCredentials = Pick<DeviceAccess, 'user' | 'password' | 'credentialsSource'>;
@@ -290,7 +299,7 @@ function createSharedCredentials(
       throw createMissingCredentialsError(runtime, EXIT.failed);
     }
 
-    const user = BIGIP_USERNAME || (await promptForBigipUser(runtime, 'BIG-IPs'));
+    const user = BIGIP_USERNAME || (await promptForBigipUser(runtime));
     const describeSource = (source: string) => ({
       credentialsSource: `BIGIP_USERNAME and ${source}`,
     });

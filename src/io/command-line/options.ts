@@ -80,7 +80,6 @@ export const ETCD_OPTIONS = {
   },
   'etcd-api': {
     ...etcdOption,
-    ...ADVANCED,
     choices: ['auto', 'v2', 'v3'],
     describe: 'etcd API that flannel uses: v2, v3, or auto to detect it (default auto)',
   },

@@ -10,7 +10,7 @@ import {
   type Snapshot,
   type StoreApi,
 } from '../../core/flannel/snapshot.ts';
-import { RESTORE_LOST_KEYS } from '../../core/leases/lost-keys.ts';
+import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
 import { advise } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
@@ -209,9 +209,9 @@ function selectStoreWithKeys(
       ? ''
       : ` To use an endpoint other than the default, ${defaultEndpointHint}.`;
   return new CliError(
-    `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}. ${versionHint}`,
+    `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}.`,
     {
-      fix: advise`Check --prefix.${endpointHint} ${RESTORE_LOST_KEYS} To create a new network, pass --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.`,
+      fix: advise`To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.${endpointHint}\n${RESTORE_EMPTY_ETCD}`,
     },
   );
 }

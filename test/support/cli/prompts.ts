@@ -8,6 +8,9 @@ export const INTERRUPT = '\u0003';
 export const UP = '\u001b[A';
 export const DOWN = '\u001b[B';
 
+/** Accepts the allocation range that `init` proposes. */
+export const ACCEPT_RANGE: PromptResponse = ['Allocation range for nodes:', ENTER];
+
 /** Accepts the default at the last prompt of `init`. */
 export const DECLINE_APPLY: PromptResponse = ['Continue with apply?', ENTER];
 

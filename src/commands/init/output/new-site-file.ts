@@ -19,14 +19,15 @@ export const DEFAULT_SITE_FILE_NAME = 'flannel-bigip.yaml';
 
 /**
  * Validates a site file before it is written, and formats the findings. For a valid file, the text
- * also warns if BIG-IPs will be unable to reach pods, or if the return path is missing.
+ * also shows a new allocation range, and warns if BIG-IPs will be unable to reach pods, or if the
+ * return path is missing.
  *
  * @param displayName the file name shown in the findings
  * @param fileName determines whether the text is parsed as YAML or JSON
  */
 export function reviewNewSiteFile(
   text: string,
-  { draft, observed, etcdLeases, warnings }: NewSite,
+  { draft, observed, etcdLeases, warnings, rangeChanges }: NewSite,
   displayName: string,
   { stderr, env }: Runtime,
   fileName = displayName,
@@ -39,6 +40,7 @@ export function reviewNewSiteFile(
     .map((finding) => formatFileFinding(displayName, finding, lines, style));
 
   if (site) {
+    messages.unshift(...rangeChanges.map((line) => wrapLine(line, style, 2)));
     const connectivityFindings = [
       ...checkPublicIpsNearNodes(site, observed),
       ...checkHybridOverlayNodes(site, observed),

@@ -33,6 +33,7 @@ import {
 } from '../../../util/net/address.ts';
 import { assessAllocationRange } from './assess-range.ts';
 import { importNetworkConfig, importReservations } from './existing/import-live.ts';
+import { formatRangeBounds, parseRangeBounds, RANGE_INPUTS } from './range-input.ts';
 import {
   type FlannelDocument,
   type KubernetesDocument,
@@ -155,7 +156,10 @@ export function buildSiteDraft(answers: Answers, facts: InitFacts): SiteDraft {
 
   const draft = { ...baseDraft, bigips };
   if (cni !== 'flannel') return draft;
-  return setAllocationRange(setAllocationRange(draft, 4, facts), 6, facts);
+  return ([4, 6] as const).reduce<SiteDraft>(
+    (result, family) => setEnteredRange(setAllocationRange(result, family, facts), family, answers),
+    draft,
+  );
 }
 
 /**
@@ -346,7 +350,10 @@ function buildFlannelConfig(answers: Answers, facts: InitFacts): FlannelDocument
   const baseConfig = selectBaseConfig(normalizeSubnet(answers.get('network')) ?? '', facts);
   const ipv6Cidr = normalizeSubnet(flagAnswers.get('ipv6-network'));
   const overrides = {
-    ...buildNumericField('SubnetLen', flagAnswers.get('subnet-len')),
+    ...buildNumericField(
+      'SubnetLen',
+      flagAnswers.get('subnet-len') ?? (answers.get('subnet-len') || undefined),
+    ),
     ...(ipv6Cidr ? { EnableIPv6: true, IPv6Network: ipv6Cidr } : {}),
     ...buildNumericField('IPv6SubnetLen', flagAnswers.get('ipv6-subnet-len')),
   };
@@ -424,19 +431,31 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
     ? assessAllocationRange(range, bigipSubnets, leases).narrowedRange
     : null;
 
-  const flagNames =
-    family === 4 ? ['subnet-min', 'subnet-max'] : ['ipv6-subnet-min', 'ipv6-subnet-max'];
   const narrowedBounds = narrowed && [narrowed.subnetMin, narrowed.subnetMax];
-  const bounds = getRangeBoundKeys(family).flatMap((field, i) => {
+  const bounds = RANGE_INPUTS[family].flags.map((flag, i) => {
     const proposed = narrowedBounds?.[i];
-    const value =
-      facts.flagAnswers.get(flagNames[i] ?? '') ?? (proposed && formatAddress(family, proposed));
-    return value ? [[field, value]] : [];
+    return facts.flagAnswers.get(flag) ?? (proposed ? formatAddress(family, proposed) : '');
   });
+  return setRangeBounds(draft, family, bounds);
+}
 
+/** Sets the range that was entered at the prompt. A draft that has this range already is not changed, so that default bounds stay unset. */
+function setEnteredRange(draft: SiteDraft, family: 4 | 6, answers: Answers): SiteDraft {
+  const bounds = parseRangeBounds(family, answers.get(RANGE_INPUTS[family].id) ?? '');
+  if (bounds === null) return draft;
+  const range = parseDraftNetworkConfig(draft)?.[family === 4 ? 'ipv4' : 'ipv6'];
+  const isUnchanged = !range || formatRangeBounds(range) === bounds.join(' to ');
+  return isUnchanged ? draft : setRangeBounds(draft, family, bounds);
+}
+
+/** @param bounds the values of `SubnetMin` and `SubnetMax`; an empty one leaves its key unchanged */
+function setRangeBounds(draft: SiteDraft, family: 4 | 6, bounds: readonly string[]): SiteDraft {
+  const fields = getRangeBoundKeys(family).flatMap((key, i) =>
+    bounds[i] ? [[key, bounds[i]]] : [],
+  );
   const anchorKey = family === 4 ? 'Network' : 'IPv6Network';
   const network = draft.network as FlannelDocument;
-  return { ...draft, network: setKeysAfter(network, Object.fromEntries(bounds), anchorKey) };
+  return { ...draft, network: setKeysAfter(network, Object.fromEntries(fields), anchorKey) };
 }
 
 /** Lists the subnets that a draft reserves for its BIG-IPs in one address family. */

@@ -9,6 +9,7 @@ import { keepRangeAroundEnclosedSubnets } from './existing/enclosed-subnets.ts';
 import { keepReservedTunnelNames } from './existing/existing-tunnels.ts';
 import { buildImportNotes } from './existing/import-live.ts';
 import type { InitOptions } from './options.ts';
+import { describeRangeChanges } from './range-changes.ts';
 import type { SiteNotes } from './render-site.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listNewSiteWarnings } from './warnings.ts';
@@ -23,6 +24,8 @@ export interface NewSite {
   readonly etcdLeases: readonly Lease[];
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
   readonly warnings: readonly string[];
+  /** One line for each allocation range that the file creates or changes. */
+  readonly rangeChanges: readonly string[];
 }
 
 /**
@@ -44,7 +47,9 @@ export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOpti
   ];
   const notes = buildImportNotes(draft, facts.etcdState);
   const etcdLeases = facts.etcdState?.leases ?? [];
-  return { draft, notes, observed: buildObservedState(draft, facts), etcdLeases, warnings };
+  const observed = buildObservedState(draft, facts);
+  const rangeChanges = describeRangeChanges(draft, facts);
+  return { draft, notes, observed, etcdLeases, warnings, rangeChanges };
 }
 
 /** Records the ID of the cluster that stores the pod subnets, if `init` has read it. */

@@ -23,8 +23,8 @@ const VALUE_COMMENTS: readonly (readonly [path: readonly (string | number)[], te
   [['cni'], "The cluster's CNI plugin"],
   [['network', 'SubnetMax'], 'The last subnet that flannel allocates to nodes'],
   [['bigips', 0, 'mode'], 'One route per node, no tunnel'],
-  [['bigips', 0, 'publicIP'], 'The self IP through which the BIG-IP reaches the nodes'],
-  [['bigips', 0, 'vtepMAC'], 'From: tmsh show net tunnels tunnel NAME all-properties'],
+  [['bigips', 0, 'publicIP'], 'The self IP from which the BIG-IP reaches nodes'],
+  [['bigips', 0, 'vtepMAC'], "The MAC address of the BIG-IP's tunnel"],
   [['bigips', 0, 'selfIP'], 'The overlay self IP on the tunnel'],
 ];
 
@@ -76,13 +76,11 @@ function addValueComments(document: Document, draft: SiteDraft): void {
 function addSectionComments(root: unknown, notes: SiteNotes, draft: SiteDraft): void {
   const isFlannel = (draft.cni ?? 'flannel') === 'flannel';
   const commentsBySection: Readonly<Record<string, readonly string[]>> = {
-    etcd: ['Flags and environment variables (ETCDCTL_*, FLANNELD_*) override these settings.'],
+    etcd: ['Flags and variables (ETCDCTL_*, FLANNELD_*) override these settings.'],
     subnetManager: [],
     cni: [],
     ...(draft.annotatedCluster && {
-      kubernetes: [
-        'The cluster whose Nodes are annotated for F5 Container Ingress Services (CIS).',
-      ],
+      kubernetes: ['The cluster whose Nodes are annotated for Container Ingress Services (CIS).'],
     }),
     network: isFlannel
       ? ["flannel's network config, with the same keys that flannel uses.", ...notes.network]

@@ -50,7 +50,12 @@ export interface WizardProviders {
   bigipTimeout(flags: InitOptions): number;
   /** Returns whether BIG-IP credentials are set, or can be prompted for. */
   canGetBigipCredentials(flags: InitOptions, runtime: Runtime): boolean;
-  promptForUsername(runtime: Runtime, url: string): Promise<string>;
+  /** Hands the credentials that a BIG-IP has accepted to `apply`. */
+  rememberBigipCredentials(
+    runtime: Runtime,
+    url: string,
+    credentials: { readonly user: string; readonly password: string },
+  ): void;
   warnInsecure(name: string, url: string, runtime: Runtime): void;
 }
 

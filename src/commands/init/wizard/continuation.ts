@@ -4,6 +4,7 @@ import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import type { Answers } from '../pure/answers.ts';
 import { convertFlagsToAnswers, type InitOptions, shiftBigipIndex } from '../pure/options.ts';
+import { parseRangeBounds, RANGE_INPUTS } from '../pure/range-input.ts';
 import type { WizardContext } from './context.ts';
 import type { Interview } from './interview.ts';
 
@@ -49,6 +50,8 @@ function formatResumeArguments(
     answers.set(shiftBigipIndex(id, -existingCount), value);
   const correctedName = answers.get('other-name');
   if (correctedName) answers.set('name', correctedName);
+  // Only a new site has a name among its answers. For an existing file, a range flag would make the resumed run replace that file.
+  if (answers.has('name')) convertRangesToFlags(answers);
 
   const siteFlags = [...answers]
     .filter(([id, value]) => optionNames.includes(id) && value !== '')
@@ -56,6 +59,14 @@ function formatResumeArguments(
   if (answers.get('cis') === 'no') siteFlags.push('--without-cis');
   if (answers.get('bigips.0') === 'none') siteFlags.push('--without-bigip');
   return ['init', ...siteFlags, ...formatBigipFlags(answers)].join(' ');
+}
+
+function convertRangesToFlags(answers: Map<string, string>): void {
+  for (const family of [4, 6] as const) {
+    const { id, flags } = RANGE_INPUTS[family];
+    const [first, last] = parseRangeBounds(family, answers.get(id) ?? '') ?? [];
+    if (first && last) answers.set(flags[0], first).set(flags[1], last);
+  }
 }
 
 function formatBigipFlags(answers: Answers): readonly string[] {

@@ -78,10 +78,16 @@ export class EtcdQuestions {
 
   /** Validates the input for a connection question. Returns the error message, or null if it is valid. */
   async validate({ id }: Question, input: string): Promise<string | null> {
+    if (input === '') {
+      const isKeyMissing =
+        id === 'key' && !this.providers.hasEtcdSetting(id, this.flags, this.runtime);
+      return isKeyMissing ? "Enter the path of the client certificate's key." : null;
+    }
+
     try {
       if (['cacert', 'cert', 'key'].includes(id)) {
         readFileText(expandHome(input, this.runtime.env), this.runtime.cwd);
-      } else if (input !== '') {
+      } else {
         await this.resolveSettings({ ...this.flags, [id]: input }, false, { offline: true });
       }
       return null;
@@ -133,7 +139,7 @@ export class EtcdQuestions {
 
     if (stores.length > 0 && !stores.some(({ snapshot }) => hasFlannelKeys(snapshot))) {
       const prefix = stores[0]?.store.prefix ?? '';
-      const note = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)} yet.`;
+      const note = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)} yet. To start a new network, keep this prefix, or enter the one that flanneld will use.`;
       yield { id: 'prefix', message: "flannel's key prefix in etcd:", initial: prefix, note };
     }
     if (stores.length > 1) {
@@ -149,15 +155,27 @@ export class EtcdQuestions {
 
     const untrustedServerError = messageIfFailedWith('tls-untrusted');
     if (untrustedServerError !== undefined) {
-      const message = 'etcd CA certificate (PEM file):';
-      yield { id: 'cacert', message, note: untrustedServerError, isOptional: true };
+      const message = 'etcd CA certificate file:';
+      yield {
+        id: 'cacert',
+        message,
+        note: untrustedServerError,
+        enterHint: 'skip',
+        isOptional: true,
+      };
     }
 
     const clientCertificateError = messageIfFailedWith('tls-client-certificate');
     if (clientCertificateError !== undefined || answers.get('cert')) {
-      const message = 'etcd client certificate (PEM file):';
-      yield { id: 'cert', message, note: clientCertificateError, isOptional: true };
-      if (answers.get('cert')) yield { id: 'key', message: 'etcd client key (PEM file):' };
+      const message = 'etcd client certificate file:';
+      yield {
+        id: 'cert',
+        message,
+        note: clientCertificateError,
+        enterHint: 'skip',
+        isOptional: true,
+      };
+      if (answers.get('cert')) yield { id: 'key', message: 'etcd client key file:' };
     }
   }
 

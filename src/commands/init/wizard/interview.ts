@@ -1,7 +1,8 @@
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
-import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { detectStyle, escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { chooseEllipsis, truncateToWidth } from '../../../io/output/terminal/width.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type AnsweredQuestion, AnswerHistory } from '../pure/answer-history.ts';
 import type { Answers } from '../pure/answers.ts';
@@ -27,6 +28,9 @@ export interface InterviewScript {
 
 /** The input that returns to the previous prompt. In a menu choice, `<ID` returns to the prompt with that id. */
 export const GO_BACK = '<';
+
+/** The number of columns from which a choice can be recognized by its first words. */
+const MIN_CHOICE_WIDTH = 12;
 
 const BACK_CHOICE = { value: GO_BACK, name: '(go back)' } as const;
 
@@ -104,9 +108,10 @@ export class Interview {
   }
 
   private async askWhichValueToChange(): Promise<void> {
+    const style = detectStyle(this.runtime.stderr, this.runtime.env);
     const choices = this.#history.changeable.map((answer) => ({
       value: answer.question.id,
-      name: escapeUnprintable(summarizeAnswer(answer)),
+      name: summarizeAnswer(answer, style),
     }));
     const message = 'Which value do you want to change?';
     const questionId = await askChoice(this.runtime, message, [...choices, BACK_CHOICE], '');
@@ -304,9 +309,16 @@ function isBackRequest({ question, value, source }: AnsweredQuestion): boolean {
   return source === 'prompt' && (question.choices ? value.startsWith(GO_BACK) : value === GO_BACK);
 }
 
-function summarizeAnswer({ question, value }: AnsweredQuestion): string {
+/** Formats an answer for the list of values to change. A selected choice is cut off at the end of the line, because its first words identify it. */
+function summarizeAnswer({ question, value }: AnsweredQuestion, style: Style): string {
   const choice = question.choices?.find((candidate) => candidate.value === value);
-  return `${question.message} ${choice?.name ?? (value || `(${question.enterHint ?? 'none'})`)}`;
+  const answer = choice?.name ?? (value || `(${question.enterHint ?? 'none'})`);
+  const summary = escapeUnprintable(`${question.message} ${answer}`);
+  const width = (style.width ?? 0) - '> '.length;
+  const hasRoomForChoice = width > question.message.length + MIN_CHOICE_WIDTH;
+  return choice && hasRoomForChoice
+    ? truncateToWidth(width, summary, chooseEllipsis(style))
+    : summary;
 }
 
 /** Adds a hint such as "(Enter: assume 8472)" to a question's message, before the final colon. */

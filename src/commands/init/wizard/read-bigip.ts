@@ -5,7 +5,7 @@ import { describeProvider } from '../../../engine/providers.ts';
 import { resolveUserPath } from '../../../io/files/home-folder.ts';
 import { readBigipPasswordVariable, readPasswordFile } from '../../../io/files/password-file.ts';
 import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
-import { askChoice, promptForPassword } from '../../../io/output/terminal/ask.ts';
+import { askChoice, askText, promptForPassword } from '../../../io/output/terminal/ask.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
@@ -50,8 +50,8 @@ export class BigipDiscovery {
    */
   readonly #results = new Map<string, Promise<DiscoveredBigip | null>>();
   readonly #timeout: number;
-  /** The credentials are reused for the next BIG-IP, because the devices of an HA pair usually share them. */
-  #credentials: { user: string; password: string } | null = null;
+  /** The credentials are reused for the next BIG-IP, because the devices of an HA pair usually share them. An empty value is prompted for. */
+  #credentials: { readonly user: string; readonly password: string } | null = null;
 
   constructor(
     readonly flags: InitOptions,
@@ -129,21 +129,25 @@ export class BigipDiscovery {
     return { fingerprint: isTrusted ? null : certificate.fingerprint, ...(details ?? NO_DETAILS) };
   }
 
-  /** Reads a BIG-IP's addresses and tunnels. Returns null if `BIGIP_USERNAME` is unset or the read fails, so that `init` prompts for them. */
+  /** Reads a BIG-IP's addresses and tunnels. Returns null without a login or if the read fails, so that `init` prompts for them. */
   private async tryReadDetails(url: string, trust: TlsTrust): Promise<DeviceDetails | null> {
-    const { BIGIP_USERNAME: user } = this.runtime.env;
-    if (!user || !this.providers.canGetBigipCredentials(this.flags, this.runtime)) return null;
+    const { flags, runtime, providers } = this;
+    if (!providers.canGetBigipCredentials(flags, runtime)) {
+      this.warnUnreadable(`To log in to ${url}, set BIGIP_USERNAME and BIGIP_PASSWORD.`);
+      return null;
+    }
+    const knownUser = this.#credentials?.user ?? runtime.env['BIGIP_USERNAME'];
+    const user = knownUser || (await this.promptForUser(url));
+    if (user === '') return null;
 
     try {
-      this.#credentials ??= { user, password: this.readConfiguredPassword() };
-      this.#credentials.password ||= await this.promptForPassword(this.#credentials.user, url);
-      return await this.readDetails({ url, ...trust, ...this.#credentials });
+      return await this.logInAndRead(user, url, trust);
     } catch (error) {
       if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
       const isCredentialFailure =
         error instanceof DeviceError && CREDENTIAL_FAILURES.includes(error.kind);
       if (isCredentialFailure && canPrompt(this.runtime)) {
-        const shouldRetry = await this.offerRetry(error, this.#credentials?.user ?? user, url);
+        const shouldRetry = await this.offerRetry(error, user);
         return shouldRetry ? this.tryReadDetails(url, trust) : null;
       }
       this.warnUnreadable(formatErrorWithFix(error));
@@ -151,10 +155,28 @@ export class BigipDiscovery {
     }
   }
 
+  private async logInAndRead(user: string, url: string, trust: TlsTrust): Promise<DeviceDetails> {
+    const knownPassword = this.#credentials?.password ?? this.readConfiguredPassword();
+    const password = knownPassword || (await this.promptForPassword(user, url));
+    this.#credentials = { user, password };
+
+    const details = await this.readDetails({ url, ...trust, user, password });
+    this.providers.rememberBigipCredentials(this.runtime, url, { user, password });
+    return details;
+  }
+
   private readConfiguredPassword(): string {
     const { bigipPasswordFile: file } = this.flags;
     const { cwd, env } = this.runtime;
     return file ? readPasswordFile(file, cwd) : readBigipPasswordVariable(env);
+  }
+
+  /** Prompts for a BIG-IP user name. Returns '' if the user wants to enter the BIG-IP's settings manually. */
+  private promptForUser(url: string): Promise<string> {
+    const message = `User name for ${url} (Enter: do not log in):`;
+    const check = async (input: string) =>
+      input === GO_BACK ? 'To go back, press Enter, and type < at the next prompt.' : null;
+    return askText(this.runtime, { message, check });
   }
 
   /** Prompts for a BIG-IP password. Empty input and `<` (go back) are never sent, because failed attempts can lock the account. */
@@ -172,8 +194,8 @@ export class BigipDiscovery {
    *
    * @returns false if the user continues without reading this BIG-IP
    */
-  private async offerRetry({ message }: CliError, user: string, url: string): Promise<boolean> {
-    const { runtime, providers } = this;
+  private async offerRetry({ message }: CliError, user: string): Promise<boolean> {
+    const { runtime } = this;
     writeWrapped(runtime.stderr, message, runtime.env);
     const choices = [
       { value: 'again', name: `Re-enter the password for ${escapeUnprintable(user)}` },
@@ -182,8 +204,7 @@ export class BigipDiscovery {
     ] as const;
     const choice = await askChoice(runtime, 'How do you want to continue?', choices, 'again');
 
-    const nextUser = choice === 'other' ? await providers.promptForUsername(runtime, url) : user;
-    this.#credentials = { user: nextUser, password: '' };
+    this.#credentials = { user: choice === 'other' ? '' : user, password: '' };
     return choice !== 'without';
   }
 

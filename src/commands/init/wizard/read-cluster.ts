@@ -13,11 +13,12 @@ import {
   detectClusterCni,
   explainUnidentifiedCni,
 } from '../../../core/leases/detect-cni.ts';
+import { findUnsupportedCluster } from '../../../core/leases/unsupported-clusters.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
-import { askText } from '../../../io/output/terminal/ask.ts';
+import { askChoice, askText } from '../../../io/output/terminal/ask.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { KubernetesClient } from '../../../providers/kubernetes/client.ts';
 import { NodeListProvider } from '../../../providers/kubernetes/node-list.ts';
@@ -27,7 +28,7 @@ import { toPlainValue } from '../../../util/syntax/ast.ts';
 import { parseJsonText } from '../../../util/syntax/json.ts';
 import { pluralize, withFullStop } from '../../../util/wording.ts';
 import type { DiscoveredCluster } from '../pure/answers.ts';
-import { hasClusterFlag, type InitOptions } from '../pure/options.ts';
+import { convertFlagsToAnswers, hasClusterFlag, type InitOptions } from '../pure/options.ts';
 import { readCisUsage } from './cis-node-exclusion.ts';
 import type { WizardProviders } from './context.ts';
 import { buildClusterSelection, toSiteFilePath } from './site-file-paths.ts';
@@ -84,7 +85,7 @@ export class ClusterReader {
   /** Explains why `init` assumes etcd, and how to select a cluster instead. Null if no hint is needed. */
   get hint(): string | null {
     const advice =
-      'Assuming that the cluster uses flannel with etcd. For any other cluster, press Ctrl-C and pass --kubeconfig. If you have no access to the cluster, ask a colleague to run this command, then pass --node-list nodes.json:';
+      'Assuming that the cluster uses flannel with etcd. For any other cluster, run init with --kubeconfig. If you have no access to the cluster, ask a colleague to run this command, then pass --node-list nodes.json:';
     return this.#failureReason && `${this.#failureReason} ${advice}\n  ${buildNodeListCommand()}`;
   }
 
@@ -176,13 +177,11 @@ export class ClusterReader {
     const { addHostSubnetEvidence } = await import(
       '../../../providers/kubernetes/cluster-support.ts'
     );
+    const location = `at ${api.kubeconfig.server}`;
     const detected = detectClusterCni(await addHostSubnetEvidence(evidence, api));
     if (detected === null) {
-      if (!(await this.hasEvidenceOfFlannelOnEtcd(evidence))) {
-        throw reject(explainUnidentifiedCni(evidence, `at ${api.kubeconfig.server}`));
-      }
-      this.#failureReason = `The Nodes at ${api.kubeconfig.server} show no pod subnets, which is typical of flannel with etcd.`;
-      return null;
+      if (await this.confirmFlannelOnEtcd(evidence, location)) return null;
+      throw reject(explainUnidentifiedCni(evidence, location));
     }
 
     // If the user selected etcd, silently ignore a cluster that does not run flannel, because it must be
@@ -195,9 +194,8 @@ export class ClusterReader {
     const isConclusive = !isFlannel || hasProofOfLeasesInKubernetes(detected, evidence.nodes);
     if (!isConclusive && !this.areAnnotationsFromFlannel(evidence.nodes, configText)) return null;
 
-    // The default kubeconfig may belong to another cluster, so an etcd with node leases takes precedence.
-    const isConfirmed = hasClusterFlag(this.flags) && isConclusive;
-    if (!this.isEtcdSelected && !isConfirmed && hasNodeLeases(await this.readEtcd())) return null;
+    if (await this.isOverruledByEtcd(isConclusive)) return null;
+    if (await this.askWhetherFlannelUsesEtcd(detected, evidence, location)) return null;
     if (detected instanceof CliError) throw reject(detected);
 
     if (!this.isEtcdSelected) this.announceCluster(api, kubernetes, detected, evidence.pods);
@@ -213,8 +211,22 @@ export class ClusterReader {
     };
   }
 
+  /** The default kubeconfig may belong to another cluster, so an etcd with node leases takes precedence. */
+  private async isOverruledByEtcd(isDetectionConclusive: boolean): Promise<boolean> {
+    const isConfirmed = hasClusterFlag(this.flags) && isDetectionConclusive;
+    return !this.isEtcdSelected && !isConfirmed && hasNodeLeases(await this.readEtcd());
+  }
+
   private async readCisUsageIfNeeded(provider: KubernetesProvider, { nodes }: DetectedCni) {
     return this.isQuiet || this.isEtcdSelected ? undefined : readCisUsage(provider, nodes);
+  }
+
+  /** Decides whether a cluster without known pod subnets runs flannel with etcd. Without evidence, it asks the user. */
+  private async confirmFlannelOnEtcd(evidence: CniEvidence, location: string): Promise<boolean> {
+    if (!(await this.hasEvidenceOfFlannelOnEtcd(evidence)))
+      return this.askWhetherFlannelUsesEtcd(null, evidence, location);
+    this.#failureReason = `The Nodes ${location} show no pod subnets, which is typical of flannel with etcd.`;
+    return true;
   }
 
   /** Returns whether a flag, the environment, the Nodes' annotations or the keys in etcd point to flannel with etcd. */
@@ -224,6 +236,33 @@ export class ClusterReader {
 
     const etcdState = await this.readEtcd();
     return etcdState !== null && hasFlannelKeys(etcdState.snapshot);
+  }
+
+  /**
+   * Asks the user if the CNI plugin was not identified, because flannel with etcd leaves no trace on the Nodes.
+   *
+   * @returns false without asking if the plugin is known, or if there is no terminal
+   */
+  private async askWhetherFlannelUsesEtcd(
+    detected: DetectedCni | CliError | null,
+    evidence: CniEvidence,
+    location: string,
+  ): Promise<boolean> {
+    const canAsk = canPrompt(this.runtime) && !this.isQuiet && !this.isEtcdSelected;
+    if (!canAsk || !isCniUnidentified(detected, evidence)) return false;
+
+    const isGuess = detected !== null && !(detected instanceof CliError);
+    const wantsTunnel = convertFlagsToAnswers(this.flags).get('bigips.0.mode') === 'vxlan';
+    const isEtcdLikely = !isGuess || wantsTunnel || this.etcdSelectedBy !== null;
+    this.print(
+      `Found ${pluralize(evidence.nodes.length, 'Node')} ${location}, but could not identify the CNI plugin. flannel leaves no trace on the Nodes if it stores its leases in etcd.`,
+    );
+    const choices = [
+      { value: 'yes', name: 'Yes, flanneld runs with --etcd-endpoints' },
+      { value: 'no', name: isGuess ? "No, pods get their IPs from each Node's podCIDR" : 'No' },
+    ];
+    const message = 'Does this cluster run flannel with etcd?';
+    return (await askChoice(this.runtime, message, choices, isEtcdLikely ? 'yes' : 'no')) === 'yes';
   }
 
   private recordRejection(cluster: RejectedCluster): CliError {
@@ -290,6 +329,7 @@ export class ClusterReader {
     const kubernetes = { nodeList: toSiteFilePath(absolutePath, nodeList, this.siteFolder) };
     const reject = (reason: CliError) => this.recordRejection({ kubernetes, evidence, reason });
     const detected = detectClusterCni(evidence);
+    if (await this.askWhetherFlannelUsesEtcd(detected, evidence, `in ${nodeList}`)) return null;
     if (detected instanceof CliError) throw reject(detected);
     if (detected === null && this.isEtcdSelected) return null;
     if (detected === null) {
@@ -339,8 +379,12 @@ export class ClusterReader {
   ): void {
     const nodeSummary = `${pluralize(nodes.length, 'Node')} ${location}`;
     if (proof === 'guess') {
+      const assumption = 'Assuming cni: pod-cidr, which suits Antrea and kube-router.';
+      // In a terminal, the user has just denied that flannel uses etcd.
       this.print(
-        `Found ${nodeSummary}, but could not identify the CNI plugin. Assuming cni: pod-cidr, which suits Antrea and kube-router. If the cluster uses flannel with etcd, pass --endpoints instead.`,
+        canPrompt(this.runtime)
+          ? assumption
+          : `Found ${nodeSummary}, but could not identify the CNI plugin. ${assumption} If the cluster uses flannel with etcd, pass --endpoints instead.`,
       );
     } else {
       const conclusion = CNI_DRIVERS[cni].detectionSummary ?? `The CNI plugin is ${cni}`;
@@ -360,6 +404,20 @@ export class ClusterReader {
   private print(text: string): void {
     if (!this.isQuiet) writeWrapped(this.runtime.stderr, text, this.runtime.env);
   }
+}
+
+/** Returns whether the CNI plugin is unknown or only assumed, as opposed to identified or known to be unsupported. */
+function isCniUnidentified(
+  detected: DetectedCni | CliError | null,
+  evidence: CniEvidence,
+): boolean {
+  const { nodes, readErrors } = evidence;
+  if (detected === null) return nodes.length > 0;
+  if (!(detected instanceof CliError)) return detected.proof === 'guess';
+
+  // Without permission to read the plugins' custom resources, detection fails on a cluster with flannel and etcd too.
+  const isPluginIndicated = nodes.some(({ network }) => network !== undefined);
+  return readErrors.size > 0 && !isPluginIndicated && findUnsupportedCluster(evidence) === null;
 }
 
 /** Returns whether pod IPs, or Node metadata that only flanneld writes, show that flannel stores its leases in Kubernetes. */

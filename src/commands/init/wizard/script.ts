@@ -27,6 +27,12 @@ import { findAnswerConflict } from '../pure/questions/answer-conflicts.ts';
 import { addTunnelCommandsPreview, suggestHostnameAsName } from '../pure/questions/hints.ts';
 import type { Question } from '../pure/questions/question.ts';
 import { findNextSiteQuestion } from '../pure/questions/questions.ts';
+import {
+  findNextRangeQuestion,
+  findRangeFamily,
+  findRangeWarning,
+  validateRange,
+} from '../pure/questions/range-question.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../pure/questions/validate-answer.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
@@ -142,6 +148,9 @@ class InitScript implements InterviewScript {
       return flagAmbiguousReservation(adapted, answers, facts, this.isInteractive);
     }
 
+    const rangeQuestion = this.isInteractive ? findNextRangeQuestion(answers, facts) : null;
+    if (rangeQuestion !== null) return rangeQuestion;
+
     if (answers.has('write')) return null;
     return this.buildConfirmation(this.buildSite(answers, facts));
   }
@@ -157,7 +166,11 @@ class InitScript implements InterviewScript {
     if (ETCD_CONNECTION_QUESTIONS.some((id) => id === question.id)) {
       return this.#etcd.validate(question, input);
     }
-    return validateAnswer(question, input, answers, await this.gatherFacts(answers));
+    const facts = await this.gatherFacts(answers);
+    const rangeFamily = findRangeFamily(question);
+    return rangeFamily
+      ? validateRange(rangeFamily, question, input, answers, facts)
+      : validateAnswer(question, input, answers, facts);
   }
 
   async findConflict(question: Question, input: string, answers: Answers): Promise<string | null> {
@@ -169,6 +182,8 @@ class InitScript implements InterviewScript {
     const { id } = question;
     if (id.endsWith('.management')) return this.#bigips.findConnectionError(input);
     const facts = await this.gatherFacts(answers);
+    const rangeFamily = findRangeFamily(question);
+    if (rangeFamily) return findRangeWarning(rangeFamily, question, input, answers, facts);
     return id === 'network'
       ? describeNetworkChangeRisks(new Map(answers).set(id, input), facts)
       : findUnlikelyPublicIPWarning(question, input, answers, facts);

@@ -8,7 +8,7 @@ import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { createListChangeFormatter, formatListChangesAsJsonLines } from '../output/lease-events.ts';
-import { printLeaseList } from '../output/write-leases.ts';
+import { type LeaseListView, printLeaseList } from '../output/write-leases.ts';
 import { type LeaseListing, listLeases } from '../pure/lease-list.ts';
 import { diffLeaseListings } from '../pure/list-changes.ts';
 import type { NodeReader } from './node-names.ts';
@@ -23,8 +23,7 @@ interface SiteSource {
 export async function showLeases(
   provider: Pick<Provider, 'at'> & { readonly name: 'etcd' | 'nodes' },
   loaded: SiteSource | null,
-  output: 'table' | 'wide' | 'map' | 'json' | 'yaml',
-  withTtls: boolean,
+  view: LeaseListView,
   providers: ProviderSet,
   readNodesForNames: NodeReader,
 ): Promise<ExitCode> {
@@ -33,8 +32,8 @@ export async function showLeases(
   unwrapReadResult<unknown>(observed[provider.name]);
 
   // The address map shows no node names, so the Nodes are not read for it.
-  const nodesForNames = output === 'map' ? [] : await readNodesForNames();
-  const options = { output, withTtls, location: provider.at, nodesForNames };
+  const nodesForNames = view.output === 'map' ? [] : await readNodesForNames();
+  const options = { ...view, location: provider.at, nodesForNames };
   await printLeaseList(observed, resolveSite(loaded, observed), options, providers.runtime);
   return EXIT.done;
 }

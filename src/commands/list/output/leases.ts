@@ -42,8 +42,10 @@ const ROUTE_COLUMNS: readonly Column[] = [
 
 const IDENTIFYING_COLUMNS = ['SUBNET', 'NAME'];
 
-/** A narrow terminal may omit these columns, which follow from other columns or rarely differ between leases. */
-const OPTIONAL_COLUMNS = ['IN RANGE', 'BACKEND', 'EXPIRES', 'VNI', 'VTEP MAC'];
+const FLANNEL_COLUMNS = ['BACKEND', 'VTEP MAC', 'VNI', 'EXPIRES', 'IN RANGE'];
+
+/** A narrow terminal omits these columns, in this order. `IN RANGE` stays, because it shows that no node can get a BIG-IP's subnet. */
+const OPTIONAL_COLUMNS = ['BACKEND', 'VNI', 'VTEP MAC', 'KIND', 'EXPIRES'];
 
 const LEASE_KIND_NOUNS = [
   ['node', 'node'],
@@ -61,7 +63,7 @@ export function selectLeaseColumns(options: {
   readonly isTerminal: boolean;
 }) {
   const columns = COLUMNS.filter(
-    ([title]) => !(options.isNarrow && OPTIONAL_COLUMNS.includes(title)),
+    ([title]) => !(options.isNarrow && FLANNEL_COLUMNS.includes(title)),
   );
   if (options.wide || options.ttl) columns.push(TTL_COLUMN);
   if (options.wide) columns.push(ETCD_KEY_COLUMN);

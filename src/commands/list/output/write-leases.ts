@@ -1,4 +1,11 @@
-import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
+import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
+import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
+import {
+  advise,
+  type CommandQualifier,
+  citeCommand,
+  renderAdvice,
+} from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
@@ -6,15 +13,20 @@ import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { describeReadError, mergeReadFailures } from '../../../io/output/plan/read-errors.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { type ListedLease, listLeases } from '../pure/lease-list.ts';
 import type { RoutedLease } from '../pure/node-routes.ts';
 import { explainMissingMap, formatAddressMaps } from './address-map.ts';
 import { formatLeaseList, leaseListToJson } from './leases.ts';
 
-interface LeaseListOptions {
+export interface LeaseListView {
   readonly output: 'table' | 'wide' | 'map' | 'json' | 'yaml';
   readonly withTtls: boolean;
+  readonly formatCommand: CommandQualifier;
+}
+
+interface LeaseListOptions extends LeaseListView {
   /** The address from which the leases were read. */
   readonly location: string;
   /** The Nodes whose names are shown for the leases in etcd. */
@@ -24,7 +36,7 @@ interface LeaseListOptions {
 export async function printLeaseList(
   observed: ObservedState,
   site: Site | null,
-  { output, withTtls, location, nodesForNames }: LeaseListOptions,
+  { output, withTtls, formatCommand, location, nodesForNames }: LeaseListOptions,
   { stdout, stderr, env }: Runtime,
 ): Promise<void> {
   const { keys: etcdKeys, leases: rows } = listLeases(observed, site, nodesForNames);
@@ -55,6 +67,13 @@ export async function printLeaseList(
     emptyMessage,
   };
   writeLine(stdout, formatLeaseList(leases, tableOptions, style));
+
+  // The advice is printed only on a terminal, because scripts count the lines of the output.
+  if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
+    const start = citeCommand(site === null ? 'init' : 'apply');
+    const advice = advise`To start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
+    writeWrapped(stdout, `\n${renderAdvice(advice, formatCommand)}`, env);
+  }
 }
 
 /** Adds the next hop and state of each lease's static route. The planner is imported only if the site has such routes, because it slows down startup. */

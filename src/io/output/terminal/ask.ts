@@ -1,7 +1,9 @@
+import { isVerbatimLine } from '../../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import { canPrompt, type Runtime } from '../runtime.ts';
 import { withProgressHidden } from './progress.ts';
 import { detectStyle, escapeUnprintable, escapeUnprintableLines } from './style.ts';
+import { displayWidth, wrapLine } from './width.ts';
 
 /** Overrides the symbols of the Inquirer prompt library. */
 interface Theme {
@@ -10,6 +12,12 @@ interface Theme {
 }
 
 const ASCII_THEME: Theme = { prefix: { idle: '?', done: '*' }, icon: { cursor: '>' } };
+
+/** The number of columns that a prompt leaves for the input. An IPv4 subnet or a MAC address fits. */
+const INPUT_WIDTH = 18;
+
+/** Inquirer puts a symbol and a space before a message, a choice and an error. Continuation lines are indented to match. */
+const INDENT = '  ';
 
 interface TextQuestion {
   readonly message: string;
@@ -74,6 +82,33 @@ function chooseTheme({ stderr, env }: Runtime): Theme {
   return detectStyle(stderr, env).unicode ? {} : ASCII_THEME;
 }
 
+/** Wraps a message, a choice or an error between words. Inquirer would break it at the last column, in the middle of a word. */
+function wrapPromptText(
+  { stderr, env }: Runtime,
+  text: string,
+  hangingIndent = INDENT.length,
+): string {
+  const style = detectStyle(stderr, env);
+  const lines = text.split('\n').map((line, index) => {
+    if (index === 0) return wrapLine(INDENT + line, style, hangingIndent).slice(INDENT.length);
+    return isVerbatimLine(line) ? line : wrapLine(line, style, INDENT.length);
+  });
+  return lines.join('\n');
+}
+
+/** Returns whether a space and `answerWidth` more columns fit on the last line of a wrapped message. */
+function hasRoomForAnswer({ stderr, env }: Runtime, message: string, answerWidth: number): boolean {
+  const lastLine = (INDENT + message).split('\n').at(-1) ?? '';
+  return displayWidth(lastLine) + 1 + answerWidth < (detectStyle(stderr, env).width ?? Infinity);
+}
+
+/** Wraps the message of a prompt. If the answer would not fit after it, the answer starts on a new line. */
+function wrapMessage(runtime: Runtime, message: string, answerWidth = INPUT_WIDTH): string {
+  const wrapped = wrapPromptText(runtime, message);
+  // Inquirer adds one more space before the answer.
+  return hasRoomForAnswer(runtime, wrapped, answerWidth) ? wrapped : `${wrapped}\n `;
+}
+
 function throwIfCannotPrompt(runtime: Runtime, reason: string, fix: string): void {
   if (canPrompt(runtime)) return;
   throw new CliError(`${reason}, but flannel-bigip cannot prompt without a terminal.`, {
@@ -103,9 +138,11 @@ export async function promptForPassword(
     `The password for ${user} is required`,
     `Provide the password with ${alternatives}.`,
   );
-  const message = `Password for ${escapeUnprintable(user)} on ${escapeUnprintable(target)}:`;
+  const message = wrapMessage(runtime, escapeUnprintable(`Password for ${user} on ${target}:`));
   const validate = (input: string) =>
-    input !== '' || canBeSkipped || 'Enter the password, or press Ctrl-C to stop.';
+    input !== '' ||
+    canBeSkipped ||
+    wrapPromptText(runtime, 'Enter the password, or press Ctrl-C to stop.');
   return runPrompt(runtime, ({ password }, context, theme) =>
     password({ message, mask: true, theme, validate }, context),
   );
@@ -123,8 +160,9 @@ export async function askConfirmation(
   nonInteractiveFix: string,
 ): Promise<boolean> {
   throwIfCannotPrompt(runtime, 'Confirmation is required', nonInteractiveFix);
+  const wrapped = wrapMessage(runtime, escapeUnprintableLines(message), '(y/N) yes'.length);
   return runPrompt(runtime, ({ confirm }, context, theme) =>
-    confirm({ message: escapeUnprintableLines(message), default: false, theme }, context),
+    confirm({ message: wrapped, default: false, theme }, context),
   );
 }
 
@@ -155,22 +193,29 @@ export async function askTypedConfirmation(
   const validate = (text: string) => {
     const isRefusal = /^\s*(no?)?\s*$/i.test(text);
     if (text.trim() === expectedName || isRefusal) return true;
-    return `Type ${escapeUnprintable(expectedName)} to continue, or press Enter to cancel.`;
+    const error = `Type ${escapeUnprintable(expectedName)} to continue, or press Enter to cancel.`;
+    return wrapPromptText(runtime, error);
   };
+  const wrapped = wrapMessage(runtime, escapeUnprintableLines(message), displayWidth(expectedName));
 
   const response = await runPrompt(runtime, ({ input }, context, baseTheme) => {
     // By default, Inquirer leaves invalid input in the line.
     const theme = { ...baseTheme, validationFailureMode: 'clear' } as const;
-    return input({ message: escapeUnprintableLines(message), validate, theme }, context);
+    return input({ message: wrapped, validate, theme }, context);
   });
   return response.trim() === expectedName;
 }
 
 /** Prompts until the input is valid, and returns it trimmed. The caller must ensure that there is a terminal. */
 export async function askText(runtime: Runtime, question: TextQuestion): Promise<string> {
-  const { message, initial, check } = question;
+  const { initial, check } = question;
+  const defaultWidth = initial ? displayWidth(`(${initial}) `) : 0;
+  const message = wrapMessage(runtime, question.message, Math.max(defaultWidth, INPUT_WIDTH));
   const defaults = initial === undefined ? {} : { default: initial };
-  const validate = async (text: string) => (await check(text.trim())) ?? true;
+  const validate = async (text: string) => {
+    const error = await check(text.trim());
+    return error === null || wrapPromptText(runtime, error);
+  };
   const response = await runPrompt(runtime, ({ input }, context, theme) =>
     input({ theme, message, ...defaults, validate }, context),
   );
@@ -184,7 +229,20 @@ export async function askChoice<T extends string>(
   choices: readonly { readonly value: T; readonly name: string }[],
   defaultValue: T,
 ): Promise<T> {
+  const wrappedMessage = wrapPromptText(runtime, message);
+  const wrappedChoices = choices.map(({ value, name }) => {
+    // After the selection, Inquirer prints `short` behind the message.
+    const fitsBehindMessage = hasRoomForAnswer(runtime, wrappedMessage, displayWidth(name));
+    const short = fitsBehindMessage ? name : `\n${INDENT}${wrapPromptText(runtime, name)}`;
+    // The deeper indentation tells a continuation line from the next choice.
+    return { value, name: wrapPromptText(runtime, name, 2 * INDENT.length), short };
+  });
+  // By default, Inquirer shows seven lines, and gives no sign that more choices follow.
+  const pageSize = Math.max((runtime.stderr.rows || 24) - 4, 7);
   return runPrompt(runtime, ({ select }, context, theme) =>
-    select({ message, choices, default: defaultValue, theme }, context),
+    select(
+      { message: wrappedMessage, choices: wrappedChoices, default: defaultValue, pageSize, theme },
+      context,
+    ),
   );
 }

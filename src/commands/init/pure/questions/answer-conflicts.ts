@@ -46,7 +46,8 @@ function findVxlanModeError(answers: Answers, facts: InitFacts): string | null {
     : null;
 }
 
-function findSubnetError(answers: Answers, facts: InitFacts): string | null {
+/** Returns the error message if flannel or Kubernetes could give a BIG-IP's subnet to a node, otherwise null. */
+export function findSubnetError(answers: Answers, facts: InitFacts): string | null {
   const { draft } = keepRangeAroundEnclosedSubnets(buildSiteDraft(answers, facts), facts);
   if (facts.cluster) return describePodCidrConflict(draft.bigips.at(-1) ?? {}, facts);
 

@@ -49,6 +49,14 @@ const PORT_QUESTION: Question = {
   isOptional: true,
 };
 
+/** The prompt for `SubnetLen`, which only "change a value" shows. It has no default, so that the site file sets the key only on request. */
+const SUBNET_LEN_QUESTION: Question = {
+  id: 'subnet-len',
+  message: 'SubnetLen, the prefix length of node subnets:',
+  isOptional: true,
+  isSettled: true,
+};
+
 const KUBECONFIG_QUESTION: Question = {
   id: 'kubeconfig',
   message: 'Path of the kubeconfig:',
@@ -63,7 +71,7 @@ const CIS_QUESTION: Question = {
   initial: 'yes',
   choices: [
     { value: 'yes', name: "Yes: CIS sends the nodes' MAC addresses to the BIG-IPs" },
-    { value: 'no', name: 'No: flannel-bigip apply and watch send those MAC addresses' },
+    { value: 'no', name: 'No: the commands apply and watch send those MAC addresses' },
   ],
 };
 
@@ -119,6 +127,7 @@ function* generateSiteQuestions(answers: Answers, facts: InitFacts): Generator<Q
   if (!facts.existing) {
     yield { id: 'name', message: SITE_NAME_PROMPT, initial: facts.name };
     yield buildNetworkQuestion(facts);
+    yield* generateSubnetLenQuestion(answers, facts);
   }
 
   // BIG-IP entries cannot be validated without a valid network config.
@@ -136,6 +145,15 @@ function* generateSiteQuestions(answers: Answers, facts: InitFacts): Generator<Q
   if (suggestion) yield { id: 'other-name', message: SITE_NAME_PROMPT, ...suggestion };
 }
 
+/** Offers `SubnetLen` only for a new network in etcd, because a new length would take the subnets from all running nodes. */
+function* generateSubnetLenQuestion(answers: Answers, facts: InitFacts): Generator<Question> {
+  const { id } = SUBNET_LEN_QUESTION;
+  if (facts.cluster || facts.etcdState?.config || facts.flagAnswers.has(id) || answers.has(id))
+    return;
+  const range = parseDraftNetworkConfig(buildSiteDraft(answers, facts))?.ipv4;
+  if (range) yield { ...SUBNET_LEN_QUESTION, enterHint: String(range.subnetLen) };
+}
+
 function* generateBigipQuestions(
   index: number,
   config: NetworkConfig,
@@ -146,7 +164,7 @@ function* generateBigipQuestions(
   const isHaPeer = selection.startsWith('https:');
   yield {
     id: `bigips.${index}.management`,
-    message: `BIG-IP ${index + 1}: management address, such as https://10.1.1.245:`,
+    message: `BIG-IP ${index + 1}: management address:`,
     enterHint: 'no REST access',
     isOptional: true,
     ...(isHaPeer ? { initial: selection, isSettled: true } : {}),

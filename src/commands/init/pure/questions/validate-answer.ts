@@ -45,6 +45,7 @@ export function validateAnswer(
   // The cluster CIDR is validated without the other network flags, which are checked with the final file.
   const draftFacts = id === 'network' ? { ...facts, flagAnswers: new Map() } : facts;
   const draft = buildSiteDraft(answers, draftFacts);
+  if (id === 'subnet-len') return findDraftErrorAt(draft, '/network', '/network/SubnetLen');
   if (id === 'name' || id === 'other-name') return findDraftErrorAt(draft, '/name');
 
   const [, index, field = ''] = /^bigips\.(\d+)\.(\w+)$/.exec(id) ?? [];
@@ -79,6 +80,11 @@ function validateBigipField(
   const bigip = buildBigipEntry(index, answers, facts, draft);
   // Kubernetes has not allocated the BIG-IP's subnet yet, so the self IP is validated later, with the complete site file.
   if (field === 'selfIP' && facts.cluster && bigip.subnet === undefined) return null;
+
+  const { cni = 'flannel' } = draft;
+  if (field === 'subnet' && cni !== 'flannel') {
+    return `A BIG-IP has its own pod subnet only with flannel, but init found cni: ${cni}. If flannel uses etcd in this cluster, pass --endpoints. Otherwise, omit the subnet and use static routes.`;
+  }
 
   const precedingDraft = { ...draft, bigips: draft.bigips.slice(0, index) };
   const error = validateDraftBigipField(precedingDraft, bigip, field, facts.etcdState);

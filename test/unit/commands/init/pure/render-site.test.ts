@@ -93,7 +93,7 @@ describe('the text of a site file', () => {
 kind: Site
 name: site-a # Disruptive changes ask you to type this name
 
-# Flags and environment variables (ETCDCTL_*, FLANNELD_*) override these settings.
+# Flags and variables (ETCDCTL_*, FLANNELD_*) override these settings.
 etcd:
   endpoints:
     - https://10.1.10.151:2379
@@ -112,8 +112,8 @@ network:
 bigips:
   - name: bigip-1
     subnet: 10.244.100.0/24
-    publicIP: 10.1.10.245 # The self IP through which the BIG-IP reaches the nodes
-    vtepMAC: 00:0c:29:2e:db:2e # From: tmsh show net tunnels tunnel NAME all-properties
+    publicIP: 10.1.10.245 # The self IP from which the BIG-IP reaches nodes
+    vtepMAC: 00:0c:29:2e:db:2e # The MAC address of the BIG-IP's tunnel
   # about the others
 `);
   });

@@ -86,17 +86,25 @@ describe('the table of leases', () => {
     const shown = (leases: typeof dual, width: number, wide = false) =>
       formatLeaseList(leases, { ...short, wide }, { ...PLAIN, width, unicode: true }).split('\n');
 
+    it('keeps EXPIRES and IN RANGE at 80 columns', () => {
+      expect(shown(single, 80).slice(0, 3)).toEqual([
+        'SUBNET           PUBLIC IP    EXPIRES    KIND   NAME     IN RANGE',
+        '10.244.20.0/24   10.1.10.20   after TTL  node   -        yes',
+        '10.244.100.0/24  10.1.10.245  never      bigip  bigip-1  no',
+      ]);
+    });
+
     it('never truncates a subnet or an IPv4 address', () => {
       expect(shown(single, 50)).toEqual([
-        'SUBNET           PUBLIC IP    KIND   NAME',
-        '10.244.20.0/24   10.1.10.20   node   -',
-        '10.244.100.0/24  10.1.10.245  bigip  bigip-1',
+        'SUBNET           PUBLIC IP    NAME     IN RANGE',
+        '10.244.20.0/24   10.1.10.20   -        yes',
+        '10.244.100.0/24  10.1.10.245  bigip-1  no',
         '',
         '2 leases: 1 node, 1 BIG-IP',
       ]);
       expect(shown(dual, 80)).toEqual([
-        'SUBNET                               PUBLIC IP                   KIND   NAME',
-        '10.244.100.0/24 fd00:10:244:64::/64  10.1.10.245 fd00:10:1::245  bigip  bigip-1',
+        'SUBNET                               PUBLIC IP                 NAME     IN RANGE',
+        '10.244.100.0/24 fd00:10:244:64::/64  10.1.10.245 fd00:10:1::…  bigip-1  no',
         '',
         '1 lease: 1 BIG-IP',
       ]);

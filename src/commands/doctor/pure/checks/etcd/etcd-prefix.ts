@@ -6,7 +6,7 @@ import {
   formatEtcdPrefix,
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
-import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
+import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
 import { renderAdvice } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig } from '../../../../../core/site/site.ts';
@@ -90,14 +90,14 @@ export function reportEmptyPrefix(
       : '';
     const mayHaveLostKeys = otherConfigs === null && (api === 'v2' || hasBothStores);
     const restoreAdvice = mayHaveLostKeys
-      ? ` ${renderAdvice(RESTORE_LOST_KEYS, report.formatCommand)}`
+      ? ` ${renderAdvice(RESTORE_EMPTY_ETCD, report.formatCommand)}`
       : '';
     report.problem('etcd-config', {
       message: otherConfigs
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
         : `${message}.`,
       remediation: otherConfigs?.remediation,
-      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${restoreAdvice}${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}`,
+      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}${restoreAdvice}`,
       impact: MAY_BREAK_ALL_PATHS,
     });
   }

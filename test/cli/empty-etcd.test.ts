@@ -1,0 +1,31 @@
+import { expect, it } from 'vitest';
+import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { CONFIG_VALUE, storeWith } from '../support/sites.ts';
+
+const LIST = ['list', '--endpoints', 'file:store.json'];
+
+it('list says in a terminal how to start with an empty etcd, and mentions restore last', async () => {
+  const { screen } = await runWithPromptsInProcess(LIST, temporaryFolder());
+
+  expect(screen.replace(/\s+/g, ' ')).toMatch(
+    /To start a new network, run `flannel-bigip init --endpoints file:store.json`\. .* If etcd has lost its keys, run `flannel-bigip restore [^`]*` before you restart any flanneld\. $/,
+  );
+});
+
+it('list gives no advice to a script, or if etcd has a network config', async () => {
+  const folder = temporaryFolder({ 'store.json': storeWith({ config: CONFIG_VALUE }) });
+
+  expect(await runBuiltCli(LIST, { cwd: temporaryFolder() })).toEndWith(0, {
+    stdout: expect.stringMatching(/^No leases or network config found in .*\n$/),
+    stderr: '',
+  });
+  expect((await runWithPromptsInProcess(LIST, folder)).screen).not.toContain('new network');
+});
+
+it.each(['init', 'list', 'apply'])(
+  '%s --help shows --etcd-api, which an empty etcd may need',
+  async (command) => {
+    expect(await runBuiltCli([command, '--help'])).toEndWith(0, { stdout: ['--etcd-api'] });
+  },
+);
