@@ -41,7 +41,7 @@ async function runCommandLine(argv: readonly string[], runtime: Runtime): Promis
 
   const exitCode = await command.run(flags as never, {
     runtime,
-    formatCommand: (words) => formatSuggestedCommand(words, flags),
+    formatCommand: (words, overrides) => formatSuggestedCommand(words, { ...flags, ...overrides }),
     runCommand: (name, overrides) =>
       runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime),
   });

@@ -55,6 +55,8 @@ export async function createArgumentParser(
       'dot-notation': false,
       'greedy-arrays': false,
       'parse-numbers': false,
+      // The ID of a run, such as 123456e1, can look like a number.
+      'parse-positional-numbers': false,
       'strip-aliased': true,
       // yargs recognizes `--show-hidden` only under its dashed name.
       'strip-dashed': purpose !== 'help',

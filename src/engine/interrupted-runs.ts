@@ -1,56 +1,59 @@
-import path from 'node:path';
-import type { BackupFileRef, RollbackRecord } from '../core/model/backup.ts';
-import type { Plan } from '../core/model/change.ts';
+import type { BackupOrigin, RecordedOrigin, RollbackRecord } from '../core/model/backup.ts';
+import { type Change, isDeviceChange } from '../core/model/change.ts';
 import { CliError } from '../core/model/errors.ts';
-import type { ObservedState } from '../core/model/state.ts';
-import { findHaPeers } from '../core/plan/bigip/ha-pair.ts';
-import {
-  type BackupHistory,
-  mayContinueEarlierRun,
-  selectBackupsOfInterruptedRuns,
-} from '../core/plan/bigip/rollback/continued-runs.ts';
-import { listBackups, resolveBackupFolder } from '../io/files/backup.ts';
+import { listActiveReadResults, type ObservedState } from '../core/model/state.ts';
+import { listBackups, readNewestBackups, resolveBackupFolder } from '../io/files/backup.ts';
 import { hasUnsavedMarkerFolder } from '../io/files/unsaved-device.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { groupBy } from '../util/group-by.ts';
-import type { WriteOutcome } from './write.ts';
+
+/** The search for interrupted runs reads at most this many files, because a folder that `watch` uses can hold thousands. */
+const MAX_SEARCHED_BACKUPS = 100;
+
+/** Returns a function that names a write, for `origin.pending` in a backup. Two runs that plan the same write give it the same name. */
+export function createWriteNamer(observed: ObservedState): (change: Change) => string {
+  const locations = new Map(listActiveReadResults(observed).map(([name, { at }]) => [name, at]));
+  return ({ action, object, place }) => `${action} ${object} (${locations.get(place) ?? place})`;
+}
 
 /**
- * Finds the BIG-IP backups of earlier, interrupted runs whose work this run has finished. A complete rollback needs those backups
- * as well as this run's own.
+ * Finds the earlier runs that a run has continued, oldest first. They ran the same command for the same site, directly before it,
+ * and left one of its writes pending. A complete rollback includes them, because the run itself started from a half-changed state.
  */
-export function findInterruptedRunBackups(
-  { backups }: Pick<WriteOutcome, 'backups'>,
-  { changes }: Plan,
+export function findContinuedRuns(
+  { site, command, run }: BackupOrigin & { readonly run: string | null },
+  changes: readonly Change[],
   observed: ObservedState,
-): BackupFileRef[] {
-  const deviceBackups = backups.filter(({ place }) => observed.bigips.has(place));
-  const [firstBackup] = deviceBackups;
-  if (firstBackup === undefined || !changes.some(mayContinueEarlierRun)) return [];
+  folder: string,
+): string[] {
+  // Every run that changes a BIG-IP also saves its configuration, so that write identifies a run only if there is no other.
+  const objectChanges = changes.filter((change) => !isDeviceChange(change, 'saved-config'));
+  const ownChanges = objectChanges.length > 0 ? objectChanges : changes;
+  const writes = new Set(ownChanges.map(createWriteNamer(observed)));
 
-  const folder = path.dirname(firstBackup.file);
-  const currentFiles = new Set(deviceBackups.map(({ file }) => file));
-  const fileByRecord = new Map<RollbackRecord, string>();
-  const readHistory = (name: string): BackupHistory => {
-    const result = observed.bigips.get(name);
-    const stored = result?.state === 'read' ? listDeviceBackups(folder, name, result.at) : [];
-    for (const { record, file } of stored) fileByRecord.set(record, file);
-    return {
-      current: stored.find(({ file }) => currentFiles.has(file))?.record,
-      earlier: stored.filter(({ file }) => !currentFiles.has(file)).map(({ record }) => record),
-    };
-  };
+  const runIds: string[] = [];
+  for (const { run: earlierRun, command: earlierCommand, pending } of readNewestOrigins(
+    folder,
+    site,
+  )) {
+    if (earlierRun === run || runIds.includes(earlierRun)) continue;
+    if (earlierCommand !== command || !pending?.some((write) => writes.has(write))) break;
+    runIds.unshift(earlierRun);
+    for (const write of pending) writes.add(write);
+  }
+  return runIds;
+}
 
-  const visitedNames = new Set<string>();
-  const records = deviceBackups.flatMap(({ place: name }) => {
-    if (visitedNames.has(name)) return [];
-    const unitNames = [name, ...(findHaPeers(name, observed) ?? [])];
-    for (const unitName of unitNames) visitedNames.add(unitName);
-    return selectBackupsOfInterruptedRuns(unitNames.map(readHistory));
-  });
-  return [...fileByRecord]
-    .filter(([record]) => records.includes(record))
-    .map(([{ place }, file]) => ({ place, file }));
+/** Reads the origins of a site's backups, newest first. It skips `watch` and `backup`, which may run at any time. */
+function* readNewestOrigins(folder: string, site: string | null): Generator<RecordedOrigin> {
+  try {
+    for (const { origin } of readNewestBackups(folder, MAX_SEARCHED_BACKUPS)) {
+      if (origin?.site === site && !['watch', 'backup'].includes(origin.command)) yield origin;
+    }
+  } catch (error) {
+    // The writes have succeeded, so a folder that cannot be listed must not fail the run.
+    if (!(error instanceof CliError)) throw error;
+  }
 }
 
 /**

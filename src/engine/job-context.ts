@@ -1,4 +1,5 @@
 import type { Plan } from '../core/model/change.ts';
+import type { CommandContext } from '../io/command-line/define-command.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import type { RunOptions } from './run.ts';
 
@@ -7,7 +8,7 @@ export interface JobContext {
   readonly runtime: Runtime;
   readonly options: RunOptions;
   /** Expands a subcommand to a full command line, with the site file and connection flags of this run. */
-  readonly formatCommand: (words: string) => string;
+  readonly formatCommand: CommandContext['formatCommand'];
   /** Adds this run's site and connection flags to the commands that a plan's findings recommend. */
   qualifyAdvice(plan: Plan): Plan;
 }

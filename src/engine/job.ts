@@ -2,6 +2,7 @@ import type { Plan } from '../core/model/change.ts';
 import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
 import type { ObservedState, WriteResult } from '../core/model/state.ts';
+import type { CommandContext } from '../io/command-line/define-command.ts';
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */
 export interface Job {
@@ -31,7 +32,7 @@ export interface Job {
    */
   describeShortfall?(plan: Plan): string | null;
   /** Formats the rollback command. If omitted, no rollback command is suggested. */
-  readonly formatCommand?: (words: string) => string;
+  readonly formatCommand?: CommandContext['formatCommand'];
   /** Called after each successful write, before the next write starts. */
   onChangeWritten?(result: WriteResult): void;
   /** Called after a successful run, to clean up and print closing notes. It may return an exit code other than 0. */

@@ -1,84 +1,69 @@
-import { isNodeLease, isReadableLease } from '../core/flannel/lease.ts';
-import type { Change } from '../core/model/change.ts';
+import { isReadableLease } from '../core/flannel/lease.ts';
+import { type Change, isEtcdChange, isNodeDeletion } from '../core/model/change.ts';
 import type { ObservedState } from '../core/model/state.ts';
-import { quoteShellWord } from '../util/shell-quote.ts';
-import type { WriteOutcome } from './write.ts';
+import { resolveBackupFolder } from '../io/files/backup.ts';
+import { formatShellOption } from '../util/shell-quote.ts';
+import { chooseRepeatedFlags, SITE_FILE_PLACEHOLDER } from './connect/repeated-flags.ts';
+import type { SiteFlags } from './connect/site-file.ts';
+import { findContinuedRuns } from './interrupted-runs.ts';
+import type { Job } from './job.ts';
+import type { ProviderSet } from './providers.ts';
+import type { RecordedWriteOutcome } from './write.ts';
 
 /**
- * Builds the commands that roll back a run, in execution order and without the program name.
- * `restore` brings back replaced values. `remove` deletes new reservations and BIG-IP Nodes, which
- * `restore` would leave in place.
+ * Returns the lines that tell the user how to roll back a run, or none if `restore` cannot do that.
  *
  * @param before the state before the writes
- * @param formatBackupName converts the path of a backup file to the argument for `restore`
- * @returns no commands if the run cannot be rolled back completely
  */
-export function buildRollbackCommands(
-  { backups, written }: Pick<WriteOutcome, 'backups' | 'written'>,
+export async function describeRollback(
+  { siteName, commandName = 'apply', formatCommand }: Job,
+  { written, runId, recordingError }: RecordedWriteOutcome,
   before: ObservedState,
-  formatBackupName: (file: string) => string,
-): string[] {
+  providers: ProviderSet,
+  flags: SiteFlags & { readonly backupDir?: string | undefined },
+): Promise<string[]> {
+  if (formatCommand === undefined) return [];
+  if (recordingError) return [`\`restore\` cannot roll back this run. ${recordingError.message}`];
+
+  const { env, cwd } = providers.runtime;
+  const folder = resolveBackupFolder(flags.backupDir, env, cwd);
+  const origin = { site: siteName, command: commandName, run: runId };
   const changes = written.filter(({ status }) => status === 'done').map(({ change }) => change);
-  if (changes.some(isIrreversible)) return [];
+  const continuedRuns = findContinuedRuns(origin, changes, before, folder);
+  const runIds = [...continuedRuns, ...(runId === null ? [] : [runId])];
+  const hasChangeToRevert =
+    continuedRuns.length > 0 || changes.some((change) => isRevertible(change, before));
+  if (runIds.length === 0 || !hasChangeToRevert) return [];
+  // `restore` cannot recreate a BIG-IP's Node, and rolling back only the rest would leave the tunnel without a matching Node.
+  if (changes.some(isNodeDeletion)) return [];
 
-  const commands: string[][] = [];
-  const restoreArguments = buildRestoreArguments(changes, backups, before, formatBackupName);
-  if (restoreArguments.length > 0) commands.push(['restore', ...restoreArguments]);
-
-  const newLeases = listCreatedNames(changes, 'lease');
-  if (newLeases.length > 0) commands.push(['remove', ...newLeases]);
-
-  // Without `--only nodes`, `remove` would also delete the objects on the BIG-IP.
-  const newNodes = listCreatedNames(changes, 'node');
-  if (newNodes.length > 0) commands.push(['remove', ...newNodes, '--only', 'nodes']);
-
-  return commands.map((words) => words.join(' '));
+  const mayHaveContinuedOnBigip =
+    continuedRuns.length > 0 && [...before.bigips.values()].some(({ state }) => state === 'read');
+  const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
+  const overrides = await chooseRepeatedFlags(flags, providers, needsSiteFile);
+  const folderOption =
+    flags.backupDir === undefined ? [] : [formatShellOption('backup-dir', folder)];
+  const command = formatCommand(['restore', ...runIds, ...folderOption].join(' '), overrides);
+  return [
+    ...(continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE] : []),
+    `To roll back, run:\n  ${command}`,
+    ...(overrides['file'] === SITE_FILE_PLACEHOLDER ? [PIPED_SITE_FILE_NOTE] : []),
+  ];
 }
 
-/**
- * Returns true for changes that `restore` and `remove` cannot revert: deleting a BIG-IP's Node, creating the
- * network config, and creating a node's lease.
- */
-function isIrreversible({ kind, action, ttl }: Change): boolean {
-  if (kind === 'node') return action === 'delete';
-  return action === 'create' && (kind === 'config' || ttl !== null);
-}
+const CONTINUED_RUN_NOTE =
+  'This run continued earlier work that was interrupted. The command below rolls back that work too.';
 
-/** Returns the backup files and flags for `restore`, or nothing if there is nothing to restore. */
-function buildRestoreArguments(
-  changes: readonly Change[],
-  backups: WriteOutcome['backups'],
-  { etcd }: ObservedState,
-  formatBackupName: (file: string) => string,
-): string[] {
-  const keys = etcd.state === 'read' ? etcd.value.keys : null;
-  const leasesByKey = new Map(keys?.leases.map((lease) => [lease.object, lease]));
-  const restorableEtcdChanges = changes.filter(({ place, before, action, object }) => {
-    if (place !== 'etcd' || before === null || action === 'rewrite') return false;
-    // `restore` skips a lease or network config that flannel cannot parse.
-    const lease = leasesByKey.get(object);
-    return lease ? isReadableLease(lease) : keys?.config != null;
-  });
+const PIPED_SITE_FILE_NOTE = `Replace ${SITE_FILE_PLACEHOLDER} with the path of the site file, which this run read from a pipe.`;
 
-  const hasUpdatedNode = changes.some(({ kind, action }) => kind === 'node' && action === 'update');
-  const needsRestore = (providerName: string) => {
-    if (providerName === 'etcd') return restorableEtcdChanges.length > 0;
-    return providerName !== 'nodes' || hasUpdatedNode;
-  };
-  const files = backups
-    .filter(({ place }) => needsRestore(place))
-    .map(({ file }) => quoteShellWord(formatBackupName(file)));
-  if (files.length === 0) return [];
+/** Returns whether `restore RUN` reverts a change. It keeps a new network config or node lease, and writes nothing that flannel cannot parse. */
+export function isRevertible(change: Change, { etcd }: ObservedState): boolean {
+  if (change.kind === 'device') return change.target !== 'saved-config';
+  if (!isEtcdChange(change)) return change.kind === 'node';
+  if (etcd.state !== 'read' || change.value === change.liveValue) return false;
 
-  const hasDeletedNodeLease = restorableEtcdChanges.some(({ action, object }) => {
-    const lease = leasesByKey.get(object);
-    return lease !== undefined && isNodeLease(lease) && action === 'delete';
-  });
-  return hasDeletedNodeLease ? [...files, '--include-nodes'] : files;
-}
-
-function listCreatedNames(changes: readonly Change[], kind: Change['kind']): string[] {
-  return changes
-    .filter((change) => change.kind === kind && change.action === 'create')
-    .map(({ object }) => quoteShellWord(object.replace(/.*\//, '')));
+  const { config, leases } = etcd.value.keys;
+  if (change.kind === 'config') return config !== null;
+  const previous = leases.find(({ object }) => object === change.object);
+  return previous ? isReadableLease(previous) : change.ttl === null;
 }

@@ -1,5 +1,11 @@
-import type { Backup, BackupFileRef, BackupOrigin, RecordedOrigin } from '../core/model/backup.ts';
-import type { Change } from '../core/model/change.ts';
+import {
+  type Backup,
+  type BackupFileRef,
+  type BackupOrigin,
+  type RecordedOrigin,
+  recordChanges,
+} from '../core/model/backup.ts';
+import { type Change, isEtcdChange } from '../core/model/change.ts';
 import { CliError } from '../core/model/errors.ts';
 import type { ObservedState, Provider, WriteResult } from '../core/model/state.ts';
 import { isContainedInEarlierBackup } from '../core/plan/backup-retention.ts';
@@ -12,6 +18,7 @@ import {
   writeBackup,
 } from '../io/files/backup.ts';
 import type { Runtime } from '../io/output/runtime.ts';
+import { createWriteNamer } from './interrupted-runs.ts';
 
 export interface BackupOptions {
   /** The folder for backups. Undefined selects the default folder, and null disables backups. */
@@ -19,11 +26,17 @@ export interface BackupOptions {
   readonly origin: BackupOrigin;
 }
 
-/** The backups of one run: one file for each provider that the run writes to. */
+/** The backups of one run: one file for each provider that the run writes to. Each file also records what the run writes there. */
 export class RunBackups {
+  /** Set if the run created keys in etcd although it could not record them. */
+  recordingError: CliError | undefined;
   readonly #origin: RecordedOrigin;
-  readonly #stored: (BackupFileRef & { readonly backup: Backup })[] = [];
-  readonly #backedUpProviders = new Set<string>();
+  readonly #storedByProvider = new Map<
+    string,
+    { readonly file: string; readonly backup: Backup }
+  >();
+  /** Maps each planned change to the change with its values filled in, such as the MAC of a new tunnel. */
+  readonly #completedByPlanned = new Map<Change, Change>();
 
   constructor(
     readonly changes: readonly Change[],
@@ -34,52 +47,97 @@ export class RunBackups {
     this.#origin = assignRunId(options.origin);
   }
 
-  /**
-   * Backs up the objects that this run will replace in a provider, unless the run has already backed up that provider.
-   *
-   * @throws BackupFolderError if the backup cannot be written
-   */
-  async backUpOnce(provider: Provider): Promise<void> {
-    const { backupDir } = this.options;
-    if (backupDir === null || this.#backedUpProviders.has(provider.name)) return;
-
-    const { observed, runtime } = this;
-    const changes = this.changes.filter((change) => change.place === provider.name);
-    const content = await provider.backUp?.(changes, observed, runtime.clock.now());
-    if (content) {
-      const backup = { ...content, origin: this.#origin };
-      const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
-      const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;
-      const file = backupPath(folder, backup.createdAt, nameSuffix);
-      await writeBackup(file, backup);
-      this.#stored.push({ place: provider.name, file, backup });
-    }
-    this.#backedUpProviders.add(provider.name);
+  /** Null if the run has stored no backup. */
+  get runId(): string | null {
+    return this.#storedByProvider.size > 0 ? this.#origin.run : null;
   }
 
   /**
-   * Returns the run's backup files. Call it once, after the last write. If no write succeeded, it deletes each backup whose
-   * values are all in the previous backup, so that retries do not fill the folder.
+   * Backs up the objects that this run will replace in a provider. A later call only adds the values that were filled in since.
+   *
+   * @param plannedByCompleted maps each change that is about to be written to its original in the plan
+   * @throws BackupFolderError if the backup cannot be written
    */
-  finish(written: readonly WriteResult[]): readonly BackupFileRef[] {
-    const hasWritten = written.some(({ status }) => status === 'done');
-    return this.#stored.map(({ place, file, backup }) => ({
-      place,
-      file: hasWritten ? file : deleteBackupIfRedundant(file, backup),
-    }));
+  async backUp(
+    provider: Provider,
+    plannedByCompleted: ReadonlyMap<Change, Change> = new Map(),
+  ): Promise<void> {
+    const { backupDir } = this.options;
+    const filledIn = [...plannedByCompleted].filter(
+      ([completed, planned]) => completed !== planned,
+    );
+    const stored = this.#storedByProvider.get(provider.name);
+    if (backupDir === null || (stored && filledIn.length === 0)) return;
+
+    for (const [completed, planned] of filledIn) this.#completedByPlanned.set(planned, completed);
+    const changes = this.changes
+      .filter((change) => change.place === provider.name)
+      .map((change) => this.#completedByPlanned.get(change) ?? change);
+    const { clock, env, cwd } = this.runtime;
+    const content =
+      stored?.backup ?? (await provider.backUp?.(changes, this.observed, clock.now()));
+    if (!content) return;
+
+    const backup = recordChanges(
+      { ...content, origin: this.describeOrigin(this.changes) },
+      changes,
+    );
+    const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;
+    try {
+      const folder = resolveBackupFolder(backupDir, env, cwd);
+      const file = backupPath(folder, backup.createdAt, nameSuffix);
+      await writeBackup(file, backup);
+      this.#storedByProvider.set(provider.name, { file, backup });
+    } catch (error) {
+      // Creating a key loses no value, and a read-only folder must not keep `watch` or a script from recreating a lost lease.
+      if (!this.onlyCreatesKeys(provider.name) || !(error instanceof CliError)) throw error;
+      this.recordingError = error;
+    }
+  }
+
+  /**
+   * Notes in each backup which writes remain, and returns the files. Call it once, after the last write. If no write succeeded, it
+   * instead deletes each backup whose values are all in the previous backup, so that retries do not fill the folder.
+   */
+  async finish(written: readonly WriteResult[]): Promise<readonly BackupFileRef[]> {
+    const doneChanges = new Set(
+      written.filter(({ status }) => status === 'done').map(({ change }) => change),
+    );
+    const remainingChanges = this.changes.filter((change) => !doneChanges.has(change));
+
+    const files: BackupFileRef[] = [];
+    for (const [place, { file, backup }] of this.#storedByProvider) {
+      try {
+        if (doneChanges.size > 0)
+          await writeBackup(file, { ...backup, origin: this.describeOrigin(remainingChanges) });
+        files.push({
+          place,
+          file: doneChanges.size > 0 ? file : deleteBackupIfRedundant(file, backup),
+        });
+      } catch (error) {
+        // The backup is still usable, and this error must not hide the result of the run.
+        if (!(error instanceof CliError)) throw error;
+        files.push({ place, file });
+      }
+    }
+    // Scripts pass these files to `restore`, which would write the whole snapshot of etcd although the run replaced nothing there.
+    return files.filter(({ place }) => !this.onlyCreatesKeys(place));
+  }
+
+  private onlyCreatesKeys(providerName: string): boolean {
+    const changes = this.changes.filter(({ place }) => place === providerName);
+    return changes.every((change) => isEtcdChange(change) && change.action === 'create');
+  }
+
+  private describeOrigin(pendingChanges: readonly Change[]): RecordedOrigin {
+    return { ...this.#origin, pending: pendingChanges.map(createWriteNamer(this.observed)) };
   }
 }
 
 /** Deletes a backup file if the previous backup has the same values. Returns the path of whichever file remains. */
 function deleteBackupIfRedundant(file: string, backup: Backup): string {
-  try {
-    const previous = findPreviousBackup(file, backup);
-    if (!previous?.backup || !isContainedInEarlierBackup(backup, previous.backup)) return file;
-    deleteBackups([file]);
-    return previous.file;
-  } catch (error) {
-    // A redundant backup is harmless, and this error must not hide why the run failed.
-    if (error instanceof CliError) return file;
-    throw error;
-  }
+  const previous = findPreviousBackup(file, backup);
+  if (!previous?.backup || !isContainedInEarlierBackup(backup, previous.backup)) return file;
+  deleteBackups([file]);
+  return previous.file;
 }

@@ -1,4 +1,3 @@
-import path from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import {
   type Change,
@@ -46,13 +45,12 @@ import {
   summarizeWriteFailures,
   verifyWrites,
 } from './failures.ts';
-import { findInterruptedRunBackups } from './interrupted-runs.ts';
 import type { Job } from './job.ts';
 import { buildUnappliablePlanError } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
-import { buildRollbackCommands } from './rollback-commands.ts';
-import { type WriteOutcome, writeChanges } from './write.ts';
+import { describeRollback } from './rollback-commands.ts';
+import { type RecordedWriteOutcome, writeChanges } from './write.ts';
 
 export interface RunOptions extends ApprovalFlags {
   readonly output: 'table' | 'json' | 'yaml';
@@ -317,7 +315,10 @@ class JobRun {
 
     const successfulWrites = result.written.filter(({ status }) => status === 'done');
     const changeCount = computeNetChanges(successfulWrites.map(({ change }) => change)).length;
-    if (successfulWrites.length > 0) report.outcome = 'partial';
+    if (successfulWrites.length > 0) {
+      report.outcome = 'partial';
+      report.run = result.runId;
+    }
     const writeError =
       summarizeWriteFailures(result, changes.length) ??
       (await verifyWrites(job, providers, report.observed, result));
@@ -330,11 +331,11 @@ class JobRun {
   }
 
   private async printSummary(
-    result: WriteOutcome,
+    result: RecordedWriteOutcome,
     changeCount: number,
     isVerified: boolean,
   ): Promise<void> {
-    const { job, report } = this;
+    const { job, report, providers, options } = this;
     const verb = isVerified ? `${job.summaryVerb} and verified` : job.summaryVerb;
     this.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
@@ -342,34 +343,14 @@ class JobRun {
     const shortfall = job.describeShortfall?.(report.plan);
     if (shortfall) this.printMessage(shortfall);
 
-    this.printRollbackInstructions(result);
-    for (const step of describeRequiredRestarts(report.observed, result.written))
-      this.printMessage(step);
-  }
-
-  /** Prints the backup files, and the commands that roll back the writes. */
-  private printRollbackInstructions(result: WriteOutcome): void {
-    const { job, options, report } = this;
     for (const file of listBackupsWithOldValues(result))
       this.printMessage(`The previous values are backed up in ${file}`);
-    if (job.formatCommand === undefined) return;
-
-    // `restore` finds files in the default backup folder by their base names.
-    const formatBackupName = (file: string) =>
-      options.backupDir === undefined ? path.basename(file) : file;
-    const earlierBackups = findInterruptedRunBackups(result, report.plan, report.observed);
-    const commands = buildRollbackCommands(
-      { ...result, backups: [...earlierBackups, ...result.backups] },
-      report.observed,
-      formatBackupName,
-    );
-    if (commands.length === 0) return;
-    if (earlierBackups.length > 0) {
-      this.printMessage(
-        'This run continued an earlier run that was interrupted. The command below rolls back the changes of both runs.',
-      );
+    if (options.output !== 'json') {
+      const lines = await describeRollback(job, result, report.observed, providers, options);
+      for (const line of lines) this.printMessage(line);
     }
-    this.printMessage(`To roll back, run:\n  ${commands.map(job.formatCommand).join(' && ')}`);
+    for (const step of describeRequiredRestarts(report.observed, result.written))
+      this.printMessage(step);
   }
 
   private printMessage(text: string): void {

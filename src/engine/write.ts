@@ -21,6 +21,13 @@ export interface WriteOutcome {
   readonly isInterrupted: boolean;
 }
 
+export interface RecordedWriteOutcome extends WriteOutcome {
+  /** The ID of the run in its backups. Null if it has stored none. */
+  readonly runId: string | null;
+  /** Set if keys were created in etcd although they could not be recorded for a rollback. */
+  readonly recordingError: CliError | undefined;
+}
+
 export interface WriteOptions extends BackupOptions {
   /** Called after each successful write, before the next one. It can throw a `CliError` to stop. */
   readonly onChangeWritten?: ((written: WriteResult) => void) | undefined;
@@ -38,7 +45,7 @@ export async function writeChanges(
   providers: ProviderSet,
   options: WriteOptions,
   runtime: Runtime,
-): Promise<WriteOutcome> {
+): Promise<RecordedWriteOutcome> {
   const backups = new RunBackups(changes, observed, options, runtime);
   const writer = new ChangeWriter(backups, observed, providers, options, runtime);
   const progress = new ProgressBar(runtime, 'Writing', changes.length);
@@ -55,7 +62,8 @@ export async function writeChanges(
 
   const { written } = writer;
   const isInterrupted = runtime.signal.aborted && written.length < changes.length;
-  return { written, backups: backups.finish(written), isInterrupted };
+  const { runId, recordingError } = backups;
+  return { written, backups: await backups.finish(written), isInterrupted, runId, recordingError };
 }
 
 function createRetryLaterError(message: string): CliError {
@@ -107,8 +115,8 @@ class ChangeWriter {
 
     const provider = this.providers.getWritable(group.place);
     try {
-      await this.backups.backUpOnce(provider);
       const plannedByCompleted = await this.fillInAllPendingValues(pendingChanges);
+      await this.backups.backUp(provider, plannedByCompleted);
       for (const batch of splitBeforeRechecks([...plannedByCompleted.keys()])) {
         if (this.#failedProviders.has(group.place) || this.runtime.signal.aborted) return;
         await this.requireStillSafe(batch[0]);

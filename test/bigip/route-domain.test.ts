@@ -1,11 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { RollbackRecord } from '../../src/core/model/backup.ts';
 import type { BigIpOptions, BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import type { CliResult } from '../support/cli/process.ts';
+import { extractRollbackArgs, listBackupFilesOfRun } from '../support/cli/rollback-command.ts';
 
 const startSimulator = useBigipSimulators();
 
@@ -39,12 +38,6 @@ async function startStandalone() {
   return { device, site: createSite([device]) };
 }
 
-/** Returns the arguments of the `restore` command that a run printed. */
-function findRollbackArgs({ stdout }: CliResult): string[] {
-  const [, args = ''] = /To roll back, run:\n {2}flannel-bigip (.*?)(?: &&|\n)/.exec(stdout) ?? [];
-  return args.split(' ');
-}
-
 describe('a tunnel in a route domain', () => {
   it('is added to the VLAN list by apply, and taken out by remove', async () => {
     const { device, site } = await startStandalone();
@@ -70,7 +63,7 @@ describe('a tunnel in a route domain', () => {
     const applied = await site.run(APPLY);
     expect(readVlans(device)).toEqual([UNDERLAY, '/Common/dmz', TUNNEL]);
 
-    const restore = [...findRollbackArgs(applied), ...CONFIRM];
+    const restore = [...extractRollbackArgs(applied), ...CONFIRM];
     expect(await site.run(restore)).toEndWith(0, { stdout: ['- 1 VLAN list entry'] });
     expect(readVlans(device)).toEqual([UNDERLAY, '/Common/dmz']);
     expect(await site.run(restore)).toEndWith(0, { stdout: ['No changes'] });
@@ -126,7 +119,7 @@ describe('a tunnel in a route domain', () => {
 
     const replaced = await site.run(['apply', '--replace', ...CONFIRM]);
     expect(replaced).toEndWith(0);
-    expect(await site.run([...findRollbackArgs(replaced), ...CONFIRM])).toEndWith(0);
+    expect(await site.run([...extractRollbackArgs(replaced), ...CONFIRM])).toEndWith(0);
     expect(device.list('net/tunnels/tunnel')).toContainEqual({ ...tunnel, key: 7 });
     expect([readVlans(device), hasSelfIpOnTunnel(device)]).toEqual([[UNDERLAY, TUNNEL], true]);
   });
@@ -137,14 +130,14 @@ describe('a tunnel in a route domain', () => {
   ])('is restored from a backup of remove that %s', async (_, omittedKinds: string[]) => {
     const { device, site } = await startStandalone();
     await site.run(APPLY);
-    const restore = findRollbackArgs(await site.run(['remove', 'bigip-1', ...CONFIRM]));
-    const name = restore.find((arg) => arg.endsWith('bigip-1.json')) ?? '';
-    const file = path.join(site.folder, 'state/flannel-bigip/backups', name);
+    const restore = extractRollbackArgs(await site.run(['remove', 'bigip-1', ...CONFIRM]));
+    const files = listBackupFilesOfRun(site.folder, restore);
+    const file = files.find((name) => name.endsWith('bigip-1.json')) ?? '';
     const backup: RollbackRecord = JSON.parse(readFileSync(file, 'utf8'));
     const objects = backup.objects.filter(({ target = '' }) => !omittedKinds.includes(target));
     writeFileSync(file, JSON.stringify({ ...backup, objects }));
 
-    expect(await site.run([...restore, ...CONFIRM])).toEndWith(0);
+    expect(await site.run(['restore', ...files, ...CONFIRM])).toEndWith(0);
     expect([readVlans(device), hasSelfIpOnTunnel(device)]).toEqual([[UNDERLAY, TUNNEL], true]);
   });
 
@@ -203,7 +196,7 @@ describe('an HA pair in a route domain', () => {
     ]);
     expect(await site.run(['diff'])).toEndWith(0, { stdout: ['No changes'] });
 
-    expect(await site.run([...findRollbackArgs(applied), ...CONFIRM])).toEndWith(0);
+    expect(await site.run([...extractRollbackArgs(applied), ...CONFIRM])).toEndWith(0);
     expect(writes).toEqual([
       'standby DELETE self',
       'active DELETE self',

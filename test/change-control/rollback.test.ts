@@ -11,6 +11,7 @@ import {
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { readBigipLeaseValue } from '../support/bigip/vxlan-site.ts';
+import { extractRollbackArgs, listBackupFilesOfRun } from '../support/cli/rollback-command.ts';
 
 const device = useBigipSimulators();
 const MANUAL_ROUTE = {
@@ -30,6 +31,9 @@ async function pair() {
   const peerOptions = { hostname: b, peer: a, underlay: '10.1.10.246/24' };
   return [active, await device({ ...peerOptions, failoverState: 'standby' })];
 }
+
+const listTunnels = (bigip: BigIpSimulator) =>
+  bigip.list('net/tunnels/tunnel').map(({ name }) => name);
 
 const listFolders = (bigip: BigIpSimulator) =>
   bigip.list('sys/folder').map(({ fullPath }) => fullPath);
@@ -78,6 +82,10 @@ it('keeps a folder that contains a newer route, and is idempotent', async () => 
   expect(await site.run(confirmed)).toEndWith(0, { stdout: ['No changes'] });
   await units[1]?.stop();
   expect(await site.run(confirmed)).toEndWith(1, {
+    stderr: ['Run the command again when bigip-2 can be read.'],
+  });
+  const files = listBackupFilesOfRun(site.folder, rollbackArgs);
+  expect(await site.run(['restore', ...files, '--confirm', 'site-a'])).toEndWith(1, {
     stderr: ['To roll back without bigip-2, omit the corresponding backup file.'],
   });
 });
@@ -99,7 +107,11 @@ it('writes the MAC of a recreated tunnel to the lease', async () => {
   const deviceRollback = await runForRollbackArgs('remove', 'bigip-1', '--only', 'bigip-1');
   await runForRollbackArgs(...deviceRollback);
   expect(macs()).toEqual([TUNNEL_MACS[2], TUNNEL_MACS[2]]);
-  expect(await site.run([...deviceRollback, '--yes'])).toEndWith(0, { stdout: ['No changes'] });
+  for (const rollback of [deviceRollback, fullRollback]) {
+    expect(await site.run([...rollback, '--yes'])).toEndWith(0, {
+      stdout: ['Nothing is left to roll back.'],
+    });
+  }
   const withoutEtcd = [...deviceRollback, '--yes', '--endpoints', 'http://127.0.0.1:1'];
   expect(await site.run(withoutEtcd)).toEndWith(1, {
     stderr: ['Run the command again when etcd can be read.'],
@@ -108,6 +120,63 @@ it('writes the MAC of a recreated tunnel to the lease', async () => {
   expect(await site.run(withoutEtcd)).toEndWith(1, { stderr: ['Cannot connect to etcd'] });
   expect(bigip.list('net/tunnels/vxlan').map(({ name }) => name)).not.toContain('fl-vxlan');
 });
+
+it('removes the tunnel and the lease of a first apply, and keeps the lease while the BIG-IP is skipped', async () => {
+  const bigip = await device();
+  const site = new BigIpSite([bigip]);
+  const confirmed = [
+    ...extractRollbackArgs(await site.run(['apply', '--yes'])),
+    '--confirm',
+    'site-a',
+  ];
+
+  const env = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
+  expect(await site.run(confirmed, { env })).toEndWith(1, {
+    stderr: ['The run changed bigip-1, which this command cannot read'],
+  });
+  expect(readBigipLeaseValue(site)).toContain(TUNNEL_MACS[0]);
+
+  expect(await site.run(confirmed)).toEndWith(0);
+  expect(readBigipLeaseValue(site)).toBeNull();
+  expect(listTunnels(bigip)).not.toContain('fl-tunnel');
+});
+
+it('asks for the path of a piped site file if the rollback needs a BIG-IP', async () => {
+  const bigip = await device();
+  const site = new BigIpSite([bigip]);
+  const input = readFileSync(`${site.folder}/flannel-bigip.yaml`, 'utf8');
+  const applied = await site.run(['apply', '-f', '-', '--yes'], { input });
+  expect(extractRollbackArgs(applied).slice(2)).toEqual(['--file', 'SITE_FILE']);
+  expect(applied.stdout).toContain('Replace SITE_FILE with the path of the site file');
+});
+
+it.each(['tunnels/tunnel', 'net/self', 'sys/config'])(
+  'rolls back a first apply together with the run that was killed at its write to %s',
+  async (urlPart) => {
+    const bigip = await device();
+    const site = new BigIpSite([bigip]);
+    const firstRun = site.start(['apply', '--yes']);
+    bigip.before(async ({ method, path }) => {
+      if (method !== 'POST' || !path.includes(urlPart)) return;
+      bigip.fail({ method, path, answer: 'reset' });
+      firstRun.child.kill('SIGKILL');
+      await firstRun.result;
+    });
+    expect((await firstRun.result).signal).toBe('SIGKILL');
+    bigip.before(null);
+
+    const secondRun = await site.run(['apply', '--yes']);
+    expect(secondRun).toEndWith(0, { stdout: ['continued earlier work that was interrupted'] });
+    const confirmed = [...extractRollbackArgs(secondRun), '--confirm', 'site-a'];
+    expect(await site.run(confirmed)).toEndWith(0);
+    expect(readBigipLeaseValue(site)).toBeNull();
+    expect(listTunnels(bigip)).not.toContain('fl-tunnel');
+    expect(bigip.list('net/tunnels/vxlan').map(({ name }) => name)).not.toContain('fl-vxlan');
+
+    // The same writes again are a new run, and not the continuation of the killed one.
+    expect(extractRollbackArgs(await site.run(['apply', '--yes']))).toHaveLength(2);
+  },
+);
 
 it('does not roll back a route that was changed after the backup', async () => {
   const bigip = await device();
@@ -122,7 +191,7 @@ it('does not roll back a route that was changed after the backup', async () => {
   });
   const repeated = await site.run([...rollbackArgs, '--confirm', 'site-a']);
   expect(repeated).toEndWith(0, { stdout: ['The rollback is incomplete'] });
-  expect(repeated.stdout).not.toContain('matches the backup');
+  expect(repeated.stdout).not.toContain('Nothing is left');
   expect(listRoutes(bigip).toSorted()).toEqual([
     `/Common/${name} 10.1.10.99`,
     '/Common/mine 10.1.10.151',
@@ -150,14 +219,15 @@ it('accepts an original route with an MTU that the backup does not record', asyn
   bigip.put('net/route', { ...MANUAL_ROUTE, mtu: 1400 });
 
   expect(await site.run(confirmed)).toEndWith(0, {
-    stdout: ['The live state matches the backup.'],
+    stdout: ['Nothing is left to roll back.'],
   });
   expect(bigip.list('net/route')).toMatchObject([{ name: 'mine', mtu: 1400 }]);
 });
 
 it('does not report one unit of an HA pair as in sync if its rollback is held back', async () => {
   const { site, rollbackArgs } = await applied(await pair());
-  const oneUnit = [...rollbackArgs.slice(0, 2), '--confirm', 'site-a'];
+  const [file = ''] = listBackupFilesOfRun(site.folder, rollbackArgs);
+  const oneUnit = ['restore', file, '--confirm', 'site-a'];
   await site.run(oneUnit);
 
   const json = await site.run([...oneUnit, '-o', 'json']);
@@ -169,9 +239,8 @@ it('does not report one unit of an HA pair as in sync if its rollback is held ba
 it('rejects a backup of another BIG-IP', async () => {
   const { site, rollbackArgs } = await applied([await device()]);
   const otherSite = new BigIpSite([await device()]);
-  const [command = '', file] = rollbackArgs;
-  const backupPath = `${site.folder}/state/flannel-bigip/backups/${file}`;
-  expect(await otherSite.run([command, backupPath, '--yes'])).toEndWith(1, {
+  const backupDir = ['--backup-dir', `${site.folder}/state/flannel-bigip/backups`];
+  expect(await otherSite.run([...rollbackArgs, ...backupDir, '--yes'])).toEndWith(1, {
     stderr: ['The backup of bigip-1 is from https://', 'pass --other-cluster'],
   });
 });
@@ -179,11 +248,6 @@ it('rejects a backup of another BIG-IP', async () => {
 function renameSite({ folder }: BigIpSite, name: string): void {
   const file = `${folder}/flannel-bigip.yaml`;
   writeFileSync(file, readFileSync(file, 'utf8').replace(/^name: .*/m, `name: ${name}`));
-}
-
-function extractRollbackArgs({ stdout }: { readonly stdout: string }): string[] {
-  const [, words = ''] = /To roll back, run:\n {2}flannel-bigip (.*)/.exec(stdout) ?? [];
-  return words.split(' ');
 }
 
 it('restores the backup of another site on the same BIG-IP only with --other-cluster', async () => {

@@ -196,7 +196,8 @@ describe.each([
     expect(afterRefusal).toEqual(before);
     expect(await source.all()).toEqual(FOREIGN);
     expect(await target.all()).toEqual(ALL_KEYS);
-    expect(readdirSync(path.join(folder, 'state/flannel-bigip/backups'))).toHaveLength(1);
+    // One file records the migration, and one backs up the retired store.
+    expect(readdirSync(path.join(folder, 'state/flannel-bigip/backups'))).toHaveLength(2);
     // etcd 3.6 does not start while a folder is left in the v2 store.
     const folders = await (await fetch(`${etcd.endpoints[0]}/v2/keys${ETCD_PREFIX}`)).json();
     if (from === 'v2') expect(folders).toMatchObject({ message: 'Key not found' });

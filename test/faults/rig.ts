@@ -10,7 +10,7 @@ import type { Etcd } from '../support/etcd/server.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { ETCD_PREFIX } from '../support/sites.ts';
 import { checkBackups, checkConverged, checkStopped } from './checks.ts';
-import { type Api, type Scenario, SITE_FILE, type Stores } from './scenarios.ts';
+import { type Api, FIRST_RUN, type Scenario, SITE_FILE, type Stores } from './scenarios.ts';
 
 /** Short, so that thousands of writes end; longer than what etcd needs to deliver an event. */
 const PACE = ['--settle', '20ms'];
@@ -27,9 +27,12 @@ export interface Stage {
 /** Puts the stores into the state before the scenario. */
 export async function stage(etcd: Etcd, { first, before }: Scenario): Promise<Stage> {
   const folder = temporaryFolder({ 'flannel-bigip.yaml': SITE_FILE });
+  let firstOutput = '';
+  const fillInRun = (arg: string): string =>
+    arg === FIRST_RUN ? JSON.parse(firstOutput).run : arg;
   const stageArgs = (args: readonly string[], endpoints: readonly string[]) => {
     const writes = !['diff', 'backup'].includes(args[0] ?? '');
-    return [...args, '--endpoints', endpoints.join(','), ...(writes ? PACE : [])];
+    return [...args.map(fillInRun), '--endpoints', endpoints.join(','), ...(writes ? PACE : [])];
   };
   const staged: Stage = {
     folder,
@@ -39,7 +42,7 @@ export async function stage(etcd: Etcd, { first, before }: Scenario): Promise<St
   };
   if (first?.stores) {
     await fillBoth(etcd, first.stores);
-    await staged.run(first.args);
+    firstOutput = (await staged.run(first.args)).stdout;
   }
   await fillBoth(etcd, before);
   if (first && !first.stores) await staged.run(first.args);

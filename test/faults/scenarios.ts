@@ -27,6 +27,9 @@ export interface Scenario {
   readonly first?: { readonly args: readonly string[]; readonly stores?: Stores };
 }
 
+/** In the arguments of a scenario, this stands for the ID of the run of `first`. */
+export const FIRST_RUN = '<run>';
+
 /** The site file that every scenario has in its folder. */
 export const SITE_FILE = HA_PAIR_SITE_YAML;
 
@@ -67,6 +70,10 @@ const DRIFTED_KEYS: Keyspace = {
   ),
   [subnet(100)]: bigipLease(247, '2e:db:98'),
   [subnet(101)]: bigipLease(248, '2e:db:99'),
+};
+const WITHOUT_BIGIPS: Keyspace = {
+  ...FOREIGN,
+  [CONFIG]: permanent('{ "Network": "10.244.0.0/16", "Backend": { "Type": "vxlan" } }'),
 };
 const SURPLUS_LEASE = { [subnet(102)]: bigipLease(249, '2e:db:4e') };
 
@@ -123,6 +130,23 @@ export function scenarios(api: Api): readonly Scenario[] {
       args: ['restore', 'kept.json', '--include-nodes', '--yes', ...apiArgs],
       before: stores({ ...OTHER_API_KEYS, ...pickKeys(DRIFTED_KEYS, CONFIG, subnet(100)) }),
       after: stores(DESIRED_KEYS),
+    },
+    {
+      name: 'restore RUN of a first apply',
+      first: { args: ['apply', '--yes', '-o', 'json', ...apiArgs], stores: stores(WITHOUT_BIGIPS) },
+      args: ['restore', FIRST_RUN, '--yes', ...apiArgs],
+      before: stores(DESIRED_KEYS),
+      after: stores(WITHOUT_BIGIPS),
+    },
+    {
+      name: 'restore RUN of apply --prune',
+      first: {
+        args: ['apply', '--prune', '--confirm', 'site-a', '-o', 'json', ...apiArgs],
+        stores: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
+      },
+      args: ['restore', FIRST_RUN, '--yes', ...apiArgs],
+      before: stores(DESIRED_KEYS),
+      after: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
     },
     {
       name: `migrate --from ${otherApi} --to ${api}`,

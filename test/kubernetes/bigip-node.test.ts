@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { allocatePodCidrs } from '../support/kubernetes/controller-manager.ts';
@@ -142,12 +143,43 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     const site = createSite('    subnet: 10.244.99.0/24\n');
     await site.run(['apply', '--yes']);
     api.store.remove('bigip-1');
-    const { stdout } = await site.run(['apply', '--yes']);
-    expect(stdout).toContain('To roll back, run:\n  flannel-bigip remove bigip-1 --only nodes\n');
-    const removal = ['remove', 'bigip-1', '--only', 'nodes', '--yes'];
-    expect((await site.run(removal)).stdout).not.toContain('To roll back');
+    const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));
+    const restored = await site.run([...rollback, '--yes']);
+    expect(restored).toEndWith(0, { stdout: ['[bigip-lease-removed]'] });
+    expect(restored.stdout).not.toContain('To roll back');
     expect(nodeOfBigip()).toBeUndefined();
     expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
+  });
+
+  it('loses its Node, tunnel, self IP and routes when its first apply is rolled back', async () => {
+    const site = createSite('    cis: false\n');
+    const confirmed = [
+      ...extractRollbackArgs(await site.run(['apply', '--yes'])),
+      '--confirm',
+      'site-b',
+    ];
+    expect(await site.run(confirmed)).toEndWith(0);
+    expect([nodeOfBigip(), selfIps(), bigip.list('net/route')]).toEqual([undefined, [], []]);
+    expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).not.toContain('fl-tunnel');
+    expect(await site.run(confirmed)).toEndWith(0, { stdout: ['Nothing is left to roll back.'] });
+  });
+
+  it('keeps a Node that replaced another one when that run is rolled back', async () => {
+    const site = createSite('    subnet: 10.244.99.0/24\n');
+    await site.run(['apply', '--yes']);
+    const file = path.join(site.folder, 'flannel-bigip.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace('10.244.99.0', '10.244.98.0'));
+    const { run } = JSON.parse(
+      (await site.run(['apply', '--confirm', 'site-b', '-o', 'json'])).stdout,
+    );
+
+    expect(await site.run(['restore', run, '--confirm', 'site-b'])).toEndWith(0, {
+      stdout: [
+        'The placeholder Node bigip-1 was deleted or replaced',
+        'The rollback is incomplete',
+      ],
+    });
+    expect(nodeOfBigip()).toMatchObject({ spec: { podCIDR: '10.244.98.0/24' } });
   });
 
   it("has its tunnel's MAC in its Node after a tunnel replacement is rolled back", async () => {
@@ -163,7 +195,9 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
       'flannel.alpha.coreos.com/public-ip': '10.1.10.245',
       'flannel.alpha.coreos.com/backend-data': `{"VtepMAC":"${bigip.macOf('/Common/fl-tunnel')}"}`,
     });
-    expect(await site.run(rollbackCommand.split(' '))).toEndWith(0, { stdout: ['No changes.'] });
+    expect(await site.run(rollbackCommand.split(' '))).toEndWith(0, {
+      stdout: ['Nothing is left to roll back.'],
+    });
   });
 
   it('names the missing RBAC manifest if the account can only read Nodes', async () => {

@@ -1,9 +1,15 @@
-import { selectRollbackProviders } from '../../core/plan/restore.ts';
+import { type RestoreRequest, selectRollbackProviders } from '../../core/plan/restore.ts';
 import type { Site } from '../../core/site/site.ts';
 import { createNoManagementUrlError, requireValidBigipNames } from '../../engine/connect/bigips.ts';
-import { openSiteProviders, resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
+import {
+  type ConnectionFlags,
+  openSiteProviders,
+  resolveEtcdAccess,
+} from '../../engine/connect/providers.ts';
 import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
-import { loadOptionalSite, loadSite } from '../../engine/connect/site-file.ts';
+import { type LoadedSite, loadOptionalSite, loadSite } from '../../engine/connect/site-file.ts';
+import { NO_PROVIDERS, openForWriting, type ProviderAccess } from '../../engine/providers.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
   CONNECTION_OPTIONS,
@@ -11,9 +17,11 @@ import {
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
 } from '../../io/command-line/options.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
-import { restoreEtcd, rollBackSite } from './job.ts';
-import { readRestoreFiles } from './restore-files.ts';
+import { restoreBackups } from './job.ts';
+import { readBackupsToRestore } from './restore-files.ts';
 
 export const restoreCommand = defineCommand({
   usage: 'restore <backup> [more..]',
@@ -22,12 +30,12 @@ export const restoreCommand = defineCommand({
     backup: {
       type: 'string',
       demandOption: true,
-      describe: 'Backup file, or a name from backup list',
+      describe: 'ID of a run or name of a file from backup list, or the path of a backup file',
     },
     more: {
       type: 'string',
       array: true,
-      describe: 'Additional backup files from the same apply',
+      describe: 'More runs, or more backup files',
     },
   },
   options: {
@@ -35,7 +43,7 @@ export const restoreCommand = defineCommand({
     ...WRITE_OPTIONS,
     'include-nodes': {
       type: 'boolean',
-      describe: 'Also restore missing node leases, with a TTL of one day',
+      describe: 'With a backup file, also restore missing node leases, with a TTL of one day',
     },
     'other-cluster': {
       type: 'boolean',
@@ -50,6 +58,10 @@ export const restoreCommand = defineCommand({
   },
   examples: [
     [
+      'flannel-bigip restore 9f3c21ab',
+      'Roll back the changes of one run, and leave later changes alone',
+    ],
+    [
       'flannel-bigip restore before-upgrade.json',
       'Show the changes, ask for confirmation, and restore the backup',
     ],
@@ -57,21 +69,27 @@ export const restoreCommand = defineCommand({
   ],
   async run(flags, { runtime, formatCommand }) {
     const names = [flags.backup, ...(flags.more ?? [])];
-    const { backup, objects } = await readRestoreFiles(names, flags.backupDir, runtime);
+    const backups = await readBackupsToRestore(names, flags.backupDir, { runtime, formatCommand });
     const { includeNodes = false, otherCluster = false, save = false } = flags;
-    const request = { backup, objects, includeNodes, otherCluster, save };
+    const request = { ...backups, includeNodes, otherCluster, save };
 
+    const needsSite = request.objects.some(({ place }) => place !== 'nodes');
+    const loaded = await (needsSite ? loadSite : loadOptionalSite)(flags, runtime);
+    const access = await openRestoreProviders(request, flags, loaded, runtime);
     const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     const context = { runtime, options: flags, formatCommand, qualifyAdvice };
+    return restoreBackups(request, loaded?.site ?? null, access, context);
+  },
+});
 
-    if (objects.length === 0) {
-      const loaded = await loadOptionalSite(flags, runtime);
-      const access = await resolveEtcdAccess(flags, loaded, runtime, { apiIfEmpty: backup?.api });
-      return restoreEtcd(request, loaded?.site ?? null, access, context);
-    }
-
-    const loaded = await loadSite(flags, runtime);
-    const { providers, byFile } = selectRollbackProviders(request, loaded.site);
+async function openRestoreProviders(
+  request: RestoreRequest,
+  flags: ConnectionFlags,
+  loaded: LoadedSite | null,
+  runtime: Runtime,
+): Promise<ProviderAccess> {
+  const { providers, byFile } = selectRollbackProviders(request, loaded?.site ?? null);
+  if (loaded !== null && request.objects.length > 0) {
     requireManagementUrls(providers, loaded.site);
     const isSelected = (providerName: string) => providers.has(providerName);
     const overrides = providers.has('nodes') ? ({ nodesRole: 'write' } as const) : {};
@@ -79,9 +97,21 @@ export const restoreCommand = defineCommand({
       ...overrides,
       mayRestoreTunnel: true,
     });
-    return rollBackSite(request, loaded.site, { ...access, selectedByBackupFile: byFile }, context);
-  },
-});
+    return { ...access, selectedByBackupFile: byFile };
+  }
+
+  const [etcdBackup] = request.etcdBackups;
+  const etcdAccess =
+    etcdBackup && (await resolveEtcdAccess(flags, loaded, runtime, { apiIfEmpty: etcdBackup.api }));
+  return {
+    ...NO_PROVIDERS,
+    ...(etcdAccess && { etcd: openForWriting(new EtcdProvider(etcdAccess)) }),
+    ...(providers.has('nodes') && {
+      nodes: openForWriting(openClusterWithoutSite(flags, runtime)),
+    }),
+    selectedByBackupFile: byFile,
+  };
+}
 
 /**
  * Checks that every BIG-IP to be rolled back is in the site file and has a management URL.

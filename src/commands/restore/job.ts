@@ -2,8 +2,7 @@ import type { ExitCode } from '../../core/model/errors.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/bigip/rollback/findings.ts';
 import type { SaveOptions } from '../../core/plan/bigip/rollback/saving.ts';
 import {
-  planEtcdBackupRestore,
-  planSiteRollback,
+  planRestore,
   type RestoreRequest,
   selectRollbackProviders,
 } from '../../core/plan/restore.ts';
@@ -15,51 +14,36 @@ import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
-import { withEtcd } from '../../engine/with-etcd.ts';
-import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 
-export function restoreEtcd(
-  request: RestoreRequest,
-  site: Site | null,
-  access: EtcdProviderOptions,
-  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
-): Promise<ExitCode> {
-  const job: Job = {
-    siteName: site?.name ?? null,
-    summaryVerb: 'Restored',
-    commandName: 'restore',
-    formatCommand,
-    noChangesMessage: request.includeNodes
-      ? 'The network config and the leases match the backup.'
-      : 'The network config and the reservations match the backup.',
-    plan: (observed) => qualifyAdvice(planEtcdBackupRestore(request, observed)),
-  };
-  return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
-}
-
-/** Rolls back an `apply` on BIG-IPs and Nodes, and also in etcd if the request has an etcd backup. */
-export function rollBackSite(
+/** Rolls back runs, or restores backup files, on the providers that the backups concern. */
+export function restoreBackups(
   request: RestoreRequest & Pick<SaveOptions, 'save'>,
-  site: Site,
+  site: Site | null,
   access: ProviderAccess,
   { runtime, options, formatCommand, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
   const job: Job = {
-    siteName: site.name,
+    siteName: site?.name ?? null,
     summaryVerb: 'Restored',
     commandName: 'restore',
     formatCommand,
-    noChangesMessage: 'The live state matches the backup.',
+    noChangesMessage: describeRestoredState(request),
     coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
     describeShortfall: ({ findings }) =>
       findings.some(isIncompleteRollbackFinding)
         ? 'The rollback is incomplete. The warnings above list what remains.'
         : null,
     plan(observed) {
-      const plan = planSiteRollback({ ...request, trackedBigips }, site, observed);
+      const plan = planRestore({ ...request, trackedBigips }, site, observed);
       return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
     },
   };
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
+}
+
+function describeRestoredState({ isRunRollback, objects, includeNodes }: RestoreRequest): string {
+  if (isRunRollback) return 'Nothing is left to roll back.';
+  if (objects.length > 0) return 'The live state matches the backup.';
+  return `The network config and the ${includeNodes ? 'leases' : 'reservations'} match the backup.`;
 }

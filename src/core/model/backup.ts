@@ -1,6 +1,6 @@
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
-import type { Change } from './change.ts';
+import { type Change, isDeviceChange, isEtcdChange } from './change.ts';
 
 /**
  * The backup of one changed object. Files written by release 0.3 or earlier have only `object` and `before`, and
@@ -29,6 +29,11 @@ export interface BackupOrigin {
 export interface RecordedOrigin extends BackupOrigin {
   /** An ID that all backups of one run share. */
   readonly run: string;
+  /**
+   * The writes that the run planned, on any system, and is not known to have made. Empty once the run has finished. Absent in
+   * backups of release 0.9 and earlier, and in those of the `backup` command.
+   */
+  readonly pending?: string[];
 }
 
 /** A backup that records what a command changed on a BIG-IP or in Nodes, so that `restore` can roll it back. */
@@ -60,9 +65,8 @@ export function buildRollbackRecord(
   changes: readonly Change[],
   createdAt: Date,
 ): RollbackRecord | null {
-  // A change cannot be recorded if its addresses depend on a subnet that Kubernetes has not allocated yet.
-  const recordable = changes.filter((change) => !(change.kind === 'device' && change.awaitsSubnet));
-  if (recordable.length === 0) return null;
+  const objects = listRollbackEntries(changes);
+  if (objects.length === 0) return null;
 
   return {
     apiVersion: 'flannel-bigip/v1',
@@ -70,18 +74,53 @@ export function buildRollbackRecord(
     createdAt: createdAt.toISOString(),
     place: provider.name,
     at: provider.at,
-    objects: recordable.map((change) => ({
+    objects,
+  };
+}
+
+/** Returns a backup that records `changes` as the writes of its run. */
+export function recordChanges(backup: Backup, changes: readonly Change[]): Backup {
+  if (backup.kind !== 'Backup') return { ...backup, objects: listRollbackEntries(changes) };
+  return {
+    ...backup,
+    changes: changes.filter(isEtcdChange).map(({ object, value, ttl }) => ({
+      key: object,
+      value,
+      expires: ttl !== null,
+    })),
+  };
+}
+
+function listRollbackEntries(changes: readonly Change[]): RollbackEntry[] {
+  // A change cannot be recorded if its addresses depend on a subnet that Kubernetes has not allocated yet.
+  return changes
+    .filter((change) => !(change.kind === 'device' && change.awaitsSubnet))
+    .filter((change) => !isDeviceChange(change, 'saved-config'))
+    .map((change) => ({
       object: change.object,
       target: getTargetKind(change),
       before: change.before,
       after: change.after,
-    })),
-  };
+    }));
 }
 
 function getTargetKind(change: Change): NonNullable<RollbackEntry['target']> {
   if (change.kind === 'device') return change.target;
   return change.action === 'update' ? 'annotations' : 'node';
+}
+
+/** Sorts backups from oldest to newest. */
+export function sortBackupsByAge<B extends Backup>(backups: readonly B[]): B[] {
+  return backups.toSorted((a, b) => (a.createdAt < b.createdAt ? -1 : 1));
+}
+
+/** Lists the recorded changes of one BIG-IP or of the Nodes, oldest first. */
+export function listRecordedEntries(
+  records: readonly RollbackRecord[],
+  providerName: string,
+): RollbackEntry[] {
+  const ownRecords = records.filter(({ place }) => place === providerName);
+  return sortBackupsByAge(ownRecords).flatMap(({ objects }) => objects);
 }
 
 /** The location of a backup file that a command wrote before it changed a provider's objects. */

@@ -74,6 +74,15 @@ export function isDeviceChange(change: Change, target: ResourceKind): change is 
   return change.kind === 'device' && change.target === target;
 }
 
+export function isEtcdChange(change: Change): change is EtcdChange {
+  return change.kind === 'config' || change.kind === 'lease';
+}
+
+/** Returns whether a change deletes the placeholder Node of a BIG-IP. */
+export function isNodeDeletion({ kind, action }: Change): boolean {
+  return kind === 'node' && action === 'delete';
+}
+
 /** Returns a key that is equal for the same change in two plans. The key omits revisions and TTLs, which vary between reads. */
 export function identifyWrite({ place, kind, action, object, before, after }: Change): string {
   return JSON.stringify([place, kind, action, object, before, after]);

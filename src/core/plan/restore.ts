@@ -7,23 +7,41 @@ import {
   type StoredKey,
 } from '../flannel/snapshot.ts';
 import { getLeaseProviderName } from '../leases/leases.ts';
-import type { RollbackRecord } from '../model/backup.ts';
-import { EMPTY_PLAN, mergePlans, type Plan } from '../model/change.ts';
+import { type RollbackRecord, sortBackupsByAge } from '../model/backup.ts';
+import {
+  EMPTY_PLAN,
+  isEtcdChange,
+  isNodeDeletion,
+  mergePlans,
+  type Plan,
+} from '../model/change.ts';
 import { CliError } from '../model/errors.ts';
+import { type Finding, liveError } from '../model/finding.ts';
 import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { assertSameSite } from './bigip/rollback/backup-owner.ts';
-import { inferResourceKind } from './bigip/rollback/rollback.ts';
+import {
+  listBigipsWithTunnelChange,
+  listMacsOfChangedTunnels,
+} from './bigip/rollback/changed-tunnels.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/rollback/saving.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { alignLeasesWithTunnelMacs } from './etcd/macs.ts';
 import { planEtcdRestore } from './etcd/restore.ts';
-import { planObjectRollback } from './rollback.ts';
+import { planEtcdRunRollback } from './etcd/run-rollback.ts';
+import { checkRemovedBigipLeases } from './lease-warnings.ts';
+import { planAnnotationRollback, planBigipNodeRollback } from './nodes/node-rollback.ts';
+import { planObjectRollback, warnIfStillDeclared } from './rollback.ts';
 
-/** The backup files and flags of a `restore` command. */
+/** The backups and flags of a `restore` command. */
 export interface RestoreRequest {
-  /** The backup of etcd, if the command names one. */
-  readonly backup: BackupDocument | undefined;
+  /**
+   * True if the command names runs, and reverts only what those runs changed. False if it names files, and restores the whole
+   * backup of etcd.
+   */
+  readonly isRunRollback: boolean;
+  /** The backups of etcd. A command that names files has at most one. */
+  readonly etcdBackups: readonly BackupDocument[];
   /** The previous state of objects on BIG-IPs and Nodes. */
   readonly objects: readonly RollbackRecord[];
   /** True if the leases of nodes are restored too. */
@@ -32,63 +50,98 @@ export interface RestoreRequest {
   readonly otherCluster: boolean;
 }
 
-export function planEtcdBackupRestore(
-  { backup, includeNodes, otherCluster }: RestoreRequest,
-  observed: ObservedState,
-): Plan {
-  if (backup === undefined) return EMPTY_PLAN;
-  const { keys } = unwrapReadResult(observed.etcd);
-  if (!otherCluster) assertSameEtcdClusterAndPrefix(backup, keys.snapshot);
-  return planEtcdRestore(decodeEtcdBackup(backup, keys.snapshot.prefix), keys, includeNodes);
-}
-
 /**
  * Selects the providers that a rollback connects to.
  *
  * @returns all of those providers, and in `byFile` those that the user can exclude by omitting their backup file
  */
 export function selectRollbackProviders(
-  { backup, objects }: RestoreRequest,
-  site: Site,
+  { isRunRollback, etcdBackups, objects }: RestoreRequest,
+  site: Site | null,
 ): { providers: Set<string>; byFile: Set<string> } {
-  const byFile = new Set([...objects.map(({ place }) => place), ...(backup ? ['etcd'] : [])]);
+  const byFile = new Set([...objects.map(({ place }) => place), ...etcdBackups.map(() => 'etcd')]);
   const providers = new Set(byFile);
   // A recreated tunnel has a new MAC address, which must be written to its lease.
   if (listBigipsWithTunnelChange(objects).length > 0) {
     providers.add(getLeaseProviderName(site));
     byFile.delete(getLeaseProviderName(site));
   }
-  return { providers, byFile };
+  return { providers, byFile: isRunRollback ? new Set() : byFile };
 }
 
-/** Plans the rollback of BIG-IPs and Nodes together with the restore of etcd. */
-export function planSiteRollback(
+/**
+ * Plans the rollback of BIG-IPs, Nodes and etcd.
+ *
+ * @param site null if there is no site file, which only the rollback of a BIG-IP needs
+ */
+export function planRestore(
   request: RestoreRequest & SaveOptions,
-  site: Site,
+  site: Site | null,
   observed: ObservedState,
 ): Plan {
-  const { objects, otherCluster } = request;
+  const { objects, otherCluster, isRunRollback } = request;
   if (!otherCluster) {
-    assertSameSite(objects, site.name, observed);
+    if (site !== null) assertSameSite(objects, site.name, observed);
     assertBackupsFromSameAddresses(objects, observed);
   }
-  const rollback = planObjectRollback(objects, site, observed);
+  const rollback =
+    site === null
+      ? planAnnotationRollback(objects, observed)
+      : planObjectRollback(objects, site, observed);
+  const checkSiteFile = (plan: Plan) => (site ? warnIfStillDeclared(plan, site, observed) : plan);
   const plan = mergePlans([
-    rollback,
+    isRunRollback ? rollback : checkSiteFile(rollback),
     planConfigSaveOnUnchangedBigips(rollback, observed, request),
-    planEtcdBackupRestore(request, observed),
+    planEtcdBackups(request, observed),
+    planBigipNodeRollback(objects, observed, isRunRollback),
   ]);
 
   const leaseResult = observed[getLeaseProviderName(site)];
   // If the lease cannot be updated, nodes would keep sending to the MAC of the old tunnel.
   if (leaseResult.state === 'failed' && includesTunnelCreation(plan)) throw leaseResult.why;
-  return alignLeasesWithTunnelMacs(plan, listBigipsWithTunnelChange(objects), observed);
+  const tunnelBigips = listBigipsWithTunnelChange(objects);
+  const alignedPlan = alignLeasesWithTunnelMacs(plan, tunnelBigips, observed);
+  if (!isRunRollback) return alignedPlan;
+
+  // A lease must stay as it is until the tunnel that it announces has been rolled back, and so must the range that excludes it.
+  const changes = alignedPlan.changes.map((change) =>
+    isEtcdChange(change) || isNodeDeletion(change) ? { ...change, needs: tunnelBigips } : change,
+  );
+  const findings = [
+    ...alignedPlan.findings,
+    ...checkRemovedBigipLeases(changes, observed, site),
+    ...objects.flatMap(({ place }) => requireReadProvider(place, observed)),
+  ];
+  return checkSiteFile({ ...alignedPlan, changes, findings });
 }
 
-function listBigipsWithTunnelChange(records: readonly RollbackRecord[]): string[] {
-  return records
-    .filter(({ objects }) => objects.some((entry) => inferResourceKind(entry) === 'tunnel'))
-    .map(({ place }) => place);
+function planEtcdBackups(
+  { etcdBackups, objects, isRunRollback, includeNodes, otherCluster }: RestoreRequest,
+  observed: ObservedState,
+): Plan {
+  const [firstBackup] = etcdBackups;
+  if (firstBackup === undefined) return EMPTY_PLAN;
+  const { keys } = unwrapReadResult(observed.etcd);
+  if (!otherCluster) {
+    for (const backup of etcdBackups) assertSameEtcdClusterAndPrefix(backup, keys.snapshot);
+  }
+
+  const { prefix } = keys.snapshot;
+  if (!isRunRollback)
+    return planEtcdRestore(decodeEtcdBackup(firstBackup, prefix), keys, includeNodes);
+  const runs = sortBackupsByAge(etcdBackups).map((backup) => ({
+    before: decodeEtcdBackup(backup, prefix),
+    writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
+  }));
+  return planEtcdRunRollback(runs, keys, listMacsOfChangedTunnels(objects, observed));
+}
+
+/** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */
+function requireReadProvider(providerName: string, observed: ObservedState): Finding[] {
+  const result = providerName === 'nodes' ? observed.nodes : observed.bigips.get(providerName);
+  if (result?.state !== 'skipped') return [];
+  const message = `The run changed ${providerName === 'nodes' ? 'the Nodes' : providerName}, which this command cannot read: ${result.why}.`;
+  return [{ ...liveError('rollback-incomplete', undefined, message), place: providerName }];
 }
 
 /** Rejects a backup that was taken at another address, because another BIG-IP or cluster may have objects with the same names. */
@@ -120,12 +173,17 @@ function assertSameEtcdClusterAndPrefix(backup: BackupDocument, current: Snapsho
   );
 }
 
+function moveKeyToPrefix<T extends { key: string }>(
+  entry: T,
+  backup: BackupDocument,
+  prefix: string,
+): T {
+  return { ...entry, key: `${prefix}${entry.key.slice(backup.prefix.length)}` };
+}
+
 /** Decodes the network config and the leases in a backup of etcd, as if its keys were stored under `prefix`. */
 export function decodeEtcdBackup(backup: BackupDocument, prefix: string): DecodedSnapshot {
-  const replacePrefix = (entry: BackupKey): StoredKey => ({
-    ...entry,
-    key: `${prefix}${entry.key.slice(backup.prefix.length)}`,
-  });
+  const replacePrefix = (entry: BackupKey): StoredKey => moveKeyToPrefix(entry, backup, prefix);
   return decodeSnapshot({
     api: backup.api,
     prefix,

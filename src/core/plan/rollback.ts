@@ -1,15 +1,11 @@
-import { groupBy } from '../../util/group-by.ts';
-import { truncatedList } from '../../util/wording.ts';
-import type { ManagedAnnotation } from '../flannel/annotations.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
-import { advise, citeCommand } from '../model/advice.ts';
-import type { RollbackEntry, RollbackRecord } from '../model/backup.ts';
+import { listRecordedEntries, type RollbackRecord } from '../model/backup.ts';
 import { TUNNEL_CONFIGSYNC_VARIABLE } from '../model/bigip/objects.ts';
-import { EMPTY_PLAN, mergePlans, type Plan } from '../model/change.ts';
+import { isEtcdChange, mergePlans, type Plan } from '../model/change.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
-import { MAC_FROM_DEVICE, type Site } from '../site/site.ts';
+import type { Site } from '../site/site.ts';
 import { planApply } from './apply.ts';
 import { blockActiveUnitsIfStandbyIsBlocked, findHaPeers } from './bigip/ha-pair.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from './bigip/plan-device.ts';
@@ -17,25 +13,21 @@ import type { DeviceBackup } from './bigip/rollback/rollback.ts';
 import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback/rollback.ts';
 import { checkRollbackForWrongCluster } from './bigip/rollback/wrong-cluster.ts';
 import { simulateChanges } from './bigip/simulate.ts';
-import { buildNodeChange } from './nodes/annotations.ts';
+import { simulateKeyChanges } from './etcd/run-rollback.ts';
+import { planAnnotationRollback } from './nodes/node-rollback.ts';
 
-/** Plans the rollback of the changes that earlier runs made on BIG-IPs and Nodes. */
+/** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
 export function planObjectRollback(
   records: readonly RollbackRecord[],
   declaredSite: Site,
   observed: ObservedState,
 ): Plan {
-  const oldestFirst = records.toSorted((a, b) => (a.createdAt < b.createdAt ? -1 : 1));
-  const recordsByProvider = groupBy(oldestFirst, ({ place }) => place);
-  const listEntries = (providerName: string) =>
-    (recordsByProvider.get(providerName) ?? []).flatMap(({ objects }) => objects);
-
   const site = resolveSite(declaredSite, observed);
   const leases = getObservedLeases(observed, site);
   const backups = new Map<string, DeviceBackup>();
   for (const bigip of site.bigips) {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
-    const entries = listEntries(bigip.name);
+    const entries = listRecordedEntries(records, bigip.name);
     if (input !== null && entries.length > 0)
       backups.set(bigip.name, compareDeviceWithBackup(entries, input));
   }
@@ -43,15 +35,12 @@ export function planObjectRollback(
   const devicesPlan = mergePlans(
     [...backups.values()].map((backup) => planBigipRollback(backup, backups, observed)),
   );
-  const plan = mergePlans([
-    planNodesRollback(listEntries('nodes'), observed),
+  return mergePlans([
+    planAnnotationRollback(records, observed),
     // The units of an HA pair are rolled back together. For example, enabling ConfigSync for tunnels again is safe only if both
     // units are rolled back.
     blockActiveUnitsIfStandbyIsBlocked(devicesPlan, observed),
   ]);
-
-  if (!wouldApplyUndoRollback(plan, declaredSite, observed)) return plan;
-  return mergePlans([plan, { ...EMPTY_PLAN, findings: [createStillInSiteFileWarning()] }]);
 }
 
 function planBigipRollback(
@@ -81,7 +70,12 @@ function createConfigsyncWarning(): Finding {
   return liveWarning('configsync-carries-tunnels', TUNNEL_CONFIGSYNC_VARIABLE, message, fix);
 }
 
-/** Returns whether the next `apply` would revert the rollback, because the site file still declares the rolled-back state. */
+/** Adds a warning if the next `apply` would revert the rollback, because the site file still declares the rolled-back state. */
+export function warnIfStillDeclared(plan: Plan, site: Site, observed: ObservedState): Plan {
+  if (plan.changes.length === 0 || !wouldApplyUndoRollback(plan, site, observed)) return plan;
+  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning()] };
+}
+
 function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: ObservedState): boolean {
   if (changes.some(({ kind }) => kind === 'node')) return true;
 
@@ -94,9 +88,19 @@ function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: Observe
     );
     return [name, { ...result, value: { device, unsaved: null } }];
   });
-  const observedAfter = { ...observed, bigips: new Map(bigipsAfter) };
+  const { etcd } = observed;
+  const keyChanges = changes.filter(isEtcdChange);
+  const etcdAfter =
+    etcd.state === 'read'
+      ? { ...etcd, value: { ...etcd.value, keys: simulateKeyChanges(etcd.value.keys, keyChanges) } }
+      : etcd;
+
+  const observedAfter = { ...observed, etcd: etcdAfter, bigips: new Map(bigipsAfter) };
   const changedProviders = new Set(changes.map(({ place }) => place));
-  return planApply(site, observedAfter, (name) => changedProviders.has(name)).changes.length > 0;
+  const { changes: nextChanges } = planApply(site, observedAfter, (name) =>
+    changedProviders.has(name),
+  );
+  return nextChanges.length > 0;
 }
 
 function createStillInSiteFileWarning(): Finding {
@@ -105,60 +109,4 @@ function createStillInSiteFileWarning(): Finding {
   const fix =
     'Before you roll back, stop `watch` or remove these changes from its site file. If `watch` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml. If it runs from the Helm chart, set the value paused to true.';
   return liveWarning('still-declared', undefined, message, fix);
-}
-
-/** Restores the previous values of Node annotations. An annotation that was modified after the backup is left unchanged. */
-function planNodesRollback(entries: readonly RollbackEntry[], { nodes }: ObservedState): Plan {
-  const nodesByName = new Map(
-    nodes.state === 'read' ? nodes.value.map((node) => [node.name, node]) : [],
-  );
-  const createdOrDeleted = new Set(
-    entries.filter(({ target }) => target === 'node').map(({ object }) => object),
-  );
-  const modifiedNodes = new Set<string>();
-
-  const changes = [...groupBy(entries, ({ object }) => object)].flatMap(([name, nodeEntries]) => {
-    const node = nodesByName.get(name);
-    if (node === undefined || createdOrDeleted.has(name)) return [];
-    const originalValues = (nodeEntries[0]?.before ?? {}) as Readonly<Record<string, string>>;
-    // Backups of earlier releases record only the previous annotation values, not the new ones.
-    const writtenValues = nodeEntries.at(-1)?.after as
-      | Readonly<Record<string, string | null>>
-      | undefined;
-
-    const reversals = Object.keys(writtenValues ?? originalValues).flatMap((annotation) => {
-      const current = node.annotations[annotation] ?? null;
-      const original = originalValues[annotation] ?? null;
-      // The annotation with a new tunnel's MAC is skipped, because `alignLeasesWithTunnelMacs` later sets it to the MAC that the
-      // tunnel has after the rollback.
-      if (current === original || writtenValues?.[annotation]?.includes(`"${MAC_FROM_DEVICE}"`))
-        return [];
-      if (writtenValues === undefined || writtenValues[annotation] === current) {
-        return [{ annotation: annotation as ManagedAnnotation, before: current, after: original }];
-      }
-      modifiedNodes.add(name);
-      return [];
-    });
-    return reversals.length === 0 ? [] : [buildNodeChange(node, reversals)];
-  });
-
-  const findings = [...createdOrDeleted].map(createBigipNodeWarning);
-  if (modifiedNodes.size > 0) findings.push(createModifiedAnnotationsWarning([...modifiedNodes]));
-  return {
-    ...EMPTY_PLAN,
-    changes,
-    findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
-  };
-}
-
-/** Warns that the creation or deletion of a BIG-IP's Node is not rolled back. The Node has the same name as the BIG-IP. */
-function createBigipNodeWarning(name: string): Finding {
-  const message = `The placeholder Node ${name} was created or deleted after the backup. \`restore\` does not roll that back.`;
-  const fix = advise`If the Node was created, run ${citeCommand('remove', name, '--only', 'nodes')}. If it was deleted, run ${citeCommand('apply')}.`;
-  return liveWarning('object-differs', name, message, fix);
-}
-
-function createModifiedAnnotationsWarning(nodeNames: readonly string[]): Finding {
-  const message = `Annotations on ${truncatedList(nodeNames)} were modified after the backup, and are not rolled back.`;
-  return liveWarning('object-differs', nodeNames[0], message);
 }

@@ -17,8 +17,13 @@ export interface CommandContext {
   /**
    * Turns words such as `apply --prune` into a full command line for the user to run.
    * The result repeats flags of the current run, such as `--file`.
+   *
+   * @param overrides values that replace those of the current run, keyed in camelCase
    */
-  readonly formatCommand: (words: string) => string;
+  readonly formatCommand: (
+    words: string,
+    overrides?: Readonly<Record<string, string | undefined>>,
+  ) => string;
 }
 
 /** The context that the CLI passes to the command that the user has invoked. */

@@ -76,9 +76,11 @@ export function parseBackupFile(text: string, file: string): Backup {
 }
 
 function isValidOrigin(origin: Partial<RecordedOrigin> | null): boolean {
-  const { site, command, run } = origin ?? {};
+  const { site, command, run, pending = [] } = origin ?? {};
   const hasSite = site === null || typeof site === 'string';
-  return hasSite && typeof command === 'string' && typeof run === 'string';
+  return (
+    hasSite && typeof command === 'string' && typeof run === 'string' && Array.isArray(pending)
+  );
 }
 
 /** Converts a BIG-IP or Node backup from release 0.1 to the current format. Returns other documents unchanged. */

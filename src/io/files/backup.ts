@@ -76,6 +76,14 @@ export function listBackups(folder: string, providerName?: string): StoredBackup
   return names.map((name) => readStoredBackup(folder, name));
 }
 
+/** Reads the backups in a folder one at a time, newest first. Files that cannot be parsed are skipped. */
+export function* readNewestBackups(folder: string, maxCount: number): Generator<Backup> {
+  for (const name of listBackupFileNames(folder).slice(-maxCount).reverse()) {
+    const { backup } = readStoredBackup(folder, name);
+    if (backup !== null) yield backup;
+  }
+}
+
 /** `findPreviousBackup` reads at most this many files, because `watch` may call it every few seconds. */
 const MAX_SEARCHED_BACKUPS = 20;
 

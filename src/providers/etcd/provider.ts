@@ -200,16 +200,13 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     }
   }
 
-  /**
-   * Backs up all of flannel's keys, because `restore` writes them as a set. Returns null if the changes only create
-   * keys.
-   */
+  /** Backs up all of flannel's keys, because `restore FILE` writes them as a set. */
   async backUp(
-    changes: readonly Change[],
+    _changes: readonly Change[],
     { etcd }: ObservedState,
     now: Date,
   ): Promise<BackupDocument | null> {
-    if (etcd.state !== 'read' || changes.every(({ before }) => before === null)) return null;
+    if (etcd.state !== 'read') return null;
     const { createEtcdBackup } = await import('../../io/files/backup-document.ts');
     return createEtcdBackup(etcd.value.keys.snapshot, etcd.at, now);
   }

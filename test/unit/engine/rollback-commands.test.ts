@@ -2,9 +2,8 @@ import { expect, it } from 'vitest';
 import type { Change } from '../../../src/core/model/change.ts';
 import { buildLeaseRemoval } from '../../../src/core/plan/etcd/key-changes.ts';
 import { planEtcdRestore } from '../../../src/core/plan/etcd/restore.ts';
-import { buildRollbackCommands } from '../../../src/engine/rollback-commands.ts';
+import { isRevertible } from '../../../src/engine/rollback-commands.ts';
 import {
-  BIGIP_KEY,
   buildEtcdOnlyState,
   buildObservedEtcd,
   buildSite,
@@ -29,39 +28,41 @@ const without = (lost: string) => ({
   leases: before.leases.filter(({ name }) => name !== lost),
 });
 
-it.each<[string, readonly Change[], string[]]>([
+it.each<[string, readonly Change[], boolean[]]>([
   [
-    'a new BIG-IP in etcd, whose lease restore would keep',
+    'a narrowed range and a new lease',
     planKeys(buildSite(), buildObservedEtcd(before)).changes,
-    ['restore kept.json', `remove ${BIGIP_KEY}`],
+    [true, true],
   ],
-  ['a removed reservation', [buildRemoval('10.244.7.0-24')], ['restore kept.json']],
-  [
-    'a removed lease of a node',
-    [buildRemoval('10.244.20.0-24')],
-    ['restore kept.json --include-nodes'],
-  ],
-  [
-    'a new network, which would stay',
-    planKeys(buildSite(), buildObservedEtcd(buildSnapshot({ config: null }))).changes,
-    [],
-  ],
+  ['a removed reservation', [buildRemoval('10.244.7.0-24')], [true]],
+  ['a removed lease of a node', [buildRemoval('10.244.20.0-24')], [true]],
   [
     'a restored reservation',
     planEtcdRestore(before, without('10.244.7.0-24'), false).changes,
-    ['remove 10.244.7.0-24'],
+    [true],
   ],
   [
     'a restored lease of a node, which would stay',
     planEtcdRestore(before, without('10.244.20.0-24'), true).changes,
-    [],
+    [false],
   ],
-  ['a removed key that flannel cannot read', [buildRemoval('by-hand')], []],
-])('builds the rollback commands for %s', (_, changes, words) => {
-  const written = changes.map((change) => ({ change, status: 'done' as const }));
-  const backups = [{ place: 'etcd', file: '/backups/kept.json' }];
-  const nameOf = (file: string) => file.replace('/backups/', '');
-  expect(buildRollbackCommands({ written, backups }, buildEtcdOnlyState(before), nameOf)).toEqual(
-    words,
+  ['a removed key that flannel cannot read', [buildRemoval('by-hand')], [false]],
+])('tells whether a rollback reverts %s', (_, changes, expected) => {
+  const created = new Set(
+    changes.filter(({ action }) => action === 'create').map(({ object }) => object),
   );
+  const leases = before.leases.filter(({ object }) => !created.has(object));
+  const observed = buildEtcdOnlyState({ ...before, leases });
+  expect(changes.map((change) => isRevertible(change, observed))).toEqual(expected);
+});
+
+it('offers to roll back the lease of a new network, but not its config', () => {
+  const empty = buildSnapshot({ config: null });
+  const { changes } = planKeys(buildSite(), buildObservedEtcd(empty));
+  expect(
+    changes.map((change) => [change.kind, isRevertible(change, buildEtcdOnlyState(empty))]),
+  ).toEqual([
+    ['config', false],
+    ['lease', true],
+  ]);
 });

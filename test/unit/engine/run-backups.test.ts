@@ -39,10 +39,16 @@ function prepareAttempts(backupDir: string) {
   return async (build: BackupBuilder, status: WriteResult['status'], site = 'site-a') => {
     await clock.advance(2000);
     const options = { backupDir, origin: { site, command: 'watch' } };
-    const backups = new RunBackups([], observed, options, runtime);
-    const provider = { name: 'bigip-1', backUp: async () => build(clock.now()) };
-    await backups.backUpOnce(provider as unknown as Provider);
-    return backups.finish([{ change: buildDeletion('/Common/a'), status }])[0]?.file;
+    const backup = build(clock.now());
+    const names =
+      backup?.kind === 'ReplacedObjects'
+        ? backup.objects.map(({ object }) => object)
+        : ['/Common/a'];
+    const changes = names.map(buildDeletion);
+    const backups = new RunBackups(changes, observed, options, runtime);
+    const provider = { name: 'bigip-1', backUp: async () => backup };
+    await backups.backUp(provider as unknown as Provider);
+    return (await backups.finish(changes.map((change) => ({ change, status }))))[0]?.file;
   };
 }
 

@@ -18,7 +18,6 @@ const HEADER = [
   'COMMAND',
   'RUN',
 ];
-const KEY_COLUMNS = ['CREATED', 'FILE'];
 const OPTIONAL_COLUMNS = ['CONFIG', 'RESERVATIONS', 'NODES'];
 
 /** Formats the line that `backup` prints after saving etcd's keys to a file. */
@@ -77,10 +76,12 @@ export function formatBackupList(
     ...buildContentCells(stored, isTerminal),
     ...buildOriginCells(stored),
   ]);
-  // On a narrow terminal, omit STORE before SITE and COMMAND, because the file name already shows which system was backed up.
+  // `restore` needs RUN or FILE. The file name also shows the time and the system, so a narrow terminal omits those columns first.
   const hasOrigins = backups.some(({ backup }) => backup?.origin !== undefined);
-  const spare = hasOrigins ? [...OPTIONAL_COLUMNS, 'STORE', 'RUN'] : OPTIONAL_COLUMNS;
-  const table = formatTable(HEADER, rows, style, { keys: KEY_COLUMNS, spare });
+  const priorities = hasOrigins
+    ? { keys: ['FILE', 'RUN'], spare: [...OPTIONAL_COLUMNS, 'STORE', 'CREATED', 'SITE', 'COMMAND'] }
+    : { keys: ['CREATED', 'FILE'], spare: OPTIONAL_COLUMNS };
+  const table = formatTable(HEADER, rows, style, priorities);
   if (!isTerminal) return table;
 
   const footer = escapeUnprintable(`${pluralize(backups.length, 'backup')} in ${folder}`);

@@ -22,6 +22,7 @@ import {
   type Change,
   type EtcdChange,
   filterDeviceChanges,
+  isNodeDeletion,
   type NodeChange,
   type Plan,
 } from '../../model/change.ts';
@@ -238,7 +239,10 @@ function alignNodesWithTunnelMacs(
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
   const bigipNodes = tunnels.flatMap((tunnel) => {
     const node = nodes.find(({ name }) => name === tunnel.name);
-    return node?.annotations[BACKEND_DATA] === undefined ? [] : [{ tunnel, node }];
+    const isDeleted = plan.changes
+      .filter(isNodeDeletion)
+      .some(({ object }) => object === tunnel.name);
+    return isDeleted || node?.annotations[BACKEND_DATA] === undefined ? [] : [{ tunnel, node }];
   });
 
   const nodeChanges = bigipNodes.flatMap(({ tunnel, node }): Change[] => {

@@ -13,7 +13,7 @@ import { buildConfigChange, EMPTY_KEY_PLAN, type KeyPlan, planSkippingKey } from
 import { assessConfigRisks } from './risks.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
-const NODE_LEASE_TTL_SECONDS = 86_400;
+export const NODE_LEASE_TTL_SECONDS = 86_400;
 
 /**
  * Plans restoring the network config and reservations byte for byte from a backup. Keys that are not in the backup remain.
@@ -60,7 +60,7 @@ export function planEtcdRestore(
  * Lists the leases of running nodes, and the reservations that may belong to nodes: those that are newer than the backup, and that
  * the restored config would exclude from the allocation range. A BIG-IP's reservation is normally outside both ranges.
  */
-function listPossibleNodeLeases(
+export function listPossibleNodeLeases(
   backup: DecodedSnapshot,
   { leases, config }: DecodedSnapshot,
   configAfter: NetworkConfig,
@@ -75,7 +75,7 @@ function listPossibleNodeLeases(
   );
 }
 
-function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): KeyPlan {
+export function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): KeyPlan {
   const backupKey = backup.snapshot.config;
   if (backupKey === null || backupKey.value === store.snapshot.config?.value) return EMPTY_KEY_PLAN;
   if (backup.config === null) {
@@ -89,7 +89,7 @@ function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): Key
   return { changes: [buildConfigChange(desired, store)], findings: [] };
 }
 
-function reportConflict(copy: StoredLease, existing: StoredLease): Finding {
+export function reportConflict(copy: StoredLease, existing: StoredLease): Finding {
   const { key } = existing.stored;
   const holder = isNodeLease(existing) ? 'node lease' : 'reservation';
   const message = `Cannot restore lease ${copy.name}, because its addresses are now in use by ${holder} ${existing.name}.`;

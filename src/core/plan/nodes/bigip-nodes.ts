@@ -223,7 +223,7 @@ function hasDesiredSubnet({ ipv4 }: TunnelBigIp, node: KubeNode): boolean {
  * Builds the change that deletes a BIG-IP's placeholder Node. The annotations are not removed first, because flanneld needs them
  * to delete its route to the BIG-IP.
  */
-function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange {
+export function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange {
   const { annotations, name, podCIDR } = node;
   const flannelAnnotations = Object.entries(annotations).filter(([key]) =>
     key.startsWith(FLANNEL_ANNOTATION_PREFIX),

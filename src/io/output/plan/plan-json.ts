@@ -26,6 +26,8 @@ export interface RunReport {
   plan: Plan;
   written: readonly WriteResult[];
   backups: readonly BackupFileRef[];
+  /** The ID that `restore` takes to roll back the writes. Absent or null if no write was recorded. */
+  run?: string | null;
 }
 
 /**
@@ -34,7 +36,7 @@ export interface RunReport {
  * @param reportsUnchanged true to report the outcome `in-sync` as `unchanged`, as some commands did in release 0.1
  */
 export function runReportToJson(
-  { outcome, site, observed, plan, written, backups }: Readonly<RunReport>,
+  { outcome, site, observed, plan, written, backups, run = null }: Readonly<RunReport>,
   reportsUnchanged = false,
 ) {
   const writeResults = new Map(written.map((result) => [result.change, result]));
@@ -59,6 +61,7 @@ export function runReportToJson(
     dangers: listRiskMessages(plan.risks),
     reach: (plan.reach ?? []).map(reachabilityToJson),
     backups: backups.map(({ file }) => file),
+    run,
     ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),
   };
 }

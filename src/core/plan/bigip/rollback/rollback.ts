@@ -1,3 +1,4 @@
+import { dequal } from 'dequal';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
@@ -123,7 +124,8 @@ function planStepsToRevertChanges(changes: readonly RecordedChange[], device: De
   const modifiedPaths: string[] = [];
   const changesToRevert = new Set<RecordedChange>();
   const roundTripChanges: RecordedChange[] = [];
-  for (const history of groupBy(changes, ({ target, object }) => `${target} ${object}`).values()) {
+  const changesByObject = groupBy(changes, ({ target, object }) => `${target} ${object}`);
+  for (const history of [...changesByObject.values()].map(dropChangesPlannedAgain)) {
     const firstChange = history[0] as RecordedChange;
     const appliedCount = countAppliedChanges(history, getCurrentAttributes(firstChange));
     if (appliedCount === null) modifiedPaths.push(firstChange.object);
@@ -236,6 +238,21 @@ function readRecordedChanges(entries: readonly RollbackEntry[]) {
       changes.push({ ...(entry as RecordedChange), target, position });
   }
   return { changes, entriesOfUnknownKind };
+}
+
+/**
+ * Drops the changes of an object that an interrupted run did not make. The next run then found the object in an earlier state, and
+ * planned the changes again from there.
+ */
+function dropChangesPlannedAgain(history: readonly RecordedChange[]): RecordedChange[] {
+  const madeChanges: RecordedChange[] = [];
+  for (const change of history) {
+    const followsLastChange = dequal(madeChanges.at(-1)?.after, change.before);
+    const restartIndex = madeChanges.findLastIndex(({ before }) => dequal(before, change.before));
+    if (!followsLastChange && restartIndex >= 0) madeChanges.length = restartIndex;
+    madeChanges.push(change);
+  }
+  return madeChanges;
 }
 
 /**

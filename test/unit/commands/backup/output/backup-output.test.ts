@@ -38,13 +38,13 @@ describe('the table of backups', () => {
     ]);
   });
 
-  it('prefers the site and the command to the store on 80 columns', () => {
+  it('keeps the run, the site and the command on 80 columns', () => {
     const origin = { site: 'site-a', command: 'apply', run: '9f3c21ab' };
     const file = `${FOLDER}/2026-11-28T13-16-21.000Z-bigip-1.json`;
     const stored = [{ file, size: 1, backup: { ...objects, origin } }];
     expect(formatBackupList(stored, FOLDER, { ...PLAIN, width: 80 }).split('\n', 2)).toEqual([
-      'CREATED            FILE                                   SITE    COMMAND',
-      '2026-11-28 13:16Z  2026-11-28T13-16-21.000Z-bigip-1.json  site-a  apply',
+      'FILE                                   SITE    COMMAND  RUN',
+      '2026-11-28T13-16-21.000Z-bigip-1.json  site-a  apply    9f3c21ab',
     ]);
   });
 

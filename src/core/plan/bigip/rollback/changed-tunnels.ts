@@ -1,0 +1,22 @@
+// A tunnel that a rollback recreates gets a new MAC. The BIG-IP's lease or Node then gets that MAC instead of the one in the backup.
+
+import type { RollbackRecord } from '../../../model/backup.ts';
+import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
+import { inferResourceKind } from './rollback.ts';
+
+/** Lists the BIG-IPs on which the recorded runs created or deleted a tunnel. */
+export function listBigipsWithTunnelChange(records: readonly RollbackRecord[]): string[] {
+  return records
+    .filter(({ objects }) => objects.some((entry) => inferResourceKind(entry) === 'tunnel'))
+    .map(({ place }) => place);
+}
+
+/** Lists the current MACs of those tunnels. A lease with such a MAC differs from the backup because of the rollback itself. */
+export function listMacsOfChangedTunnels(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+): string[] {
+  return listBigipsWithTunnelChange(records).flatMap(
+    (name) => getObservedDevice(observed, name)?.mac ?? [],
+  );
+}

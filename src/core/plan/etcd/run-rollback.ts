@@ -1,0 +1,277 @@
+/**
+ * Plans the rollback of what runs wrote to etcd. A key is reverted only while it has the value that a run wrote, so that later
+ * changes by others survive.
+ */
+
+import type { BackupDocument } from '../../../generated/documents.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import { isObject } from '../../../util/json-object.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import { overlapsAllocationRange } from '../../flannel/allocation.ts';
+import { diffConfigDocuments, parseConfigDocument } from '../../flannel/compare-config.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
+import type { NetworkConfig } from '../../flannel/network-config.ts';
+import {
+  configKey,
+  type DecodedSnapshot,
+  decodeSnapshot,
+  type StoredKey,
+  type StoredLease,
+} from '../../flannel/snapshot.ts';
+import type { EtcdChange, Plan } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
+import { checkFlanneldRestartNeeded } from './declared-keys.ts';
+import {
+  buildLeaseRemoval,
+  EMPTY_KEY_PLAN,
+  type KeyPlan,
+  listLeaseMacs,
+  planSkippingKey,
+  rewriteReservationsSharingMac,
+} from './key-changes.ts';
+import {
+  listPossibleNodeLeases,
+  NODE_LEASE_TTL_SECONDS,
+  planConfigRestore,
+  reportConflict,
+} from './restore.ts';
+import { assessConfigRisks } from './risks.ts';
+
+type KeyWrite = NonNullable<BackupDocument['changes']>[number];
+
+/** The keys that one run found in etcd, and the writes that it planned. An interrupted run has not made all of them. */
+interface RecordedRun {
+  readonly before: DecodedSnapshot;
+  readonly writes: readonly KeyWrite[];
+}
+
+/** One write to a key, with the keys that its run found. */
+interface RecordedWrite extends KeyWrite {
+  readonly before: DecodedSnapshot;
+}
+
+/** flannel ignores the case of a config's keys. */
+const RANGE_BOUND_KEY = /^(IPv6)?Subnet(Min|Max)$/i;
+
+/**
+ * Plans the rollback of runs, which are ordered from oldest to newest. New leases are deleted first, because flanneld deletes the
+ * FDB entry of a MAC together with any lease that has it. The config comes last, so that the range never includes such a lease.
+ *
+ * @param tunnelMacs the MACs that a rollback itself writes to the leases of BIG-IPs
+ */
+export function planEtcdRunRollback(
+  runs: readonly RecordedRun[],
+  store: DecodedSnapshot,
+  tunnelMacs: readonly string[],
+): Plan<EtcdChange> {
+  const writes = runs.flatMap(({ before, writes }) =>
+    writes.map((write) => ({ ...write, before })),
+  );
+  const isConfigWrite = ({ key }: KeyWrite) => key === configKey(store.snapshot.prefix);
+  const leaseWrites = writes.filter((write) => !isConfigWrite(write));
+  const { deleted, restored, findings } = revertLeases(leaseWrites, store, tunnelMacs);
+
+  const removals = deleted.map((lease) => buildLeaseRemoval(lease, store));
+  const remaining = simulateKeyChanges(store, removals);
+  const restoredKeys = new Set(restored.map(({ object }) => object));
+  const copies = planLeaseCopies(restored, EMPTY_KEY_PLAN, {
+    target: remaining,
+    getTtl: () => NODE_LEASE_TTL_SECONDS,
+    mayReplace: ({ object }) => restoredKeys.has(object),
+    reportConflict,
+  });
+  const rewrites = rewriteReservationsSharingMac(deleted, store).filter(
+    ({ object }) => !restoredKeys.has(object),
+  );
+
+  const configWrites = writes.filter(isConfigWrite);
+  const configPlan = planConfigRollback(
+    configWrites,
+    simulateKeyChanges(remaining, copies.changes),
+  );
+  const [configChange] = configPlan.changes;
+  const { config: configAfter } = simulateKeyChanges(remaining, configPlan.changes);
+  const original = configWrites[0]?.before;
+  const risks =
+    configChange && configAfter && original
+      ? assessConfigRisks(
+          store,
+          configAfter,
+          listPossibleNodeLeases(original, remaining, configAfter),
+        )
+      : [];
+
+  return {
+    changes: [...removals, ...copies.changes, ...rewrites, ...configPlan.changes],
+    findings: [
+      ...findings,
+      ...copies.findings,
+      ...configPlan.findings,
+      ...checkFlanneldRestartNeeded(configChange, store, risks),
+    ].map(assignFindingToEtcd),
+    risks,
+    nodeCount: copies.nodeCount,
+  };
+}
+
+/** Decides which leases are deleted, and which get an earlier value back. */
+function revertLeases(
+  writes: readonly RecordedWrite[],
+  store: DecodedSnapshot,
+  tunnelMacs: readonly string[],
+) {
+  const leases = [...groupBy(writes, ({ key }) => key)].map(([key, history]) =>
+    traceLease(key, history, store),
+  );
+  const keptNodeLeases = leases.filter(({ isNewNodeLease, current }) => isNewNodeLease && current);
+  const revertible = leases.filter(({ isNewNodeLease }) => !isNewNodeLease);
+  const changed = revertible.filter(({ current, desired }) => !haveSameValue(current, desired));
+
+  const hasTunnelMac = (lease: StoredLease) =>
+    listLeaseMacs(lease).some((mac) => tunnelMacs.includes(mac));
+  const modified = revertible.filter(
+    ({ original, desired }) =>
+      !haveSameValue(original, desired) && !(original && desired && hasTunnelMac(desired)),
+  );
+  return {
+    deleted: changed.flatMap(({ current, desired }) => (current && !desired ? current : [])),
+    restored: changed.flatMap(({ desired }) => desired ?? []),
+    findings: [
+      ...reportModifiedKeys(modified.map(({ key }) => key)),
+      ...reportKeptNodeLeases(keptNodeLeases.map(({ key }) => key)),
+    ],
+  };
+}
+
+/** Follows the writes to a lease backwards from its current value. A lease is undefined while its key does not exist. */
+function traceLease(key: string, history: readonly RecordedWrite[], store: DecodedSnapshot) {
+  const findLease = ({ leases }: DecodedSnapshot) => leases.find(({ object }) => object === key);
+  const current = findLease(store);
+  const original = history[0] && findLease(history[0].before);
+
+  let desired = current;
+  for (const { value, before } of history.toReversed()) {
+    if ((desired?.stored.value ?? null) === value) desired = findLease(before);
+  }
+  const isNewNodeLease = original === undefined && history.some(({ expires }) => expires);
+  return { key, current, original, desired, isNewNodeLease };
+}
+
+/** Ignores the TTL, so that a BIG-IP's lease never gets back a TTL that a run has removed. */
+function haveSameValue(a: StoredLease | undefined, b: StoredLease | undefined): boolean {
+  return a?.stored.value === b?.stored.value;
+}
+
+/** @param store the keys in etcd once the leases have been rolled back */
+function planConfigRollback(history: readonly RecordedWrite[], store: DecodedSnapshot): KeyPlan {
+  const [firstWrite] = history;
+  if (firstWrite === undefined) return EMPTY_KEY_PLAN;
+  const { key, before: original } = firstWrite;
+  const currentText = store.snapshot.config?.value ?? null;
+
+  let desiredText = currentText;
+  for (const { value, before } of history.toReversed()) {
+    const previousText = before.snapshot.config?.value;
+    if (previousText === undefined) continue;
+    // An earlier rollback may have reverted everything but the range.
+    if ([value, copyRangeBounds(value, previousText)].includes(desiredText))
+      desiredText = previousText;
+  }
+
+  const findings: Finding[] = [];
+  if (original.snapshot.config === null) {
+    const message =
+      'The network config that the run created stays, because flanneld cannot start without it.';
+    if (currentText !== null) findings.push(liveWarning('not-in-backup', key, message));
+  } else if (desiredText !== original.snapshot.config.value) {
+    findings.push(...reportModifiedKeys([key]));
+  }
+  if (desiredText === null || desiredText === currentText) return { changes: [], findings };
+
+  const plan = planConfigWithSafeRange(desiredText, store);
+  return { changes: plan.changes, findings: [...findings, ...plan.findings] };
+}
+
+/** Plans writing an earlier config. The current range stays if the earlier one would let flannel allocate a reserved subnet. */
+function planConfigWithSafeRange(text: string, store: DecodedSnapshot): KeyPlan {
+  const key = configKey(store.snapshot.prefix);
+  const withConfig = (value: string) =>
+    simulateKeyChanges(store, [{ object: key, value, ttl: null }]);
+  const listExposedReservations = ({ config }: DecodedSnapshot) =>
+    store.leases.filter(
+      (lease) => !isNodeLease(lease) && isInRange(lease, config) && !isInRange(lease, store.config),
+    );
+
+  const desired = withConfig(text);
+  const exposedNames = listExposedReservations(desired).map(({ name }) => name);
+  const currentText = store.snapshot.config?.value;
+  if (exposedNames.length === 0 || currentText === undefined)
+    return planConfigRestore(desired, store);
+
+  const message = `The allocation range is not rolled back. The previous range includes ${truncatedList(exposedNames)}, so flannel could allocate a reserved subnet to a node.`;
+  const fix =
+    'To restore the range too, first remove each of these leases, then run this command again.';
+  const warning = liveWarning('rollback-incomplete', key, message, fix);
+
+  const mergedText = copyRangeBounds(currentText, text);
+  const merged = withConfig(mergedText);
+  const otherFields = diffConfigDocuments(
+    parseConfigDocument(currentText),
+    parseConfigDocument(mergedText),
+  );
+  const isUsable = merged.config !== null && listExposedReservations(merged).length === 0;
+  if (otherFields.length === 0 || !isUsable) return planSkippingKey(warning);
+  return { changes: planConfigRestore(merged, store).changes, findings: [warning] };
+}
+
+function isInRange({ subnets }: StoredLease, config: NetworkConfig | null): boolean {
+  return [config?.ipv4, config?.ipv6].some(
+    (range) => range && subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
+  );
+}
+
+/** Returns the network config `target` with the bounds of the allocation range in `source`. */
+function copyRangeBounds(source: string | null, target: string): string {
+  const selectFields = (text: string, isBound: boolean) => {
+    const document = parseConfigDocument(text);
+    const fields = isObject(document) ? Object.entries(document) : [];
+    return fields.filter(([name]) => RANGE_BOUND_KEY.test(name) === isBound);
+  };
+  return JSON.stringify(
+    Object.fromEntries([...selectFields(target, false), ...selectFields(source ?? '', true)]),
+  );
+}
+
+/** Returns the keys as they will be after the changes. Changed keys keep their revisions, so that a later change can be guarded. */
+export function simulateKeyChanges(
+  store: DecodedSnapshot,
+  changes: readonly Pick<EtcdChange, 'object' | 'value' | 'ttl'>[],
+): DecodedSnapshot {
+  if (changes.length === 0) return store;
+  const { config, leases, prefix } = store.snapshot;
+  const keys = new Map<string, StoredKey>(
+    [...(config ? [config] : []), ...leases].map((stored) => [stored.key, stored]),
+  );
+  for (const { object: key, value, ttl } of changes) {
+    const revision = keys.get(key)?.revision ?? '';
+    if (value === null) keys.delete(key);
+    else keys.set(key, { key, value, revision, expires: ttl !== null, ttl });
+  }
+
+  const configAfter = keys.get(configKey(prefix)) ?? null;
+  const leasesAfter = [...keys.values()].filter((stored) => stored !== configAfter);
+  return decodeSnapshot({ ...store.snapshot, config: configAfter, leases: leasesAfter }, store);
+}
+
+function reportModifiedKeys(keys: readonly string[]): Finding[] {
+  if (keys.length === 0) return [];
+  const message = `${truncatedList(keys)} changed after the run, and will not be rolled back.`;
+  return [liveWarning('object-differs', keys[0], message)];
+}
+
+function reportKeptNodeLeases(keys: readonly string[]): Finding[] {
+  if (keys.length === 0) return [];
+  const message = `The node leases that the run created stay, because running nodes may use them: ${truncatedList(keys)}.`;
+  return [liveWarning('not-in-backup', keys[0], message)];
+}

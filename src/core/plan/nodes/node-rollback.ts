@@ -1,0 +1,165 @@
+/** Plans the rollback of what earlier runs wrote to Nodes: flannel's annotations, and the placeholder Nodes of BIG-IPs. */
+
+import { groupBy } from '../../../util/group-by.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import { type ManagedAnnotation, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import {
+  listRecordedEntries,
+  type RollbackEntry,
+  type RollbackRecord,
+} from '../../model/backup.ts';
+import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { ObservedState } from '../../model/state.ts';
+import { MAC_FROM_DEVICE } from '../../site/site.ts';
+import { listMacsOfChangedTunnels } from '../bigip/rollback/changed-tunnels.ts';
+import { buildNodeChange } from './annotations.ts';
+import { buildNodeDeletion } from './bigip-nodes.ts';
+
+type Annotations = Readonly<Record<string, string | null>>;
+
+/** The recorded changes of one Node, oldest first. */
+interface NodeHistory {
+  readonly name: string;
+  /** Undefined if the Node does not exist. */
+  readonly node: KubeNode | undefined;
+  readonly entries: readonly RollbackEntry[];
+  readonly wasCreatedOrDeleted: boolean;
+}
+
+/** Restores the previous annotations of Nodes. A Node keeps all of its annotations if one of them was modified after the run. */
+export function planAnnotationRollback(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+): Plan {
+  const tunnelMacs = listMacsOfChangedTunnels(records, observed);
+  const changes: NodeChange[] = [];
+  const modifiedNodes: string[] = [];
+  for (const { node, entries, wasCreatedOrDeleted } of listNodeHistories(records, observed)) {
+    if (node === undefined || wasCreatedOrDeleted) continue;
+    const { restored, isComplete } = revertAnnotations(node, entries, tunnelMacs);
+    const reversals = Object.entries(restored)
+      .map(([annotation, after]) => ({
+        annotation: annotation as ManagedAnnotation,
+        before: node.annotations[annotation] ?? null,
+        after,
+      }))
+      .filter(({ before, after }) => before !== after);
+    if (reversals.length > 0) changes.push(buildNodeChange(node, reversals));
+    if (!isComplete) modifiedNodes.push(node.name);
+  }
+  return buildNodesPlan(changes, reportModifiedNodes(modifiedNodes));
+}
+
+/**
+ * Plans the deletion of the placeholder Nodes that the runs created. A Node that replaced another one stays, because the backup
+ * does not hold enough to recreate a Node.
+ *
+ * @param mayDelete false to only warn about the Nodes
+ */
+export function planBigipNodeRollback(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+  mayDelete: boolean,
+): Plan {
+  const changes: NodeChange[] = [];
+  const findings: Finding[] = [];
+  for (const { name, node, entries, wasCreatedOrDeleted } of listNodeHistories(records, observed)) {
+    if (!wasCreatedOrDeleted) continue;
+    const isNew = entries[0]?.target === 'node' && entries[0].before === null;
+    if (!isNew) findings.push(createDeletedNodeWarning(name));
+    else if (node === undefined) continue;
+    else if (!mayDelete) findings.push(createNewNodeWarning(name));
+    else if (node.kubelet === undefined && revertAnnotations(node, entries, []).isComplete)
+      changes.push(buildNodeDeletion(node, name));
+    else findings.push(...reportModifiedNodes([name]));
+  }
+  return buildNodesPlan(changes, findings);
+}
+
+function listNodeHistories(
+  records: readonly RollbackRecord[],
+  { nodes }: ObservedState,
+): NodeHistory[] {
+  if (nodes.state !== 'read') return [];
+  const nodesByName = new Map(nodes.value.map((node) => [node.name, node]));
+  const entriesByName = groupBy(listRecordedEntries(records, 'nodes'), ({ object }) => object);
+  return [...entriesByName].map(([name, entries]) => ({
+    name,
+    node: nodesByName.get(name),
+    entries,
+    wasCreatedOrDeleted: entries.some(({ target }) => target === 'node'),
+  }));
+}
+
+/**
+ * Reverts the recorded changes of a Node's annotations, newest first. Each change is reverted as a whole or not at all, because CIS
+ * cannot use a Node that has only some of flannel's annotations.
+ *
+ * @param tunnelMacs the MACs that a rollback itself writes to the Nodes of BIG-IPs
+ * @returns the values to write, and whether they include the reversal of the oldest change
+ */
+function revertAnnotations(
+  node: KubeNode,
+  entries: readonly RollbackEntry[],
+  tunnelMacs: readonly string[],
+): { readonly restored: Annotations; readonly isComplete: boolean } {
+  const restored: Record<string, string | null> = {};
+  const skippedAnnotations = new Set<string>();
+  for (const entry of entries.toReversed()) {
+    const original = (entry.before ?? {}) as Annotations;
+    // Backups of earlier releases record only the previous values, or the placeholder for a new tunnel's MAC.
+    const written = entry.after as Annotations | undefined;
+    const current: Annotations = { ...node.annotations, ...restored };
+    const isUnmodified = (annotation: string) =>
+      written === undefined ||
+      [written, original].some(
+        (values) => (values[annotation] ?? null) === (current[annotation] ?? null),
+      );
+    // `alignLeasesWithTunnelMacs` sets such an annotation to the MAC that the tunnel has after the rollback.
+    const followsTunnel = (annotation: string) =>
+      written?.[annotation]?.includes(`"${MAC_FROM_DEVICE}"`) ||
+      tunnelMacs.includes(parseVtepMacAsJson(current[annotation] ?? '') ?? '');
+
+    const annotations = Object.keys(written ?? original).filter((name) => !followsTunnel(name));
+    const isRevertible = annotations.every(isUnmodified);
+    for (const annotation of annotations) {
+      if (isRevertible) {
+        restored[annotation] = original[annotation] ?? null;
+        skippedAnnotations.delete(annotation);
+      } else if ((current[annotation] ?? null) !== (original[annotation] ?? null)) {
+        skippedAnnotations.add(annotation);
+      }
+    }
+  }
+  return { restored, isComplete: skippedAnnotations.size === 0 };
+}
+
+function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Finding[]): Plan {
+  return {
+    ...EMPTY_PLAN,
+    changes,
+    findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
+  };
+}
+
+/** The placeholder Node has the same name as its BIG-IP. */
+function createNewNodeWarning(name: string): Finding {
+  const message = `The placeholder Node ${name} was created after the backup. Restoring a backup file does not delete it.`;
+  const fix = advise`To delete the Node, run ${citeCommand('remove', name, '--only', 'nodes')}.`;
+  return liveWarning('object-differs', name, message, fix);
+}
+
+function createDeletedNodeWarning(name: string): Finding {
+  const message = `The placeholder Node ${name} was deleted or replaced after the backup. \`restore\` cannot bring back the original Node.`;
+  const fix = advise`To recreate the Node, declare its BIG-IP in the site file as before, and run ${citeCommand('apply')}.`;
+  return liveWarning('object-differs', name, message, fix);
+}
+
+function reportModifiedNodes(names: readonly string[]): Finding[] {
+  if (names.length === 0) return [];
+  const message = `Annotations on ${truncatedList(names)} were modified after the backup, and are not rolled back.`;
+  return [liveWarning('object-differs', names[0], message)];
+}
