@@ -55,7 +55,7 @@ it.each([
   ['apply', 'apply'],
   ['doctor', 'doctor'],
   ['list', 'list'],
-  ['restore', 'restore before-upgrade.json'],
+  ['restore', 'restore 9f3c21ab'],
   ['migrate', 'migrate --from v2 --to v3'],
   ['node service', 'node service install'],
 ])('the first example of %s is the most common one', async (command, example) => {
