@@ -150,6 +150,22 @@ describe('init, if it cannot identify the CNI plugin,', () => {
     );
   });
 
+  it('continues with apply without the node list if flannel uses etcd', async () => {
+    const folder = temporaryFolder({
+      'nodes.json': JSON.stringify({ kind: 'List', items: BARE_NODES }),
+      'store.json': bigipStoreJson(),
+    });
+
+    expect(
+      await runWithPromptsInProcess([...SITE, '--node-list', 'nodes.json'], folder, [
+        [QUESTION, ENTER],
+        ['etcd endpoints:', `file:store.json${ENTER}`],
+        ['Write flannel-bigip.yaml?', ENTER],
+        ['Continue with apply?', `y${ENTER}`],
+      ]),
+    ).toEndWith(0, { screen: ['No changes'] });
+  });
+
   it('also asks about a node list, but not with --yes', async () => {
     const folder = temporaryFolder({
       'nodes.json': JSON.stringify({ kind: 'List', items: BARE_NODES }),

@@ -16,7 +16,9 @@ export interface WizardContext {
   /** Formats a suggested command line, repeating this run's connection flags. */
   readonly formatCommand: (commandArguments: string) => string;
   /** Runs `apply` with this run's connection flags, except for those in `overrides`. */
-  readonly runApply: (overrides: Pick<InitOptions, 'file' | 'endpoints'>) => Promise<ExitCode>;
+  readonly runApply: (
+    overrides: Pick<InitOptions, 'file' | 'endpoints' | 'nodeList'>,
+  ) => Promise<ExitCode>;
 }
 
 /** Connects to etcd, Kubernetes and BIG-IPs with the same flags and environment as other commands. */

@@ -9,7 +9,7 @@ import type { WizardContext } from './context.ts';
 
 /** Offers `apply` for a valid new site file, or suggests `diff` if the run is not interactive. */
 export async function continueWithNewSite(
-  { bigips, etcd }: SiteDraft,
+  { bigips, etcd, kubernetes }: SiteDraft,
   file: string,
   flags: InitOptions,
   context: WizardContext,
@@ -23,12 +23,15 @@ export async function continueWithNewSite(
     suggestDiff(file, runtime, isManualSetup ? 'diff --tmsh' : 'diff');
     return EXIT.done;
   }
-  if (!providers.hasEtcdSetting('endpoints', flags, runtime)) return offerApply({ file }, context);
+
+  // `apply` rejects `--node-list` if the leases are in etcd.
+  const target = kubernetes ? { file } : { file, nodeList: undefined };
+  if (!providers.hasEtcdSetting('endpoints', flags, runtime)) return offerApply(target, context);
 
   // The flag or variable would override the site file in `apply`, although the user may have corrected the endpoints at a prompt.
   const siteFolder = path.resolve(runtime.cwd, path.dirname(file));
   const endpoints = etcd.endpoints?.map((url) => resolveFileEndpoint(url, siteFolder)).join(',');
-  return offerApply({ file, endpoints }, context);
+  return offerApply({ ...target, endpoints }, context);
 }
 
 /** Makes the path of a `file:` endpoint absolute, because a flag is not relative to the site file's folder. */
@@ -43,7 +46,7 @@ function resolveFileEndpoint(endpoint: string, siteFolder: string): string {
  * @returns the exit status of `apply`, or 0 if the user declines
  */
 export async function offerApply(
-  target: Pick<InitOptions, 'endpoints'> & { readonly file: string },
+  target: Pick<InitOptions, 'endpoints' | 'nodeList'> & { readonly file: string },
   { runtime, runApply }: WizardContext,
 ): Promise<ExitCode> {
   const message = 'Continue with apply? It shows the plan, and asks before it changes anything.';

@@ -1,11 +1,6 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import {
-  advise,
-  type CommandQualifier,
-  citeCommand,
-  renderAdvice,
-} from '../../../core/model/advice.ts';
+import { advise, type CommandQualifier, renderAdvice } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
@@ -70,8 +65,8 @@ export async function printLeaseList(
 
   // The advice is printed only on a terminal, because scripts count the lines of the output.
   if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
-    const start = citeCommand(site === null ? 'init' : 'apply');
-    const advice = advise`To start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
+    const start = formatCommand(site === null ? 'add' : 'apply');
+    const advice = advise`To start a new network, run \`${start}\`. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
     writeWrapped(stdout, `\n${renderAdvice(advice, formatCommand)}`, env);
   }
 }
