@@ -2,7 +2,17 @@ import type { Plan } from '../core/model/change.ts';
 import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
 import type { ObservedState, WriteResult } from '../core/model/state.ts';
-import type { CommandContext } from '../io/command-line/define-command.ts';
+import type { ProviderAccess } from './providers.ts';
+
+/** What a rollback command must name and reach. */
+export interface Rollback {
+  /** The IDs of the runs to roll back, oldest first. */
+  readonly runIds: readonly string[];
+  /** The providers of the current run. */
+  readonly access: ProviderAccess;
+  /** True if flags cannot replace the site file, because the rollback connects to a BIG-IP. */
+  readonly needsSiteFile: boolean;
+}
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */
 export interface Job {
@@ -31,8 +41,8 @@ export interface Job {
    * writes, and the run is then not reported as `in-sync`.
    */
   describeShortfall?(plan: Plan): string | null;
-  /** Formats the rollback command. If omitted, no rollback command is suggested. */
-  readonly formatCommand?: CommandContext['formatCommand'];
+  /** Formats the instruction with the rollback command. If omitted, no rollback is suggested. */
+  readonly formatRollback?: (rollback: Rollback) => Promise<string>;
   /** Called after each successful write, before the next write starts. */
   onChangeWritten?(result: WriteResult): void;
   /** Called after a successful run, to clean up and print closing notes. It may return an exit code other than 0. */

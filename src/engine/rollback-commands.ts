@@ -2,9 +2,6 @@ import { isReadableLease } from '../core/flannel/lease.ts';
 import { type Change, isEtcdChange, isNodeDeletion } from '../core/model/change.ts';
 import type { ObservedState } from '../core/model/state.ts';
 import { resolveBackupFolder } from '../io/files/backup.ts';
-import { formatShellOption } from '../util/shell-quote.ts';
-import { chooseRepeatedFlags, SITE_FILE_PLACEHOLDER } from './connect/repeated-flags.ts';
-import type { SiteFlags } from './connect/site-file.ts';
 import { findContinuedRuns } from './interrupted-runs.ts';
 import type { Job } from './job.ts';
 import type { ProviderSet } from './providers.ts';
@@ -16,17 +13,17 @@ import type { RecordedWriteOutcome } from './write.ts';
  * @param before the state before the writes
  */
 export async function describeRollback(
-  { siteName, commandName = 'apply', formatCommand }: Job,
+  { siteName, commandName = 'apply', formatRollback }: Job,
   { written, runId, recordingError }: RecordedWriteOutcome,
   before: ObservedState,
   providers: ProviderSet,
-  flags: SiteFlags & { readonly backupDir?: string | undefined },
+  backupDir: string | undefined,
 ): Promise<string[]> {
-  if (formatCommand === undefined) return [];
+  if (formatRollback === undefined) return [];
   if (recordingError) return [`\`restore\` cannot roll back this run. ${recordingError.message}`];
 
   const { env, cwd } = providers.runtime;
-  const folder = resolveBackupFolder(flags.backupDir, env, cwd);
+  const folder = resolveBackupFolder(backupDir, env, cwd);
   const origin = { site: siteName, command: commandName, run: runId };
   const changes = written.filter(({ status }) => status === 'done').map(({ change }) => change);
   const continuedRuns = findContinuedRuns(origin, changes, before, folder);
@@ -40,21 +37,12 @@ export async function describeRollback(
   const mayHaveContinuedOnBigip =
     continuedRuns.length > 0 && [...before.bigips.values()].some(({ state }) => state === 'read');
   const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
-  const overrides = await chooseRepeatedFlags(flags, providers, needsSiteFile);
-  const folderOption =
-    flags.backupDir === undefined ? [] : [formatShellOption('backup-dir', folder)];
-  const command = formatCommand(['restore', ...runIds, ...folderOption].join(' '), overrides);
-  return [
-    ...(continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE] : []),
-    `To roll back, run:\n  ${command}`,
-    ...(overrides['file'] === SITE_FILE_PLACEHOLDER ? [PIPED_SITE_FILE_NOTE] : []),
-  ];
+  const instruction = await formatRollback({ runIds, access: providers.access, needsSiteFile });
+  return continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE, instruction] : [instruction];
 }
 
 const CONTINUED_RUN_NOTE =
   'This run continued earlier work that was interrupted. The command below rolls back that work too.';
-
-const PIPED_SITE_FILE_NOTE = `Replace ${SITE_FILE_PLACEHOLDER} with the path of the site file, which this run read from a pipe.`;
 
 /** Returns whether `restore RUN` reverts a change. It keeps a new network config or node lease, and writes nothing that flannel cannot parse. */
 export function isRevertible(change: Change, { etcd }: ObservedState): boolean {

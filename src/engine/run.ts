@@ -346,7 +346,13 @@ class JobRun {
     for (const file of listBackupsWithOldValues(result))
       this.printMessage(`The previous values are backed up in ${file}`);
     if (options.output !== 'json') {
-      const lines = await describeRollback(job, result, report.observed, providers, options);
+      const lines = await describeRollback(
+        job,
+        result,
+        report.observed,
+        providers,
+        options.backupDir,
+      );
       for (const line of lines) this.printMessage(line);
     }
     for (const step of describeRequiredRestarts(report.observed, result.written))

@@ -2,9 +2,9 @@ import { isNodeLease } from '../../core/flannel/lease.ts';
 import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
 import { type CliError, usageError } from '../../core/model/errors.ts';
 import { formatListItemLines } from '../../core/site/snippets.ts';
+import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import {
   NO_PROVIDERS,
   openForWriting,
@@ -119,10 +119,9 @@ export const addCommand = defineCommand({
     );
     const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
     const access = { ...NO_PROVIDERS, etcd: openForWriting(etcd), nodes };
-    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     return withProviders(access, runtime, async (providers) => {
       const request = completeRequest ?? (await completeAtTerminal(given, etcd, providers));
-      const context = { runtime, options: flags, formatCommand, qualifyAdvice };
+      const context = createJobContext(flags, { runtime, formatCommand });
       return addBigip(request, providers, context);
     });
   },

@@ -20,7 +20,7 @@ export function addBigip(
   providers: ProviderSet,
   context: JobContext,
 ): Promise<ExitCode> {
-  const { runtime, options, formatCommand, qualifyAdvice } = context;
+  const { runtime, options, formatCommand, formatRollback, qualifyAdvice } = context;
   /** The site of the latest plan. Null if that plan was refused. */
   let added: AddedSite | null = null;
 
@@ -29,7 +29,7 @@ export function addBigip(
     summaryVerb: 'Applied',
     commandName: 'add',
     noChangesMessage: 'etcd already has this lease.',
-    formatCommand,
+    formatRollback,
     listPlanNotes: () => added?.notes ?? [],
     plan(observed) {
       added = null;

@@ -5,13 +5,13 @@ import {
   NO_CREDENTIALS_REASON,
   requireConnectableTarget,
 } from '../../engine/connect/bigips.ts';
+import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
 import {
   openSiteProviders,
   parseProviderFilter,
   resolveEtcdAccess,
 } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import {
   type LoadedSite,
   loadOptionalSite,
@@ -130,16 +130,14 @@ export const applyCommand = defineCommand({
     const only = parseProviderFilter(flags.only, site.bigips);
     requireConnectableTarget(site, only);
 
-    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const { entries = false, force = false } = flags;
     const request = { site, only, planOptions, entries, force };
-    return applySite(request, requireSupportedCluster(access, site.cni), {
-      runtime,
-      options: flags,
-      formatCommand,
-      qualifyAdvice,
-    });
+    return applySite(
+      request,
+      requireSupportedCluster(access, site.cni),
+      createJobContext(flags, { runtime, formatCommand }),
+    );
   },
 });
 
@@ -198,7 +196,12 @@ async function runSavedPlan(
   const { applyEtcdPlan } = await import('./saved-plans/apply-etcd-plan.ts');
   const access = await resolveEtcdAccess(flags, loaded, runtime);
   const site = loaded?.site ?? null;
-  return applyEtcdPlan(savedPlan, site, access, flags, { runtime, formatCommand });
+  return applyEtcdPlan(
+    savedPlan,
+    site,
+    access,
+    createJobContext(flags, { runtime, formatCommand }),
+  );
 }
 
 function warnAboutUncheckedBigips(
@@ -230,13 +233,11 @@ async function runSitePlan(
   const only = parseProviderFilter(planFlags.only, site.bigips);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
-  const qualifyAdvice = createAdviceFlagAppender(planFlags, { formatCommand });
   const access = await openSiteProviders(planFlags, loaded, only, runtime);
   const request = { site, only, planOptions, entries: false, force: false, restrictToSavedPlan };
-  return applySite(request, requireSupportedCluster(access, site.cni), {
-    runtime,
-    options: flags,
-    formatCommand,
-    qualifyAdvice,
-  });
+  return applySite(
+    request,
+    requireSupportedCluster(access, site.cni),
+    createJobContext(flags, { runtime, formatCommand }),
+  );
 }

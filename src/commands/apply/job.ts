@@ -46,7 +46,7 @@ export async function applySite(
 export function createApplyJob(
   { site, only, planOptions, entries, force }: ApplyRequest,
   access: ProviderAccess,
-  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, formatRollback, qualifyAdvice }: JobContext,
 ): Job {
   const changedBigips = new Set<string | null>();
   const bigipsWithNewTunnel = new Set<string>();
@@ -58,7 +58,7 @@ export function createApplyJob(
     ...(entries
       ? { noChangesMessage: 'Only FDB records, ARP entries and routes were compared.' }
       : { coverage: assessCoverage(listSiteTargets(site, access), access) }),
-    formatCommand,
+    formatRollback,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
       const fullPlan = planApply(site, observed, only, planOptions);

@@ -22,7 +22,7 @@ interface DiffRequest {
 export function diffSite(
   { site, only, planOptions, flags }: DiffRequest,
   access: ProviderAccess,
-  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
+  { runtime, options, formatCommand, qualifyAdvice }: Omit<JobContext, 'formatRollback'>,
 ): Promise<ExitCode> {
   const { save } = flags;
   const job = {

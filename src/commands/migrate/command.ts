@@ -1,7 +1,7 @@
 import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
+import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import { loadOptionalSite } from '../../engine/connect/site-file.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import {
@@ -80,9 +80,7 @@ export const migrateCommand = defineCommand({
       return retireEtcdStore(flags.retire, siteName, access, flags, runtime);
     }
     if (flags.cutover) return showCutover(direction, access, flags.output, context);
-    const qualifyAdvice = createAdviceFlagAppender(flags, context);
-    const jobContext = { ...context, options: flags, qualifyAdvice };
-    return copyKeysBetweenStores(direction, siteName, access, jobContext);
+    return copyKeysBetweenStores(direction, siteName, access, createJobContext(flags, context));
   },
 });
 

@@ -2,6 +2,7 @@ import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../core/leas
 import { type CliError, usageError } from '../../core/model/errors.ts';
 import type { BigIp, Site } from '../../core/site/site.ts';
 import { requireValidBigipNames } from '../../engine/connect/bigips.ts';
+import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
 import {
   createLeasesNotInEtcdError,
@@ -9,7 +10,6 @@ import {
   parseProviderFilter,
   resolveEtcdAccess,
 } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import { loadOptionalSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForWriting } from '../../engine/providers.ts';
 import type { RunOptions } from '../../engine/run.ts';
@@ -105,7 +105,6 @@ export const removeCommand = defineCommand({
       isSelected(providerName) &&
       (providerName === leaseProviderName || namedBigips.some(({ name }) => name === providerName));
 
-    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
     const openOnlyEtcd = async () => {
       const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
       return { ...NO_PROVIDERS, etcd: openForWriting(etcd) };
@@ -118,7 +117,7 @@ export const removeCommand = defineCommand({
     const { force = false, ignoreNotFound = false } = flags;
     const siteFile = loaded?.file ?? null;
     const request = { targets, namedBigips, site, siteFile, only, force, ignoreNotFound };
-    const context = { runtime, options: flags, formatCommand, qualifyAdvice };
+    const context = createJobContext(flags, { runtime, formatCommand });
     return removeBigipsAndLeases(request, access, context);
   },
 });

@@ -35,7 +35,7 @@ interface RemoveRequest {
 export async function removeBigipsAndLeases(
   { targets, namedBigips, site, siteFile, only, force, ignoreNotFound }: RemoveRequest,
   access: ProviderAccess,
-  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
+  { runtime, options, formatRollback, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   let allowsMissingTargets = ignoreNotFound;
   const removals: Change[] = [];
@@ -46,7 +46,7 @@ export async function removeBigipsAndLeases(
     commandName: 'remove',
     noChangesMessage: explainNothingToRemove(namedBigips, only, site),
     coverage: assessCoverage(listRemovalProviders(namedBigips, site), access),
-    formatCommand,
+    formatRollback,
     onChangeWritten: ({ change }) => removals.push(change),
     plan: (observed) => {
       latestState = observed;

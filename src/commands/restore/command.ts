@@ -1,13 +1,13 @@
 import { type RestoreRequest, selectRollbackProviders } from '../../core/plan/restore.ts';
 import type { Site } from '../../core/site/site.ts';
 import { createNoManagementUrlError, requireValidBigipNames } from '../../engine/connect/bigips.ts';
+import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
 import {
   type ConnectionFlags,
   openSiteProviders,
   resolveEtcdAccess,
 } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import { type LoadedSite, loadOptionalSite, loadSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForWriting, type ProviderAccess } from '../../engine/providers.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
@@ -69,15 +69,14 @@ export const restoreCommand = defineCommand({
   ],
   async run(flags, { runtime, formatCommand }) {
     const names = [flags.backup, ...(flags.more ?? [])];
-    const backups = await readBackupsToRestore(names, flags.backupDir, { runtime, formatCommand });
+    const context = createJobContext(flags, { runtime, formatCommand });
+    const backups = await readBackupsToRestore(names, flags.backupDir, context);
     const { includeNodes = false, otherCluster = false, save = false } = flags;
     const request = { ...backups, includeNodes, otherCluster, save };
 
     const needsSite = request.objects.some(({ place }) => place !== 'nodes');
     const loaded = await (needsSite ? loadSite : loadOptionalSite)(flags, runtime);
     const access = await openRestoreProviders(request, flags, loaded, runtime);
-    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
-    const context = { runtime, options: flags, formatCommand, qualifyAdvice };
     return restoreBackups(request, loaded?.site ?? null, access, context);
   },
 });

@@ -20,14 +20,14 @@ export function restoreBackups(
   request: RestoreRequest & Pick<SaveOptions, 'save'>,
   site: Site | null,
   access: ProviderAccess,
-  { runtime, options, formatCommand, qualifyAdvice }: JobContext,
+  { runtime, options, formatRollback, qualifyAdvice }: JobContext,
 ): Promise<ExitCode> {
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
   const job: Job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Restored',
     commandName: 'restore',
-    formatCommand,
+    formatRollback,
     noChangesMessage: describeRestoredState(request),
     coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
     describeShortfall: ({ findings }) =>

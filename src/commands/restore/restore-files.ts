@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { RestoreRequest } from '../../core/plan/restore.ts';
-import type { CommandContext } from '../../io/command-line/define-command.ts';
+import type { JobContext } from '../../engine/job-context.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';
 import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
@@ -20,7 +20,7 @@ const RUN_ID = /^[0-9a-f]{8}$/;
 export async function readBackupsToRestore(
   names: readonly string[],
   backupDir: string | undefined,
-  context: CommandContext,
+  context: JobContext,
 ): Promise<Pick<RestoreRequest, 'isRunRollback' | 'etcdBackups' | 'objects'>> {
   const { runtime } = context;
   const files = names.map((name) => locateBackupFile(name, backupDir, runtime));
@@ -64,7 +64,7 @@ function locateBackupFile(file: string, folder: string | undefined, { cwd, env }
 function readBackupsOfRuns(
   runIds: readonly string[],
   backupDir: string | undefined,
-  { runtime, formatCommand }: CommandContext,
+  { runtime, formatCommand }: JobContext,
 ): Backup[] {
   const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
   const getRunId = ({ backup }: StoredBackup) => backup?.origin?.run ?? '';

@@ -3,7 +3,7 @@ import { unwrapReadResult } from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import type { JobContext } from '../../../engine/job-context.ts';
-import { executeJob, type RunOptions } from '../../../engine/run.ts';
+import { executeJob } from '../../../engine/run.ts';
 import { planRemainingChanges } from '../../../engine/saved-plans/etcd-plan.ts';
 import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import { withEtcd } from '../../../engine/with-etcd.ts';
@@ -21,8 +21,7 @@ export function applyEtcdPlan(
   saved: PlanDocument,
   site: Site | null,
   access: EtcdProviderOptions,
-  options: RunOptions,
-  { runtime, formatCommand }: Pick<JobContext, 'runtime' | 'formatCommand'>,
+  { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
   const job: Job = {
@@ -30,7 +29,7 @@ export function applyEtcdPlan(
     summaryVerb: 'Applied',
     isReviewed: true,
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
-    formatCommand,
+    formatRollback,
     plan(observed) {
       const { snapshot } = unwrapReadResult(observed.etcd).keys;
       return saved.kind === 'Plan'

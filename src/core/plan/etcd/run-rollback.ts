@@ -210,8 +210,7 @@ function planConfigWithSafeRange(text: string, store: DecodedSnapshot): KeyPlan 
     return planConfigRestore(desired, store);
 
   const message = `The allocation range is not rolled back. The previous range includes ${truncatedList(exposedNames)}, so flannel could allocate a reserved subnet to a node.`;
-  const fix =
-    'To restore the range too, first remove each of these leases, then run this command again.';
+  const fix = 'To restore the range too, run this command again once these leases are gone.';
   const warning = liveWarning('rollback-incomplete', key, message, fix);
 
   const mergedText = copyRangeBounds(currentText, text);

@@ -148,7 +148,7 @@ function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Findi
 /** The placeholder Node has the same name as its BIG-IP. */
 function createNewNodeWarning(name: string): Finding {
   const message = `The placeholder Node ${name} was created after the backup. Restoring a backup file does not delete it.`;
-  const fix = advise`To delete the Node, run ${citeCommand('remove', name, '--only', 'nodes')}.`;
+  const fix = advise`Run ${citeCommand('remove', name, '--only', 'nodes')} to delete the Node.`;
   return liveWarning('object-differs', name, message, fix);
 }
 

@@ -5,9 +5,12 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import { CliError } from '../../core/model/errors.ts';
+import type { CommandContext } from '../../io/command-line/define-command.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { getKubernetesProvider, type ProviderAccess, type ProviderSet } from '../providers.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
+import type { Rollback } from '../job.ts';
+import { getKubernetesProvider, type ProviderAccess } from '../providers.ts';
 import { resolveEtcdConnection } from './etcd-connection.ts';
 import { type KubernetesFlags, openNodesForAnnotations } from './nodes.ts';
 import { type LoadedSite, loadOptionalSiteDraft, type SiteFlags } from './site-file.ts';
@@ -15,7 +18,10 @@ import { type LoadedSite, loadOptionalSiteDraft, type SiteFlags } from './site-f
 /** Values that replace those of the current run, keyed in camelCase. Undefined omits a flag. */
 type FlagOverrides = Record<string, string | undefined>;
 
-export const SITE_FILE_PLACEHOLDER = 'SITE_FILE';
+export type RollbackFlags = SiteFlags &
+  KubernetesFlags & { readonly backupDir?: string | undefined };
+
+const SITE_FILE_PLACEHOLDER = 'SITE_FILE';
 
 /** The flags that have a counterpart in the site file. */
 const DECLARABLE_FLAGS = [
@@ -31,15 +37,27 @@ const DECLARABLE_FLAGS = [
   'context',
 ] as const;
 
-/**
- * Chooses the flags with which a later command reaches the same systems as this run.
- *
- * @param needsSiteFile true if flags cannot replace the site file, because the later command connects to a BIG-IP
- */
-export async function chooseRepeatedFlags(
-  flags: SiteFlags & KubernetesFlags,
-  { access, runtime }: Pick<ProviderSet, 'access' | 'runtime'>,
-  needsSiteFile: boolean,
+/** Formats the instruction with the `restore` command that rolls back runs. */
+export async function formatRollbackWithFlags(
+  rollback: Rollback,
+  flags: RollbackFlags,
+  { runtime, formatCommand }: CommandContext,
+): Promise<string> {
+  const words = ['restore', ...rollback.runIds];
+  if (flags.backupDir !== undefined)
+    words.push(formatShellOption('backup-dir', path.resolve(runtime.cwd, flags.backupDir)));
+  const overrides = await chooseRepeatedFlags(rollback, flags, runtime);
+
+  const instruction = `To roll back, run:\n  ${formatCommand(words.join(' '), overrides)}`;
+  if (overrides['file'] !== SITE_FILE_PLACEHOLDER) return instruction;
+  return `${instruction}\nReplace ${SITE_FILE_PLACEHOLDER} with the path of the site file, which this run read from a pipe.`;
+}
+
+/** Chooses the flags with which the rollback reaches the same systems as this run. */
+async function chooseRepeatedFlags(
+  { access, needsSiteFile }: Rollback,
+  flags: RollbackFlags,
+  runtime: Runtime,
 ): Promise<FlagOverrides> {
   const { file } = flags;
   if (file !== undefined && !isRegularFile(file, runtime))
