@@ -38,6 +38,8 @@ interface Script {
   readonly isUnit: boolean;
   /** True if the script names bash as its interpreter, which splits an unquoted `{a,b}` into two words. */
   readonly expandsBraces: boolean;
+  /** False if an unquoted variable may stay one word despite its spaces, because the script sets `IFS` or runs in zsh. */
+  readonly splitsVariables: boolean;
   readonly variables: Map<string, Excerpt>;
   /** The total length of the values that have replaced variables so far. */
   expandedLength: number;
@@ -51,7 +53,13 @@ const MAX_VARIABLES = 500;
 const MAX_EXPANDED_LENGTH = 1_000_000;
 
 /** Matches a command that joins its arguments, and passes them to another shell. */
-const REEVALUATING_COMMAND = /(?:^|\/)p?ssh$|^eval$|^\$\{?\w*ssh/i;
+const REEVALUATING_COMMAND = /(?:^|\/)p?ssh$|^eval$/;
+
+/** Matches an unresolved variable that may hold an ssh command, or its host. */
+const SSH_VARIABLE = /^\$\w*ssh\w*$/i;
+
+/** Matches a value that a user or a build step fills in later: nothing, or a name such as `CHANGEME`, `__POD_CIDR__` or `@NET@`. */
+const UNFILLED_VALUE = /^(?:[A-Z_@%][A-Z\d_@%]*)?$/;
 
 /** Matches the option of `sh`, `bash` or `su` whose value is a script, such as `-c` or `-ec`. */
 const SCRIPT_OPTION = /^-[a-z]*c$/;
@@ -106,6 +114,7 @@ function prepareScript(file: Excerpt): Script {
     source: { ...source, text },
     isUnit: format === UNIT,
     expandsBraces: /^#!.*\bbash\b/.test(text),
+    splitsVariables: !/^#!.*\bzsh\b|\bIFS=\S*\s*(?:;|$)/m.test(text),
     variables: new Map(),
     expandedLength: 0,
   };
@@ -134,21 +143,21 @@ function listVariablesSetBy(node: SyntaxNode): string[] {
   if (node.type === 'Assignment') return [node.name];
   if (node.type === 'For') return [node.name.text];
   const setsArguments =
-    node.type === 'Command' && /^(?:read|printf|unset)$/.test(node.name?.text ?? '');
+    node.type === 'Command' && /^(?:read|printf|unset|getopts)$/.test(node.name?.text ?? '');
   return setsArguments ? node.args.map(({ text }) => text) : [];
 }
 
 function recordVariables(command: Command, constantNames: Set<string>, script: Script): void {
   const { variables } = script;
-  // Another file may change any variable.
-  if (/^(?:source|\.)$/.test(command.name?.text ?? '')) variables.clear();
+  // Another file, or generated code, may change any variable.
+  if (/^(?:source|\.|eval)$/.test(command.name?.text ?? '')) variables.clear();
 
   // An assignment before the name of a command applies only to that command.
   for (const node of command.name ? command.args : command.prefix) {
     if (node.type !== 'Assignment' || node.value.type !== 'Word' || node.append) continue;
     if (!constantNames.has(node.name) || variables.size >= MAX_VARIABLES) continue;
     const value = joinExcerpts(listWordParts(node.value).map((part) => readPart(part, script)));
-    variables.set(node.name, value);
+    if (!UNFILLED_VALUE.test(value.text)) variables.set(node.name, value);
   }
 }
 
@@ -181,7 +190,11 @@ function readInput(
 
 /** Returns the script that a command passes to another shell, if any. */
 function findNestedScript(words: readonly ShellWord[]): Excerpt | undefined {
-  const remoteIndex = words.findLastIndex(({ text }) => REEVALUATING_COMMAND.test(text));
+  const isOptionValue = (index: number): boolean => /^--?\w/.test(words[index - 1]?.text ?? '');
+  const remoteIndex = words.findLastIndex(
+    ({ text }, index) =>
+      REEVALUATING_COMMAND.test(text) || (SSH_VARIABLE.test(text) && !isOptionValue(index)),
+  );
   if (remoteIndex >= 0 && remoteIndex < words.length - 1) {
     const remoteWords = words.slice(remoteIndex + 1);
     return joinExcerpts(remoteWords.flatMap((word) => [word, replaceText(word, ' ')]));
@@ -221,7 +234,7 @@ function readArguments({ name, args }: Command, script: Script): ShellWord[] {
 /** Returns the offset at which the shell splits the expanded text of an unquoted part of a word, or -1. */
 function findSplitOffset(part: WordPart, text: string, script: Script): number {
   if (part.type === 'BraceExpansion') return script.expandsBraces ? text.indexOf(',') : -1;
-  return findVariable(part, script) ? text.search(/(?<=\S)\s+\S/) : -1;
+  return script.splitsVariables && findVariable(part, script) ? text.search(/(?<=\S)\s+\S/) : -1;
 }
 
 function listArgumentParts(argument: CommandArgument): readonly WordPart[] {
