@@ -269,6 +269,18 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       });
     });
 
+    it('gets advice that works without a site file if its VNI is too large', async () => {
+      const config = configWithRange(1, 99).replace('"vxlan"', '"vxlan","VNI":100000');
+      const lease = LEASE_VALUE.replace('"VtepMAC"', '"VNI":100000,"VtepMAC"');
+      const result = await addWithoutWrites(clusterKeys(config, { 100: lease }), ...BIGIP_FLAGS);
+      expect(result).toEndWith(0);
+      expect(result.stdout).toMatch(/correct the lease.*init .*--from-live.*apply .*--rewrite/);
+
+      expect(await run('init', '--from-live', '--yes')).toEndWith(0);
+      expect(await run('apply', '--rewrite', '--yes')).toEndWith(0);
+      expect(await client.all()).toEqual(clusterKeys(config, { 100: LEASE_VALUE }));
+    });
+
     it.each([
       ['another public IP and MAC', permanent(PEER_LEASE)],
       ['another MAC', permanent(LEASE_VALUE.replace('db:2e', 'db:99'))],

@@ -1,3 +1,4 @@
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../core/model/change.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { Finding } from '../../core/model/finding.ts';
@@ -47,7 +48,7 @@ export function addBigip(
         force: false,
       };
       const plan = createApplyJob(applyRequest, providers.access, context).plan(observed);
-      return adaptPlan(plan, draft, etcd);
+      return qualifyAdvice(adaptPlan(plan, draft, etcd));
     },
     async finish() {
       if (added !== null && !options.dryRun && options.output === 'table') {
@@ -64,9 +65,7 @@ export function addBigip(
 function adaptPlan(plan: Plan, { warnings }: AddedSite, etcd: ObservedEtcd): Plan {
   const applyFindings = plan.findings
     .filter(({ rule }) => rule !== 'undeclared-reservation')
-    .map((finding) =>
-      finding.rule === 'new-network' ? nameOtherPrefixes(finding, etcd) : finding,
-    );
+    .map((finding) => adaptFix(finding, etcd));
   return {
     ...plan,
     findings: [...applyFindings, ...warnings.map((warning) => ({ ...warning, place: 'etcd' }))],
@@ -74,7 +73,12 @@ function adaptPlan(plan: Plan, { warnings }: AddedSite, etcd: ObservedEtcd): Pla
   };
 }
 
-function nameOtherPrefixes(finding: Finding, etcd: ObservedEtcd): Finding {
-  const fix = suggestOtherPrefixes(etcd);
+/** Replaces advice that assumes a site file. */
+function adaptFix(finding: Finding, etcd: ObservedEtcd): Finding {
+  if (finding.rule === 'lease-no-vni') {
+    const fix = advise`To correct the lease, create a site file with ${citeCommand('init', '--from-live')}. Then run ${citeCommand('apply', '--rewrite')}.`;
+    return { ...finding, fix };
+  }
+  const fix = finding.rule === 'new-network' ? suggestOtherPrefixes(etcd) : null;
   return fix === null ? finding : { ...finding, fix };
 }

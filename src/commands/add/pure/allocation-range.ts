@@ -53,8 +53,8 @@ export function checkSubnetIsExcluded(
 
   if (!liesBetweenNodes(subnet, range, otherLeases)) {
     const bounds = `${formatAddress(4, range.subnetMin)} to ${formatAddress(4, range.subnetMax)}`;
-    const message = `With --subnet-min and --subnet-max, the allocation range would be ${bounds}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;
-    return createRefusal(rule, message, 'Correct those flags, or omit them.');
+    const message = `The requested allocation range is ${bounds}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;
+    return createRefusal(rule, message, 'Correct or omit --subnet-min and --subnet-max.');
   }
   if (!hasLease) {
     const message = `The subnet lies between the subnets of nodes. ${describeEnclosedSubnets([subnet])}`;
