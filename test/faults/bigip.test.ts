@@ -18,6 +18,8 @@ interface Scenario {
   readonly args: readonly string[];
   readonly options?: BigIpOptions;
   readonly cis?: boolean;
+  /** A command that runs beforehand. The ID of its run is appended to `args`. */
+  readonly first?: readonly string[];
   before(device: BigIpSimulator): void;
 }
 
@@ -55,6 +57,13 @@ const SCENARIOS: readonly Scenario[] = [
     name: 'remove',
     args: ['remove', 'bigip-1', '--yes'],
     before: (device) => configureVxlanManually(device),
+  },
+  {
+    name: 'restore RUN of a first apply',
+    first: ['apply', '--yes'],
+    args: ['restore', '--confirm', 'site-a'],
+    cis: false,
+    before: leaveUnconfigured,
   },
 ];
 
@@ -147,9 +156,10 @@ const isWrite = ({ method, path: requestPath }: { method: string; path: string }
 interface Staged {
   readonly device: BigIpSimulator;
   readonly site: BigIpSite;
+  readonly args: readonly string[];
 }
 
-async function stage({ options, before, cis }: Scenario): Promise<Staged> {
+async function stage({ options, before, cis, first, args }: Scenario): Promise<Staged> {
   const device = await startBigIp({ macs: TUNNEL_MACS, macDelay: 0, ...options });
   addForeignObjects(device);
   before(device);
@@ -158,11 +168,14 @@ async function stage({ options, before, cis }: Scenario): Promise<Staged> {
     `    cis: ${cis ?? true}\n    management`,
   );
   const files = { 'flannel-bigip.yaml': text, 'store.json': bigipStoreJson() };
-  return { device, site: new BigIpSite([device], files) };
+  const site = new BigIpSite([device], files);
+  if (first === undefined) return { device, site, args };
+  const { run } = JSON.parse((await site.run([...first, '-o', 'json'])).stdout);
+  return { device, site, args: [...args, run] };
 }
 
 /** Runs a scenario in which one write, counted from 0, meets a fault. */
-async function runWith({ device, site }: Staged, { args }: Scenario, number: number, fault: Fault) {
+async function runWith({ device, site, args }: Staged, number: number, fault: Fault) {
   let writeCount = 0;
   const commandLine = [...args, '--timeout', '5s'];
   // Only a process can be killed.
@@ -203,14 +216,14 @@ async function checkPoint(
 ): Promise<void> {
   const staged = await stage(scenario);
   const foreign = readForeignObjects(staged.device);
-  const firstRun = await runWith(staged, scenario, number, fault);
+  const firstRun = await runWith(staged, number, fault);
   // A killed process cannot delete its token, and neither can a process whose token was rejected.
   const mayLeaveToken = fault.kills || fault.answer === '401-dead-token';
   if (!mayLeaveToken && staged.device.tokens.size > 0)
     failures.push(`${description}: a token is left`);
   if (firstRun.stderr.includes('Unexpected error'))
     failures.push(`${description}: ${firstRun.stderr}`);
-  const secondRun = await staged.site.run(scenario.args);
+  const secondRun = await staged.site.run(staged.args);
   if (readForeignObjects(staged.device) !== foreign) failures.push(description);
   const end = readFinalState(staged);
   if (end !== expectedState || secondRun.code !== 0) {
@@ -234,8 +247,9 @@ describe.each(SCENARIOS)('$name', (scenario) => {
   let expectedState: string;
   beforeAll(async () => {
     const clean = await stage(scenario);
-    expect(await clean.site.run(scenario.args)).toEndWith(0);
-    writeCount = clean.device.requests.filter(isWrite).length;
+    const earlierRequestCount = clean.device.requests.length;
+    expect(await clean.site.run(clean.args)).toEndWith(0);
+    writeCount = clean.device.requests.slice(earlierRequestCount).filter(isWrite).length;
     expectedState = readFinalState(clean);
     await clean.device.stop();
   });
