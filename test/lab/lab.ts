@@ -50,9 +50,14 @@ export class EtcdLab extends LabBase {
     this.nodes = [node(NODE_SPECS[0]), node(NODE_SPECS[1])];
   }
 
-  static async start(root: string, flanneld: string | null): Promise<EtcdLab> {
+  /** @param securedApi the store that the simulated flanneld uses, in an etcd that requires client certificates */
+  static async start(
+    root: string,
+    flanneld: string | null,
+    securedApi?: 'v2' | 'v3',
+  ): Promise<EtcdLab> {
     const infrastructure = await startLabInfrastructure(root, flanneld);
-    const etcd = new LabEtcd(infrastructure.folder);
+    const etcd = new LabEtcd(infrastructure.folder, securedApi);
     const cluster = await startApiServer(
       NODE_SPECS.map(({ name }) => nodeObject(Number(name.slice(5)))),
     );

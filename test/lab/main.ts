@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import '../support/network/fast-key-exchange.ts';
+import { addAndRollBack } from './add.ts';
 import type { Flows, LabBase } from './base.ts';
 import { ETCD_EVENTS, type LabEvent, observeEvent } from './events.ts';
 import type { LabFault } from './faults/fault.ts';
@@ -49,6 +50,7 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --shell COMMAND  Run a command on a node. With --all, run it after each event. Can be repeated
   --all            Run every fault or event in turn, and print one line of JSON for each
   --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
+  --add STORE      Run add and then its rollback on etcd's v2 or v3 store, with client certificates, and print JSON
   --list           List the faults and events`;
 
 const options = readOptions();
@@ -64,6 +66,7 @@ function readOptions() {
         cure: { type: 'boolean' },
         all: { type: 'boolean' },
         outages: { type: 'boolean' },
+        add: { type: 'string' },
         list: { type: 'boolean' },
         help: { type: 'boolean' },
         shell: { type: 'string', multiple: true, default: [] },
@@ -92,6 +95,8 @@ function requireProgram(name: string): string {
 }
 
 function startLab(): Promise<LabBase> {
+  if (options.add) return EtcdLab.start(options.root, null, parseEtcdApi(options.add));
+
   const flanneld = `flanneld-${options.release ?? 'v0.28'}`;
   const realFlanneld =
     options.release === undefined ? findOnPath(flanneld) : requireProgram(flanneld);
@@ -153,6 +158,12 @@ function parseMode(name: string): LabMode {
   const found = LAB_MODES.find((mode) => mode === name);
   if (found) return found;
   console.error(`Unknown mode ${name}. Use one of: ${LAB_MODES.join(', ')}.`);
+  return process.exit(64);
+}
+
+function parseEtcdApi(name: string): 'v2' | 'v3' {
+  if (name === 'v2' || name === 'v3') return name;
+  console.error(`Unknown store ${name}. Use v2 or v3.`);
   return process.exit(64);
 }
 
@@ -275,7 +286,8 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exi
 const lab = await startLab();
 let code = 0;
 try {
-  if (options.outages) await showOutages(lab);
+  if (options.add && lab instanceof EtcdLab) console.log(JSON.stringify(await addAndRollBack(lab)));
+  else if (options.outages) await showOutages(lab);
   else if (options.all)
     await (hasEvents || !(lab instanceof EtcdLab) ? showAllEvents(lab) : showAllFaults(lab));
   else code = await showScenario(lab, fault);
