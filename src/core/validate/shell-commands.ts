@@ -77,6 +77,7 @@ export function listShellCommands(file: Excerpt, depth = 0): ShellCommand[] {
 
   const nodes = listNodes(root);
   const constantNames = findConstantNames(nodes);
+  const evaluatingFunctions = findEvaluatingFunctions(nodes);
   const pipedFrom = mapPipedCommands(nodes);
   const commands: ShellCommand[][] = [];
   for (const node of nodes) {
@@ -84,6 +85,8 @@ export function listShellCommands(file: Excerpt, depth = 0): ShellCommand[] {
     if (node.type !== 'Command') continue;
 
     const words = readArguments(node, script);
+    // Such a function may or may not remove another level of quotes from its arguments.
+    if (evaluatingFunctions.has(words[0]?.text ?? '')) continue;
     const nestedScript = findNestedScript(words);
     const nestedCommands = nestedScript ? listShellCommands(nestedScript, depth + 1) : [];
     const input = readInput(node, pipedFrom.get(node), script);
@@ -133,10 +136,29 @@ function listNodes(root: SyntaxNode): SyntaxNode[] {
   return nodes;
 }
 
-/** Finds the variables that are assigned once, and that no other command can set, as `read NAME` or `for NAME` would. */
+/** Finds the functions that call `eval` or `ssh`, such as `run() { eval "$@"; }`. */
+function findEvaluatingFunctions(nodes: readonly SyntaxNode[]): Set<string> {
+  const evaluates = (node: SyntaxNode): boolean =>
+    node.type === 'Command' && REEVALUATING_COMMAND.test(node.name?.text ?? '');
+  return new Set(
+    nodes.flatMap((node) =>
+      node.type === 'Function' && listNodes(node).some(evaluates) ? [node.name.text] : [],
+    ),
+  );
+}
+
+/** Finds the variables that are assigned once and unconditionally, and that no other command can set, as `read NAME` would. */
 function findConstantNames(nodes: readonly SyntaxNode[]): Set<string> {
+  const conditionalNames = new Set(
+    nodes
+      .filter(({ type }) => type === 'AndOr' || type === 'If' || type === 'Case')
+      .flatMap((node) => listNodes(node).flatMap(listVariablesSetBy)),
+  );
   const settings = groupBy(nodes.flatMap(listVariablesSetBy), (name) => name);
-  return new Set([...settings].filter(([, names]) => names.length === 1).map(([name]) => name));
+  const namesSetOnce = [...settings]
+    .filter(([, names]) => names.length === 1)
+    .map(([name]) => name);
+  return new Set(namesSetOnce.filter((name) => !conditionalNames.has(name)));
 }
 
 function listVariablesSetBy(node: SyntaxNode): string[] {

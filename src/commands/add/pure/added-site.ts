@@ -16,9 +16,9 @@ import type { FlannelDocument } from '../../init/pure/site-draft.ts';
 import {
   checkSubnetIsExcluded,
   checkWidenedRange,
+  editRangeInConfigText,
   getRequestedBounds,
   proposeBounds,
-  setRangeBounds,
 } from './allocation-range.ts';
 import {
   checkConfigSupportsAdd,
@@ -136,7 +136,7 @@ function excludeBigipFromRange(
   const isSubnetProposed = request.subnet === undefined && !hasLease;
 
   // The draft has only the keys that flannel reads, so the text to write is derived from the stored one.
-  const text = setRangeBounds(keys.snapshot.config?.value ?? site.network.text, bounds);
+  const text = editRangeInConfigText(keys.snapshot.config?.value ?? site.network.text, bounds);
   return {
     site: { ...site, network: { ...site.network, text } },
     bigip,

@@ -87,7 +87,7 @@ export function checkWidenedRange(
  * Sets the ends of the allocation range in the JSON text of a network config, after `Network`. All other keys and values
  * stay as they are, also those that flannel ignores.
  */
-export function setRangeBounds(configText: string, bounds: RangeBounds): string {
+export function editRangeInConfigText(configText: string, bounds: RangeBounds): string {
   const parsed = parseJsonText(configText);
   if (!parsed.ok || parsed.root.kind !== 'object') return configText;
   const { entries, span } = parsed.root;

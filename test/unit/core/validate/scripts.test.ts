@@ -37,6 +37,7 @@ describe('a config is valid if etcdctl receives valid JSON', () => {
     ['a command for ssh in quotes', `ssh etcd-1 "${SET} '${ESCAPED}'"`],
     ['arguments that ssh joins', `ssh -i ~/.ssh/id etcd-1 ${SET} "'${ESCAPED}'"`],
     ['an option value that is named after ssh', `etcdctl -C $SSH_HOST set /a/config '${CONFIG}'`],
+    ['a function that evaluates its arguments', `run() { eval "$@"; }\nrun ${SET} '${ESCAPED}'`],
     ['a path that is named after ssh', `\${SSH_DIR}/${SET} '${CONFIG}'`],
     ['an IFS without a space', `IFS=$'\\n\\t'\nJSON='${CONFIG}'\n${SET} $JSON`],
     ['an unquoted variable in zsh', `#!/bin/zsh\nJSON='${CONFIG}'\n${SET} $JSON`],
@@ -135,6 +136,7 @@ describe('text that cannot be resolved is not checked', () => {
     `NET=\n: \${NET:=10.88.0.0/16}\n${SET} '{"Network":"'$NET'"}'`,
     `NET=""\nexport $(xargs < .env)\n${SET} '{"Network":"'$NET'"}'`,
     `NET=__POD_CIDR__\n${SET} '{"Network":"'$NET'"}'`,
+    `[ -n "$CI" ] && NET=skip\n${SET} '{"Network":"'$NET'"}'`,
     `NET=none true\n${SET} '{"Network":"'$NET'"}'`,
   ])('%j', (text) => {
     expect(check(text).isTemplate).toBe(true);
