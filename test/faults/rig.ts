@@ -25,8 +25,9 @@ export interface Stage {
 }
 
 /** Puts the stores into the state before the scenario. */
-export async function stage(etcd: Etcd, { first, before }: Scenario): Promise<Stage> {
-  const folder = temporaryFolder({ 'flannel-bigip.yaml': SITE_FILE });
+export async function stage(etcd: Etcd, scenario: Scenario): Promise<Stage> {
+  const { first, before, hasNoSiteFile } = scenario;
+  const folder = temporaryFolder(hasNoSiteFile ? {} : { 'flannel-bigip.yaml': SITE_FILE });
   let firstOutput = '';
   const fillInRun = (arg: string): string =>
     arg === FIRST_RUN ? JSON.parse(firstOutput).run : arg;

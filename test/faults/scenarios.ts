@@ -18,6 +18,8 @@ export interface Scenario {
   readonly args: readonly string[];
   /** How it is run again after it was stopped; like `args` where absent. */
   readonly retryArgs?: readonly string[];
+  /** True if the command must run in a folder without a site file. */
+  readonly hasNoSiteFile?: true;
   readonly before: Stores;
   readonly after: Stores;
   /**
@@ -30,7 +32,7 @@ export interface Scenario {
 /** In the arguments of a scenario, this stands for the ID of the run of `first`. */
 export const FIRST_RUN = '<run>';
 
-/** The site file that every scenario has in its folder. */
+/** The site file in the folder of a scenario. */
 export const SITE_FILE = HA_PAIR_SITE_YAML;
 
 const CONFIG = `${ETCD_PREFIX}/config`;
@@ -130,6 +132,22 @@ export function scenarios(api: Api): readonly Scenario[] {
       args: ['restore', 'kept.json', '--include-nodes', '--yes', ...apiArgs],
       before: stores({ ...OTHER_API_KEYS, ...pickKeys(DRIFTED_KEYS, CONFIG, subnet(100)) }),
       after: stores(DESIRED_KEYS),
+    },
+    {
+      name: 'add',
+      hasNoSiteFile: true,
+      args: [
+        ...['add', '10.244.100.0/24', '--public-ip', '10.1.10.245'],
+        ...['--vtep-mac', '00:0c:29:2e:db:2e', '--yes', ...apiArgs],
+      ],
+      before: stores(WITHOUT_BIGIPS),
+      after: stores({
+        ...FOREIGN,
+        [CONFIG]: permanent(
+          '{"Network":"10.244.0.0/16","SubnetMin":"10.244.1.0","SubnetMax":"10.244.99.0","Backend":{"Type":"vxlan"}}',
+        ),
+        [subnet(100)]: permanent(LEASE_VALUE),
+      }),
     },
     {
       name: 'restore RUN of a first apply',
