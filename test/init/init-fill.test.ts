@@ -5,8 +5,9 @@ import { parse } from 'yaml';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { ENTER } from '../support/cli/prompts.ts';
+import { siteFileHeader } from '../support/sites.ts';
 
 const startBigip = useBigipSimulators();
 const QUESTION = 'Trust this certificate';
@@ -68,4 +69,20 @@ describe('init fill with an untrusted certificate', () => {
     expect(bigip.requests).toEqual([]);
     expect(readSiteFile()).toBe(text);
   });
+});
+
+it('init fill writes no selfIP for a BIG-IP whose subnet Kubernetes allocates', async () => {
+  const bigip = await startBigip();
+  configureVxlanManually(bigip);
+  const text = `${siteFileHeader('site-a')}subnetManager: kubernetes
+network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
+bigips:
+  - name: bigip-1
+    management: { url: "${bigip.url}", fingerprint: "${bigip.fingerprint}" }
+`;
+  const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
+
+  expect(await site.run(['init', 'fill'])).toEndWith(0, { stdout: ['publicIP: 10.1.10.245'] });
+  const validation = await runCliFast(['validate', '--strict'], { cwd: site.folder });
+  expect(validation).toEndWith(0);
 });

@@ -39,7 +39,7 @@ export interface FieldUpdate {
 
 /** Computes the updates that make a BIG-IP's site file entry match the tunnel on the device. */
 export function computeFieldUpdates(entry: SourceNode, device: DeviceState): FieldUpdate[] {
-  const deviceValues = readTunnelValues(device, findStringValue(entry, 'subnet') ?? '');
+  const deviceValues = readTunnelValues(device, findStringValue(entry, 'subnet'));
   return FILLABLE_KEYS.flatMap((key): FieldUpdate[] => {
     const after = deviceValues[key];
     if (!after) return [];
@@ -54,18 +54,22 @@ export function computeFieldUpdates(entry: SourceNode, device: DeviceState): Fie
 /**
  * Reads the local address, MAC and self IP of a BIG-IP's tunnel. Of several self IPs, it prefers
  * the one in the BIG-IP's pod subnet.
+ *
+ * @param subnetText null if Kubernetes allocates the subnet. The entry then gets no self IP, because `apply` would ignore it.
  */
 function readTunnelValues(
   device: DeviceState,
-  subnetText: string,
+  subnetText: string | null,
 ): Partial<Record<FillableKey, string | null>> {
   const { tunnel, mac } = device;
-  const subnet = parseSubnet(subnetText);
+  const subnet = parseSubnet(subnetText ?? '');
   const selfIPs = listTunnelSelfIps(device).map(({ address }) => stripRouteDomainAndMask(address));
+  const selfIP =
+    selfIPs.find((address) => isAddressInSubnet(address, subnet)) ?? selfIPs[0] ?? null;
   return {
     publicIP: tunnel && stripRouteDomainAndMask(tunnel.localAddress),
     vtepMAC: mac,
-    selfIP: selfIPs.find((address) => isAddressInSubnet(address, subnet)) ?? selfIPs[0] ?? null,
+    selfIP: subnetText === null ? null : selfIP,
   };
 }
 
