@@ -159,6 +159,14 @@ describe('Nodes and leases', () => {
       'node-24': expectedNodeAnnotations(22),
     });
   });
+
+  it('keep their leases if the site file ignores them, unlike a Node that no longer exists', async () => {
+    const site = `${DEFAULT_SITE_YAML}kubernetes: { ignoreNodes: edge }\n`;
+    await begin([nodeObject(21), nodeObject(23, { labels: { edge: '' } })], [21, 22, 23], site);
+    const { stdout } = await diff();
+    expect(stdout).toContain('(10.1.10.22) matches no Kubernetes Node');
+    expect(stdout).not.toContain('10.1.10.23');
+  });
 });
 
 describe('apply with etcd and Nodes', () => {

@@ -98,10 +98,13 @@ export function matchManagedNodesToLeases(
   site: Site | null,
   isPartial = false,
 ) {
-  return matchNodesToLeases(filterManagedNodes(nodes, site), leases, {
+  const managedNodes = filterManagedNodes(nodes, site);
+  const managedNodeSet = new Set(managedNodes);
+  return matchNodesToLeases(managedNodes, leases, {
     bigips: site?.bigips ?? [],
     publicIPsByNode: site?.kubernetes.nodes ?? {},
     isPartial,
+    ignoredNodes: nodes.filter((node) => !managedNodeSet.has(node)),
   });
 }
 

@@ -36,13 +36,15 @@ export interface NodeMatchOptions {
   readonly publicIPsByNode: Readonly<Record<string, string>>;
   /** True if only some of the cluster's Nodes are passed. Leases without a Node are then not reported. */
   readonly isPartial: boolean;
+  /** The Nodes that the site file ignores. Their leases are not reported as leases without a Node. */
+  readonly ignoredNodes: readonly KubeNode[];
 }
 
 /** Pairs each Node with its lease, and reports the Nodes and leases that have no unique match. */
 export function matchNodesToLeases(
   nodes: readonly KubeNode[],
   leases: readonly Lease[],
-  { bigips, publicIPsByNode, isPartial }: NodeMatchOptions,
+  { bigips, publicIPsByNode, isPartial, ignoredNodes }: NodeMatchOptions,
 ) {
   const candidates = leases.filter((lease) => findBigipForLease(lease, bigips) === undefined);
   const usableLeases = new Map<Lease, ValidVxlanLease>();
@@ -71,6 +73,12 @@ export function matchNodesToLeases(
     const [unusableLease] = lease ? [] : findUnusableLeases(node);
     unmatchedNodeFindings.push(reportUnmatchedNode(node, matches, unusableLease));
   }
+
+  const ignoredLeases = ignoredNodes.flatMap((node) => [
+    ...findLeases(node),
+    ...findUnusableLeases(node),
+  ]);
+  for (const { object } of ignoredLeases) matchedKeys.add(object);
 
   // If two Nodes share a lease or MAC, either could be the real holder, so neither counts as matched.
   const sharingLease = findDuplicates(matched, ({ lease }) => lease.key);

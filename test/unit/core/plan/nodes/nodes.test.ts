@@ -47,6 +47,7 @@ const optionsOf = (options: Partial<NodeMatchOptions>) => ({
   bigips: buildSite().bigips,
   publicIPsByNode: {},
   isPartial: false,
+  ignoredNodes: [],
   ...options,
 });
 
