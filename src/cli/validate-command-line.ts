@@ -12,6 +12,7 @@ import {
 import { GLOBAL_OPTIONS } from '../io/command-line/options.ts';
 import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
+import { maskPasswordInAddress } from '../util/redact.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 import { didYouMean, findClosestWord } from '../util/suggest.ts';
 import type { MatchedCommand } from './parser.ts';
@@ -147,11 +148,12 @@ function isAllowedValue(value: unknown, { choices }: Options): boolean {
 }
 
 function createUnexpectedArgumentError(
-  word: string,
+  argument: string,
   { subcommands, usage, options, arguments: argumentTable }: Command,
   words: string,
   helpHint: string,
 ): CliError {
+  const word = maskPasswordInAddress(argument);
   const takesFile = options['file'] !== undefined && Object.keys(argumentTable).length === 0;
   const isSiteFile = takesFile && /\.(ya?ml|json)$/i.test(word);
   if (words === 'doctor' && !isSiteFile && looksLikeAddress(word)) {

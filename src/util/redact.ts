@@ -19,6 +19,24 @@ const SECRET_FORMATS: readonly (readonly [RegExp, string])[] = [
   [/\beyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]*/g, SECRET_MASK],
 ];
 
+/** The ways in which users put a password into an address. Each is masked up to the last character that could belong to it. */
+const PASSWORD_IN_ADDRESS: readonly RegExp[] = [
+  // `admin:secret@host`, with or without a scheme
+  /((?:^|\/\/|,)[^:/,@]*:)(?!\/\/).+(?=@)/s,
+  // `host,password=secret` or `host?token=secret`
+  /((?:pass\w*|pwd?|secret|token)=).+/is,
+  // `admin:secret`, but not `host:443`, `https:/host` or an IPv6 address
+  /((?:^|,)(?!https?:|[\da-f]*:[\da-f]*:)[a-z][\w.-]*:)(?!\d*(?:[,/]|$))[^@]+$/is,
+];
+
+/** Masks the password in an address that a user has typed, so that an error can quote the address. It may mask too much. */
+export function maskPasswordInAddress(address: string): string {
+  return PASSWORD_IN_ADDRESS.reduce(
+    (masked, pattern) => masked.replace(pattern, `$1${SECRET_MASK}`),
+    address,
+  );
+}
+
 /**
  * Returns a deep copy of plain data with secrets masked. Secrets are recognized by key name, by format or by value.
  *

@@ -1,5 +1,6 @@
 import type { BigipDocument } from '../../generated/documents.ts';
 import { formatUrlHost } from '../../util/net/address.ts';
+import { maskPasswordInAddress } from '../../util/redact.ts';
 import { type FileFinding, fileError } from '../model/finding.ts';
 import { DEFAULT_DEVICE_NAMES, type DeviceNames } from './site.ts';
 
@@ -52,7 +53,7 @@ function explainInvalidUrl(url: string): { message: string; fix: string } {
     };
   }
   return {
-    message: `${JSON.stringify(url)} is not a valid BIG-IP management URL.`,
+    message: `${JSON.stringify(maskPasswordInAddress(url))} is not a valid BIG-IP management URL.`,
     fix: 'Use a URL such as https://10.1.1.245, without a path.',
   };
 }

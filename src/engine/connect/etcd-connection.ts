@@ -1,8 +1,7 @@
 import path from 'node:path';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import type { EtcdApi } from '../../core/flannel/snapshot.ts';
-import type { CliError } from '../../core/model/errors.ts';
-import { usageError } from '../../core/model/errors.ts';
+import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { EtcdSettings } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
 import { parseDuration, parseTimeout } from '../../io/command-line/duration.ts';
@@ -17,6 +16,7 @@ import type { Runtime } from '../../io/output/runtime.ts';
 import { promptForPassword } from '../../io/output/terminal/ask.ts';
 import type { EtcdConnection, HttpProxy } from '../../providers/etcd/connection.ts';
 import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
+import { maskPasswordInAddress } from '../../util/redact.ts';
 import { SharedCredentials } from './shared-credentials.ts';
 
 export const DEFAULT_ETCD_ENDPOINT = 'http://127.0.0.1:2379';
@@ -170,6 +170,9 @@ export function isEtcdSettingOverridden(
 /** An etcd flag whose value can also come from the environment or the site file. */
 type EtcdSettingName = keyof typeof ETCD_ENVIRONMENT_VARIABLES;
 
+/** Matches the start of a Jinja, Go or ERB tag, and a handwritten placeholder such as `<etcd>`. */
+const TEMPLATE_PLACEHOLDER = /\{[{%]|<[%\w]/;
+
 function lookUpEtcdSetting(
   flag: EtcdSettingName,
   valueInFile: string | undefined,
@@ -184,6 +187,15 @@ function lookUpEtcdSetting(
     if (value) return { value, from, baseFolder: runtime.cwd };
   }
   if (!valueInFile) return undefined;
+  if (site?.from !== undefined && TEMPLATE_PLACEHOLDER.test(valueInFile)) {
+    throw new CliError(
+      `${site.from} has a template placeholder instead of a value for --${flag}.`,
+      {
+        exit: EXIT.invalid,
+        fix: `Use the file from a node, in which the placeholders are filled in, or pass --${flag}.`,
+      },
+    );
+  }
   return {
     value: valueInFile,
     from: site?.from ?? 'site file',
@@ -259,7 +271,7 @@ function normalizeEndpoint(
   // As in etcdctl, the scheme defaults to https if any TLS file is set.
   const withScheme = text.includes('://') ? text : `${hasTlsFiles ? 'https' : 'http'}://${text}`;
   const url = URL.canParse(withScheme) ? new URL(withScheme) : null;
-  const redacted = text.replace(/\/\/.*@/, '//');
+  const redacted = maskPasswordInAddress(text);
   if (url?.username || url?.password) {
     throw usageError(
       `The etcd endpoint ${redacted} must not contain a user name or password.`,

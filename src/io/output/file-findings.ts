@@ -17,7 +17,9 @@ const MAX_SNIPPET_WIDTH = 120;
 const MIN_SNIPPET_WIDTH = 20;
 const GUTTER_WIDTH = 8;
 
-const URL_WITH_CREDENTIALS = /\/\/\S+@/;
+/** Matches a key such as `password` but not `passwordFile`, `user: name:secret`, and an address such as `admin:secret@host`. */
+const LINE_WITH_PASSWORD =
+  /(?:pas+(?:w\w{0,4}|phrase)?|pwd|secret|token)["']?\s*[:=]|user["']?\s*:\s*["']?[^\s:,]{1,99}:|(?:\/\/|\w:)\S[^\n]{0,300}@/i;
 
 /**
  * Formats a finding like a compiler diagnostic: position, message, source line with carets, and fix.
@@ -137,7 +139,7 @@ function mayContainSecret(line: string): boolean {
     const hasSecretKey = SECRET_BACKEND_KEYS.some((key) =>
       lowerCaseLine.includes(key.toLowerCase()),
     );
-    lastSecretCheck = { line, result: hasSecretKey || URL_WITH_CREDENTIALS.test(line) };
+    lastSecretCheck = { line, result: hasSecretKey || LINE_WITH_PASSWORD.test(line) };
   }
   return lastSecretCheck.result;
 }

@@ -3,6 +3,7 @@
 import type { EtcdApi } from '../../../core/flannel/snapshot.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { DEFAULT_DEVICE_NAMES } from '../../../core/site/site.ts';
+import { maskPasswordInAddress } from '../../../util/redact.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { BIGIP_FIELDS, type BigipField } from './answers.ts';
 import type { Question } from './questions/question.ts';
@@ -156,7 +157,7 @@ function parseBigipFlags(flags: InitOptions): readonly Readonly<Record<string, s
  * @throws CliError (exit status 64) if a part is malformed or has an unknown key
  */
 export function parseBigipOption(spec: string): readonly (readonly [key: string, value: string])[] {
-  return spec.split(',').map((part) => {
+  return spec.split(',').map((part, index) => {
     const [key = '', ...valueParts] = part.split('=');
     const value = valueParts.join('=');
     const isPair = valueParts.length > 0;
@@ -165,16 +166,26 @@ export function parseBigipOption(spec: string): readonly (readonly [key: string,
     if (isPair && /^(management|url)$/.test(key)) return ['management', value];
     if (isPair && BIGIP_OPTION_KEYS.includes(key)) return [key, value];
 
+    // The error quotes only a key or the first part, because any other text may be a password.
+    const partName = index === 0 ? JSON.stringify(part) : `Part ${index + 1}`;
     const cause = isPair
       ? `The key ${key} is unknown.`
-      : `${JSON.stringify(part)} is not in the form KEY=VALUE.`;
-    throw new CliError(`Invalid --bigip ${spec}. ${cause}`, {
+      : `${partName} is not in the form KEY=VALUE.`;
+    throw new CliError(`Invalid --bigip. ${cause}`, {
       exit: EXIT.usage,
-      fix:
-        didYouMean(key, BIGIP_OPTION_KEYS) ??
-        `Use one of these keys: ${BIGIP_OPTION_KEYS.join(', ')}.`,
+      fix: suggestBigipKey(key),
     });
   });
+}
+
+function suggestBigipKey(unknownKey: string): string {
+  if (/^(user|pass|pw)/i.test(unknownKey)) {
+    return 'To log in to the BIG-IP, set the environment variables BIGIP_USERNAME and BIGIP_PASSWORD.';
+  }
+  return (
+    didYouMean(unknownKey, BIGIP_OPTION_KEYS) ??
+    `Use one of these keys: ${BIGIP_OPTION_KEYS.join(', ')}.`
+  );
 }
 
 /**
@@ -191,8 +202,12 @@ export function formatFlagForQuestion(
   const flagName = index === undefined ? id : findDedicatedBigipFlag(id, flags);
   if (flagName) return answer === undefined ? `--${flagName}` : `--${flagName} ${answer}`;
 
-  const bigipFlag = `--bigip ${flags.bigip?.[Number(index)] ?? '...'}`;
-  if (answer !== undefined) return `${field}=${answer} in ${bigipFlag}`;
+  const spec = flags.bigip?.[Number(index)] ?? '...';
+  const maskedSpec = maskPasswordInAddress(spec);
+  const bigipFlag = `--bigip ${maskedSpec}`;
+  // The answer is a part of the flag's value, and so may be a part of the password.
+  if (answer !== undefined)
+    return maskedSpec === spec ? `${field}=${answer} in ${bigipFlag}` : bigipFlag;
   const placeholder = choices?.map(({ value }) => value).join('|') ?? 'VALUE';
   return `${bigipFlag},${field}=${placeholder}`;
 }

@@ -100,11 +100,7 @@ describe('YAML text', () => {
       'a: &x {b: «[*x]}',
       'The document is nested more than 64 levels deep.',
     ],
-    [
-      'a tag that YAML does not have',
-      'a: «!!js/function "x"',
-      'Unresolved tag: tag:yaml.org,2002:js/function.',
-    ],
+    ['a tag that YAML does not have', 'a: «!!js/function "x"', 'Unresolved tag.'],
     [
       'a raw control character',
       'a: b«\u001b[2J',
