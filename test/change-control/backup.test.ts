@@ -173,7 +173,7 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     await command('backup', 'b.json');
     expect(await runAgainst(otherEtcd, 'restore', 'b.json', '--yes')).toEndWith(1, {
       stderr:
-        /^error: The backup is from another flannel network \(its etcd cluster ID is [0-9a-f]+ instead of [0-9a-f]+\)\. Nothing was changed\. Pass --other-cluster/,
+        /^error: The backup is from another flannel network \(its etcd cluster ID is [0-9a-f]+ instead of [0-9a-f]+\)\. Nothing was changed\. Check --endpoints.* pass --other-cluster/,
     });
     const otherEtcdKeys = await createEtcdTestClient(otherEtcd, api).all();
     expect(await runAgainst(otherEtcd, 'restore', 'b.json', '--yes', '--other-cluster')).toEndWith(

@@ -81,3 +81,18 @@ it.each(['run', 'file'])(
     });
   },
 );
+
+it('keeps the annotations until the lease of a BIG-IP that was added later is gone', async () => {
+  const peer = ['10.244.201.0/24', '--public-ip', '10.1.10.251', '--vtep-mac', '00:0c:29:2e:db:51'];
+  const second = await run(['add', ...peer, ...connectionFlags]);
+
+  expect(await run(rollbackArgs)).toEndWith(0, {
+    stdout: ['The annotations on the Nodes are not rolled back', 'The rollback is incomplete.'],
+  });
+  expect(readStore()).not.toContain('10.244.200.0-24');
+  expect(cluster.annotations()['node-21']).toEqual(expectedNodeAnnotations(21));
+
+  expect(await run(extractRollbackArgs(second))).toEndWith(0);
+  expect(await run(rollbackArgs)).toEndWith(0);
+  expect(cluster.annotations()['node-21']).toEqual(INITIAL_NODE_ANNOTATIONS);
+});

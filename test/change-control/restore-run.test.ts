@@ -220,7 +220,9 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
 
   it('rejects a run of another flannel network', async () => {
     const args = [...extractRollbackArgs(await apply([100])), '--yes', '--prefix', '/other'];
-    expect(await run(args)).toEndWith(1, { stderr: ['from another flannel network'] });
+    expect(await run(args)).toEndWith(1, {
+      stderr: ['from another flannel network', 'Check --endpoints, --etcd-api and --prefix'],
+    });
   });
 
   it('prefers a file that has the name of a run', async () => {

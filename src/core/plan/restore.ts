@@ -1,4 +1,5 @@
 import type { BackupDocument, BackupKey } from '../../generated/documents.ts';
+import { truncatedList } from '../../util/wording.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
@@ -16,7 +17,7 @@ import {
   type Plan,
 } from '../model/change.ts';
 import { CliError } from '../model/errors.ts';
-import { type Finding, liveError } from '../model/finding.ts';
+import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { assertSameSite } from './bigip/rollback/backup-owner.ts';
@@ -28,7 +29,11 @@ import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/rollb
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { alignLeasesWithTunnelMacs } from './etcd/macs.ts';
 import { planEtcdRestore } from './etcd/restore.ts';
-import { planEtcdRunRollback } from './etcd/run-rollback.ts';
+import {
+  listBigipLeasesAddedSince,
+  planEtcdRunRollback,
+  simulateKeyChanges,
+} from './etcd/run-rollback.ts';
 import { checkRemovedBigipLeases } from './lease-warnings.ts';
 import { planAnnotationRollback, planBigipNodeRollback } from './nodes/node-rollback.ts';
 import { planObjectRollback, warnIfStillDeclared } from './rollback.ts';
@@ -112,7 +117,46 @@ export function planRestore(
     ...checkRemovedBigipLeases(changes, observed, site),
     ...objects.flatMap(({ place }) => requireReadProvider(place, observed)),
   ];
-  return checkSiteFile({ ...alignedPlan, changes, findings });
+  return checkSiteFile(
+    keepAnnotationsForLaterBigips({ ...alignedPlan, changes, findings }, request, observed),
+  );
+}
+
+/**
+ * Omits the rollback of annotations while the lease of a BIG-IP that was added later remains. The run that added that BIG-IP found
+ * the Nodes annotated, and its CIS would lose every node without the annotations.
+ */
+function keepAnnotationsForLaterBigips(
+  plan: Plan,
+  { etcdBackups }: RestoreRequest,
+  { etcd }: ObservedState,
+): Plan {
+  const [oldestBackup] = sortBackupsByAge(etcdBackups);
+  const otherChanges = plan.changes.filter(
+    ({ kind, action }) => kind !== 'node' || action !== 'update',
+  );
+  if (
+    oldestBackup === undefined ||
+    etcd.state !== 'read' ||
+    otherChanges.length === plan.changes.length
+  )
+    return plan;
+
+  const { keys } = etcd.value;
+  const laterLeases = listBigipLeasesAddedSince(
+    decodeEtcdBackup(oldestBackup, keys.snapshot.prefix),
+    simulateKeyChanges(keys, plan.changes.filter(isEtcdChange)),
+  );
+  if (laterLeases.length === 0) return plan;
+
+  const message = `The annotations on the Nodes are not rolled back, because CIS may need them for a BIG-IP that was added later: ${truncatedList(laterLeases.map(({ name }) => name))}.`;
+  const fix =
+    "To roll them back anyway, pass the run's backup file of the Nodes instead of its ID.";
+  const warning = {
+    ...liveWarning('rollback-incomplete', undefined, message, fix),
+    place: 'nodes',
+  };
+  return { ...plan, changes: otherChanges, findings: [...plan.findings, warning] };
 }
 
 function planEtcdBackups(
@@ -168,7 +212,7 @@ function assertSameEtcdClusterAndPrefix(backup: BackupDocument, current: Snapsho
   throw new CliError(
     `The backup is from another flannel network (${mismatch}). Nothing was changed.`,
     {
-      fix: 'Pass --other-cluster to restore the backup anyway.',
+      fix: `Check --endpoints, --etcd-api and --prefix: the backup is from ${backup.store}. To restore it into this network anyway, pass --other-cluster.`,
     },
   );
 }

@@ -20,6 +20,7 @@ import {
 } from '../../flannel/snapshot.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
+import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
 import { checkFlanneldRestartNeeded } from './declared-keys.ts';
 import {
@@ -74,8 +75,9 @@ export function planEtcdRunRollback(
 
   const removals = deleted.map((lease) => buildLeaseRemoval(lease, store));
   const remaining = simulateKeyChanges(store, removals);
-  const restoredKeys = new Set(restored.map(({ object }) => object));
-  const copies = planLeaseCopies(restored, EMPTY_KEY_PLAN, {
+  const { restorable, conflicts } = skipSupersededReservations(restored, remaining, runs);
+  const restoredKeys = new Set(restorable.map(({ object }) => object));
+  const copies = planLeaseCopies(restorable, EMPTY_KEY_PLAN, {
     target: remaining,
     getTtl: () => NODE_LEASE_TTL_SECONDS,
     mayReplace: ({ object }) => restoredKeys.has(object),
@@ -106,8 +108,10 @@ export function planEtcdRunRollback(
     changes: [...removals, ...copies.changes, ...rewrites, ...configPlan.changes],
     findings: [
       ...findings,
+      ...conflicts,
       ...copies.findings,
       ...configPlan.findings,
+      ...checkRestoredReservationsInRange(restorable, configAfter, runs),
       ...checkFlanneldRestartNeeded(configChange, store, risks),
     ].map(assignFindingToEtcd),
     risks,
@@ -158,6 +162,66 @@ function traceLease(key: string, history: readonly RecordedWrite[], store: Decod
   return { key, current, original, desired, isNewNodeLease };
 }
 
+/** Skips each reservation whose public IP or MAC has moved to another lease since the runs, because nodes would then have two leases for one VTEP. */
+function skipSupersededReservations(
+  restored: readonly StoredLease[],
+  store: DecodedSnapshot,
+  runs: readonly RecordedRun[],
+): { readonly restorable: StoredLease[]; readonly conflicts: Finding[] } {
+  const originalValues = new Map(
+    runs[0]?.before.leases.map(({ name, stored }) => [name, stored.value]),
+  );
+  const restoredNames = new Set(restored.map(({ name }) => name));
+  const laterLeases = store.leases.filter(
+    ({ name, stored }) => !restoredNames.has(name) && originalValues.get(name) !== stored.value,
+  );
+  const listAddresses = (lease: StoredLease) =>
+    [formatLeasePublicIP(lease) ?? [], listLeaseMacs(lease)].flat();
+
+  const conflicts: Finding[] = [];
+  const restorable = restored.filter((lease) => {
+    if (isNodeLease(lease)) return true;
+    const addresses = listAddresses(lease);
+    const successor = laterLeases.find((other) =>
+      listAddresses(other).some((address) => addresses.includes(address)),
+    );
+    if (successor === undefined) return true;
+    const message = `Lease ${lease.name} is not restored, because lease ${successor.name} now has the same public IP or MAC.`;
+    const fix = `If ${successor.name} is wrong, delete it, and run this command again.`;
+    conflicts.push(liveWarning('rollback-incomplete', lease.object, message, fix));
+    return false;
+  });
+  return { restorable, conflicts };
+}
+
+/** Warns about each restored reservation that was outside the allocation range, and is inside it after the rollback. */
+function checkRestoredReservationsInRange(
+  restored: readonly StoredLease[],
+  configAfter: NetworkConfig | null,
+  runs: readonly RecordedRun[],
+): Finding[] {
+  const originalConfig = runs[0]?.before.config ?? null;
+  return restored
+    .filter((lease) => isNewlyInRange(lease, originalConfig, configAfter))
+    .map(({ name, object }) => {
+      const message = `The allocation range has changed since the run, and now includes ${name}. If that lease is ever lost, flannel could allocate its subnet to a node.`;
+      const fix = 'After the rollback, narrow the range with `add` or `apply`.';
+      return liveWarning('range-includes-bigip', object, message, fix);
+    });
+}
+
+/** Lists the leases of BIG-IPs in `store` that did not exist before a run. A reservation inside the allocation range counts as a node's. */
+export function listBigipLeasesAddedSince(
+  before: DecodedSnapshot,
+  store: DecodedSnapshot,
+): StoredLease[] {
+  const originalNames = new Set(before.leases.map(({ name }) => name));
+  return store.leases.filter(
+    (lease) =>
+      !isNodeLease(lease) && !isInRange(lease, store.config) && !originalNames.has(lease.name),
+  );
+}
+
 /** Ignores the TTL, so that a BIG-IP's lease never gets back a TTL that a run has removed. */
 function haveSameValue(a: StoredLease | undefined, b: StoredLease | undefined): boolean {
   return a?.stored.value === b?.stored.value;
@@ -199,9 +263,7 @@ function planConfigWithSafeRange(text: string, store: DecodedSnapshot): KeyPlan 
   const withConfig = (value: string) =>
     simulateKeyChanges(store, [{ object: key, value, ttl: null }]);
   const listExposedReservations = ({ config }: DecodedSnapshot) =>
-    store.leases.filter(
-      (lease) => !isNodeLease(lease) && isInRange(lease, config) && !isInRange(lease, store.config),
-    );
+    store.leases.filter((lease) => isNewlyInRange(lease, store.config, config));
 
   const desired = withConfig(text);
   const exposedNames = listExposedReservations(desired).map(({ name }) => name);
@@ -222,6 +284,15 @@ function planConfigWithSafeRange(text: string, store: DecodedSnapshot): KeyPlan 
   const isUsable = merged.config !== null && listExposedReservations(merged).length === 0;
   if (otherFields.length === 0 || !isUsable) return planSkippingKey(warning);
   return { changes: planConfigRestore(merged, store).changes, findings: [warning] };
+}
+
+/** Returns whether a lease without TTL is outside the allocation range of `before`, and inside that of `after`. */
+function isNewlyInRange(
+  lease: StoredLease,
+  before: NetworkConfig | null,
+  after: NetworkConfig | null,
+): boolean {
+  return !isNodeLease(lease) && !isInRange(lease, before) && isInRange(lease, after);
 }
 
 function isInRange({ subnets }: StoredLease, config: NetworkConfig | null): boolean {
