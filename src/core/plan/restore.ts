@@ -149,7 +149,7 @@ function keepAnnotationsForLaterBigips(
   );
   if (laterLeases.length === 0) return plan;
 
-  const message = `The annotations on the Nodes are not rolled back, because CIS may need them for a BIG-IP that was added later: ${truncatedList(laterLeases.map(({ name }) => name))}.`;
+  const message = `The annotations on the Nodes are not rolled back, because CIS may need them while a newer lease of a BIG-IP remains: ${truncatedList(laterLeases.map(({ name }) => name))}.`;
   const fix =
     "To roll them back anyway, pass the run's backup file of the Nodes instead of its ID.";
   const warning = {
