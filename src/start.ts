@@ -1,6 +1,7 @@
 import { main } from './cli/main.ts';
-import { EXIT } from './core/model/errors.ts';
+import { EXIT, fileAccessError } from './core/model/errors.ts';
 import { optimizeForLowMemory, optimizeForShortRun } from './io/files/runtime.ts';
+import { openStandardStream } from './io/files/standard-stream.ts';
 import { clearProgress } from './io/output/terminal/progress.ts';
 import { systemClock } from './system-clock.ts';
 
@@ -16,6 +17,21 @@ export async function start(): Promise<void> {
   // If it is set to 0, this variable disables certificate checks for connections that libraries open, such as
   // token renewals.
   delete process.env['NODE_TLS_REJECT_UNAUTHORIZED'];
+
+  let hasOutputFailed = false;
+  const reportOutputError = (error: NodeJS.ErrnoException) => {
+    // EPIPE means that the reader has exited, as with `| head`. The command still finishes, with
+    // its normal exit code.
+    if (error.code === 'EPIPE' || hasOutputFailed) return;
+    hasOutputFailed = true;
+    process.stderr.write(
+      `error: ${fileAccessError('Failed to write the output', error).message}\n`,
+    );
+    // A stream may emit its error after `main` has returned, so the exit code is also set here.
+    process.exitCode = EXIT.failed;
+  };
+  const stdout = openStandardStream(process.stdout, reportOutputError);
+  const stderr = openStandardStream(process.stderr, reportOutputError);
 
   const interrupt = new AbortController();
   let isWriting = false;
@@ -42,22 +58,7 @@ export async function start(): Promise<void> {
       interrupt.abort();
       if (isServing) return;
       clearProgress();
-      process.stderr.write(
-        'Stopping after the current write. Press Ctrl-C again to stop immediately.\n',
-      );
-    });
-  }
-
-  let hasOutputFailed = false;
-  for (const stream of [process.stdout, process.stderr]) {
-    stream.on('error', (error: NodeJS.ErrnoException) => {
-      // EPIPE means that the reader has exited, as with `| head`. The command still finishes, with
-      // its normal exit code.
-      if (error.code === 'EPIPE' || hasOutputFailed) return;
-      hasOutputFailed = true;
-      process.stderr.write(`error: Failed to write the output (${error.code}).\n`);
-      // A stream may emit its error after `main` has returned, so the exit code is also set here.
-      process.exitCode ||= EXIT.failed;
+      stderr.write('Stopping after the current write. Press Ctrl-C again to stop immediately.\n');
     });
   }
 
@@ -68,8 +69,8 @@ export async function start(): Promise<void> {
     env,
     cwd: process.cwd(),
     stdin: process.stdin,
-    stdout: process.stdout,
-    stderr: process.stderr,
+    stdout,
+    stderr,
     signal: interrupt.signal,
     async whileWriting(work) {
       isWriting = true;
@@ -95,5 +96,6 @@ export async function start(): Promise<void> {
     },
     clock: systemClock,
   });
-  process.exitCode = hasOutputFailed && exitCode === EXIT.done ? EXIT.failed : exitCode;
+  // A status such as 2 would tell a script that the report is complete.
+  process.exitCode = hasOutputFailed ? EXIT.failed : exitCode;
 }

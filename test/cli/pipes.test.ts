@@ -34,7 +34,23 @@ describe('output to a pipe or file', () => {
   it('reports a full disk in one line', () => {
     expect(
       bash('"$@" list --endpoints file:s.json > /dev/full; echo "exit $?"', temporaryFolder()),
-    ).toEqual({ stdout: 'exit 1\n', stderr: 'error: Failed to write the output (ENOSPC).\n' });
+    ).toEqual({
+      stdout: 'exit 1\n',
+      stderr: 'error: Failed to write the output (ENOSPC). The disk is full.\n',
+    });
+  });
+
+  it('exits with status 1 instead of 2 if the differences cannot be written', () => {
+    const cwd = temporaryFolder({ 's.yaml': DEFAULT_SITE_YAML });
+    const diff = '"$@" diff -f s.yaml --endpoints file:store.json';
+    const script = `${diff} > plan.txt; echo "exit $?"; ${diff} > /dev/full; echo "exit $?"`;
+    expect(bash(script, cwd).stdout).toBe('exit 2\nexit 1\n');
+  });
+
+  it('is the same in a file as in a pipe', () => {
+    const validate = '"$@" validate "*.json"';
+    const script = `${validate} > file.txt 2>&1; ${validate} 2>&1 | cmp - file.txt && wc -l < file.txt`;
+    expect(Number(bash(script, manyFiles()).stdout)).toBeGreaterThan(2_000);
   });
 
   it('is complete for a slow reader', async () => {

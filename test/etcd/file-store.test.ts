@@ -199,7 +199,7 @@ describe('a file store whose file', () => {
   it('is a folder is an error', async () => {
     const folder = temporaryFolder();
     expect(await captureStoreError(open(folder).read())).toBe(
-      `bad-store: Cannot read ${folder}. Check the path and the file permissions.`,
+      `bad-store: Cannot read ${folder} (EISDIR). Check the path and the file permissions.`,
     );
   });
 
@@ -208,7 +208,7 @@ describe('a file store whose file', () => {
     writeFileSync(folder, '');
     const file = path.join(folder, 'store.json');
     expect(await captureStoreError(open(file).write(NEW_CONFIG))).toBe(
-      `bad-store: Cannot read ${file}. Check the path and the file permissions.`,
+      `bad-store: Cannot read ${file} (ENOTDIR). Check the path and the file permissions.`,
     );
   });
 

@@ -185,14 +185,15 @@ describe('a disk that is full', () => {
   it('leaves the old backup intact, and no partial file', async () => {
     expect(await onSmallDisk(['backup', 'disk/b.json', '--force'])).toEndWith(1, {
       stdout: 'disk/b.json\nold\n',
-      stderr: /Cannot write \S*b\.json \(ENOSPC\)/,
+      stderr: /Cannot write \S*b\.json \(ENOSPC\)\. The disk is full\. Free up space/,
     });
   });
 
   it('stops apply from changing anything that it could not back up', async () => {
     expect(await onSmallDisk(['apply', '--yes', '--backup-dir', 'disk'])).toEndWith(1, {
       stdout: /disk\/b\.json\nold\n$/,
-      stderr: /Cannot write a backup to \S+\/disk \(ENOSPC\)\. Nothing was changed/,
+      stderr:
+        /Cannot write a backup to \S+\/disk \(ENOSPC\)\. The disk is full\. Nothing was changed\. Free up space/,
     });
   });
 });

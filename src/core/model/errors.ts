@@ -48,13 +48,22 @@ export function formatErrorWithFix({ message, fix }: Pick<CliError, 'message' | 
   return `${withFullStop(message)} ${fix}`;
 }
 
+/** Node.js has no name for EDQUOT, and reports its number on Linux instead. */
+const FULL_DISK_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'Unknown system error -122'];
+
 /**
  * Creates the error for a file that cannot be read, written or deleted. The system's error code, or else the message
  * of the cause, is appended to `message`, which therefore has no full stop.
+ *
+ * @param fix the advice for any cause other than a full disk
  */
 export function fileAccessError(message: string, cause: unknown, fix?: string): CliError {
   const origin = cause instanceof CliError ? (cause.cause ?? cause) : cause;
   const { code, message: reason } = origin as NodeJS.ErrnoException;
+  if (FULL_DISK_CODES.includes(code)) {
+    const fullDiskFix = 'Free up space on that disk, then try again.';
+    return new CliError(`${message} (${code}). The disk is full.`, { fix: fullDiskFix, cause });
+  }
   return new CliError(`${message} (${code ?? reason}).`, { fix, cause });
 }
 

@@ -60,8 +60,9 @@ export async function writeBackup(file: string, backup: Backup): Promise<void> {
   try {
     await writePrivateJson(file, backup);
   } catch (cause) {
-    const { message } = fileAccessError(`Cannot write a backup to ${path.dirname(file)}`, cause);
-    throw new BackupFolderError(message, { fix: UNWRITABLE_BACKUP_FOLDER_FIX, cause });
+    const problem = `Cannot write a backup to ${path.dirname(file)}`;
+    const { message, fix } = fileAccessError(problem, cause, UNWRITABLE_BACKUP_FOLDER_FIX);
+    throw new BackupFolderError(message, { fix, cause });
   }
 }
 

@@ -6,7 +6,7 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
-import { CliError } from '../../core/model/errors.ts';
+import { CliError, fileAccessError } from '../../core/model/errors.ts';
 import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../core/model/key-store.ts';
 import { writeAtomic } from '../../io/files/atomic-file.ts';
 import { ensureFolder } from '../../io/files/state-folder.ts';
@@ -163,10 +163,13 @@ export class FileStore implements KeyStore {
   }
 
   private accessError(action: 'read' | 'write', cause: unknown): StoreError {
-    return new StoreError('bad-store', `Cannot ${action} ${this.#path}.`, {
+    const permissionsFix = 'Check the path and the file permissions.';
+    const { message, fix } = fileAccessError(
+      `Cannot ${action} ${this.#path}`,
       cause,
-      fix: 'Check the path and the file permissions.',
-    });
+      permissionsFix,
+    );
+    return new StoreError('bad-store', message, { fix, cause });
   }
 
   private async load(): Promise<StoreDocument | EtcdDump> {

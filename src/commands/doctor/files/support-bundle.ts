@@ -1,7 +1,7 @@
-import { writeFile } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { createTar } from 'nanotar';
-import { CliError } from '../../../core/model/errors.ts';
+import { CliError, fileAccessError } from '../../../core/model/errors.ts';
 import type { SupportBundleRecord } from '../pure/bundle/bundle.ts';
 import { parseBundleRecord } from '../pure/bundle/parse-bundle.ts';
 import { invalidBundleError, READINGS_FILE, readReadingsText } from './bundle-readings.ts';
@@ -26,16 +26,27 @@ export async function writeBundleArchive(
   }));
   const tar = createTar(entries, { attrs: { mtime, mode: '600', uid: 0, gid: 0 } });
   try {
-    await writeFile(file, gzipSync(tar), { mode: 0o600, flag: 'wx' });
+    await writeNewPrivateFile(file, gzipSync(tar));
   } catch (cause) {
-    const alreadyExists = (cause as NodeJS.ErrnoException).code === 'EEXIST';
-    const reason = alreadyExists ? 'the file already exists' : (cause as Error).message;
-    throw new CliError(`Cannot write ${file}: ${reason}.`, {
-      fix: alreadyExists
-        ? 'Choose another file name, or delete the existing file.'
-        : 'Check that the folder exists and is writable.',
+    if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') {
+      const fix = 'Check that the folder exists and is writable.';
+      throw fileAccessError(`Cannot write ${file}`, cause, fix);
+    }
+    throw new CliError(`Cannot write ${file}: the file already exists.`, {
+      fix: 'Choose another file name, or delete the existing file.',
       cause,
     });
+  }
+}
+
+/** Creates a file that must not exist yet, and deletes it again if its content cannot be written. */
+async function writeNewPrivateFile(file: string, content: Uint8Array): Promise<void> {
+  const handle = await open(file, 'wx', 0o600);
+  try {
+    await handle.writeFile(content).finally(() => handle.close());
+  } catch (error) {
+    await rm(file, { force: true });
+    throw error;
   }
 }
 

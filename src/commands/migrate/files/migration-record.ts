@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import path from 'node:path';
 import { fileAccessError } from '../../../core/model/errors.ts';
 import { ensureFolder, resolveStateFolder } from '../../../io/files/state-folder.ts';
@@ -39,12 +39,24 @@ export class MigrationRecord {
   add(name: string, revision: string): void {
     try {
       ensureFolder(path.dirname(this.#file), 0o700);
-      appendFileSync(this.#file, `${JSON.stringify([name, revision])}\n`, { mode: 0o600 });
+      appendWholeLine(this.#file, JSON.stringify([name, revision]));
     } catch (cause) {
       const fix =
         'Set XDG_STATE_HOME to a writable folder, then run the command again to continue.';
       throw fileAccessError(`Cannot write the migration journal ${this.#file}`, cause, fix);
     }
+  }
+}
+
+/** Appends a line completely or not at all. The part that fits on a full disk would make the next line unreadable too. */
+function appendWholeLine(file: string, line: string): void {
+  appendFileSync(file, '', { mode: 0o600 });
+  const { size } = statSync(file);
+  try {
+    appendFileSync(file, `${line}\n`);
+  } catch (error) {
+    truncateSync(file, size);
+    throw error;
   }
 }
 
