@@ -29,6 +29,7 @@ import {
   DOCTOR_SELECTORS,
   expandAbbreviatedCheckIds,
   isSiteFileOptional,
+  selectsOnlyCisChecks,
 } from './pure/check-selection.ts';
 
 /**
@@ -92,7 +93,9 @@ export function createProbeContext(
       return withProviders({ ...NO_PROVIDERS, nodes }, runtime, (providers) => providers.read());
     },
     async openProviders(only, filter, reads) {
-      const opened = await openSiteProviders({ ...flags, only }, loaded, filter, runtime, reads);
+      // The checks of CIS are pointless without the cluster, so a missing kubeconfig is an error, as with `--only nodes`.
+      const selection = { ...flags, only: selectsOnlyCisChecks(only) ? `${only},nodes` : only };
+      const opened = await openSiteProviders(selection, loaded, filter, runtime, reads);
       const access = requireSupportedCluster(opened, site.cni);
       if (canGetBigipCredentials(flags, runtime)) return access;
 

@@ -252,8 +252,9 @@ function listStepsOfBigip(
 
 function listCisSteps(inputs: CheckInputs, context: Context): CheckStep[] {
   const { nodes, cisDeployments, cisInUse, cisResources } = inputs;
-  // If nothing else is checked, an unreadable cluster is the result.
-  const cluster = context.extent.kind === 'cis' ? { nodes } : {};
+  // The checks name a failed read as the reason why they were skipped, so that `--only` reports the failure with them.
+  const isClusterCause = context.extent.kind === 'cis' || context.observed.nodes.state === 'failed';
+  const cluster = isClusterCause ? { nodes } : {};
   return [
     defineStep({
       needs: { ...cluster, cisDeployments },
