@@ -21,7 +21,7 @@ const WEB = 'bigip="bigip-1",pool="/Common/web"';
 /** node-151 and node-152 have two pods each. */
 const PODS = ['10.244.23.5', '10.244.23.6', '10.244.61.5', '10.244.61.6'];
 
-/** A read stretches the interval to 20 times its real duration. This interval is too long for a busy machine to do that. */
+/** Reads stretch the interval to 20 times their real duration. This interval is too long for a busy machine to do that. */
 const LONG_INTERVAL_MS = 600_000;
 
 type Watch = Awaited<ReturnType<typeof startWatch>>;
@@ -270,14 +270,32 @@ it('writes a route, and exits, while a read of the pools hangs', async () => {
   expect(await watch.result).toEndWith(0);
 });
 
-it('polls at --interval, but spends at most 5% of the time on reading pools', async () => {
+it('keeps the interval after one slow read, and shows when the pools were read', async () => {
+  const { device, site } = await createSiteWithPool();
+  const watch = await startWatchAndRead(site, { intervalMs: 60_000 });
+  let slowReadCount = 1;
+  device.before(({ path }) => {
+    if (path.endsWith('/ltm/pool') && slowReadCount-- > 0) watch.clock.advance(9_000);
+  });
+  await readPoolsAgain(watch, 60_000);
+  await readPoolsAgain(watch, 60_000);
+
+  const readAt = new Date((await getLastReadTime(watch)) * 1000).toISOString().slice(11, 16);
+  watch.clock.advance(20_000);
+  expect(await watch.fetchPage()).toMatch(
+    new RegExp(`The pools of bigip-1 were read at [\\d -]*${readAt} UTC \\([2-5]\\ds ago\\)`),
+  );
+});
+
+it('spends at most 5% of the time on reading pools after two slow reads in a row', async () => {
   const { device, site } = await createSiteWithPool();
   const watch = await startWatchAndRead(site, { intervalMs: 30_000 });
-  let slowReadCount = 1;
+  let slowReadCount = 2;
   device.before(({ path }) => {
     if (path.endsWith('/ltm/pool') && slowReadCount-- > 0) watch.clock.advance(20_000);
   });
   await readPoolsAgain(watch);
+  await readPoolsAgain(watch, 30_000);
 
   const readCount = countPoolReads(device);
   // Each poll ends with a request for Declarative Onboarding.
@@ -294,7 +312,7 @@ it('polls at --interval, but spends at most 5% of the time on reading pools', as
   await readPoolsAgain(watch, 800_000);
 });
 
-it('compares a pool with the latest EndpointSlices, although another BIG-IP is slow and rarely read', async () => {
+it('compares a pool with the latest EndpointSlices, although another BIG-IP is slow and has an older read', async () => {
   const [device, slowDevice] = await Promise.all([
     startDevice(),
     startDevice({ underlay: '10.1.10.246/24' }),
@@ -314,6 +332,7 @@ it('compares a pool with the latest EndpointSlices, although another BIG-IP is s
       await watch.fetchMetrics().catch(() => ''),
     )?.[1];
   await waitUntil('the slow read', () => findStaleCount('bigip-2'));
+  slowDevice.fail({ path: '/ltm/pool', answer: 'hang' });
 
   const newPod = '10.244.23.9';
   putPool(device, [], [newPod]);

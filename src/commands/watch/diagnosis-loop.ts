@@ -117,7 +117,15 @@ export class DiagnosisLoop {
     try {
       if (!this.isDiagnosisCurrent()) this.diagnoseAndPublish();
       const otherConditions = conditions.all.filter(({ about }) => about !== FAILURE_KEY);
-      const isInSync = this.page.update(this.#latest?.diagnosis ?? null, otherConditions);
+      const poolReads = [...this.poolMonitor.readings].map(([bigip, { readAt }]) => ({
+        bigip,
+        readAt,
+      }));
+      const isInSync = this.page.update(
+        this.#latest?.diagnosis ?? null,
+        otherConditions,
+        poolReads,
+      );
       this.#failingSince = null;
       conditions.update(FAILURE_KEY, []);
       return isInSync;

@@ -6,7 +6,7 @@ import {
   type ProblemStartTimes,
   updateProblemStartTimes,
 } from '../doctor/pure/problem-start-times.ts';
-import { isWatchedSiteInSync, renderWatchPage } from './output/watch-page.ts';
+import { isWatchedSiteInSync, type PoolRead, renderWatchPage } from './output/watch-page.ts';
 
 /** The HTML status page of `watch`. */
 export interface WatchPage {
@@ -15,7 +15,11 @@ export interface WatchPage {
    *
    * @returns whether every reconciled system was read and is in sync
    */
-  update(diagnosis: Diagnosis | null, conditions: readonly ActiveCondition[]): boolean;
+  update(
+    diagnosis: Diagnosis | null,
+    conditions: readonly ActiveCondition[],
+    poolReads?: readonly PoolRead[],
+  ): boolean;
   /** Releases the diagnosis that is shown, so that it does not occupy memory while the next one is computed. Call `update` afterwards. */
   releaseDiagnosis(): void;
   /** Returns the page as HTML. `restored` lists the latest writes, newest first. */
@@ -29,8 +33,10 @@ export interface WatchPage {
 export function createWatchPage(clock: Clock): WatchPage {
   let diagnosis: Diagnosis | null = null;
   let startTimes: ProblemStartTimes = new Map();
+  let poolReads: readonly PoolRead[] = [];
   return {
-    update(latestDiagnosis, conditions) {
+    update(latestDiagnosis, conditions, latestPoolReads = []) {
+      poolReads = latestPoolReads;
       diagnosis = latestDiagnosis;
       if (diagnosis === null) return false;
 
@@ -61,6 +67,7 @@ export function createWatchPage(clock: Clock): WatchPage {
         diagnosis,
         since: startTimes,
         conditions,
+        poolReads,
         restored,
         autoReload,
         now: clock.now(),

@@ -29,11 +29,18 @@ import { listSkippedTargets } from '../../doctor/pure/skipped-targets.ts';
 import { renderRecentChanges } from './recent-changes.ts';
 import { formatElapsed, formatTime } from './times.ts';
 
+export interface PoolRead {
+  readonly bigip: string;
+  readonly readAt: Date;
+}
+
 export interface WatchPageInput {
   /** The check results for the most recently observed state, or null before the first read. */
   readonly diagnosis: Diagnosis | null;
   readonly since: ProblemStartTimes;
   readonly conditions: readonly ActiveCondition[];
+  /** The reads of the pools on which the diagnosis rests. */
+  readonly poolReads?: readonly PoolRead[];
   /** The objects that `watch` has restored, newest first. */
   readonly restored: readonly RestoredObjects[];
   readonly autoReload: boolean;
@@ -58,15 +65,23 @@ const CONDITION_KEY_BY_CHECK: Partial<Record<CheckId, (bigip: string) => string>
 
 /** Renders the HTML status page of `watch` for a phone or a wall display. Current problems come first. */
 export function renderWatchPage(input: WatchPageInput): string {
-  const { diagnosis, restored, autoReload, now } = input;
+  const { diagnosis, poolReads = [], restored, autoReload, now } = input;
   const reloadLink = autoReload
     ? htmlElement('a', { href: '?paused' }, 'Pause automatic reload')
     : htmlElement('a', { href: '?' }, 'Resume automatic reload');
   const skippedTargets = diagnosis ? listSkippedTargets(diagnosis.site, diagnosis.observed) : [];
+  const poolNotes = poolReads.map(
+    ({ bigip, readAt }) =>
+      `The pools of ${bigip} were read at ${formatTime(readAt, now)} (${formatElapsed(readAt, now)} ago). `,
+  );
 
   return renderPage({
     heading: diagnosis?.site.name ?? 'flannel-bigip watch',
-    origin: renderNote(`Status of flannel-bigip watch at ${formatTime(now, now)}. `, reloadLink),
+    origin: renderNote(
+      `Status of flannel-bigip watch at ${formatTime(now, now)}. `,
+      ...poolNotes,
+      reloadLink,
+    ),
     diagnosis,
     problems: collectProblems(input).map(({ since = now, ...problem }) => ({
       ...problem,

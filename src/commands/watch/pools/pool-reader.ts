@@ -42,7 +42,7 @@ export type PoolReaderContext = Pick<
   | 'wake'
 >;
 
-/** The interval between reads of all pools is at least this many times a read's duration, so a BIG-IP spends at most 5% of its time on them. */
+/** The interval between reads of all pools is at least this many times their duration, so a slow BIG-IP spends about 5% of its time on them. */
 const PERIOD_PER_READ_DURATION = 20;
 
 /** Each purpose has at most one poll scheduled. Polls for different purposes never wait for each other. */
@@ -59,6 +59,8 @@ type Purpose =
 export interface ReadTimes {
   readonly startedAt: number;
   readonly endedAt: number;
+  /** The duration of the read before this one, or 0 if there was none. */
+  readonly previousDurationMs: number;
 }
 
 /** Ends the wait for a read: a time in milliseconds, or a function that is asked at intervals whether to give up. */
@@ -67,7 +69,7 @@ export type ReadLimit = number | (() => boolean);
 interface Poll {
   /** @param previous the previous poll for the same purpose, or else the last read of all pools */
   getDueAt(previous: ReadTimes): number;
-  read(): Promise<unknown>;
+  read(previous: ReadTimes): Promise<unknown>;
 }
 
 interface ScheduleEntry {
@@ -84,7 +86,7 @@ export class PoolReader {
   readonly #policies: OptionalRead<readonly Named<Policy>[]>;
   readonly #dataGroups: OptionalRead<readonly Named<PoolDataGroup>[]>;
   readonly #schedule = new Map<Purpose, ScheduleEntry>();
-  #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0 };
+  #lastFullRead: ReadTimes = { startedAt: 0, endedAt: 0, previousDurationMs: 0 };
   #wakeUp = new AbortController();
   /** True while a read continues that has exceeded its time limit. */
   #hasOverdueRead = false;
@@ -148,7 +150,7 @@ export class PoolReader {
       },
       limit,
     );
-    this.#lastFullRead = { startedAt, endedAt: clock.monotonicMs() };
+    this.#lastFullRead = buildReadTimes(startedAt, clock.monotonicMs(), this.#lastFullRead);
     return result;
   }
 
@@ -265,19 +267,19 @@ export class PoolReader {
         if (entry.poll === null || entry.previous === 'running') continue;
         const delayMs = entry.poll.getDueAt(entry.previous) - session.clock.monotonicMs();
         if (delayMs > 0) delays.push(delayMs);
-        else this.runPoll(entry).catch(onError);
+        else this.runPoll(entry, entry.previous).catch(onError);
       }
       await session.clock.sleep(Math.min(...delays), this.#wakeUp.signal);
     }
   }
 
-  private async runPoll(entry: ScheduleEntry): Promise<void> {
+  private async runPoll(entry: ScheduleEntry, previous: ReadTimes): Promise<void> {
     const { clock } = this.session;
     const startedAt = clock.monotonicMs();
     entry.previous = 'running';
-    await entry.poll?.read();
+    await entry.poll?.read(previous);
     entry.poll = null;
-    entry.previous = { startedAt, endedAt: clock.monotonicMs() };
+    entry.previous = buildReadTimes(startedAt, clock.monotonicMs(), previous);
     this.session.wake();
   }
 
@@ -335,7 +337,16 @@ function isConnectionFailure(result: ReadResult<unknown>): boolean {
   return isNetworkFailure(result.why.kind) && result.why.kind !== 'timeout';
 }
 
-/** Returns the time from the start of one read of all pools to the start of the next. A slow read stretches the interval. */
-export function getPoolReadPeriodMs(intervalMs: number, readDurationMs: number): number {
-  return Math.max(intervalMs, readDurationMs * PERIOD_PER_READ_DURATION);
+export function buildReadTimes(startedAt: number, endedAt: number, previous: ReadTimes): ReadTimes {
+  return { startedAt, endedAt, previousDurationMs: previous.endedAt - previous.startedAt };
+}
+
+/**
+ * Returns the time from the start of one read of all pools to the start of the next. Only two slow reads in a row stretch the interval,
+ * because a single one may just have coincided with a save or a ConfigSync.
+ */
+export function getPoolReadPeriodMs(intervalMs: number, read: ReadTimes): number {
+  const durationMs = read.endedAt - read.startedAt;
+  const repeatedDurationMs = Math.min(durationMs, read.previousDurationMs);
+  return Math.max(intervalMs, durationMs, repeatedDurationMs * PERIOD_PER_READ_DURATION);
 }

@@ -11,7 +11,7 @@ import type { WatchSession } from '../session.ts';
 import { MIN_RESULT_LIFETIME_MS } from '../timing.ts';
 import { logNodeChanges, logPoolChanges } from './outage-log.ts';
 import { addPools, mayOmitPartitions } from './pool-cache.ts';
-import { getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
+import { buildReadTimes, getPoolReadPeriodMs, type ReadTimes } from './pool-reader.ts';
 import { needsConfirmation, type PoolStatus, summarizePools } from './pool-status.ts';
 import { NOT_CONNECTED, type SliceReader, type SliceState } from './slice-reader.ts';
 
@@ -37,8 +37,10 @@ export interface PoolReading {
   readonly slices: SliceState | null;
   /** An earlier read that stands in for `slices` while the API server is failing. */
   readonly fallbackSlices: SliceState | null;
-  /** The calendar time at which the read ended. Null if the account cannot see all pools, so that the read does not count as successful. */
-  readonly succeededAt: Date | null;
+  /** The calendar time at which the read ended. */
+  readonly readAt: Date;
+  /** False if the account cannot see all pools, so that the read does not count as successful. */
+  readonly isComplete: boolean;
   /** The monotonic time at which the read ended. */
   readonly endedAt: number;
   /** The monotonic time at which this reading is too old for the metrics and the status page. */
@@ -100,8 +102,8 @@ export class PoolReporter {
     const { conditions } = session.service;
     logNodeChanges(conditions.log.bind(conditions), status, previous);
     logPoolChanges(conditions.log.bind(conditions), status, previous);
-    if (reading.succeededAt)
-      session.metrics.lastPoolRead.set({ bigip: name }, reading.succeededAt.getTime() / 1000);
+    if (reading.isComplete)
+      session.metrics.lastPoolRead.set({ bigip: name }, reading.readAt.getTime() / 1000);
 
     this.#needsConfirmation = needsConfirmation(status);
     if (this.#needsConfirmation) this.scheduleRead();
@@ -109,10 +111,11 @@ export class PoolReporter {
 
   scheduleRead(): void {
     const getDueAt = (previous: ReadTimes) => this.getReadDueAt(previous);
-    this.poller.pools.schedule('monitor', { getDueAt, read: () => this.read() });
+    this.poller.pools.schedule('monitor', { getDueAt, read: (previous) => this.read(previous) });
   }
 
-  private getReadDueAt({ startedAt, endedAt }: ReadTimes): number {
+  private getReadDueAt(previous: ReadTimes): number {
+    const { startedAt, endedAt } = previous;
     const { session, poller } = this;
     const isFirstRead = this.#lastOutcome === 'none';
     const { etcd, nodes } = session.observed;
@@ -120,18 +123,18 @@ export class PoolReporter {
     const isAwaitingNodes =
       (etcd.state === 'pending' && session.isConnected('etcd')) ||
       (nodes.state === 'pending' && session.isConnected('kubernetes'));
-    // Read the pools only after a successful poll. On an unreachable BIG-IP the read would time out, and the next read would then wait 20
-    // times that long.
+    // Read the pools only after a successful poll. On an unreachable BIG-IP the read would time out, and such reads would stretch
+    // the interval.
     const isReachable =
       getObservedDevice(session.observed, this.name) !== null &&
       (isFirstRead || this.#needsConfirmation || poller.lastPollAt > startedAt);
     if (isAwaitingNodes || !isReachable) return Number.POSITIVE_INFINITY;
 
     const intervalMs = session.service.intervalMs / (this.#needsConfirmation ? 2 : 1);
-    return isFirstRead ? endedAt : startedAt + getPoolReadPeriodMs(intervalMs, endedAt - startedAt);
+    return isFirstRead ? endedAt : startedAt + getPoolReadPeriodMs(intervalMs, previous);
   }
 
-  private async read(): Promise<void> {
+  private async read(previous: ReadTimes): Promise<void> {
     const { session, name } = this;
     const { clock, service } = session;
     const startedAt = clock.monotonicMs();
@@ -166,10 +169,20 @@ export class PoolReporter {
 
     // The visible pools are monitored even if others are hidden.
     const now = clock.monotonicMs();
-    const periodMs = getPoolReadPeriodMs(service.intervalMs, now - startedAt);
+    const periodMs = getPoolReadPeriodMs(
+      service.intervalMs,
+      buildReadTimes(startedAt, now, previous),
+    );
     const expiresAt = now + Math.max(PERIODS_UNTIL_OUTDATED * periodMs, MIN_RESULT_LIFETIME_MS);
-    const succeededAt = hiddenPoolsError ? null : clock.now();
-    this.reading = { listing, slices, fallbackSlices, succeededAt, endedAt: now, expiresAt };
+    this.reading = {
+      listing,
+      slices,
+      fallbackSlices,
+      readAt: clock.now(),
+      isComplete: hiddenPoolsError === null,
+      endedAt: now,
+      expiresAt,
+    };
   }
 
   /**

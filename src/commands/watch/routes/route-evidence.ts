@@ -296,9 +296,9 @@ export class RouteEvidence {
   }
 }
 
-function getEvidencePollDueAt({ startedAt, endedAt }: ReadTimes): number {
-  const periodMs = getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, endedAt - startedAt);
-  return Math.min(startedAt + periodMs, endedAt + RESYNC_INTERVAL_MS);
+function getEvidencePollDueAt(previous: ReadTimes): number {
+  const periodMs = getPoolReadPeriodMs(FULL_READ_INTERVAL_MS, previous);
+  return Math.min(previous.startedAt + periodMs, previous.endedAt + RESYNC_INTERVAL_MS);
 }
 
 function onlyCreates({ changes, withheld }: WriteDecision): boolean {
