@@ -274,3 +274,28 @@ it.each<[what: string, kubelet: string, items: readonly object[], found: unknown
   const text = formatList({ items: [ofOvn(kubelet), ...items] });
   expect(parseNodeList(text, 'nodes.json').waysOut).toEqual(found);
 });
+
+it.each(['node', 'NODE', 'Nodes', 'Node ', 'Nod', '', 'NodeList', 'List', 'endpointslice', 7])(
+  'rejects a list in which one item has the kind %j',
+  (kind) => {
+    const text = formatList({ items: [node(11), { ...node(12), kind }] });
+    expect(() => parseNodeList(text, 'nodes.json')).toThrow(
+      `nodes.json contains an item of the unexpected kind ${JSON.stringify(kind)}.`,
+    );
+  },
+);
+
+it('rejects a lower-case kind of another object, which would be ignored too', () => {
+  const text = formatList({ items: [...ITEMS, named('service')] });
+  expect(() => parseNodeList(text, 'nodes.json')).toThrow('unexpected kind "service"');
+});
+
+it('ignores kinds that only resemble a Node', () => {
+  const machine = {
+    ...named('Machine'),
+    apiVersion: 'cluster.x-k8s.io/v1beta1',
+    status: { nodeInfo: {} },
+  };
+  const text = formatList({ items: [...ITEMS, machine, named('CSINode'), named('NodePool')] });
+  expect(parseNodeList(text, 'nodes.json').nodes).toHaveLength(ITEMS.length);
+});
