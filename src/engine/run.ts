@@ -31,6 +31,7 @@ import { doStdoutAndStderrShareDestination } from '../io/output/shared-destinati
 import { reportDeclined } from '../io/output/terminal/ask.ts';
 import { detectStyle } from '../io/output/terminal/style.ts';
 import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
+import { escapeUnprintable } from '../util/printable.ts';
 import { pluralize } from '../util/wording.ts';
 import {
   type ApprovalFlags,
@@ -312,6 +313,9 @@ class JobRun {
     );
     report.written = result.written;
     report.backups = result.backups;
+    for (const { warning } of result.written) {
+      if (warning) writeLine(runtime.stderr, escapeUnprintable(`warning: ${warning}`));
+    }
 
     const successfulWrites = result.written.filter(({ status }) => status === 'done');
     const changeCount = computeNetChanges(successfulWrites.map(({ change }) => change)).length;

@@ -330,6 +330,8 @@ export interface WriteResult {
    */
   readonly status: 'done' | 'moved' | 'failed' | 'unknown';
   readonly error?: CliError;
+  /** Says how a successful write differs from the planned change. */
+  readonly warning?: string;
   /** The key's new revision in etcd. */
   readonly revision?: string;
   /** The value that was written, if the plan could not know all of it, such as the MAC of a new tunnel. */

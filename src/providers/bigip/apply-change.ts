@@ -1,5 +1,6 @@
 import {
   type Attributes,
+  omitTagLikeText,
   qualifyAddressesForPartition,
 } from '../../core/model/bigip/attributes.ts';
 import {
@@ -13,7 +14,7 @@ import { getAttributeDefinitions, getExternalAttributeName } from '../../core/mo
 import { type FdbRecord, mergeFdbRecords } from '../../core/model/bigip/objects.ts';
 import type { DeviceChange } from '../../core/model/change.ts';
 import type { DeviceClient } from './client.ts';
-import { DeviceError, isVlanNotReady } from './errors.ts';
+import { DeviceError, isTagLikeTextRefused, isVlanNotReady } from './errors.ts';
 import {
   getStringField,
   parseRestArpEntry,
@@ -56,6 +57,7 @@ const PARSERS: Readonly<Record<ObjectKind, (body: RestObject, routeDomain: numbe
  *
  * iControl REST has no conditional writes, so the object is read immediately before the write and
  * compared with the state that the plan expects. A new object needs no such read, because the BIG-IP rejects duplicates.
+ * If the BIG-IP refuses a part of the description, the object is written without that part.
  *
  * @returns the object as the BIG-IP now has it, null if it no longer exists, or undefined if no reply has shown it
  * @throws DeviceError of kind `conflict` if another client has changed the object
@@ -67,6 +69,19 @@ export async function applyDeviceChange(
   if (change.target === 'saved-config') return saveConfiguration(client);
   if (change.target === 'fdb-record') await assertSupportsSingleFdbRecords(client);
 
+  try {
+    return await writeWithRetries(client, change);
+  } catch (error) {
+    const reducedChange = isTagLikeTextRefused(error) ? reduceDescription(change) : null;
+    if (reducedChange === null) throw error;
+    return writeWithRetries(client, reducedChange);
+  }
+}
+
+async function writeWithRetries(
+  client: DeviceClient,
+  change: DeviceChange,
+): Promise<Attributes | null | undefined> {
   let current = change.action === 'create' ? null : await readCurrentAttributes(client, change);
   for (let attempt = 1; ; attempt++) {
     if (!isWriteStillNeeded(client, change, current)) return current;
@@ -82,6 +97,25 @@ export async function applyDeviceChange(
       });
     }
   }
+}
+
+/** Returns the change without the tag-like text in its new description, or null if there is no such text. */
+function reduceDescription(change: DeviceChange): DeviceChange | null {
+  const original = change.after?.['description'];
+  if (typeof original !== 'string') return null;
+  const description = omitTagLikeText(original);
+  return description === original ? null : { ...change, after: { ...change.after, description } };
+}
+
+/** Returns a warning if the BIG-IP has stored an object without a part of the description that a change gave it. */
+export function describeRefusedDescription(
+  { place, object, after }: DeviceChange,
+  stored: Attributes | null | undefined,
+): string | undefined {
+  const original = after?.['description'];
+  if (typeof original !== 'string' || !stored || stored['description'] === original)
+    return undefined;
+  return `${place} refuses text in angle brackets through iControl REST, so ${object} was written without that part of its description. The full description was ${JSON.stringify(original)}. To restore it, use tmsh.`;
 }
 
 /** Resolves when a failed write may be tried again. Rethrows the error if another attempt cannot help. */

@@ -67,6 +67,11 @@ export function isDeviceRejection(error: unknown): error is DeviceError {
   return error instanceof DeviceError && ['role', 'refused', 'truncated-list'].includes(error.kind);
 }
 
+/** Returns whether iControl REST rejected a request because a value in it looks like an HTML tag. */
+export function isTagLikeTextRefused(error: unknown): boolean {
+  return error instanceof DeviceError && /HTML Tag-like Content/i.test(error.message);
+}
+
 /** Returns whether a BIG-IP rejected a self IP because its VLAN or tunnel has only just joined a route domain. The same request succeeds a moment later. */
 export function isVlanNotReady(error: unknown): boolean {
   return (

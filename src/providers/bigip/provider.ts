@@ -343,11 +343,12 @@ async function applyChangeAndReportResult(
   client: DeviceClient,
   change: DeviceChange,
 ): Promise<WriteResult> {
-  const { applyDeviceChange } = await import('./apply-change.ts');
+  const { applyDeviceChange, describeRefusedDescription } = await import('./apply-change.ts');
   try {
     const stored = await applyDeviceChange(client, change);
     const isKnown = stored !== undefined && RESOURCE_KINDS[change.target].followsNodes;
-    return { change, status: 'done', ...(isKnown && { stored }) };
+    const warning = describeRefusedDescription(change, stored);
+    return { change, status: 'done', ...(isKnown && { stored }), ...(warning && { warning }) };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const kind = error instanceof DeviceError ? error.kind : null;

@@ -59,6 +59,7 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   port: 0,
   isAnswering: () => true,
   hasOnboarding: false,
+  acceptsTagLikeText: false,
 };
 
 export async function startBigIp(options: BigIpOptions = {}): Promise<BigIpSimulator> {
@@ -84,6 +85,7 @@ class Simulator implements BigIpSimulator {
   #hook: RequestHook | null = null;
   #peer: BigIpSimulator | null = null;
   readonly #address: string;
+  readonly #acceptsTagLikeText: boolean;
   #port: number;
 
   constructor(settings: SimulatorSettings) {
@@ -95,6 +97,7 @@ class Simulator implements BigIpSimulator {
     this.password = settings.password;
     this.#port = settings.port;
     this.#address = settings.address;
+    this.#acceptsTagLikeText = settings.acceptsTagLikeText;
     this.#unit = new SimulatorBackend(settings);
     const pair = { cert: readFileSync(server.cert), key: readFileSync(server.key) };
     this.#server = https.createServer(pair, (request, response) => {
@@ -235,6 +238,10 @@ class Simulator implements BigIpSimulator {
     call: ParsedRestRequest,
     { headers }: IncomingMessage,
   ): Promise<SimulatorResponse> {
+    if (!this.#acceptsTagLikeText && /<[^>]*>/.test(String(call.body['description']))) {
+      const message = 'HTML Tag-like Content in the Request URL/Body';
+      return { status: 400, body: { code: 400, message, apiError: 26214401 } };
+    }
     try {
       const response = await this.#unit.handle(call, headers);
       if (call.method !== 'GET') this.#syncRoutesToPeer();

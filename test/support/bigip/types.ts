@@ -121,6 +121,8 @@ export interface BigIpOptions {
   readonly isAnswering?: (address: string) => boolean | string | Promise<boolean>;
   /** Whether Declarative Onboarding is installed. */
   readonly hasOnboarding?: boolean;
+  /** Whether a description may contain text that looks like an HTML tag. */
+  readonly acceptsTagLikeText?: boolean;
 }
 
 export type RequestHook = (request: {

@@ -6,11 +6,24 @@ type DeviceValue = string | number | boolean | null | readonly FdbRecord[];
 
 export type Attributes = Readonly<Record<string, DeviceValue>>;
 
-/** Returns whether the current attributes include all of the expected values. */
+/**
+ * Returns whether the current attributes include all of the expected values. A description also matches without the text that
+ * iControl REST may have refused to write.
+ */
 export function matchesAttributes(expected: Attributes, current: Attributes): boolean {
-  return Object.entries(expected).every(([name, value]) =>
-    isSameAttributeValue(value, current[name]),
+  return Object.entries(expected).every(
+    ([name, value]) =>
+      isSameAttributeValue(value, current[name]) ||
+      (name === 'description' &&
+        typeof value === 'string' &&
+        omitTagLikeText(value) === current[name]),
   );
+}
+
+/** Removes text such as `<bob@example.test>`, which tmsh accepts but iControl REST may take for an HTML tag. Returns null if nothing is left. */
+export function omitTagLikeText(description: string): string | null {
+  const remainder = description.replace(/ ?<[^>]*>/g, '');
+  return remainder === description ? description : remainder.trim() || null;
 }
 
 /** The attributes that specify the next hop of a BIG-IP route. A route has exactly one of them. */
