@@ -3,7 +3,7 @@
 /** For each parent folder, its subfolders from top to bottom. A subfolder imports only from the rows below its own. */
 const LAYERS = {
   src: [['cli'], ['commands'], ['engine'], ['providers'], ['io'], ['core'], ['util']],
-  'src/providers': [['bigip', 'etcd', 'kubernetes', 'host']],
+  'src/providers': [['bigip', 'etcd', 'kubernetes', 'host'], ['tls']],
   'src/io': [['command-line'], ['output', 'files']],
   'src/core': [
     ['validate'],

@@ -110,14 +110,42 @@ describe.each(['v2', 'v3'] as const)('the %s store with users', (api) => {
     );
   });
 
-  it('reports a missing write permission', async () => {
+  it('reports a missing write permission, and does not doubt the password', async () => {
     const { store } = await openStore(connection(guarded, ETCD_READER_USER), api);
     expect(await captureStoreError(store.write(NEW_CONFIG))).toBe(
-      `${denied[0]}: etcd at ${getHost(guarded)} ${denied[1]}`,
+      `permission-denied: etcd at ${getHost(guarded)} denied permission for the request. Check --prefix, or grant the user a role that can read the prefix. Making changes also requires write permission.`,
     );
     const { config } = await store.read();
     store.close();
     expect(config).toBeNull();
+  });
+});
+
+describe('a v2 store with users', () => {
+  const guarded = useEtcd({ args: [FAST_BCRYPT_FLAG], v2: true });
+  beforeAll(() => enableV2Auth(guarded));
+  const openAs = async (login: Login) => {
+    const { store } = await openStore(connection(guarded, login), 'v2');
+    onTestFinished(() => store.close());
+    return store;
+  };
+
+  it('reports a missing permission for a read outside the prefix, after the password has worked', async () => {
+    const store = await openAs(ETCD_READER_USER);
+    expect(await captureStoreError(store.listNetworkConfigKeys())).toMatch(/^permission-denied: /);
+  });
+
+  it('doubts a password that has worked once the account is deleted', async () => {
+    const store = await openAs(ETCD_FLANNEL_USER);
+    const root = `${ETCD_ROOT_USER.user}:${ETCD_ROOT_USER.password}`;
+    guarded.etcdctl(2, '--username', root, 'user', 'remove', ETCD_FLANNEL_USER.user);
+    expect(await captureStoreError(store.write(NEW_CONFIG))).toMatch(/^auth-failed: /);
+  });
+
+  it('makes auto fail without a user, and the error says that v3 responded', async () => {
+    expect(await captureStoreError(openStore(connection(guarded, null), 'auto'))).toMatch(
+      /^auth-needed: etcd responded to the v3 API, .* requires a user name and password.* pass --etcd-api v3/,
+    );
   });
 });
 

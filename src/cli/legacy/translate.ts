@@ -4,7 +4,7 @@ import { Parser } from 'yargs/helpers';
 import { type Site, selectsCluster } from '../../core/site/site.ts';
 import { getKubeconfigFromEnvironment } from '../../engine/connect/nodes.ts';
 import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
-import { expandHomeInFlags } from '../../io/files/home-folder.ts';
+import { expandHomeInFlags, getHomeFolder } from '../../io/files/home-folder.ts';
 import { tryReadSiteFile } from '../../io/files/read-site-file.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -148,10 +148,10 @@ function addLegacyKubeconfig(
   }
 
   // `~/.kube/config` applies only to commands that cannot work without a cluster. In a pod, the service account is used instead.
-  const { HOME, KUBERNETES_SERVICE_HOST } = runtime.env;
+  const { KUBERNETES_SERVICE_HOST } = runtime.env;
   const mayUseHomeKubeconfig =
     KUBERNETES_SERVICE_HOST === undefined && (isNodeCommand || flags['only'] === 'nodes');
-  const homeKubeconfig = path.join(HOME ?? '/', '.kube/config');
+  const homeKubeconfig = path.join(getHomeFolder(runtime.env), '.kube/config');
   const kubeconfig =
     getKubeconfigFromEnvironment(runtime) ??
     (mayUseHomeKubeconfig && existsSync(homeKubeconfig) ? homeKubeconfig : undefined);

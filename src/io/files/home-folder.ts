@@ -1,10 +1,20 @@
+import { userInfo } from 'node:os';
 import path from 'node:path';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Returns the user's home folder. The default is /root, because systemd sets no `HOME` for a service that runs as root. */
+/** Returns the user's home folder. Windows and systemd set no `HOME`, and the account of the container image has no home folder. */
 export function getHomeFolder(env: Environment): string {
-  return env['HOME'] || '/root';
+  return env['HOME'] || findAccountHomeFolder() || '/root';
+}
+
+function findAccountHomeFolder(): string | undefined {
+  try {
+    return userInfo().homedir;
+  } catch {
+    // The user ID has no entry in the system's user database.
+    return undefined;
+  }
 }
 
 /** Returns whether a path is `~` or starts with `~/`. The form `~user` is not supported. */

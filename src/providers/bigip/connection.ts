@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
-import { connect, createSecureContext, rootCertificates, type TLSSocket } from 'node:tls';
+import { connect, rootCertificates, type TLSSocket } from 'node:tls';
 import { Agent, buildConnector } from 'undici';
 import { fileAccessError } from '../../core/model/errors.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
+import { buildTlsOptions, readSystemCas } from '../tls/client-options.ts';
 import { DeviceError } from './errors.ts';
 
 /** The address, TLS settings and credentials for connecting to one BIG-IP. */
@@ -40,13 +40,6 @@ export interface ServerCertificate {
 /** A BIG-IP's web server accepts ten connections by default. flannel-bigip leaves half of them for other clients. */
 export const MAX_DEVICE_CONNECTIONS = 5;
 
-const SYSTEM_CA_BUNDLES = [
-  '/etc/ssl/certs/ca-certificates.crt',
-  '/etc/pki/tls/certs/ca-bundle.crt',
-  '/etc/ssl/ca-bundle.pem',
-  '/etc/ssl/cert.pem',
-];
-
 /**
  * Creates the connection pool for one BIG-IP. No data is sent before the certificate is verified.
  *
@@ -55,11 +48,10 @@ const SYSTEM_CA_BUNDLES = [
 export function createDeviceAgent(access: DeviceAccess): Agent {
   const { fingerprint, insecure, timeout } = access;
   // A pinned certificate is verified after the handshake instead, by `checkPinnedCertificate`.
-  const verifiesWithCa = fingerprint === null && !insecure;
+  const skipsVerification = fingerprint !== null || insecure;
+  const material = skipsVerification ? {} : { ca: loadTrustedCas(access.ca) };
   const connector = buildConnector({
-    // Without a shared context, each connection would parse the CAs again.
-    secureContext: createSecureContext(verifiesWithCa ? { ca: loadTrustedCas(access.ca) } : {}),
-    rejectUnauthorized: verifiesWithCa,
+    ...buildTlsOptions(material, { skipsVerification }),
     // A resumed TLS session presents no certificate to compare with the fingerprint.
     maxCachedSessions: 0,
     timeout,
@@ -94,7 +86,7 @@ export function fetchServerCertificate(
     const options = {
       host,
       port: Number(port || 443),
-      ca: loadTrustedCas(null),
+      ...buildTlsOptions({ ca: loadTrustedCas(null) }),
       timeout: timeoutMs,
     };
     const socket = connect({ ...options, rejectUnauthorized: false }, () => {
@@ -134,11 +126,7 @@ function checkPinnedCertificate(
  */
 export function loadTrustedCas(caFile: string | null): string | string[] {
   if (caFile !== null) return readCaFile(caFile);
-
-  const envBundle = process.env['SSL_CERT_FILE'];
-  const candidates = envBundle ? [envBundle, ...SYSTEM_CA_BUNDLES] : SYSTEM_CA_BUNDLES;
-  const bundle = candidates.find((path) => existsSync(path));
-  return bundle === undefined ? [...rootCertificates] : readFileSync(bundle, 'utf8');
+  return readSystemCas() ?? [...rootCertificates];
 }
 
 function readCaFile(file: string): string {

@@ -4,7 +4,7 @@ import {
   classifyConnectionError,
   describeConnectionFailure,
   type NetworkFailureKind,
-  UNKNOWN_CONNECTION_FAILURE,
+  quoteUnknownFailure,
 } from '../../util/net/errors.ts';
 
 export type DeviceErrorKind =
@@ -48,7 +48,7 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
   }
 
   const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure = classifyConnectionError(`${code} ${detail}`) ?? UNKNOWN_CONNECTION_FAILURE;
+  const failure = classifyConnectionError(`${code} ${detail}`) ?? quoteUnknownFailure(detail);
   const server = {
     name: 'the BIG-IP',
     url,

@@ -1,6 +1,7 @@
 import { type Agent, request } from 'undici';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
+import { PROGRAM, VERSION } from '../../util/project.ts';
 import { createDeviceAgent, type DeviceAccess } from './connection.ts';
 import type { RawReply, RestObject } from './reply.ts';
 
@@ -76,6 +77,8 @@ export class DeviceHttp {
       dispatcher: agent,
       headers: {
         accept: 'application/json',
+        // The BIG-IP's audit log can attribute a request by this header.
+        'user-agent': `${PROGRAM}/${VERSION}`,
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         ...this.buildAuthHeaders(auth),
       },

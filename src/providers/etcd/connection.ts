@@ -3,6 +3,7 @@ import { createSecureContext } from 'node:tls';
 import type { Transport } from '../../core/model/transport.ts';
 import { NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
+import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
 import { StoreError } from './errors.ts';
 
 export interface EtcdConnection {
@@ -46,21 +47,12 @@ export interface TlsFiles {
   readonly key?: string | undefined;
 }
 
-/** The TLS options of a connection, with the PEM content of the CA certificate, client certificate and client key. */
-export interface TlsMaterial {
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-  /** Trusts every certificate in `ca`, as flanneld and etcdctl do. By default, a chain must end at a self-signed certificate. */
-  readonly allowPartialTrustChain?: boolean;
-}
-
 /**
- * Reads and validates the TLS files of an etcd connection. Returns null if no endpoint uses TLS.
+ * Reads and validates the TLS files of an etcd connection, and builds its TLS options. Returns null if no endpoint uses TLS.
  *
  * @throws StoreError `tls-file` if a file is unusable, or `tls-client-certificate` if the certificate has expired
  */
-export function readTlsFiles(connection: EtcdConnection): TlsMaterial | null {
+export function loadTlsOptions(connection: EtcdConnection): TlsOptions | null {
   if (!connection.endpoints.some((endpoint) => endpoint.startsWith('https:'))) return null;
   const { ca, cert, key } = connection.tls;
   if ((cert === undefined) !== (key === undefined)) {
@@ -72,7 +64,7 @@ export function readTlsFiles(connection: EtcdConnection): TlsMaterial | null {
   }
 
   const material = {
-    ...(ca === undefined ? {} : { ca: readPem(ca, 'CA'), allowPartialTrustChain: true }),
+    ...(ca === undefined ? {} : { ca: readPem(ca, 'CA') }),
     ...(cert === undefined ? {} : { cert: readPem(cert, 'client certificate') }),
     ...(key === undefined ? {} : { key: readPem(key, 'client key') }),
   };
@@ -80,7 +72,7 @@ export function readTlsFiles(connection: EtcdConnection): TlsMaterial | null {
   if (material.cert && material.key && cert && key) {
     checkClientCertificate(material.cert, material.key, cert, key, connection.clock.now());
   }
-  return material;
+  return buildTlsOptions(material);
 }
 
 function readPem(path: string, role: string): string {

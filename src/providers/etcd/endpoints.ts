@@ -1,6 +1,7 @@
 import type { Clock } from '../../util/clock.ts';
 import { extractHostAndPort } from '../../util/net/errors.ts';
-import type { EtcdConnection, HttpProxy, TlsFiles, TlsMaterial } from './connection.ts';
+import type { TlsOptions } from '../tls/client-options.ts';
+import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
 import { etcdTimeoutError, StoreError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
 
@@ -22,7 +23,7 @@ export class EndpointPool {
 
   constructor(
     readonly connection: EtcdConnection,
-    readonly tls: TlsMaterial | null,
+    readonly tls: TlsOptions | null,
   ) {}
 
   /** The endpoint that responded most recently. */

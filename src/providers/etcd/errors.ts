@@ -6,6 +6,7 @@ import {
   describeConnectionFailure,
   extractHostAndPort,
   type NetworkFailureKind,
+  quoteUnknownFailure,
   TIMEOUT_FAILURE,
   TLS_MISMATCH_FAILURE,
 } from '../../util/net/errors.ts';
@@ -126,6 +127,22 @@ export function etcdBusyError(endpoint: string, cause?: unknown): StoreError {
 
 export function etcdTimeoutError(endpoint: string): StoreError {
   return toStoreError(TIMEOUT_FAILURE, endpoint, undefined);
+}
+
+/** Builds the error for a connection failure of unknown cause. Another endpoint may still succeed, but a retry would not. */
+export function unknownEtcdConnectionError(
+  endpoint: string,
+  text: string,
+  cause: unknown,
+): StoreError {
+  return toStoreError({ ...quoteUnknownFailure(text), kind: 'unreachable' }, endpoint, cause);
+}
+
+export function etcdPermissionError(endpoint: string, cause?: unknown): StoreError {
+  const message = `etcd at ${extractHostAndPort(endpoint)} denied permission for the request.`;
+  const fix =
+    'Check --prefix, or grant the user a role that can read the prefix. Making changes also requires write permission.';
+  return new StoreError('permission-denied', message, { cause, fix });
 }
 
 /**

@@ -14,6 +14,7 @@ import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
 import { advise } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
+import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError } from './errors.ts';
 
@@ -91,7 +92,7 @@ export async function openAvailableStores(
     const opened = await readStore(await createFileStore(path, connection));
     return [rejectDumpOfOtherApi(opened, api, apiSource)];
   }
-  if (api === 'v2') return [await readStore(await createV2Store(connection))];
+  if (api === 'v2') return [await openV2Store(connection)];
   if (api === 'v3') return [await readStore(await createV3Store(connection))];
   return openBothStores(connection);
 }
@@ -156,6 +157,35 @@ async function readStore(store: KeyStore): Promise<OpenStore> {
   }
 }
 
+/** Opens only the v2 store. If the server does not seem to speak HTTP/1.1, the v3 API shows whether it serves only gRPC. */
+async function openV2Store(connection: EtcdConnection): Promise<OpenStore> {
+  try {
+    return await readStore(await createV2Store(connection));
+  } catch (error) {
+    const mayBeGrpcPort =
+      error instanceof StoreError && ['tls-mismatch', 'closed'].includes(error.failure);
+    const v3Store = mayBeGrpcPort ? await openOtherStore(connection, 'v2', false) : null;
+    v3Store?.store.close();
+    throw mayBeGrpcPort && v3Store ? explainOnlyV3Responded(error, connection) : error;
+  }
+}
+
+/** Explains a failure of the v2 API at endpoints whose v3 API has responded, which rules out TLS and firewalls as the cause. */
+function explainOnlyV3Responded(v2Error: StoreError, { endpoints }: EtcdConnection): StoreError {
+  const useV3Fix =
+    'If flannel uses the v3 store (v0.18 or later), pass --etcd-api v3, or set etcd.api to v3 in the site file.';
+  const [message, fix] = isNetworkFailure(v2Error.failure)
+    ? [
+        `etcd at ${endpoints.join(', ')} responded to the v3 API, but not to the v2 API. Its client port serves only gRPC if etcd runs with --listen-client-http-urls.`,
+        `${useV3Fix} For the v2 store, pass --etcd-api v2, and the URLs of --listen-client-http-urls as --endpoints.`,
+      ]
+    : [
+        `etcd responded to the v3 API, but its v2 store cannot be read. ${v2Error.message}`,
+        `${v2Error.fix ?? ''} ${useV3Fix}`.trim(),
+      ];
+  return new StoreError(v2Error.failure, message, { cause: v2Error, fix });
+}
+
 async function openBothStores(connection: EtcdConnection): Promise<readonly OpenStore[]> {
   const pendingStores = [createV2Store(connection), createV3Store(connection)];
   const attempts = await Promise.allSettled(
@@ -175,6 +205,9 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
   if (failure === undefined && openStores.length > 0) return openStores;
 
   for (const { store } of openStores) store.close();
+  if (failure instanceof StoreError && openStores[0]?.store.api === 'v3') {
+    throw explainOnlyV3Responded(failure, connection);
+  }
   const message = `${errors[0]?.message} The v3 API is not available either, so the server may not be etcd.`;
   throw failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' });
 }

@@ -1,9 +1,13 @@
 import http from 'node:http';
-import net from 'node:net';
 import tls from 'node:tls';
 import type { Clock } from '../../util/clock.ts';
-import type { TlsMaterial } from './connection.ts';
-import { etcdTlsMismatchError, explainEtcdConnectionError, type StoreError } from './errors.ts';
+import { buildServerNameOptions, type TlsOptions } from '../tls/client-options.ts';
+import {
+  etcdTlsMismatchError,
+  explainEtcdConnectionError,
+  type StoreError,
+  unknownEtcdConnectionError,
+} from './errors.ts';
 
 /** How long a TLS probe waits for a rejection. A server that accepts the client sends nothing, so only this timeout ends the probe. */
 const MAX_PROBE_MS = 500;
@@ -16,7 +20,7 @@ const MAX_PROBE_MS = 500;
  */
 export async function diagnoseClosedConnection(
   endpoint: string,
-  material: TlsMaterial | null,
+  tlsOptions: TlsOptions | null,
   timeoutMs: number,
   clock: Clock,
 ): Promise<StoreError | null> {
@@ -33,14 +37,19 @@ export async function diagnoseClosedConnection(
     return speaksTls ? etcdTlsMismatchError(endpoint, undefined) : null;
   }
 
-  const servername = net.isIP(address.host) === 0 ? address.host : '';
-  const verifiedOptions = { ...address, ...material, servername, rejectUnauthorized: true };
+  const verifiedOptions = { ...address, ...tlsOptions, ...buildServerNameOptions(address.host) };
   const { isEstablished, error } = await tryHandshake(verifiedOptions, waitMs, clock);
   if (!isEstablished && (await speaksHttp(address, waitMs)))
     return etcdTlsMismatchError(endpoint, error);
-  const explanation =
-    error && explainEtcdConnectionError(endpoint, `${error.code ?? ''} ${error.message}`, error);
-  return explanation?.transient ? null : explanation;
+  if (error === null) return null;
+
+  const explanation = explainEtcdConnectionError(
+    endpoint,
+    `${error.code ?? ''} ${error.message}`,
+    error,
+  );
+  if (explanation !== null) return explanation.transient ? null : explanation;
+  return isEstablished ? unknownEtcdConnectionError(endpoint, error.message, error) : null;
 }
 
 /**

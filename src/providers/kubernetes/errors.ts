@@ -5,7 +5,7 @@ import {
   classifyConnectionError,
   describeConnectionFailure,
   extractHostAndPort,
-  UNKNOWN_CONNECTION_FAILURE,
+  quoteUnknownFailure,
 } from '../../util/net/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import type { LoadedKubeconfig } from './kubeconfig.ts';
@@ -81,8 +81,8 @@ export function explainKubeRequestError(
     return new KubeApiError(message, error.code, { fix, cause: error, retryAfterSeconds });
   }
 
-  const detail = `${(error as NodeJS.ErrnoException).code ?? ''} ${(error as Error).message}`;
-  const failure = classifyConnectionError(detail) ?? UNKNOWN_CONNECTION_FAILURE;
+  const { code = '', message: detail } = error as NodeJS.ErrnoException;
+  const failure = classifyConnectionError(`${code} ${detail}`) ?? quoteUnknownFailure(detail);
   const apiServer = {
     name: 'the API server',
     url: server,

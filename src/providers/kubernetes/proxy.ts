@@ -1,32 +1,36 @@
-import { createSecureContext } from 'node:tls';
 import { SocksClient } from 'socks';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
+import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
 
 /**
  * Creates the connection pool for an API server.
  *
  * @param proxy an `http:`, `https:` or `socks5:` URL, or null to connect directly
- * @throws if a certificate or key is invalid
  */
-export function createKubeDispatcher(tlsOptions: object, proxy: string | null): Dispatcher {
-  // Without a shared context, each connection would parse the certificates and the key again.
-  const secureContext = createSecureContext(tlsOptions);
-  const connect = { ...tlsOptions, secureContext, keepAliveInitialDelay: 30_000 };
-  if (proxy === null) return new Agent({ connect });
+export function createKubeDispatcher(tlsOptions: TlsOptions, proxy: string | null): Dispatcher {
+  const connect = { ...tlsOptions, keepAliveInitialDelay: 30_000 };
+  if (proxy === null) return new Agent({ connect: createConnector(connect) });
 
   const url = new URL(proxy);
   if (url.protocol.startsWith('socks'))
     return new Agent({ connect: createSocksConnector(url, connect) });
-  const proxyTls = url.protocol === 'https:' ? { proxyTls: { rejectUnauthorized: true } } : {};
+  const proxyTls = url.protocol === 'https:' ? { proxyTls: buildTlsOptions({}) } : {};
   return new ProxyAgent({ uri: proxy, requestTls: connect, ...proxyTls });
+}
+
+/** Creates a connector that sends no server name if `servername` is empty, as kubectl does. undici would send the URL's `host`. */
+function createConnector(tlsOptions: TlsOptions): buildConnector.connector {
+  const connect = buildConnector(tlsOptions);
+  if (tlsOptions.servername !== '') return connect;
+  return (options, callback) => connect({ ...options, host: '', servername: '' }, callback);
 }
 
 /**
  * Connects through a SOCKS5 proxy, which also resolves the server's name, as it does for kubectl.
  * undici's built-in SOCKS client is not used because it prints a warning.
  */
-function createSocksConnector(proxy: URL, tlsOptions: object): buildConnector.connector {
-  const connectTls = buildConnector(tlsOptions);
+function createSocksConnector(proxy: URL, tlsOptions: TlsOptions): buildConnector.connector {
+  const connectTls = createConnector(tlsOptions);
   const [userId, password] = [proxy.username, proxy.password].map(decodeURIComponent);
   const credentials = userId ? { userId, password: password ?? '' } : {};
   const host = proxy.hostname.replace(/^\[|\]$/g, '');

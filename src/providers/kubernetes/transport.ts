@@ -2,6 +2,7 @@ import type { RequestOptions } from 'node:https';
 import { type Dispatcher, request } from 'undici';
 import type { HttpResponse, Transport } from '../../core/model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
+import { buildServerNameOptions, buildTlsOptions } from '../tls/client-options.ts';
 import type { LoadedKubeconfig } from './kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';
 
@@ -95,17 +96,18 @@ export class KubeTransport {
 
   /** Reuses the connection pool until the TLS settings change. */
   private getDispatcher(options: RequestOptions): Dispatcher {
-    const { ca, cert, key, pfx, passphrase, servername } = options;
-    // Only `insecure-skip-tls-verify` in the kubeconfig may disable verification. The environment may not.
-    const rejectUnauthorized = options.rejectUnauthorized ?? true;
+    const { ca, cert, key, pfx, passphrase, servername, rejectUnauthorized } = options;
     const tlsSettings = { ca, cert, key, pfx, passphrase, servername, rejectUnauthorized };
     const tlsKey = JSON.stringify(Object.values(tlsSettings).map(String));
 
     if (this.#pool?.tlsKey !== tlsKey) {
-      const definedSettings = Object.fromEntries(
-        Object.entries(tlsSettings).filter(([, value]) => value !== undefined),
-      );
-      const dispatcher = createKubeDispatcher(definedSettings, this.kubeconfig.proxy);
+      // The client library sets `rejectUnauthorized` to false only for `insecure-skip-tls-verify` and http:// servers.
+      const skipsVerification = rejectUnauthorized === false;
+      const tlsOptions = {
+        ...buildTlsOptions({ ca, cert, key, pfx, passphrase }, { skipsVerification }),
+        ...(servername && buildServerNameOptions(servername)),
+      };
+      const dispatcher = createKubeDispatcher(tlsOptions, this.kubeconfig.proxy);
       void this.#pool?.dispatcher.close();
       this.#pool = { tlsKey, dispatcher };
     }

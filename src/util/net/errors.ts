@@ -32,23 +32,25 @@ export interface ServerDescription {
   readonly clientCertificateFix: string;
 }
 
-/** A known cause of connection errors, with the pattern that recognizes it in an error message. */
+/** A cause of connection errors. */
 export interface ConnectionFailure {
-  readonly pattern: RegExp;
   readonly kind: NetworkFailureKind;
   /** The cause, as a lower-case phrase that follows a colon. */
   readonly explanation: string;
   readonly fix: (server: ServerDescription) => string;
 }
 
-export const TIMEOUT_FAILURE: ConnectionFailure = {
+/** A known cause, with the pattern that recognizes it in an error message. */
+type KnownFailure = ConnectionFailure & { readonly pattern: RegExp };
+
+export const TIMEOUT_FAILURE: KnownFailure = {
   pattern: /timed? ?out|ETIMEDOUT|deadline exceeded|UND_ERR_\w*TIMEOUT|abort/i,
   kind: 'timeout',
   explanation: 'the request timed out',
   fix: ({ addressSetting }) => `Check ${addressSetting} and any firewalls, or increase --timeout.`,
 };
 
-export const TLS_MISMATCH_FAILURE: ConnectionFailure = {
+export const TLS_MISMATCH_FAILURE: KnownFailure = {
   pattern:
     /wrong.version.number|packet.length.too.long|EPROTO.*(http request|unsupported protocol)|client sent an HTTP request to an HTTPS server|HPE_INVALID|Parse Error|Expected HTTP\//i,
   kind: 'tls-mismatch',
@@ -59,7 +61,7 @@ export const TLS_MISMATCH_FAILURE: ConnectionFailure = {
       : 'Use https:// in the address.',
 };
 
-const REFUSED_FAILURE: ConnectionFailure = {
+const REFUSED_FAILURE: KnownFailure = {
   pattern: /ECONNREFUSED/i,
   kind: 'unreachable',
   explanation: 'the connection was refused',
@@ -67,25 +69,41 @@ const REFUSED_FAILURE: ConnectionFailure = {
     `Check ${addressSetting}, and make sure that ${name} is running.`,
 };
 
-/** Describes a connection error whose cause is not recognized. */
-export const UNKNOWN_CONNECTION_FAILURE: ConnectionFailure = {
-  pattern: /(?:)/,
-  kind: 'closed',
-  explanation: 'the connection failed unexpectedly',
-  fix: () => 'Add --verbose to see why the connection failed.',
-};
+/** The text of a server or library is truncated to this length in messages. */
+const MAX_QUOTE_LENGTH = 200;
+
+/** Quotes the text of a server or library on one line. */
+export function quoteErrorText(text: string): string {
+  return `"${text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTE_LENGTH)}"`;
+}
+
+/** Describes a connection error whose cause is not recognized. It quotes the error, because reports and logs show no stack trace. */
+export function quoteUnknownFailure(text: string): ConnectionFailure {
+  return {
+    kind: 'closed',
+    explanation: `the connection failed with ${quoteErrorText(text)}`,
+    fix: ({ addressSetting }) =>
+      `Check ${addressSetting}, the server's certificate and TLS settings, and any proxies in between.`,
+  };
+}
 
 /**
  * The known causes of connection errors. The first match wins. Error messages are matched because
  * Node.js, OpenSSL and gRPC offer no structured data.
  */
-const KNOWN_FAILURES: readonly ConnectionFailure[] = [
+const KNOWN_FAILURES: readonly KnownFailure[] = [
   TLS_MISMATCH_FAILURE,
   {
     pattern: /alert.protocol.version|ERR_SSL_UNSUPPORTED_PROTOCOL/i,
     kind: 'tls-version',
     explanation: 'the server supports neither TLS 1.2 nor TLS 1.3',
     fix: () => 'Upgrade the server.',
+  },
+  {
+    pattern: /no.application.protocol/i,
+    kind: 'closed',
+    explanation: 'the server does not support HTTP/1.1',
+    fix: ({ addressSetting }) => `Check ${addressSetting}, and any proxies in between.`,
   },
   {
     pattern:

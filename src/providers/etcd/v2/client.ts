@@ -1,9 +1,10 @@
 import type net from 'node:net';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent, request } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
-import { type EtcdConnection, readTlsFiles, type TlsMaterial } from '../connection.ts';
+import type { TlsOptions } from '../../tls/client-options.ts';
+import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
-import { MAX_ETCD_REPLY_BYTES, noLeaderError, StoreError } from '../errors.ts';
+import { etcdPermissionError, MAX_ETCD_REPLY_BYTES, noLeaderError, StoreError } from '../errors.ts';
 import { explainV2Error, parseV2Reply, type V2Reply } from './replies.ts';
 
 /** The error code of etcd's v2 API for a missing key. */
@@ -18,13 +19,15 @@ export class V2Client {
   readonly #directAgent: Agent;
   readonly #proxyAgent: ProxyAgent | null;
   readonly #headers: Record<string, string>;
+  /** The first key that etcd let this user read. */
+  #readableKey: string | undefined;
 
   constructor(readonly connection: EtcdConnection) {
-    const tls = readTlsFiles(connection);
+    const tls = loadTlsOptions(connection);
     const { credentials, proxy, timeout } = connection;
     this.endpoints = new EndpointPool(connection, tls);
     this.#directAgent = new Agent({ connect: createConnector(tls, timeout) });
-    const requestTls = { ...tls, rejectUnauthorized: true, timeout };
+    const requestTls = { ...tls, timeout };
     this.#proxyAgent = proxy && new ProxyAgent({ uri: proxy.url, proxyTunnel: true, requestTls });
 
     const userAndPassword =
@@ -118,12 +121,29 @@ export class V2Client {
         this.rejectIfLeaderless(endpoint, signal),
       ]);
       const text = await readBoundedReply(response.body, MAX_ETCD_REPLY_BYTES);
-      return parseV2Reply(endpoint, response, text, this.connection.credentials !== null);
+      if (response.statusCode === 401 && (await this.isPasswordAccepted(endpoint, signal))) {
+        throw etcdPermissionError(endpoint);
+      }
+      const reply = parseV2Reply(endpoint, response, text, this.connection.credentials !== null);
+      if (method === 'GET') this.#readableKey ??= key;
+      return reply;
     } catch (error) {
       throw explainV2Error(endpoint, error);
     } finally {
       finished.abort();
     }
+  }
+
+  /**
+   * Repeats a read that has succeeded, because status 401 can mean a missing permission or a wrong password, and the
+   * password may have been changed in the meantime. Returns false if no read has succeeded yet.
+   */
+  private async isPasswordAccepted(endpoint: string, signal: AbortSignal): Promise<boolean> {
+    if (this.#readableKey === undefined || this.connection.credentials === null) return false;
+    const options = { dispatcher: this.selectDispatcher(endpoint), headers: this.#headers, signal };
+    const { statusCode, body } = await request(keyUrl(endpoint, this.#readableKey), options);
+    await body.dump();
+    return statusCode === 200 || statusCode === 404;
   }
 
   /**
@@ -158,12 +178,11 @@ function keyUrl(endpoint: string, key: string): string {
 }
 
 /**
- * Creates a connector that always verifies certificates, regardless of environment variables. Its sockets do not
- * keep the process alive, because neither aborting a request nor closing the agent ends a TLS handshake with an
- * unresponsive host.
+ * Creates a connector whose sockets do not keep the process alive, because neither aborting a request nor closing the
+ * agent ends a TLS handshake with an unresponsive host.
  */
-function createConnector(tls: TlsMaterial | null, timeout: number): buildConnector.connector {
-  const dial = buildConnector({ ...tls, rejectUnauthorized: true, timeout });
+function createConnector(tls: TlsOptions | null, timeout: number): buildConnector.connector {
+  const dial = buildConnector({ ...tls, timeout });
   return (options, callback) => {
     // undici's connector returns the socket, although its type declares no return value.
     const socket: unknown = dial(options, callback);

@@ -1,6 +1,6 @@
 import type { Dispatcher } from 'undici';
 import { ReplyLimitError } from '../../../util/bounded-reply.ts';
-import { extractHostAndPort } from '../../../util/net/errors.ts';
+import { extractHostAndPort, quoteErrorText } from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
   etcdReplyLimitError,
@@ -9,15 +9,13 @@ import {
   noLeaderError,
   notEtcdError,
   StoreError,
+  unknownEtcdConnectionError,
   V2UnavailableError,
 } from '../errors.ts';
 import { isV2Node, type V2Node } from './node.ts';
 
 /** The error codes with which etcd reports a failure of the server instead of a problem with the request. */
 const SERVER_ERROR_CODES = [300, 301, 400];
-
-/** etcd's explanation of a server error is truncated to this length in messages. */
-const MAX_REASON_LENGTH = 200;
 
 /** A reply of etcd's v2 API: a key or folder in `node`, or an error code. */
 export interface V2Reply {
@@ -111,8 +109,8 @@ function explainNonJsonReply(endpoint: string, status: number, text: string): St
 function explainServerError(endpoint: string, status: number, reason: string): StoreError {
   if (/\bno leader\b/i.test(reason)) return noLeaderError(endpoint, new Error(reason));
 
-  const quotedReason = reason.replace(/\s+/g, ' ').trim().slice(0, MAX_REASON_LENGTH);
-  const details = quotedReason === '' ? `HTTP ${status}` : `HTTP ${status}, "${quotedReason}"`;
+  const details =
+    reason.trim() === '' ? `HTTP ${status}` : `HTTP ${status}, ${quoteErrorText(reason)}`;
   return new StoreError(
     'server-error',
     `etcd at ${extractHostAndPort(endpoint)} could not complete the request (${details}).`,
@@ -157,8 +155,10 @@ export function explainV2Error(endpoint: string, error: unknown): StoreError {
   const text = causeMessages.join(' ');
   return (
     explainEtcdConnectionError(endpoint, text, error) ??
-    new StoreError('unreachable', `Cannot connect to etcd at ${extractHostAndPort(endpoint)}.`, {
-      cause: error,
-    })
+    unknownEtcdConnectionError(
+      endpoint,
+      error instanceof Error ? error.message : String(error),
+      error,
+    )
   );
 }

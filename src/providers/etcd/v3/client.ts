@@ -13,7 +13,8 @@ import {
 } from '@grpc/grpc-js';
 import { noop } from 'cockatiel';
 import { Etcd3 } from 'etcd3';
-import type { EtcdConnection, TlsMaterial } from '../connection.ts';
+import { buildServerNameOptions, type TlsOptions } from '../../tls/client-options.ts';
+import type { EtcdConnection } from '../connection.ts';
 import { MAX_ETCD_REPLY_BYTES } from '../errors.ts';
 import { EtcdTls } from './tls.ts';
 
@@ -32,12 +33,13 @@ export class EndpointClient {
   readonly #credentials: EtcdConnection['credentials'];
   #token: Promise<string | null> | null = null;
 
-  constructor(endpoint: string, connection: EtcdConnection, material: TlsMaterial | null) {
+  constructor(endpoint: string, connection: EtcdConnection, tlsOptions: TlsOptions | null) {
     this.#credentials = connection.credentials;
     const { protocol, hostname } = new URL(endpoint);
+    const host = hostname.replace(/^\[|\]$/g, '');
     const channelCredentials =
       protocol === 'https:'
-        ? new EtcdTls(hostname.replace(/^\[|\]$/g, ''), material ?? {})
+        ? new EtcdTls({ ...tlsOptions, ...buildServerNameOptions(host) })
         : credentials.createInsecure();
     const address = endpoint.replace(`${protocol}//`, '');
     const { dialAddress, options } = resolveDialTarget(address, endpoint, connection.proxy);

@@ -1,7 +1,8 @@
 import { MIB } from '../../../util/input-limits.ts';
-import { extractHostAndPort } from '../../../util/net/errors.ts';
+import { extractHostAndPort, quoteErrorText } from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
+  etcdPermissionError,
   etcdReplyLimitError,
   explainEtcdConnectionError,
   MAX_ETCD_REPLY_BYTES,
@@ -9,6 +10,7 @@ import {
   notEtcdError,
   StoreError,
   type StoreFailure,
+  unknownEtcdConnectionError,
 } from '../errors.ts';
 import { UnexpectedResponseError } from './keys.ts';
 
@@ -28,12 +30,6 @@ const KNOWN_REJECTIONS: readonly [RegExp, StoreFailure, message: string, fix?: s
     'auth-needed',
     'requires a user name and password.',
     'Pass --user and --password-file, or set ETCDCTL_USER.',
-  ],
-  [
-    /permission denied/,
-    'permission-denied',
-    'denied permission for the request.',
-    'Check --prefix, or grant the user a role that can read the prefix. Making changes also requires write permission.',
   ],
   [
     /database space exceeded/,
@@ -66,23 +62,29 @@ export function explainV3Error(endpoint: string, error: unknown): StoreError {
   }
   if (NO_LEADER_PATTERN.test(text)) return noLeaderError(endpoint, error);
   if (/too many requests|HTTP status code 429/i.test(text)) return etcdBusyError(endpoint, error);
+  if (/permission denied/.test(text)) return etcdPermissionError(endpoint, error);
 
   const etcdAtHost = `etcd at ${extractHostAndPort(endpoint)}`;
   const [, failure, message, fix] = KNOWN_REJECTIONS.find(([pattern]) => pattern.test(text)) ?? [];
   if (failure) return new StoreError(failure, `${etcdAtHost} ${message}`, { cause: error, fix });
   if (/Protocol error|no application protocol/.test(text)) return noHttp2Error(endpoint, error);
+  return explainOtherError(endpoint, text, error);
+}
+
+function explainOtherError(endpoint: string, text: string, error: unknown): StoreError {
+  // gRPC wraps the error of a failed connection in words that would be taken for a closed connection.
+  const [, connectionError] = /Last error: Error: (.+?)\.? Resolution note/s.exec(text) ?? [];
+  const knownError = explainEtcdConnectionError(endpoint, connectionError ?? text, error);
+  if (knownError) return knownError;
+  if (connectionError) return unknownEtcdConnectionError(endpoint, connectionError, error);
+
   // A learner member cannot serve requests yet. Reporting it as unreachable triggers failover to the next member.
   const isUnavailable = /UNAVAILABLE|not supported for learner/.test(text);
-  return (
-    explainEtcdConnectionError(endpoint, text, error) ??
-    new StoreError(
-      isUnavailable ? 'unreachable' : 'refused',
-      `${etcdAtHost} rejected the request.`,
-      {
-        cause: error,
-        fix: "Add --verbose to see etcd's response.",
-      },
-    )
+  const response = quoteErrorText(error instanceof Error ? error.message : text);
+  return new StoreError(
+    isUnavailable ? 'unreachable' : 'refused',
+    `etcd at ${extractHostAndPort(endpoint)} rejected the request with ${response}.`,
+    { cause: error, fix: 'Check the health and the logs of the etcd members.' },
   );
 }
 

@@ -7,7 +7,7 @@ import {
 } from '../../../core/flannel/snapshot.ts';
 import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
-import { type EtcdConnection, readTlsFiles } from '../connection.ts';
+import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
 import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDER, mayBeConfigKey } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
@@ -45,7 +45,7 @@ export class V3Store implements KeyStore {
     this.settle = connection.settle;
     this.clock = connection.clock;
     this.description = `etcd v3 at ${connection.endpoints.join(', ')}`;
-    this.#endpoints = new EndpointPool(connection, readTlsFiles(connection));
+    this.#endpoints = new EndpointPool(connection, loadTlsOptions(connection));
   }
 
   async read(previous?: Snapshot): Promise<Snapshot> {

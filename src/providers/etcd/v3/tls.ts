@@ -1,7 +1,7 @@
-import net from 'node:net';
+import type net from 'node:net';
 import tls from 'node:tls';
 import { ChannelCredentials, credentials } from '@grpc/grpc-js';
-import type { TlsMaterial } from '../connection.ts';
+import type { TlsOptions } from '../../tls/client-options.ts';
 
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 
@@ -10,15 +10,8 @@ type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
  * name, which RFC 6066 forbids. They also never abandon a handshake, so an unresponsive host would keep the process alive.
  */
 export class EtcdTls extends ChannelCredentials {
-  readonly #context: tls.SecureContext;
-
-  /** @param host the DNS name or IP address that the server's certificate must match */
-  constructor(
-    readonly host: string,
-    material: TlsMaterial,
-  ) {
+  constructor(private readonly tlsOptions: TlsOptions) {
     super();
-    this.#context = tls.createSecureContext(material);
   }
 
   override _isSecure(): boolean {
@@ -40,17 +33,8 @@ export class EtcdTls extends ChannelCredentials {
 
   #handshake(socket: net.Socket): ReturnType<Connector['connect']> {
     return new Promise((resolve, reject) => {
-      const tlsSocket = tls.connect(
-        {
-          socket,
-          secureContext: this.#context,
-          servername: net.isIP(this.host) === 0 ? this.host : '',
-          checkServerIdentity: (_, certificate) => tls.checkServerIdentity(this.host, certificate),
-          ALPNProtocols: ['h2'],
-          // Set explicitly, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
-          rejectUnauthorized: true,
-        },
-        () => resolve({ socket: tlsSocket, secure: true }),
+      const tlsSocket = tls.connect({ ...this.tlsOptions, socket, ALPNProtocols: ['h2'] }, () =>
+        resolve({ socket: tlsSocket, secure: true }),
       );
       tlsSocket.on('error', reject);
       // The socket need not keep the process alive, because the timeout of a pending call does.

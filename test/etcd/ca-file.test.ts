@@ -1,4 +1,0 @@
-import { runBuiltCli } from '../support/cli/built-cli.ts';
-import { defineCaFileTests } from '../support/etcd/ca-file-tests.ts';
-
-defineCaFileTests(runBuiltCli);
