@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import { SocksClient } from 'socks';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
 import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
@@ -18,11 +19,26 @@ export function createKubeDispatcher(tlsOptions: TlsOptions, proxy: string | nul
   return new ProxyAgent({ uri: proxy, requestTls: connect, ...proxyTls });
 }
 
-/** Creates a connector that sends no server name if `servername` is empty, as kubectl does. undici would send the URL's `host`. */
+/**
+ * Creates a connector that sends no server name if `servername` is empty, as kubectl does. undici would send `host`
+ * instead, and Bun would send `hostname`, so TLS starts on an open socket, with only its IP address.
+ */
 function createConnector(tlsOptions: TlsOptions): buildConnector.connector {
   const connect = buildConnector(tlsOptions);
   if (tlsOptions.servername !== '') return connect;
-  return (options, callback) => connect({ ...options, host: '', servername: '' }, callback);
+
+  return (options, callback) => {
+    if (options.protocol !== 'https:') return connect(options, callback);
+    const startTls = (httpSocket: Socket) => {
+      const hostname = httpSocket.remoteAddress ?? options.hostname;
+      connect({ protocol: 'https:', hostname, port: options.port, httpSocket }, callback);
+    };
+    if (options.httpSocket) return startTls(options.httpSocket);
+    return connect(
+      { ...options, protocol: 'http:', port: options.port || '443' },
+      (...[error, socket]) => (error === null ? startTls(socket) : callback(error, null)),
+    );
+  };
 }
 
 /**
