@@ -159,6 +159,16 @@ describe('a user given to an etcd without users', () => {
   });
 });
 
+describe('a v3 request that etcd rejects for an unrecognized reason', () => {
+  const strict = useEtcd({ args: ['--max-request-bytes=1000'] });
+  it("is reported with etcd's response", async () => {
+    const { store } = await openStore(connection(strict, null), 'v3');
+    onTestFinished(() => store.close());
+    const write = store.write({ ...NEW_CONFIG, value: 'x'.repeat(2_000) });
+    expect(await captureStoreError(write)).toMatch(/^refused: .* with ".*request is too large"/);
+  });
+});
+
 describe('a JWT token', () => {
   it('is replaced after each change of users', async () => {
     const { publicKey, privateKey } = generateKeyPairSync('rsa', {
