@@ -13,7 +13,7 @@ import { DEFAULT_SITE_YAML } from '../sites.ts';
 
 export type CliRunner = (args: string[], options: CliRunOptions) => Promise<CliResult>;
 
-export interface ClientSettings {
+interface ClientSettings {
   readonly ca?: string;
   readonly env?: Readonly<Record<string, string>>;
   /** etcd and Kubernetes only. */
@@ -26,7 +26,7 @@ export interface ClientSettings {
   readonly fingerprint?: string;
 }
 
-export interface TlsTarget {
+interface TlsTarget {
   /** The exit status of a command that has connected. */
   readonly successCode: number;
   connect(settings: ClientSettings): Promise<CliResult>;
