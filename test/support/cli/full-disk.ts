@@ -44,6 +44,15 @@ export function testFullDisk(program: readonly string[]): void {
     expect(result.stderr).not.toMatch(/permissions|writable/);
   });
 
+  it('leaves no part of the copy of a site file that init would replace', async () => {
+    const init = `"$@" init --force --file disk/site.yaml ${STORE} < /dev/null > /dev/null`;
+    const result = await runWithSmallDisk(`cp flannel-bigip.yaml disk/site.yaml; ${init}`);
+    expect(result).toEndWith(1, {
+      stdout: 'site.yaml\n',
+      stderr: ['site.yaml.old', 'The disk is full.'],
+    });
+  });
+
   it('leaves a file unchanged that has no room for its fix', async () => {
     const fix = '"$@" validate disk/n.json --fix --bigip-subnet 10.244.100.0/24 > /dev/null';
     const result = await runWithSmallDisk(`cp n.json disk; ${fix} || cmp n.json disk/n.json`);

@@ -1,7 +1,7 @@
-import { open, rm } from 'node:fs/promises';
 import { gzipSync } from 'node:zlib';
 import { createTar } from 'nanotar';
 import { CliError, fileAccessError } from '../../../core/model/errors.ts';
+import { writeNewFile } from '../../../io/files/new-file.ts';
 import type { SupportBundleRecord } from '../pure/bundle/bundle.ts';
 import { parseBundleRecord } from '../pure/bundle/parse-bundle.ts';
 import { invalidBundleError, READINGS_FILE, readReadingsText } from './bundle-readings.ts';
@@ -26,7 +26,7 @@ export async function writeBundleArchive(
   }));
   const tar = createTar(entries, { attrs: { mtime, mode: '600', uid: 0, gid: 0 } });
   try {
-    await writeNewPrivateFile(file, gzipSync(tar));
+    writeNewFile(file, gzipSync(tar), 0o600);
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'EEXIST') {
       const fix = 'Check that the folder exists and is writable.';
@@ -36,17 +36,6 @@ export async function writeBundleArchive(
       fix: 'Choose another file name, or delete the existing file.',
       cause,
     });
-  }
-}
-
-/** Creates a file that must not exist yet, and deletes it again if its content cannot be written. */
-async function writeNewPrivateFile(file: string, content: Uint8Array): Promise<void> {
-  const handle = await open(file, 'wx', 0o600);
-  try {
-    await handle.writeFile(content).finally(() => handle.close());
-  } catch (error) {
-    await rm(file, { force: true });
-    throw error;
   }
 }
 

@@ -1,7 +1,8 @@
-import { constants, copyFileSync, statSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { CliError, fileAccessError } from '../../../core/model/errors.ts';
 import { writeAtomic } from '../../../io/files/atomic-file.ts';
+import { writeNewFile } from '../../../io/files/new-file.ts';
 
 /**
  * Returns whether a file already exists at the path where a new site file is to be written.
@@ -32,10 +33,11 @@ export function siteFileExists(file: string, cwd: string): boolean {
  */
 export function backUpSiteFile(file: string, cwd: string): string | null {
   if (!siteFileExists(file, cwd)) return null;
+  const source = path.resolve(cwd, file);
   for (let attempt = 0; ; attempt++) {
     const backupFile = `${file}.old${attempt === 0 ? '' : `-${attempt}`}`;
     try {
-      copyFileSync(path.resolve(cwd, file), path.resolve(cwd, backupFile), constants.COPYFILE_EXCL);
+      writeNewFile(path.resolve(cwd, backupFile), readFileSync(source), statSync(source).mode);
       return backupFile;
     } catch (cause) {
       if ((cause as NodeJS.ErrnoException).code === 'EEXIST') continue;
