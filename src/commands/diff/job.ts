@@ -1,5 +1,6 @@
 import type { ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
+import { warnOfReplacedConfig } from '../../core/plan/etcd/adopt-config.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -30,7 +31,7 @@ export function diffSite(
     summaryVerb: 'Applied',
     coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),
     plan(observed) {
-      const plan = planApply(site, observed, only, planOptions);
+      const plan = warnOfReplacedConfig(planApply(site, observed, only, planOptions));
       return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
     },
   } as const satisfies Job;

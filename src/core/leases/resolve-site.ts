@@ -3,8 +3,8 @@ import { addressToString } from '../../util/net/address.ts';
 import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { resolveAllocatedSubnets } from '../site/allocated-subnet.ts';
 import { type BigIp, DEFAULT_DEVICE_NAMES, listBigipPublicIPs, type Site } from '../site/site.ts';
+import { resolveBigipSubnets } from './misaddressed-node.ts';
 import { adoptUnmanagedConfigFromEtcd } from './unmanaged-config.ts';
 
 /**
@@ -15,7 +15,7 @@ export function resolveSite(
   site: Site,
   observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
 ): Site {
-  const siteWithSubnets = resolveAllocatedSubnets(site, observed);
+  const siteWithSubnets = resolveBigipSubnets(site, observed);
   const bigips = siteWithSubnets.bigips.map((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
     return device === null ? bigip : resolveRouteDomain(bigip, device);

@@ -91,6 +91,7 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'node-lease-deleted': NEEDS_USER,
   'lease-reclaimed': NEEDS_USER,
   'bigip-node-recreated': NEEDS_USER,
+  'bigip-node-readdressed': NEEDS_USER,
   'saved-with-plan': NEEDS_USER,
 };
 

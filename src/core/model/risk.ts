@@ -31,6 +31,7 @@ export type RiskId =
   | 'node-lease-deleted'
   | 'lease-reclaimed'
   | 'bigip-node-recreated'
+  | 'bigip-node-readdressed'
   // A read failed or is missing, so a disruption cannot be ruled out:
   | 'pools-unknown'
   | 'leases-unknown'
@@ -50,6 +51,8 @@ export interface Risk {
   readonly objects: readonly string[];
   /** Describes the possible disruption in complete sentences. It is only displayed, and never compared. */
   readonly message: string;
+  /** Says how to edit the site file instead, if the observed state may be right and the site file wrong. */
+  readonly siteEdit?: string | undefined;
   /** True if only deleting the objects is risky. A route that overlaps them may still be created or updated. */
   readonly appliesOnlyToDeletion?: true;
   /** True if the risk exists only until `watch` has tried to read the pools. */
@@ -83,6 +86,11 @@ export interface Suspicion {
 /** Lists the distinct messages of risks, for display and for the field `dangers` in JSON output and saved plans. */
 export function listRiskMessages(risks: readonly Risk[]): string[] {
   return [...new Set(risks.map(({ message }) => message))];
+}
+
+/** Lists the distinct edits of the site file that would avoid the risks. */
+export function listSiteEdits(risks: readonly Risk[]): string[] {
+  return [...new Set(risks.flatMap(({ siteEdit }) => siteEdit ?? []))];
 }
 
 /** Converts the messages in a saved plan's `dangers` into risks. Their provider and objects are empty, because plans do not store them. */

@@ -3,6 +3,7 @@
 
 import { Document, isCollection, Scalar, visit } from 'yaml';
 import type { BigipDocument } from '../../generated/documents.ts';
+import { groupBy } from '../../util/group-by.ts';
 import {
   addressToString,
   findByFamily,
@@ -12,6 +13,8 @@ import {
 } from '../../util/net/address.ts';
 import { escapeUnprintableLines } from '../../util/printable.ts';
 import { capitalizeSentence } from '../../util/wording.ts';
+import type { FieldChange } from '../flannel/compare-config.ts';
+import { isVxlan, type NetworkConfig } from '../flannel/network-config.ts';
 import { type Advice, advise, citeCommand } from '../model/advice.ts';
 import { parseRouteDomain } from '../model/bigip/addresses.ts';
 import { defaultTunnelSelfIP } from './allocated-subnet.ts';
@@ -135,10 +138,34 @@ function describeSwitchesFromVxlan(site: Site): readonly string[] {
   return vxlanBigips(site).map(({ entry }) => describeSwitchToStaticRoutes(entry));
 }
 
-/** Returns a sentence that tells the user to set a backend other than vxlan, and to switch BIG-IPs from VXLAN to static routes. */
-export function suggestBackendEdit(backendType: string, site: Site): string {
-  const backendEdit = `set ${formatInlinePairs({ Backend: { Type: backendType } })} under network`;
-  return formatEditInstruction(backendEdit, ...describeSwitchesFromVxlan(site));
+/**
+ * Returns a sentence that tells the user to give each field of `network` its `before` value. If the resulting config has a backend
+ * other than vxlan, the sentence also says to switch BIG-IPs from VXLAN to static routes.
+ */
+export function suggestNetworkEdit(
+  fields: readonly FieldChange[],
+  config: NetworkConfig,
+  site: Site,
+): string {
+  const fieldsBySection = groupBy(fields, ({ field }) =>
+    field.startsWith('Backend.') ? 'network.Backend' : 'network',
+  );
+  const edits = [...fieldsBySection].flatMap(([section, sectionFields]) => {
+    const values = sectionFields.map(({ field, before }): [string, unknown] => [
+      field.replace('Backend.', ''),
+      // A site file must name its backend, even if the config relies on flannel's default.
+      field === 'Backend.Type' ? config.backendType : (before ?? null),
+    ]);
+    const newValues = values.filter(([, value]) => value !== null);
+    const removedKeys = values.filter(([, value]) => value === null).map(([key]) => key);
+    const pairs = formatInlinePairs(Object.fromEntries(newValues));
+    return [
+      ...(newValues.length > 0 ? [`set ${pairs} under ${section}`] : []),
+      ...(removedKeys.length > 0 ? [`remove ${removedKeys.join(', ')} from ${section}`] : []),
+    ];
+  });
+  const modeEdits = isVxlan(config) ? [] : describeSwitchesFromVxlan(site);
+  return formatEditInstruction(...edits, ...modeEdits);
 }
 
 /**

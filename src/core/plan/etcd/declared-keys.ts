@@ -52,6 +52,7 @@ import {
 import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-reservations.ts';
 import type { ApplyOptions } from '../options.ts';
+import { addSiteEditToRisks } from './adopt-config.ts';
 import {
   buildConfigChange,
   buildLeaseChange,
@@ -116,7 +117,12 @@ export function planConfigAndReservations(
   const configAffectsNodes =
     configChange !== undefined && !onlyRevertsVniToRunningValue(configChange, store.leases);
   const configRisks = configAffectsNodes
-    ? assessConfigRisks(store, site.network.config, leasesAtRisk)
+    ? addSiteEditToRisks(
+        assessConfigRisks(store, site.network.config, leasesAtRisk),
+        configChange,
+        store,
+        site,
+      )
     : [];
   const findings = [
     ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, bigipsNeedingOldLease),

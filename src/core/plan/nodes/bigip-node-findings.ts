@@ -8,7 +8,10 @@ import {
   subnetContains,
   subnetsOverlap,
 } from '../../../util/net/address.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { PUBLIC_IP } from '../../flannel/annotations.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import {
   isAddressInSubnet,
@@ -142,6 +145,14 @@ export function checkBigipNodeAllowed(
   if (!conflictingNode) return null;
 
   const message = `Subnet ${subnet} of ${name} is already in use as the podCIDR of Node ${conflictingNode.name}.`;
+  const holderAddress = conflictingNode.annotations[PUBLIC_IP];
+  if (bigipNode === undefined && holderAddress !== undefined && !isMachineNode(conflictingNode)) {
+    const publicIP = addressToString(ipv4.publicIP);
+    const details = `That Node has no kubelet, and its public-ip annotation is ${holderAddress}, while ${name} has ${publicIP}.`;
+    const fix = `If the Node belongs to another device, give ${name} a different subnet. If it represents ${name}, and ${publicIP} is correct, run:\n  kubectl annotate --overwrite node ${quoteShellWord(conflictingNode.name)} ${PUBLIC_IP}=${publicIP}`;
+    return toError('subnet-held-by-node', `${message} ${details}`, fix, conflictingNode.name);
+  }
+
   const fix = adviseNewSubnet(
     ['--only', 'nodes'],
     advise`Immediately afterwards, run ${citeCommand('apply')} to restore the return path to ${name}. Finally, restart kube-controller-manager, which would otherwise allocate ${subnet} again.`,

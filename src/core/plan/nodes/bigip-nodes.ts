@@ -13,6 +13,7 @@ import {
 import { parseBackendData } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { findRequiredLeaseVni, isWrongLeaseVni } from '../../flannel/windows-vni.ts';
+import { findMisaddressedNode, resolveBigipSubnets } from '../../leases/misaddressed-node.ts';
 import { reportWrongVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
@@ -20,11 +21,7 @@ import { liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import {
-  findBigipNode,
-  isUnallocatedSubnet,
-  resolveAllocatedSubnets,
-} from '../../site/allocated-subnet.ts';
+import { findBigipNode, isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import {
   type BigIp,
   MAC_FROM_DEVICE,
@@ -46,6 +43,7 @@ import {
 } from './bigip-node-findings.ts';
 import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
 import { checkTunnelMatchesCluster } from './cluster-checks.ts';
+import { guardNodeCorrection } from './misaddressed-node.ts';
 import { checkNodesRunVxlan } from './node-backend.ts';
 
 /**
@@ -63,7 +61,7 @@ export function planBigipNodes(
 ): Plan {
   if (observed.nodes.state !== 'read') return EMPTY_PLAN;
   const nodes = observed.nodes.value;
-  const site = resolveAllocatedSubnets(declaredSite, observed);
+  const site = resolveBigipSubnets(declaredSite, observed);
   const declaredBigips = vxlanBigips(declaredSite);
 
   const plans = vxlanBigips(site).map((bigip) => {
@@ -98,7 +96,8 @@ function planBigipNode(
   observed: ObservedState,
   { isTunnelPending, rewrite }: { readonly isTunnelPending: boolean; readonly rewrite: boolean },
 ): Plan {
-  const node = findBigipNode(bigip, nodes);
+  const misaddressedNode = findMisaddressedNode(bigip, site, observed);
+  const node = misaddressedNode ?? findBigipNode(bigip, nodes);
   const error =
     checkNodesRunVxlan(bigip, site, observed) ??
     checkTunnelMatchesCluster(bigip, nodes, site, observed) ??
@@ -121,11 +120,12 @@ function planBigipNode(
   const { config } = site.network;
   if (node !== undefined && hasDesiredSubnet(bigip, node)) {
     const { changes, findings } = planAnnotationUpdate(bigip, node, mac, config, rewrite);
-    return {
+    const update = {
       ...EMPTY_PLAN,
       changes: changes.map((change) => ({ ...change, ...bigipFields })),
       findings,
     };
+    return misaddressedNode ? guardNodeCorrection(update, bigip, node, observed) : update;
   }
 
   const creation = { ...buildNodeCreation(bigip, mac, config), ...bigipFields };
@@ -137,7 +137,11 @@ function planBigipNode(
     return { ...EMPTY_PLAN, changes: [creation], findings };
   }
 
-  // The Node must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations.
+  return planNodeReplacement(bigip, node, creation);
+}
+
+/** A Node with another subnet must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations. */
+function planNodeReplacement(bigip: TunnelBigIp, node: KubeNode, creation: NodeChange): Plan {
   const message = `Node ${node.name} is recreated to change its podCIDR from ${node.podCIDR} to ${formatSubnet(bigip.ipv4.subnet)}. Pods cannot reach ${bigip.name} until the new Node exists.`;
   const risks: Risk[] =
     node.podCIDR === null

@@ -274,6 +274,7 @@ describe('the rules for leases in etcd', () => {
       'leases-in-kubernetes',
       'stale-arp-entry',
       'node-name-taken',
+      'bigip-node-address',
       'outside-cluster-cidr',
       'cloud-deletes-node',
       'node-never-ready',

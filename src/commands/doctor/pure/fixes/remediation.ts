@@ -6,7 +6,7 @@ import {
 import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
-import { listRiskMessages } from '../../../../core/model/risk.ts';
+import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
@@ -26,8 +26,8 @@ export function createFlanneldStartupFix(...commands: readonly FixCommand[]): Re
 }
 
 /**
- * Suggests `apply` as the fix for a failed check, with the plan's risks as its impact. If an error
- * blocks the plan, it returns advice about that error instead.
+ * Suggests `apply` as the fix for a failed check, with the plan's risks as its impact, and the edits of the site file that avoid them.
+ * If an error blocks the plan, it returns advice about that error instead.
  *
  * @param args the subcommand and flags that produce the plan
  */
@@ -36,18 +36,20 @@ export function suggestApply(
   report: Report,
   args = 'apply',
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const siteEdits = listSiteEdits(risks);
   const blockingError = findings.find(isBlocking);
   if (blockingError) {
     const { message, fix } = blockingError;
     const explanation = `Resolve the following error first, because it blocks \`apply\`. ${escapeUnprintable(message)}`;
-    return { advice: fix ? `${explanation}\n${fix}` : explanation };
+    return { advice: [explanation, ...(fix ? [fix] : []), ...siteEdits].join('\n') };
   }
 
   const interrupts =
     risks.length === 0
       ? 'nothing'
       : `This is a disruptive change, so \`apply\` asks for confirmation. ${listRiskMessages(risks).join(' ')}`;
-  return { remediation: { commands: [report.formatCommand(args)], interrupts } };
+  const remediation = { commands: [report.formatCommand(args)], interrupts };
+  return siteEdits.length === 0 ? { remediation } : { remediation, advice: siteEdits.join('\n') };
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

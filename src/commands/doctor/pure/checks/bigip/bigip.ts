@@ -7,6 +7,7 @@ import {
 } from '../../../../../core/model/bigip/device-state.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
+import { listSiteEdits } from '../../../../../core/model/risk.ts';
 import { listObjectsDeletedByOnboarding } from '../../../../../core/plan/bigip/routes/onboarding.ts';
 import { checkAzureRouteTable } from '../../../../../core/plan/nodes/azure-route-table.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
@@ -76,7 +77,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
     const backendError = checkNodesRunVxlan(bigip, context.site, context.observed);
-    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, report);
+    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, plan, report);
     else if (backendError)
       report.planFinding('bigip-tunnel', backendError, {
         subjects: [name],
@@ -244,6 +245,7 @@ function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
 function reportTunnelMustBeReplaced(
   name: string,
   { rule, message }: Finding,
+  { risks }: Plan,
   report: Report,
 ): void {
   const remediation = {
@@ -255,6 +257,7 @@ function reportTunnelMustBeReplaced(
     rule,
     message,
     remediation,
+    advice: listSiteEdits(risks).join('\n') || undefined,
     impact: BREAKS_ALL_PATHS,
   });
 }

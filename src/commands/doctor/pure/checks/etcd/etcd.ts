@@ -25,6 +25,7 @@ import { renderAdvice } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
+import { listSiteEdits } from '../../../../../core/model/risk.ts';
 import type { ObservedEtcd, ObservedState } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
@@ -36,7 +37,6 @@ import {
   type TunnelBigIp,
   vxlanBigips,
 } from '../../../../../core/site/site.ts';
-import { suggestBackendEdit } from '../../../../../core/site/snippets.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
@@ -189,11 +189,12 @@ function reportConfigDrift(
   const { site, observed, report } = context;
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
-  if (keys.config !== null && plan.risks.length > 0 && runsOtherBackend) {
+  const [siteEdit] = listSiteEdits(plan.risks);
+  if (siteEdit !== undefined && runsOtherBackend) {
     report.problem('etcd-config', {
       message: `The nodes use flannel's ${currentBackend} backend, but the site file specifies a different backend.`,
       ...formatExpectedAndFound(fields),
-      advice: `Keep the backend that the nodes use. ${suggestBackendEdit(String(currentBackend), site)}`,
+      advice: siteEdit,
       impact: MAY_BREAK_ALL_PATHS,
     });
     return;
@@ -223,9 +224,10 @@ function reportConfigDrift(
           'The network config in etcd is invalid, so flanneld cannot start.')
         : 'The network config in etcd does not match the site file. Each flanneld will use the config in etcd at its next restart.',
     ...formatExpectedAndFound(fields),
-    advice:
-      'If the config in etcd is correct, update the site file instead. Restart any flanneld that started with the wrong config.',
     ...fix,
+    ...(fix.remediation && {
+      advice: `${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Restart any flanneld that started with the wrong config.`,
+    }),
   });
 }
 

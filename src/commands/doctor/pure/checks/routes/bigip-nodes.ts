@@ -4,7 +4,7 @@ import type { FieldChange } from '../../../../../core/flannel/compare-config.ts'
 import type { Change, Plan } from '../../../../../core/model/change.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS, type ProblemDetails } from '../../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
 
@@ -38,6 +38,7 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
       subjects: [name],
       ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
       impact: BREAKS_ALL_PATHS,
+      ...describeMisaddressedNode(name, plan),
       ...fix,
     });
   }
@@ -49,6 +50,19 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
   );
 
   if (bigips.some(({ cis }) => cis)) checkCisReadsMacs(context);
+}
+
+/** Returns the details that replace the general ones if only the tunnel's MAC and subnet identify a BIG-IP's Node. */
+function describeMisaddressedNode(
+  name: string,
+  { findings, risks }: Plan,
+): Partial<ProblemDetails> {
+  const cause = findings.find(({ rule, about }) => rule === 'bigip-node-address' && about === name);
+  if (cause === undefined) return {};
+  const { rule, message, object = '' } = cause;
+  const mayNodeBeCorrect = risks.some(({ objects }) => objects.includes(object));
+  const impact = mayNodeBeCorrect ? MAY_BREAK_ALL_PATHS : BREAKS_ALL_PATHS;
+  return { rule, message, impact };
 }
 
 function checkCisReadsMacs({ cisVersion, isSiteDerived, report }: CheckContext): void {

@@ -268,7 +268,7 @@ describe('problems in etcd', () => {
     expect({ remediation: failure?.remediation, advice: failure?.advice }).toEqual({
       remediation: undefined,
       advice:
-        'Keep the backend that the nodes use. Set Backend: { Type: host-gw } under network, and change the entry for bigip-1 to { name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 } in the site file.',
+        'If the config in etcd is correct, keep it instead. Set Type: host-gw under network.Backend, and change the entry for bigip-1 to { name: bigip-1, mode: static-routes, publicIP: 10.1.10.245 } in the site file.',
     });
   });
 

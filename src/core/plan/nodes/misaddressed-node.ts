@@ -1,0 +1,69 @@
+/** Decides whether the Node that `findMisaddressedNode` has matched may get the BIG-IP's public IP, and explains the mismatch. */
+
+import { addressToString } from '../../../util/net/address.ts';
+import { PUBLIC_IP } from '../../flannel/annotations.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { isFloating } from '../../model/bigip/objects.ts';
+import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
+import { liveError, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import type { TunnelBigIp } from '../../site/site.ts';
+import { suggestSiteEdit } from '../../site/snippets.ts';
+
+/**
+ * Adds the cause to the plan that corrects a misaddressed Node, and a risk unless the tunnel confirms the site file's address.
+ * `watch` gets an error instead of the changes.
+ */
+export function guardNodeCorrection(
+  correction: Plan,
+  { name, ipv4 }: TunnelBigIp,
+  node: KubeNode,
+  observed: ObservedState,
+): Plan {
+  const siteAddress = addressToString(ipv4.publicIP);
+  const nodeAddress = node.annotations[PUBLIC_IP];
+  const { tunnel, selfIps = [] } = getObservedDevice(observed, name) ?? {};
+  const tunnelAddress = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : null;
+  const findSelfIp = (ip: string | undefined) =>
+    selfIps.find(({ address }) => stripRouteDomainAndMask(address) === ip);
+  // A tunnel with a floating local address also receives traffic on its secondary address, which is not read.
+  const localSelfIp = findSelfIp(siteAddress);
+  const mayBeSecondaryAddress = localSelfIp && isFloating(localSelfIp) && findSelfIp(nodeAddress);
+  const isConfirmedByTunnel = tunnelAddress === siteAddress && !mayBeSecondaryAddress;
+
+  const mismatch = `Node ${node.name} has the tunnel MAC and the subnet of ${name}, but its public-ip annotation is ${nodeAddress ?? 'missing'}.`;
+  const tunnelFact = tunnelAddress
+    ? `The tunnel's local address is ${tunnelAddress}.`
+    : "The tunnel's local address is unknown.";
+  const message = isConfirmedByTunnel
+    ? `${mismatch} ${tunnelFact} Pod traffic for ${name} does not reach the tunnel.`
+    : `${mismatch} The site file has the publicIP ${siteAddress}. ${tunnelFact}`;
+  const likelyAddress = tunnelAddress === siteAddress ? undefined : (tunnelAddress ?? nodeAddress);
+  const siteEdit =
+    likelyAddress === undefined
+      ? undefined
+      : `If ${likelyAddress} is correct, keep that address instead. ${suggestSiteEdit({ publicIP: likelyAddress }, name)}`;
+
+  const isWatching = observed.pods === null;
+  if (isWatching) {
+    const fix = advise`Run ${citeCommand('diff')} to review the correction, which only \`apply\` makes.`;
+    const error = { ...liveError('bigip-node-address', node.name, message, fix), leavesOut: true };
+    return { ...EMPTY_PLAN, findings: [error] };
+  }
+
+  const risk: Risk = {
+    id: 'bigip-node-readdressed',
+    place: 'nodes',
+    objects: [node.name],
+    siteEdit,
+    message: `Node ${node.name} gets the public IP ${siteAddress} from the site file. If that is the wrong address for the tunnel, pods can no longer reach ${name}.`,
+  };
+  return {
+    ...correction,
+    findings: [liveWarning('bigip-node-address', node.name, message, siteEdit)],
+    risks: isConfirmedByTunnel ? [] : [risk],
+  };
+}
