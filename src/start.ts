@@ -72,6 +72,7 @@ export async function start(): Promise<void> {
     stdout,
     stderr,
     signal: interrupt.signal,
+    formatAdvice: String,
     async whileWriting(work) {
       isWriting = true;
       try {

@@ -9,7 +9,11 @@ import { PROGRAM } from '../util/project.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError } from './report-error.ts';
-import { buildCommandArguments, formatSuggestedCommand } from './suggested-command.ts';
+import {
+  buildCommandArguments,
+  formatAdviceWithFlags,
+  formatSuggestedCommand,
+} from './suggested-command.ts';
 import {
   createUnknownCommandError,
   GENERAL_HELP_HINT,
@@ -40,7 +44,7 @@ async function runCommandLine(argv: readonly string[], runtime: Runtime): Promis
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
   const exitCode = await command.run(flags as never, {
-    runtime,
+    runtime: { ...runtime, formatAdvice: (advice) => formatAdviceWithFlags(advice, flags) },
     formatCommand: (words, overrides) => formatSuggestedCommand(words, { ...flags, ...overrides }),
     runCommand: (name, overrides) =>
       runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime),

@@ -1,5 +1,6 @@
 import { Parser } from 'yargs/helpers';
 import { TARGET_FLAGS_BY_COMMAND } from '../commands/target-flags.ts';
+import { type Advice, renderAdvice } from '../core/model/advice.ts';
 import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
@@ -17,12 +18,25 @@ export function formatSuggestedCommand(
   words: string,
   flags: Readonly<Record<string, unknown>>,
 ): string {
-  const repeatedFlags = listRepeatedFlags(words, flags).map(([flag, value]) =>
+  return [PROGRAM, words, ...formatRepeatedFlags(words, flags)].join(' ');
+}
+
+/** Renders advice. Flags of the current run such as `--file` and `--kubeconfig` are appended to each command whose help lists them. */
+export function formatAdviceWithFlags(
+  advice: Advice,
+  flags: Readonly<Record<string, unknown>>,
+): string {
+  return renderAdvice(advice, ({ name, args, overrides }) =>
+    formatRepeatedFlags([name, ...args].join(' '), { ...flags, ...overrides }),
+  );
+}
+
+function formatRepeatedFlags(words: string, flags: Readonly<Record<string, unknown>>): string[] {
+  return listRepeatedFlags(words, flags).map(([flag, value]) =>
     value === true
       ? `--${flag}`
       : formatShellOption(flag, stripPasswordFromFlag(flag, String(value))),
   );
-  return [PROGRAM, words, ...repeatedFlags].join(' ');
 }
 
 /** Builds the arguments that run another command with the same site file and connections as the current run. */

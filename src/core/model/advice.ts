@@ -1,28 +1,48 @@
-// Advice tells the user how to fix a problem. If it contains flannel-bigip commands, those stay data
-// until the advice is printed, because their text depends on the context: a plan repeats the user's
-// connection flags so that a command can be pasted, and `diff --tmsh` refers to its own output instead.
+// Advice tells the user what to do. The flannel-bigip commands in it stay data until `Runtime.formatAdvice` prints them, because their
+// text depends on the context: a command repeats the user's flags such as `--file`, and `diff --tmsh` refers to its own output instead.
 import { PROGRAM } from '../../util/project.ts';
+
+export type CommandName =
+  | 'add'
+  | 'apply'
+  | `backup${'' | ' list' | ' prune'}`
+  | 'diff'
+  | `doctor${'' | ' bundle' | ' ping' | ' trace'}`
+  | `init${'' | ' fill'}`
+  | 'list'
+  | 'migrate'
+  | `node ${'annotate' | 'pin-mac' | 'repair' | 'service install' | 'service print'}`
+  | 'remove'
+  | 'restore'
+  | 'validate'
+  | 'watch';
+
+/** Values that replace the flags of the current run, keyed in camelCase. Undefined omits a flag. */
+export type FlagOverrides = Readonly<Record<string, string | undefined>>;
 
 /** A flannel-bigip command that advice recommends. */
 export interface AdvisedCommand {
-  readonly name: 'apply' | 'diff' | 'doctor' | 'init' | 'list' | 'migrate' | 'remove' | 'restore';
+  readonly name: CommandName;
   /** Flags and arguments, already quoted for the shell. */
   readonly args: readonly string[];
+  readonly overrides?: FlagOverrides;
+  /** True if the command is printed without backticks. */
+  readonly isBare?: true;
 }
 
-/** Turns a command name such as `apply` into a full command line, with the user's flags such as `--file`. */
-export type CommandQualifier = (name: string) => string;
+export type Advice = string | StructuredAdvice;
 
-export type Advice = string | AdviceWithCommands;
+/** Marks advice that asks for an edit of the site file. It prints nothing. */
+const SITE_EDIT = Symbol('site edit');
 
-type AdvicePart = string | AdvisedCommand;
+type AdvicePart = string | AdvisedCommand | typeof SITE_EDIT;
 
-class AdviceWithCommands {
+class StructuredAdvice {
   constructor(readonly parts: readonly AdvicePart[]) {}
 
   /** Renders the advice as text. Its commands do not get the user's flags, such as `--file`. */
   toString(): string {
-    return renderAdvice(this, (name) => `${PROGRAM} ${name}`);
+    return renderAdvice(this);
   }
 
   toJSON(): string {
@@ -33,43 +53,88 @@ class AdviceWithCommands {
 /** A template tag that builds advice from text, commands and other advice, e.g. advise`Stop CIS, then run ${citeCommand('apply')}.`. */
 export function advise(
   texts: TemplateStringsArray,
-  ...values: readonly (Advice | AdvisedCommand)[]
+  ...values: readonly (Advice | AdvisedCommand | number)[]
 ): Advice {
-  return joinAdvice(texts.flatMap((text, index) => [text, values[index] ?? '']));
+  const items = values.map((value) => (typeof value === 'number' ? String(value) : value));
+  return joinAdvice(texts.flatMap((text, index) => [text, items[index] ?? '']));
 }
 
-/** Joins text, commands and other advice. The result is a plain string if it contains no command. */
-function joinAdvice(items: readonly (Advice | AdvisedCommand)[], separator = ''): Advice {
-  const parts = items.flatMap((item, index) => [
+/** Joins text, commands and other advice. The result is a plain string if all items are. */
+export function joinAdvice(items: readonly (Advice | AdvicePart)[], separator = ''): Advice {
+  const parts = items.flatMap((item, index): AdvicePart[] => [
     ...(index > 0 ? [separator] : []),
-    ...(item instanceof AdviceWithCommands ? item.parts : [item]),
+    ...(item instanceof StructuredAdvice ? item.parts : ([item] as const)),
   ]);
   const isPlainText = parts.every((part) => typeof part === 'string');
-  return isPlainText ? parts.join('') : new AdviceWithCommands(parts);
+  return isPlainText ? parts.join('') : new StructuredAdvice(parts);
 }
 
 /** Creates a flannel-bigip command to recommend in advice. It is printed in backticks, as `flannel-bigip NAME ARGS`. */
-export function citeCommand(name: AdvisedCommand['name'], ...args: string[]): AdvisedCommand {
+export function citeCommand(name: CommandName, ...args: string[]): AdvisedCommand {
   return { name, args };
 }
 
-/** Replaces each command in the advice with text or with another command. */
-export function mapCommands(
-  advice: Advice,
-  replace: (command: AdvisedCommand) => AdvicePart,
-): Advice {
-  if (typeof advice === 'string') return advice;
-  return joinAdvice(advice.parts.map((part) => (typeof part === 'string' ? part : replace(part))));
+/** Returns advice that consists of the command without backticks, for a list of commands or a field. */
+export function asCommandLine(command: AdvisedCommand): Advice {
+  return joinAdvice([{ ...command, isBare: true }]);
 }
 
-/** Renders advice as text, with each command in backticks. `qualify` adds the user's flags, such as `--file`, to each command. */
-export function renderAdvice(advice: Advice, qualify: CommandQualifier): string {
-  const renderCommand = ({ name, args }: AdvisedCommand) =>
-    `\`${[qualify(name), ...args].join(' ')}\``;
-  return mapCommands(advice, renderCommand).toString();
+/** Returns a line break, followed by the command on an indented line without backticks. */
+export function onOwnLine(command: AdvisedCommand): Advice {
+  return advise`\n  ${asCommandLine(command)}`;
+}
+
+/** Marks advice as an instruction to edit the site file. */
+export function asSiteEdit(advice: Advice): Advice {
+  return joinAdvice([SITE_EDIT, advice]);
+}
+
+/** Returns whether any part of the advice was marked with `asSiteEdit`. */
+export function asksForSiteEdit(advice: Advice): boolean {
+  return typeof advice !== 'string' && advice.parts.includes(SITE_EDIT);
+}
+
+export function listCommands(advice: Advice): readonly AdvisedCommand[] {
+  return typeof advice === 'string' ? [] : advice.parts.filter((part) => typeof part === 'object');
+}
+
+/** Replaces each command in the advice with other advice or with another command. */
+export function mapCommands(
+  advice: Advice,
+  replace: (command: AdvisedCommand) => Advice | AdvisedCommand,
+): Advice {
+  if (typeof advice === 'string') return advice;
+  return joinAdvice(advice.parts.map((part) => (typeof part === 'object' ? replace(part) : part)));
+}
+
+/**
+ * Renders advice as text. Code that prints advice calls `Runtime.formatAdvice` instead, which adds the user's flags.
+ *
+ * @param listFlags returns the flags to append to a command, quoted for the shell
+ */
+export function renderAdvice(
+  advice: Advice,
+  listFlags: (command: AdvisedCommand) => readonly string[] = () => [],
+): string {
+  const renderPart = (part: AdvicePart): string => {
+    if (typeof part !== 'object') return part === SITE_EDIT ? '' : part;
+    const line = [PROGRAM, part.name, ...part.args, ...listFlags(part)].join(' ');
+    return part.isBare ? line : `\`${line}\``;
+  };
+  return typeof advice === 'string' ? advice : advice.parts.map(renderPart).join('');
 }
 
 /** Returns whether a line of rendered advice is a command or manifest line. Those are indented, and must never be wrapped. */
 export function isVerbatimLine(line: string): boolean {
   return line.startsWith('  ');
+}
+
+/** Turns a command name such as `apply` into a full command line, with the user's flags such as `--file`. */
+export type CommandQualifier = (name: string) => string;
+
+/** Renders advice with a `formatCommand` function. */
+export function renderQualifiedAdvice(advice: Advice, qualify: CommandQualifier): string {
+  return renderAdvice(
+    mapCommands(advice, ({ name, args }) => `\`${[qualify(name), ...args].join(' ')}\``),
+  );
 }

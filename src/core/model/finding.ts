@@ -6,7 +6,7 @@
 import type { DEVICE_RULES, FILE_RULES, LIVE_RULES } from '../../generated/rule-ids.ts';
 import type { Span } from '../../util/syntax/ast.ts';
 import type { FlanneldRestartScope } from '../flannel/unreadable-entry.ts';
-import { type Advice, type CommandQualifier, renderAdvice } from './advice.ts';
+import { type Advice, type CommandQualifier, renderQualifiedAdvice } from './advice.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
 
@@ -75,7 +75,9 @@ export function renderPlanAdvice<P extends { readonly findings: readonly Finding
   qualify: CommandQualifier,
 ): P {
   const findings = plan.findings.map((finding) =>
-    finding.fix === undefined ? finding : { ...finding, fix: renderAdvice(finding.fix, qualify) },
+    finding.fix === undefined
+      ? finding
+      : { ...finding, fix: renderQualifiedAdvice(finding.fix, qualify) },
   );
   return { ...plan, findings };
 }

@@ -59,6 +59,7 @@ export function createTestRuntime(
   return {
     ...fields,
     signal: termination,
+    formatAdvice: String,
     whileWriting: (work) => work(),
     serve: (work) => work(termination),
     beforeExit: () => () => undefined,

@@ -1,6 +1,10 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { advise, type CommandQualifier, renderAdvice } from '../../../core/model/advice.ts';
+import {
+  advise,
+  type CommandQualifier,
+  renderQualifiedAdvice,
+} from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
@@ -67,7 +71,7 @@ export async function printLeaseList(
   if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
     const start = formatCommand(site === null ? 'add' : 'apply');
     const advice = advise`To start a new network, run \`${start}\`. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
-    writeWrapped(stdout, `\n${renderAdvice(advice, formatCommand)}`, env);
+    writeWrapped(stdout, `\n${renderQualifiedAdvice(advice, formatCommand)}`, env);
   }
 }
 

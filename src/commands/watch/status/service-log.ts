@@ -1,5 +1,5 @@
 import { Writable } from 'node:stream';
-import { renderAdvice } from '../../../core/model/advice.ts';
+import { renderQualifiedAdvice } from '../../../core/model/advice.ts';
 import type { WatchLogger } from '../log.ts';
 
 /** Wraps a logger so that the commands in its messages and fields repeat the connection flags of this run. */
@@ -10,9 +10,9 @@ export function withConnectionFlagsInCommands(
   return (level, message, fields = {}) => {
     const renderedFields = Object.entries(fields).map(([name, value]) => [
       name,
-      typeof value === 'object' ? renderAdvice(value, formatCommand) : value,
+      typeof value === 'object' ? renderQualifiedAdvice(value, formatCommand) : value,
     ]);
-    log(level, renderAdvice(message, formatCommand), Object.fromEntries(renderedFields));
+    log(level, renderQualifiedAdvice(message, formatCommand), Object.fromEntries(renderedFields));
   };
 }
 

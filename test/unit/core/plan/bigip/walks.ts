@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Lease, leasePublicIPs } from '../../../../../src/core/flannel/lease.ts';
 import { getObservedLeases } from '../../../../../src/core/leases/leases.ts';
-import type { Advice } from '../../../../../src/core/model/advice.ts';
+import { type Advice, listCommands } from '../../../../../src/core/model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -168,10 +168,7 @@ type FixKind = (typeof FIX_KINDS)[number];
 
 /** Lists the flannel-bigip commands that a fix recommends, each with its arguments. */
 function listAdvisedCommands(fix: Advice): readonly string[] {
-  const parts = typeof fix === 'string' ? [] : fix.parts;
-  return parts.flatMap((part) =>
-    typeof part === 'string' ? [] : [[part.name, ...part.args].join(' ')],
-  );
+  return listCommands(fix).map(({ name, args }) => [name, ...args].join(' '));
 }
 
 /** Classifies a fix by its finding's rule id, manual steps and commands. Returns null if there is nothing to carry out. */

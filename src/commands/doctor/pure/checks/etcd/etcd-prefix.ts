@@ -7,7 +7,7 @@ import {
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
-import { renderAdvice } from '../../../../../core/model/advice.ts';
+import { renderQualifiedAdvice } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig } from '../../../../../core/site/site.ts';
 import { escapeUnprintable } from '../../../../../util/printable.ts';
@@ -90,7 +90,7 @@ export function reportEmptyPrefix(
       : '';
     const mayHaveLostKeys = otherConfigs === null && (api === 'v2' || hasBothStores);
     const restoreAdvice = mayHaveLostKeys
-      ? ` ${renderAdvice(RESTORE_EMPTY_ETCD, report.formatCommand)}`
+      ? ` ${renderQualifiedAdvice(RESTORE_EMPTY_ETCD, report.formatCommand)}`
       : '';
     report.problem('etcd-config', {
       message: otherConfigs

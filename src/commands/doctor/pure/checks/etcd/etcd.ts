@@ -21,7 +21,7 @@ import {
   affectsBigips,
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
-import { renderAdvice } from '../../../../../core/model/advice.ts';
+import { renderQualifiedAdvice } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -207,7 +207,7 @@ function reportConfigDrift(
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
-    const restoreAdvice = `${renderAdvice(RESTORE_LOST_KEYS, report.formatCommand)} Otherwise, run \`${report.formatCommand('apply')}\`.`;
+    const restoreAdvice = `${renderQualifiedAdvice(RESTORE_LOST_KEYS, report.formatCommand)} Otherwise, run \`${report.formatCommand('apply')}\`.`;
     // `apply` would write the config without the lost leases, whose nodes could then take new subnets.
     const missingConfigFix = keys.snapshot.api === 'v2' ? { advice: restoreAdvice } : fix;
     report.problem('etcd-config', { message, ...missingConfigFix, impact: MAY_BREAK_ALL_PATHS });
