@@ -3,7 +3,8 @@
 
 import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
-import { isBlocking, leavesPlanIncomplete, type RuleId } from '../core/model/finding.ts';
+import { isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
+import { getRuleTraits } from '../core/model/rule-traits.ts';
 import {
   listActiveReadResults,
   type ObservedState,
@@ -25,9 +26,6 @@ const MAX_LISTED_ITEMS = 5;
 
 const COMPARE_AGAIN_FIX = 'Run `flannel-bigip diff` to see the current state.';
 
-/** The rules that produce a finding for each unit of an HA pair, although the pair has only one problem. */
-const HA_PAIR_RULES: ReadonlySet<RuleId> = new Set(['configsync-carries-tunnels']);
-
 /** The reason why nothing may be written to a provider. */
 interface Rejection {
   /** The provider's name. */
@@ -44,7 +42,7 @@ export function listReasonsNotToWrite(
   const errors = findings.filter(isBlocking);
   const rejections: Rejection[] = errors.map((error) => {
     // Both units of an HA pair get the first unit's message, so that the error states the problem only once.
-    const shared = HA_PAIR_RULES.has(error.rule)
+    const shared = getRuleTraits(error.rule).concernsHaPair
       ? errors.find(({ rule }) => rule === error.rule)
       : undefined;
     return { place: error.place ?? '', why: (shared ?? error).message, fix: error.fix?.toString() };

@@ -3,12 +3,12 @@
  * property names must not change.
  */
 
-import type { DEVICE_RULES, FILE_RULES, LIVE_RULES } from '../../generated/rule-ids.ts';
 import type { Span } from '../../util/syntax/ast.ts';
 import type { FlanneldRestartScope } from '../flannel/unreadable-entry.ts';
 import { type Advice, type CommandQualifier, renderQualifiedAdvice } from './advice.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
+import { getRuleTraits, type RuleId } from './rule-traits.ts';
 
 /** An `error` makes a file invalid or can block a plan. A `warning` does neither. */
 export type Severity = 'error' | 'warning';
@@ -131,9 +131,7 @@ type Correction =
   | { readonly value: string }
   | { readonly fields: Readonly<Record<string, string>> };
 
-/** The id of a rule in docs/rules.md. */
-export type RuleId =
-  (typeof FILE_RULES)[number] | (typeof LIVE_RULES)[number] | (typeof DEVICE_RULES)[number];
+export type { RuleId };
 
 /** Orders findings with errors first, and then by their position in the file. */
 export function compareFindings(a: FileFinding, b: FileFinding): number {
@@ -141,37 +139,12 @@ export function compareFindings(a: FileFinding, b: FileFinding): number {
   return (a.span?.start ?? 0) - (b.span?.start ?? 0);
 }
 
-/** The rules whose errors cause the planner to skip one change, while the rest of the plan can be applied. */
-const OMITTED_CHANGE_RULES: ReadonlySet<RuleId> = new Set([
-  'next-hops-exhausted',
-  'tunnel-missing',
-  'gateway-unreachable',
-  'gateway-shared',
-  'network-taken',
-  'routes-by-sync',
-  'node-arp-entry',
-]);
-
-/** The rules whose errors do not block a write, because writing cannot make the problem worse. */
-const NON_BLOCKING_RULES: ReadonlySet<RuleId> = new Set([
-  ...OMITTED_CHANGE_RULES,
-  'key-unreadable',
-  'value-unreadable',
-  'lease-family-mismatch',
-  'node-without-lease',
-  'local-address-no-self-ip',
-  'snat-from-pods',
-  'no-way-back',
-  'namespace-isolated',
-  'target-differs',
-]);
-
 /** Returns whether a finding blocks all writes to its provider. */
 export function isBlocking({ rule, severity, leavesOut }: Finding): boolean {
-  return severity === 'error' && !leavesOut && !NON_BLOCKING_RULES.has(rule);
+  return severity === 'error' && !leavesOut && getRuleTraits(rule).blocks === 'provider';
 }
 
 /** Returns whether a finding made the planner omit a change, so that the live state will still differ from the site file afterwards. */
 export function leavesPlanIncomplete({ rule, severity, leavesOut }: Finding): boolean {
-  return severity === 'error' && (leavesOut || OMITTED_CHANGE_RULES.has(rule));
+  return severity === 'error' && (leavesOut || getRuleTraits(rule).blocks === 'one-change');
 }

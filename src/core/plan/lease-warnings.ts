@@ -5,15 +5,16 @@ import { isNodeLease, isReadableLease, type Lease } from '../flannel/lease.ts';
 import { findBigipForLease } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import type { Change } from '../model/change.ts';
-import { type Finding, liveWarning, type RuleId } from '../model/finding.ts';
+import { type Finding, liveWarning } from '../model/finding.ts';
+import { getRuleTraits } from '../model/rule-traits.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 
-const PROMPT_RULES: readonly RuleId[] = ['bigip-lease-removed', 'vtep-mac-unverified'];
-
 /** Lists the warnings that the confirmation prompt repeats. */
 export function listPromptWarnings(findings: readonly Finding[]): string[] {
-  return findings.filter(({ rule }) => PROMPT_RULES.includes(rule)).map(({ message }) => message);
+  return findings
+    .filter(({ rule }) => getRuleTraits(rule).isRepeatedInPrompt)
+    .map(({ message }) => message);
 }
 
 /** Warns about each deleted lease of a BIG-IP that was not read, and whose tunnel may therefore still be in use. */

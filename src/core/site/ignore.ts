@@ -10,6 +10,7 @@ import {
   type SourceNode,
 } from '../../util/syntax/ast.ts';
 import { type FileFinding, fileError, type RuleId } from '../model/finding.ts';
+import { getRuleTraits } from '../model/rule-traits.ts';
 
 export interface IgnoreEntry {
   readonly rule: RuleId;
@@ -25,28 +26,7 @@ export interface IgnoredFinding {
   readonly reason: string;
 }
 
-/**
- * These rules cannot be ignored, mostly because they mean that the file is unreadable, that flannel
- * would not start, or that a lease would make flanneld hang, crash or lose its subnet.
- */
-const MANDATORY_RULES: readonly RuleId[] = [
-  'unreadable-file',
-  'no-files',
-  'no-network-config',
-  'syntax',
-  'missing-key',
-  'wrong-type',
-  'wrong-value',
-  'flannel-rejects',
-  'network-missing',
-  'family-mismatch',
-  'bigip-name-duplicate',
-  'bigip-subnet-overlap',
-  'unused-ignore',
-  'unused-option',
-];
-
-const IGNORABLE_RULES = FILE_RULES.filter((rule) => !MANDATORY_RULES.includes(rule));
+const IGNORABLE_RULES = FILE_RULES.filter((rule) => !getRuleTraits(rule).isMandatory);
 
 /**
  * Parses a rule id from `--ignore` or the `ignore` list. Returns an error message and a fix if the
@@ -59,7 +39,7 @@ export function parseIgnorableRule(
   const rule = IGNORABLE_RULES.find(hasName);
   if (rule !== undefined) return { rule };
 
-  if (MANDATORY_RULES.some(hasName)) {
+  if (FILE_RULES.some(hasName)) {
     return {
       objection: `The rule ${name} cannot be ignored.`,
       fix: 'Fix the problem that the rule reports.',

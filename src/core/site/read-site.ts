@@ -11,6 +11,7 @@ import { normalizeConfigNetworks } from '../flannel/lenient-cidr.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import type { EtcdApi } from '../flannel/snapshot.ts';
 import { type FileFinding, fileWarning } from '../model/finding.ts';
+import { getRuleTraits } from '../model/rule-traits.ts';
 import { createConfigLocation } from './check-network.ts';
 import { checkSiteSchema } from './check-schema.ts';
 import {
@@ -141,7 +142,8 @@ function doesFindingApplyToSite({ rule, severity }: FileFinding, scope: RuleScop
   // With leases in Kubernetes, flannel ignores `SubnetMin` and `SubnetMax`. Such a flannel also needs no `Network` key in an
   // IPv6-only cluster, because it is a recent version.
   const appliesOnlyToEtcd =
-    rule.startsWith('range-') || (rule === 'network-missing' && severity === 'warning');
+    getRuleTraits(rule).topic === 'allocation-range' ||
+    (rule === 'network-missing' && severity === 'warning');
   return !(scope.hasLeasesInKubernetes && appliesOnlyToEtcd);
 }
 

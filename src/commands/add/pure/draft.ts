@@ -1,6 +1,7 @@
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
-import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
+import type { FileFinding } from '../../../core/model/finding.ts';
+import { getRuleTraits } from '../../../core/model/rule-traits.ts';
 import { buildFlannelNetworkSettings } from '../../../core/site/read-network.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { BigipDocument } from '../../../generated/documents.ts';
@@ -12,9 +13,6 @@ import {
   type SiteDraft,
   validateDraft,
 } from '../../init/pure/site-draft.ts';
-
-/** The rules for site files whose subject `add` handles itself: it narrows the range, and names the port among the remaining steps. */
-const HANDLED_RULES: readonly RuleId[] = ['range-includes-bigip', 'vxlan-port'];
 
 /** The flag of `add` that sets each value of the draft, by JSON pointer. */
 const FLAG_BY_PATH: Readonly<Record<string, string>> = {
@@ -51,7 +49,7 @@ export function readDraft(draft: SiteDraft): {
   readonly warnings: readonly FileFinding[];
 } {
   const { draft: site, findings: allFindings } = validateDraft(draft);
-  const findings = allFindings.filter(({ rule }) => !HANDLED_RULES.includes(rule));
+  const findings = allFindings.filter(({ rule }) => !getRuleTraits(rule).isHandledByAdd);
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (site !== null && errors.length === 0) return { site, warnings: findings };
 

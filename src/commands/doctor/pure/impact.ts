@@ -1,6 +1,6 @@
 // Applies the impact of a problem to the rows of the traffic model.
 
-import type { RuleId } from '../../../core/model/finding.ts';
+import { getRuleTraits } from '../../../core/model/rule-traits.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ObstructionFinder } from '../../../core/traffic/applications.ts';
 import { formatMemberKey } from '../../../core/traffic/member-state.ts';
@@ -17,13 +17,6 @@ export interface ImpactContext extends Pick<CheckContext, 'site' | 'observed' | 
   readonly localNode: string | undefined;
 }
 
-/** A problem that breaks these rules also breaks traffic between nodes, which NodePort Services need. */
-const RULES_BREAKING_NODE_PORTS: readonly (RuleId | undefined)[] = [
-  'public-ip-shared',
-  'vtep-mac-shared',
-  'node-address-in-network',
-];
-
 /** Says why no pool uses the path that a finding is about, as a clause that follows "because". Returns null if a pool may use it. */
 export function explainWhyPathIsUnused(
   { id, subjects, rule }: CheckFinding,
@@ -33,7 +26,7 @@ export function explainWhyPathIsUnused(
   if (
     !check ||
     !('serves' in check) ||
-    (id === 'nodes-lease' && RULES_BREAKING_NODE_PORTS.includes(rule))
+    (id === 'nodes-lease' && getRuleTraits(rule).breaksNodePorts)
   )
     return null;
 

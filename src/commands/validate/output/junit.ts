@@ -1,4 +1,5 @@
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
+import { getRuleTraits } from '../../../core/model/rule-traits.ts';
 import type { DocumentKind } from '../../../core/validate/document.ts';
 import { FILE_RULES, NETWORK_RULES } from '../../../generated/rule-ids.ts';
 import { formatTestSuiteAttributes, type TestOutcome } from '../../../io/output/formats/junit.ts';
@@ -20,9 +21,6 @@ interface TestCase {
   readonly outcome: TestOutcome;
 }
 
-/** These rules concern the choice of files and flags, rather than the content of a file. */
-const INVOCATION_RULES: readonly RuleId[] = ['no-files', 'no-network-config', 'unused-option'];
-
 /** The rules that apply to a flannel network config. Those about BIG-IPs are checked only with `--bigip-subnet`. */
 const NETWORK_CONFIG_RULES: readonly RuleId[] = [
   'unreadable-file',
@@ -35,7 +33,7 @@ const NETWORK_CONFIG_RULES: readonly RuleId[] = [
 ];
 
 const RULES_BY_DOCUMENT_KIND: Record<DocumentKind, readonly RuleId[]> = {
-  site: FILE_RULES.filter((rule) => !INVOCATION_RULES.includes(rule)),
+  site: FILE_RULES.filter((rule) => getRuleTraits(rule).topic !== 'command-line'),
   'network-config': NETWORK_CONFIG_RULES,
   manifest: ['no-network-config', 'syntax', 'wrong-type', ...NETWORK_CONFIG_RULES],
 };

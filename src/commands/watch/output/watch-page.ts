@@ -3,6 +3,7 @@
  * conditions that the reconcilers report. A problem that appears in both is shown only once.
  */
 
+import { getRuleTraits } from '../../../core/model/rule-traits.ts';
 import {
   type ActiveCondition,
   CONDITION_KEYS,
@@ -160,7 +161,7 @@ function isConditionShownByDiagnosis(
   const { observed, site, checks } = diagnosis;
 
   if (key === CONDITION_KEYS.entries) {
-    return checks.some(({ rule }) => rule?.endsWith('-unreadable'));
+    return checks.some(({ rule }) => getRuleTraits(rule).topic === 'unreadable-entry');
   }
   if (key === CONDITION_KEYS.emptyPrefix) {
     return checks.some((check) => check.id === 'etcd-config' && isProblem(check));

@@ -1,17 +1,11 @@
 import { truncatedList } from '../../../../util/wording.ts';
 import { type Finding, liveWarning, type RuleId } from '../../../model/finding.ts';
+import { getRuleTraits } from '../../../model/rule-traits.ts';
 import type { NetworkRollback, RollbackObstacle } from './routes.ts';
-
-const INCOMPLETE_RULES: ReadonlySet<RuleId> = new Set([
-  'object-differs',
-  'routes-stay',
-  'rollback-incomplete',
-  'configsync-carries-tunnels',
-]);
 
 /** Returns whether a finding means that a rollback leaves an object different from its original state. */
 export function isIncompleteRollbackFinding({ rule }: Finding): boolean {
-  return INCOMPLETE_RULES.has(rule);
+  return getRuleTraits(rule).leavesRollbackIncomplete;
 }
 
 /** Lists the paths of the routes that are not rolled back because they were changed after the backup. */

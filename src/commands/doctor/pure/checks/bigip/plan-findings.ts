@@ -2,7 +2,8 @@
 
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import { isCisRoute } from '../../../../../core/model/bigip/objects.ts';
-import { type Finding, isBlocking, type RuleId } from '../../../../../core/model/finding.ts';
+import { type Finding, isBlocking } from '../../../../../core/model/finding.ts';
+import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { SubnetPath } from '../../../../../core/traffic/paths/paths.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
 import { isReached } from '../../../../../core/traffic/routing/reachability.ts';
@@ -17,35 +18,6 @@ import {
   type PathAnalysis,
 } from '../../paths/path-analysis.ts';
 import { listPathNodes } from '../../paths/pod-paths.ts';
-
-/** Findings of these rules are omitted here. `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods. */
-const OMITTED_ROUTE_RULES: readonly RuleId[] = [
-  'route-without-lease',
-  'route-in-use',
-  'route-outside-network',
-];
-
-/** These rules explain why flannel-bigip cannot write a route. A violation is a failure only if it leaves pods unreachable. */
-const ROUTE_RULES: readonly RuleId[] = [
-  'gateway-unreachable',
-  'gateway-shared',
-  'network-taken',
-  'cis-routes',
-  'wider-route',
-  'routes-by-sync',
-  'folder-synchronised',
-  'node-arp-entry',
-  'next-hops-exhausted',
-];
-
-/** These rules compare the tunnel with the site file. A violation is only a warning if traffic through the tunnel is verified. */
-const TUNNEL_RULES: readonly RuleId[] = [
-  'object-differs',
-  'profile-shared',
-  'self-ip-elsewhere',
-  'self-ip-undeclared',
-  'route-domain-vlans',
-];
 
 /** A finding with the severity that `doctor` gives it. */
 interface EvaluatedFinding extends Finding {
@@ -84,15 +56,16 @@ export function reportPlanFindings(
 
   for (const finding of mergeCisTakeoverWarnings(plan.findings, device)) {
     const { rule } = finding;
+    const { topic, bigipCheck } = getRuleTraits(rule);
     const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
-    const isAboutRoutes = (ROUTE_RULES.includes(rule) || isWrongPublicIP) && paths.length > 0;
+    const isAboutRoutes = (topic === 'route-obstacle' || isWrongPublicIP) && paths.length > 0;
     const evaluated = isAboutRoutes
       ? evaluateRouteFinding(finding)
       : evaluateNonRouteFinding(finding, analysis, context);
     if (evaluated === null) continue;
 
     const overrides = { subjects: [bigip.name], impact: evaluated.impact ?? MAY_BREAK_ALL_PATHS };
-    context.report.planFinding(selectCheckForRule(rule, defaultId), evaluated, overrides);
+    context.report.planFinding(bigipCheck ?? defaultId, evaluated, overrides);
   }
   return explainedPaths;
 }
@@ -119,12 +92,14 @@ function evaluateNonRouteFinding(
   { isSiteDerived }: CheckContext,
 ): EvaluatedFinding | null {
   const { rule } = finding;
-  if (OMITTED_ROUTE_RULES.includes(rule)) return null;
+  const { topic } = getRuleTraits(rule);
+  // `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods.
+  if (topic === 'extra-route') return null;
 
   const isHarmlessDrift =
     rule === 'other-mode-left' ||
     (rule === 'fdb-not-ours' && analysis.doesCisWriteFdbAndArp) ||
-    (TUNNEL_RULES.includes(rule) && analysis.isTunnelVerified);
+    (topic === 'tunnel-drift' && analysis.isTunnelVerified);
   if (isHarmlessDrift) return isSiteDerived ? null : { ...finding, severity: 'warning' };
 
   // An unconfigured HA peer loses traffic after a failover. Without a site file, however, the user may simply not have passed its address.
@@ -175,11 +150,4 @@ function describeUncheckedPeer({ bigip, device }: PathAnalysis): Pick<Finding, '
     message: `${bigip.name} has the HA peer ${peers}, which was not checked. ${untestedTraffic} is not verified.`,
     fix: 'Pass --bigip once for each device of the HA pair.',
   };
-}
-
-function selectCheckForRule(rule: RuleId, defaultId: CheckId): CheckId {
-  if (rule.startsWith('fdb-')) return 'bigip-fdb';
-  if (rule.startsWith('arp-')) return 'bigip-arp';
-  if (rule.startsWith('next-hop') || rule === 'network-taken') return 'bigip-routes';
-  return rule.includes('self-ip') ? 'bigip-self-ip' : defaultId;
 }

@@ -26,6 +26,7 @@ import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
+import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { ObservedEtcd, ObservedState } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
@@ -64,15 +65,6 @@ import { checkRangeExhaustion } from './range-exhaustion.ts';
 import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
 import { reportMatchingBigipLease } from './unread-mac.ts';
 
-/** The etcd checks ignore findings of these rules, which warn about side effects of `apply` rather than about a current problem. */
-const WRITE_ONLY_RULES: readonly RuleId[] = [
-  'flanneld-restart',
-  'stale-fdb-entry',
-  'new-network',
-  'other-store-in-use',
-  'tunnel-missing',
-];
-
 /** Checks flannel's network config and leases in etcd against the site file and flannel's own constraints. */
 export function checkEtcd(
   plan: Plan,
@@ -101,7 +93,8 @@ export function checkEtcd(
   const reportedKeys = new Set([...changes, ...taken.nodes].map(({ object }) => object));
   const findings = plan.findings
     .filter(
-      ({ rule, object }) => !WRITE_ONLY_RULES.includes(rule) && !reportedKeys.has(object ?? ''),
+      ({ rule, object }) =>
+        getRuleTraits(rule).topic !== 'side-effect' && !reportedKeys.has(object ?? ''),
     )
     .filter((finding) => !context.isSiteDerived || !isAboutOtherBigip(finding));
   const findingsByRule = groupBy(findings, ({ rule }) => rule);
@@ -308,13 +301,6 @@ function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string
   };
 }
 
-/** These rules report a conflict between two leases, one of which may be an obsolete reservation. */
-const LEASE_CONFLICT_RULES: readonly RuleId[] = [
-  'subnets-overlap',
-  'public-ip-shared',
-  'vtep-mac-shared',
-];
-
 /** Suggests `apply --prune` for non-expiring leases that belong to no BIG-IP in the site file. Returns undefined if it would delete no lease. */
 function suggestPrune(
   violatedRules: ReadonlySet<RuleId>,
@@ -371,11 +357,12 @@ function reportRuleViolations(
   const [firstFinding] = findings;
   if (firstFinding === undefined) return;
   const { rule, message } = firstFinding;
+  const { topic } = getRuleTraits(rule);
 
   const reportedKeys = new Set(findings.map(({ object }) => object));
   const leases = keys.leases.filter(({ stored }) => reportedKeys.has(stored.key));
   const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, report);
-  const isFixedByPruning = rule === 'undeclared-reservation' || LEASE_CONFLICT_RULES.includes(rule);
+  const isFixedByPruning = rule === 'undeclared-reservation' || topic === 'lease-conflict';
   let fix: Partial<CheckDetails> = {};
   if (removalFix) {
     fix = { remediation: removalFix, advice: undefined };
@@ -393,7 +380,7 @@ function reportRuleViolations(
       : '';
   report.planFinding(selectCheckForEtcdFinding(firstFinding, keys), firstFinding, {
     message: `${message}${countSuffix}`,
-    impact: rule.startsWith('range-') ? BREAKS_LATER : MAY_BREAK_ALL_PATHS,
+    impact: topic === 'allocation-range' ? BREAKS_LATER : MAY_BREAK_ALL_PATHS,
     supersededBy: rule === 'range-nearly-exhausted' ? [failureOf(['etcd-range'])] : [],
     subjects: leases.map(({ name }) => name),
     found: leases.length === 1 ? leases[0]?.stored.value : undefined,
@@ -405,7 +392,7 @@ function selectCheckForEtcdFinding(
   { rule, object }: Finding,
   { snapshot }: DecodedSnapshot,
 ): CheckId {
-  if (rule.startsWith('range-')) return 'etcd-range';
+  if (getRuleTraits(rule).topic === 'allocation-range') return 'etcd-range';
   return object === configKey(snapshot.prefix) ? 'etcd-config' : 'etcd-leases';
 }
 

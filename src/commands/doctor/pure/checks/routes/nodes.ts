@@ -14,6 +14,7 @@ import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
+import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
@@ -28,9 +29,6 @@ import {
   reportChangedNodeAddresses,
   type UnmatchedNodes,
 } from '../../unmatched-nodes.ts';
-
-/** The planner's messages for these rules describe the effect on CIS. */
-const RULES_ABOUT_CIS: readonly Finding['rule'][] = ['node-without-lease', 'lease-without-node'];
 
 /** Checks that each Kubernetes Node has a lease in etcd. If CIS manages a tunnel, it also checks the Node data that CIS reads. */
 export function checkNodesAgainstEtcd(
@@ -63,7 +61,7 @@ export function checkNodesAgainstEtcd(
   const findings = needsAnnotations
     ? plan.findings
     : [
-        ...plan.findings.filter(({ rule }) => !RULES_ABOUT_CIS.includes(rule)),
+        ...plan.findings.filter(({ rule }) => getRuleTraits(rule).topic !== 'unmatched-node'),
         ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
       ];
   for (const finding of findings) {

@@ -8,6 +8,7 @@ import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { parsePodSubnets } from '../../../../../core/model/kube-node.ts';
 import { getKnownPods } from '../../../../../core/model/pod.ts';
+import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
 import { checkSiteAgainstCluster } from '../../../../../core/plan/nodes/cluster-checks.ts';
 import type { Site } from '../../../../../core/site/site.ts';
@@ -22,14 +23,6 @@ import {
   listClusterMembers,
 } from '../../site-traffic.ts';
 import { checkOldPodAddresses } from './old-addresses.ts';
-
-/** `doctor` reports most warnings about Nodes as failures. Warnings of these rules stay warnings, because pods may still be reachable. */
-const RULES_WITH_UNCHANGED_SEVERITY: readonly RuleId[] = [
-  'network-differs',
-  'gateway-shared',
-  'node-address-in-network',
-  'config-unreadable',
-];
 
 /** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
 export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLeases): void {
@@ -78,7 +71,7 @@ function reportNodeSubnetFinding(finding: Finding, context: CheckContextWithLeas
   const { rule, nodes, object } = finding;
   const isHarmless = nodes?.every((node) => hasHealthyPodMember(trafficByBigip, node));
   const isFailure =
-    !isHarmless && (finding.severity === 'error' || !RULES_WITH_UNCHANGED_SEVERITY.includes(rule));
+    !isHarmless && (finding.severity === 'error' || !getRuleTraits(rule).staysWarning);
 
   const subjects = object ? [object] : [];
   const impact = nodes ? assessTrafficImpact(rule, nodes, context) : MAY_BREAK_ALL_PATHS;
