@@ -21,6 +21,9 @@ const LAYERS = {
 /** The only commands that each of these commands may import. */
 const COMMAND_USES = { watch: ['doctor'], doctor: ['init'], add: ['init', 'apply'] };
 
+/** The only libraries that pure code may import. None of them does I/O. */
+const PURE_LIBRARIES = ['ajv', 'dequal', 'ip-num', 'jsonc-parser', 'unbash', 'yaml'];
+
 const COMMAND = '^src/commands/[^/]+';
 const PURE_CODE = `^src/(core|util)/|${COMMAND}/pure/`;
 /** The files of a command that do its work. The others, directly in its folder, handle its command line. */
@@ -49,6 +52,19 @@ const layerRules = Object.entries(LAYERS).flatMap(([parent, rows]) =>
     );
   }),
 );
+
+/** Code that has no place in `LAYERS` or among the parts of a command, and to which the rules for those would not apply. */
+const UNLISTED_CODE = {
+  path: [
+    ...Object.entries(LAYERS).map(([parent, rows]) => `^${parent}/(?!(${rows.flat().join('|')})/)`),
+    `${COMMAND}/(?!(jobs|probes|wizard|output|files|pure)/)[^/]+/`,
+  ],
+  pathNot: [
+    GENERATED,
+    '^src/(start|system-clock)\\.ts$',
+    '^src/commands/(watch|apply/saved-plans)/',
+  ],
+};
 
 const commandRules = [
   forbid(
@@ -118,6 +134,8 @@ module.exports = {
   forbidden: [
     forbid('no-cycles', {}, { circular: true }),
     ...layerRules,
+    forbid('every-folder-has-a-layer', UNLISTED_CODE, {}),
+    forbid('every-folder-has-a-layer', {}, UNLISTED_CODE),
     ...commandRules,
     ...commandPartRules,
     forbid('providers-print-nothing', { path: '^src/providers/' }, { path: '^src/io/output/' }),
@@ -126,7 +144,11 @@ module.exports = {
       { path: '^src/util/([^/]+)' },
       { path: '^src/util/(net|syntax)/', pathNot: '^src/util/$1/' },
     ),
-    forbid('decisions-do-no-io', { path: PURE_CODE }, { dependencyTypes: ['core'] }),
+    forbid(
+      'decisions-do-no-io',
+      { path: [PURE_CODE, GENERATED] },
+      { pathNot: ['^src/', '^package\\.json$', `node_modules/(${PURE_LIBRARIES.join('|')})/`] },
+    ),
     forbid(
       'only-start-imports-the-system-clock',
       { path: '^src/(?!start\\.ts$)' },

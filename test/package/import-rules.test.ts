@@ -38,6 +38,15 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
     ['core/flannel/lease.ts', 'core/model/risk.ts'],
     ['util/wording.ts', 'core/flannel/snapshot.ts'],
   ],
+  'every-folder-has-a-layer': [
+    ['unlisted/file.ts', 'util/wording.ts'],
+    ['unlisted.ts', 'util/wording.ts'],
+    ['core/unlisted/file.ts', 'util/wording.ts'],
+    ['core/unlisted.ts', 'util/wording.ts'],
+    ['io/unlisted/file.ts', 'util/wording.ts'],
+    ['commands/list/unlisted/file.ts', 'util/wording.ts'],
+    ['engine/run.ts', 'providers/unlisted/file.ts'],
+  ],
   'command-uses-only-listed-commands': [
     ['commands/apply/job.ts', 'commands/doctor/pure/check.ts'],
     ['commands/add/job.ts', 'commands/doctor/pure/check.ts'],
@@ -84,6 +93,10 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
   ],
   'decisions-do-no-io': [
     ['core/plan/apply.ts', 'fs'],
+    ['core/plan/apply.ts', 'undici'],
+    ['util/wording.ts', 'tinyglobby'],
+    ['commands/doctor/pure/diagnose.ts', 'etcd3'],
+    ['generated/rule-ids.ts', 'undici'],
     ['util/wording.ts', 'fs'],
     ['commands/doctor/pure/diagnose.ts', 'fs'],
     ['commands/init/pure/fill.ts', 'fs'],
@@ -118,7 +131,8 @@ it('has a forbidden import between real files for each rule', () => {
   const ruleNames = forbidden.map(({ name }: { name: string }) => name);
 
   expect(new Set(Object.keys(FORBIDDEN_IMPORTS))).toEqual(new Set(ruleNames));
-  expect(FILES.filter((file) => !existsSync(path.join('src', file)))).toEqual([]);
+  const realFiles = FILES.filter((file) => !file.includes('unlisted'));
+  expect(realFiles.filter((file) => !existsSync(path.join('src', file)))).toEqual([]);
 });
 
 it('reports each forbidden import under its rule', () => {

@@ -22,5 +22,6 @@ export const QUICK_INTEGRATION_TESTS: readonly string[] = [
   'test/package/deprecated-modules.test.ts',
   'test/package/import-rules.test.ts',
   'test/package/lazy-loading.test.ts',
+  'test/package/pure-globals.test.ts',
   'test/released/json.test.ts',
 ];
