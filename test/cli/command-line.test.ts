@@ -1,10 +1,12 @@
 import net from 'node:net';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { COMMAND_LOADERS } from '../../src/commands/index.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { startCli, temporaryFolder } from '../support/cli/process.ts';
+import { FakeClock } from '../support/fake-clock.ts';
 import { listenOnFreePort } from '../support/network/ports.ts';
 import { DEFAULT_SITE_YAML } from '../support/sites.ts';
+import { waitUntil } from '../support/wait.ts';
 
 describe('help', () => {
   it('fits on one screen, and is also shown when no command is given', async () => {
@@ -50,21 +52,34 @@ describe('with an etcd that does not respond', () => {
   });
   afterAll(() => void silent.close());
 
-  it.each(['v2', 'v3', 'auto'])('a command fails within --timeout (%s)', async (api) => {
-    const startedAt = performance.now();
+  it.each(['v2', 'v3', 'auto'])('a command fails once --timeout has passed (%s)', async (api) => {
+    const clock = new FakeClock();
+    const timers = vi.spyOn(clock, 'startTimer');
+    const onEnd = vi.fn();
+    const request = new Promise<void>((resolve) => {
+      onRequest = resolve;
+    });
     const connectionArgs = ['--endpoints', `http://${host}`, '--etcd-api', api];
-    const result = await runBuiltCli(['list', ...connectionArgs, '--timeout', '500ms']);
-    const elapsedMs = performance.now() - startedAt;
+    // The timeout exceeds the test's own time limit, so only the fake clock can end the command.
+    const result = runBuiltCli(['list', ...connectionArgs, '--timeout', '600s'], { clock }).finally(
+      onEnd,
+    );
+    await request;
+    const countAttempts = () => timers.mock.calls.filter(([delayMs]) => delayMs > 600_000).length;
+    await waitUntil('an attempt for each API', () => countAttempts() === (api === 'auto' ? 2 : 1));
 
-    expect(result).toEqual({
+    await clock.advance(599_000);
+    expect(onEnd).not.toHaveBeenCalled();
+    await clock.advance(2_000);
+    await waitUntil('the command to end', () => onEnd.mock.calls.length > 0);
+
+    expect(await result).toEqual({
       code: 1,
       stdout: '',
       stderr: expect.stringMatching(
         /^error: Cannot connect to etcd at 127\.0\.0\.1:\d+: the request timed out\..*\n$/,
       ),
     });
-    expect(elapsedMs).toBeGreaterThan(450);
-    expect(elapsedMs).toBeLessThan(3_000);
   });
 
   it('Ctrl-C exits immediately', async () => {

@@ -274,12 +274,11 @@ describe.each(APIS)('a host name with several addresses, one of which serves etc
     expect(await listAt(addresses, '5s')).toEndWith(0, { stdout: '[]\n', stderr: '' });
   });
 
-  it('is named in the error if no address responds', async () => {
-    const startedAt = performance.now();
+  it('is named in the error if no address responds within --timeout', async () => {
+    // Without the timeout, the kernel would give up after three seconds, and the error would name another cause.
     expect(await listAt(['10.1.10.3', '10.1.10.4'], '1s')).toEndWith(1, {
-      stderr: /^error: Cannot connect to etcd at etcd\.test:2379/,
+      stderr: /^error: Cannot connect to etcd at etcd\.test:2379: the request timed out\./,
     });
-    expect(performance.now() - startedAt).toBeLessThan(10_000);
   });
 });
 

@@ -7,6 +7,7 @@ import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { freePorts } from '../support/network/ports.ts';
 import { DEFAULT_SITE_YAML } from '../support/sites.ts';
+import { TimeLimitRecorder } from '../support/time-limit-recorder.ts';
 
 function createFolder(leases: Readonly<Record<string, string>> = {}): string {
   return temporaryFolder({
@@ -58,22 +59,19 @@ describe('doctor', () => {
 
   it('fails within the timeout if etcd is unreachable, even if --only selects another check', async () => {
     const [port] = await freePorts(1);
-    const startedAt = Date.now();
+    const clock = new TimeLimitRecorder();
     const connectionArgs = ['--endpoints', `http://127.0.0.1:${port}`, '--timeout', '1s'];
-    const { code, checks } = await doctor(
-      createFolder(),
-      ...connectionArgs,
-      '--only',
-      'etcd-range',
-    );
-    expect({ code, checks }).toEqual({
+    const args = ['doctor', '-o', 'json', ...connectionArgs, '--only', 'etcd-range'];
+    const { code, stdout } = await runBuiltCli(args, { cwd: createFolder(), clock });
+    expect({ code, checks: JSON.parse(stdout).checks }).toEqual({
       code: 2,
       checks: [
         expect.objectContaining({ id: 'etcd-reachable', status: 'fail' }),
         expect.objectContaining({ id: 'etcd-range', because: 'etcd-reachable' }),
       ],
     });
-    expect(Date.now() - startedAt).toBeLessThan(8_000);
+    expect(clock.sleptMs + Math.max(...clock.limitsMs)).toBeLessThan(2_000);
+    expect(clock.limitsMs).toContain(1_000);
   });
 });
 

@@ -65,12 +65,13 @@ describe('a flanneld that watches the v3 store', () => {
   });
 
   it('receives a pause between a removal and the next lease', async () => {
+    const clock = reopenWithSleepOnlyClock();
     const created = await store.write(creation('10.244.100.0-24'));
     const revision = created.outcome === 'done' ? created.revision : null;
-    const start = performance.now();
     await store.write({ ...creation('10.244.100.0-24'), value: null, liveValue: '{}', revision });
+    const removedAt = clock.monotonicMs();
     await store.write(creation('10.244.101.0-24'));
-    expect(performance.now() - start).toBeGreaterThanOrEqual(SETTLE);
+    expect(clock.monotonicMs() - removedAt).toBe(SETTLE);
     await waitUntil('all events', () => responses().flat().length === 3);
     expect(responses()).toEqual([
       ['Put subnets/10.244.100.0-24'],

@@ -14,6 +14,7 @@ import { explainV3Error } from '../../src/providers/etcd/v3/errors.ts';
 import { parseSnapshotResponse } from '../../src/providers/etcd/v3/keys.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { listenOnFreePort } from '../support/network/ports.ts';
+import { TimeLimitRecorder } from '../support/time-limit-recorder.ts';
 import { NETWORK, PREFIX, RESERVATION } from '../unit/snapshots.ts';
 import { DEEP, hostileJson, hostileText, jsonText } from './hostile.ts';
 import { malformed } from './malformed.ts';
@@ -157,8 +158,12 @@ const ending = fc.constantFrom('end', 'end', 'destroy', 'leave-open' as const);
 
 /** Opens the store at an endpoint, shows what it holds and looks at it again. */
 async function visit(endpoint: string, api: 'v2' | 'v3'): Promise<void> {
-  const connection = createEtcdTestConnection([endpoint], { prefix: PREFIX, timeout: TIMEOUT });
-  const startedAt = performance.now();
+  const clock = new TimeLimitRecorder();
+  const connection = createEtcdTestConnection([endpoint], {
+    prefix: PREFIX,
+    timeout: TIMEOUT,
+    clock,
+  });
   try {
     const { store, snapshot } = await openStore(connection, api);
     try {
@@ -171,8 +176,10 @@ async function visit(endpoint: string, api: 'v2' | 'v3'): Promise<void> {
   } catch (error) {
     expectCliFailure(error);
   }
-  // Loosely: a busy machine is no hang.
-  expect(performance.now() - startedAt).toBeLessThan(20 * TIMEOUT);
+  // A request without a time limit would hang, and fail the test. Some timers, such as the one for the leader check, exceed the timeout.
+  expect(clock.limitsMs).not.toEqual([]);
+  expect(Math.max(...clock.limitsMs)).toBeLessThanOrEqual(2 * TIMEOUT);
+  expect(clock.sleptMs).toBeLessThan(20 * TIMEOUT);
 }
 
 describe('a hostile server', () => {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
@@ -89,15 +89,14 @@ describe('the route to the subnet of an unmonitored virtual machine', () => {
 });
 
 it('routes a joining node promptly while LTM policies hang and Services fail', async () => {
-  const { device, server, addNode } = await startWithMachines([MACHINE]);
+  const { device, server, watch, addNode } = await startWithMachines([MACHINE]);
+  // No request times out, so the node would never get its route if `watch` waited for the policies.
+  vi.spyOn(watch.clock, 'timeoutSignal').mockImplementation(() => new AbortController().signal);
   device.fail({ path: '/ltm/policy', answer: 'hang', times: 100 });
   server.listFailures.set('/api/v1/services', 500);
 
-  const startedAt = performance.now();
   await addNode(88);
 
-  // The request for the policies times out after 10 seconds.
-  expect(performance.now() - startedAt).toBeLessThan(8_000);
   expect(findGateway(device, 61)).toBeUndefined();
 });
 
