@@ -3,12 +3,13 @@ import { expect, it, onTestFinished } from 'vitest';
 import { readSupportBundle } from '../../src/commands/doctor/files/support-bundle.ts';
 import { diagnoseSupportBundle } from '../../src/commands/doctor/pure/bundle/diagnose-bundle.ts';
 import type { Observations } from '../../src/commands/doctor/pure/check.ts';
-import { type Diagnosis, diagnose } from '../../src/commands/doctor/pure/diagnose.ts';
+import type { Diagnosis } from '../../src/commands/doctor/pure/diagnose.ts';
 import { selectErrorLines } from '../../src/core/cis/log.ts';
 import { formatResource } from '../../src/core/cis/publication.ts';
 import { parseBundledSiteDraft } from '../../src/engine/connect/site-file.ts';
 import { startRecordedSite } from '../support/cis/recorded-site.ts';
 import { loadRecording, RECORDING_NAMES } from '../support/cis/recordings.ts';
+import { diagnose } from '../support/diagnosis.ts';
 
 const DENIED = 'no permission';
 
@@ -57,7 +58,7 @@ async function observeWithFullAccess(name: string): Promise<Observations> {
   const bundle = await readSupportBundle('case.tar.gz', site.folder);
   const draft = await parseBundledSiteDraft(bundle.site, name);
   const cisLogs = new Map([['kube-system/cis', selectErrorLines(recording.logLines.join('\n'))]]);
-  return { ...diagnoseSupportBundle(name, bundle, draft, () => true, String), cisLogs };
+  return { ...diagnoseSupportBundle(name, bundle, draft, () => true), cisLogs };
 }
 
 /** Returns the rank of each resource's first cause. */
@@ -111,7 +112,7 @@ it.each(RECORDING_NAMES.filter((name) => !name.startsWith('ok-')))(
       const input = removed.reduce((rest, removal) => REMOVALS[removal]?.(rest) ?? rest, full);
       const extent = { kind: removed.includes('bigip') ? 'cis' : 'site' } as const;
       const isSelected = (id: string) => extent.kind === 'site' || id.startsWith('cis-');
-      return { removed, diagnosis: diagnose(input, String, { extent, isSelected }) };
+      return { removed, diagnosis: diagnose(input, { extent, isSelected }) };
     });
 
     const violations = diagnoses.flatMap(({ removed, diagnosis }, mask) => {

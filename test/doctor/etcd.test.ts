@@ -121,7 +121,7 @@ describe('doctor on an etcd with both stores', () => {
     await createEtcdTestClient(etcd, 'v2').put(NODE, NODE_LEASE);
     const { failed, checks } = await doctor();
     expect(failed).toMatchObject([{ id: 'etcd-config' }]);
-    expect(failed[0]?.fix?.[0]).toContain('apply --etcd-api v3');
+    expect(failed[0]?.fix?.[0]).toMatch(/^flannel-bigip apply .* --etcd-api v3\b/);
     expect(checks).toContainEqual(expect.objectContaining({ id: 'etcd-store', status: 'warn' }));
   });
 });

@@ -1,3 +1,4 @@
+import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
 import { loadPlaceholderSite } from '../../engine/connect/site-file.ts';
@@ -21,9 +22,9 @@ const NAMESPACE_NAME = /^[a-z\d]([a-z\d-]{0,61}[a-z\d])?$/;
 /** Checks CIS and its resources, for a user who has neither a site file nor access to a BIG-IP. */
 export async function diagnoseCisWithoutSite(
   flags: DiagnosisFlags,
-  { runtime, formatCommand }: CommandContext,
+  { runtime }: CommandContext,
   { timeLimitMs = 0, readsPods = false }: CisOnlyOptions,
-): Promise<Diagnosis> {
+): Promise<Diagnosis<Advice>> {
   const { namespace, ignore: ignoredNames } = flags;
   if (namespace !== undefined && !NAMESPACE_NAME.test(namespace)) {
     throw usageError(
@@ -40,8 +41,8 @@ export async function diagnoseCisWithoutSite(
     diagnoseUntilHealthy(providers, {
       observe: () => observeCisOnly(providers, site, { namespace, readsPods }),
       runChecks: (observations) => ({
-        ...diagnose({ ...observations, ignoredNames }, formatCommand, options),
-        nextStep: chooseNextStep(observations, formatCommand),
+        ...diagnose({ ...observations, ignoredNames }, options),
+        nextStep: chooseNextStep(observations),
       }),
       timeLimitMs,
       mayReadCisLogs: true,
@@ -49,11 +50,8 @@ export async function diagnoseCisWithoutSite(
   );
 }
 
-function chooseNextStep(
-  { observed, cisResources }: Observations,
-  formatCommand: CommandContext['formatCommand'],
-): string {
+function chooseNextStep({ observed, cisResources }: Observations): Advice {
   if (observed.areServicesDenied && cisResources?.namespace === undefined)
-    return `The account may not read all namespaces. To check one of them, run:\n  ${formatCommand('doctor --only cis --namespace NAMESPACE')}`;
-  return `Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:\n  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`;
+    return advise`The account may not read all namespaces. To check one of them, run:${onOwnLine(citeCommand('doctor', '--only cis', '--namespace NAMESPACE'))}`;
+  return advise`Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`;
 }

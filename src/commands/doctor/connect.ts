@@ -1,3 +1,4 @@
+import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -32,6 +33,11 @@ import {
   selectsOnlyCisChecks,
 } from './pure/check-selection.ts';
 
+const FORMS_WITHOUT_SITE_FILE: readonly Advice[] = [
+  advise`To check a BIG-IP and its cluster without a site file, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`,
+  advise`To check Container Ingress Services (CIS) and its resources with only a kubeconfig, run:${onOwnLine(citeCommand('doctor', '--only cis'))}`,
+];
+
 /**
  * Creates the context for `doctor` from the loaded site file. If `--only` selects only checks of this
  * host, the site file is optional, because the etcd settings can be taken from this host's flanneld.
@@ -45,7 +51,8 @@ export async function openProbeContext(
 ): Promise<ProbeContext> {
   const { runtime } = context;
   if (!isSiteFileOptional(flags.only)) {
-    if (loaded === null) throwMissingSiteFile(runtime, suggestFormsWithoutSiteFile(context));
+    if (loaded === null)
+      throwMissingSiteFile(runtime, FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice));
     return createProbeContext(flags, loaded, context);
   }
 
@@ -64,20 +71,11 @@ export async function openProbeContext(
   return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
 }
 
-function suggestFormsWithoutSiteFile({ formatCommand }: CommandContext): string[] {
-  return [
-    'To check a BIG-IP and its cluster without a site file, run:',
-    `  ${formatCommand('doctor --bigip https://BIGIP-ADDRESS')}`,
-    'To check Container Ingress Services (CIS) and its resources with only a kubeconfig, run:',
-    `  ${formatCommand('doctor --only cis')}`,
-  ];
-}
-
 /** Creates the functions through which `doctor` connects to and reads the etcd, Nodes and BIG-IPs of a site. */
 export function createProbeContext(
   flags: ConnectionFlags,
   loaded: LoadedSiteDraft,
-  { runtime, formatCommand }: CommandContext,
+  { runtime }: CommandContext,
 ): ProbeContext {
   const { site, findings } = loaded;
   return {
@@ -85,7 +83,6 @@ export function createProbeContext(
     site,
     hasSiteFile: loaded.file !== '',
     findings,
-    formatCommand,
     isWatchPaused: () => isWatchPausedInPod(loaded.folder, runtime.env['XDG_STATE_HOME']),
     selectChecks: (only) => parseCheckFilter(only, site),
     readNodes() {

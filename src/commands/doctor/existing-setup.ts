@@ -1,6 +1,7 @@
 // Implements `doctor --bigip`, which needs no site file. It generates one in memory (the derived site) from the cluster and
 // the BIG-IPs.
 
+import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { checkDocument } from '../../core/validate/document.ts';
 import { resolveEtcdConnection } from '../../engine/connect/etcd-connection.ts';
@@ -55,7 +56,7 @@ export async function diagnoseExistingSetup(
   flags: DiagnosisFlags,
   context: CommandContext,
   timeLimitMs = 0,
-): Promise<DerivedSite & { readonly diagnosis: Diagnosis }> {
+): Promise<DerivedSite & { readonly diagnosis: Diagnosis<Advice> }> {
   const { clock } = context.runtime;
   return withSiteDeriver(flags, context, async (deriveSite) => {
     const deadline = clock.monotonicMs() + timeLimitMs;
@@ -171,7 +172,7 @@ function validateGeneratedSite({ draft }: ExistingSetup, folder: string): Loaded
     `Cannot generate a valid site file from the cluster and the BIG-IPs. ${error?.message ?? ''}`,
     {
       exit: EXIT.invalid,
-      fix: 'Override the invalid value with --bigip URL,KEY=VALUE, or create a site file with `flannel-bigip init`.',
+      fix: advise`Override the invalid value with --bigip URL,KEY=VALUE, or create a site file with ${citeCommand('init')}.`,
     },
   );
 }

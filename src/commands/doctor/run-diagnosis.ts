@@ -1,4 +1,5 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import type { Advice } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { hasClusterWithoutSite, isRunningInPod } from '../../engine/connect/nodes.ts';
 import {
@@ -25,7 +26,7 @@ export async function runDiagnosis(
   flags: DiagnosisFlags & { readonly from?: string | undefined },
   context: CommandContext,
   timeLimitMs = 0,
-): Promise<Diagnosis> {
+): Promise<Diagnosis<Advice>> {
   if (flags.from !== undefined) return diagnoseBundleFile(flags.from, flags, context);
   if (flags.bigip !== undefined) {
     const { diagnoseExistingSetup } = await import('./existing-setup.ts');
@@ -69,16 +70,10 @@ function usesClusterOfKubectl(
 async function diagnoseBundleFile(
   archive: string,
   { only, ignore }: DiagnosisFlags,
-  { runtime, formatCommand }: CommandContext,
-): Promise<Diagnosis> {
+  { runtime }: CommandContext,
+): Promise<Diagnosis<Advice>> {
   const bundle = await readSupportBundle(archive, runtime.cwd);
   const draft = await parseBundledSiteDraft(bundle.site, archive);
   const filter = parseCheckFilter(only, draft.site);
-  return diagnoseSupportBundle(
-    archive,
-    bundle,
-    { ...draft, ignoredNames: ignore },
-    filter,
-    formatCommand,
-  );
+  return diagnoseSupportBundle(archive, bundle, { ...draft, ignoredNames: ignore }, filter);
 }

@@ -14,6 +14,7 @@ import {
 } from './options.ts';
 import { formatClusterTrace, formatTrace } from './output/trace.ts';
 import { clusterTraceToJson, traceToJson } from './output/trace-json.ts';
+import { mapDiagnosisAdvice } from './pure/diagnose.ts';
 import { decideClusterVerdict, traceInCluster } from './pure/trace/cluster/cluster-trace.ts';
 import { type Probe, planProbes } from './pure/trace/probe/probe-plan.ts';
 import type { ProbeResult } from './pure/trace/probe/probe-result.ts';
@@ -100,8 +101,8 @@ async function traceThroughBigip(
   flags: TraceFlags,
   context: CommandContext,
 ): Promise<boolean> {
-  const { stdout, env } = context.runtime;
-  const diagnosis = await runDiagnosis(flags, context);
+  const { stdout, env, formatAdvice } = context.runtime;
+  const diagnosis = mapDiagnosisAdvice(await runDiagnosis(flags, context), formatAdvice);
   const plainTrace = traceApplication(diagnosis, target);
   const trace = flags.probe
     ? addProbeResults(plainTrace, await runProbes(planProbes(plainTrace), flags, context))
@@ -118,9 +119,10 @@ async function traceWithoutBigip(
   flags: TraceFlags,
   context: CommandContext,
 ): Promise<boolean> {
-  const { stdout, env } = context.runtime;
+  const { stdout, env, formatAdvice } = context.runtime;
   const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
-  const diagnosis = await diagnoseCisWithoutSite(flags, context, { readsPods: true });
+  const results = await diagnoseCisWithoutSite(flags, context, { readsPods: true });
+  const diagnosis = mapDiagnosisAdvice(results, formatAdvice);
   const plainTrace = traceInCluster(diagnosis, target);
   const probes = flags.probe
     ? await runProbes(plainTrace.plannedProbes, flags, context)

@@ -152,7 +152,7 @@ export const watchCommand = defineCommand({
       return { site, only, access, substituteContext, isSiteFileUnchanged, haveCredentialsChanged };
     };
 
-    const diagnoser = createDiagnoser(formatCommand, runtime.clock);
+    const diagnoser = createDiagnoser(runtime.formatAdvice, runtime.clock);
     const page = createWatchPage(runtime.clock);
     await runtime.serve((signal) =>
       watchSite(

@@ -1,9 +1,10 @@
+import type { Advice } from '../../core/model/advice.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 import type { Site } from '../../core/site/site.ts';
 import { listFormerPodNodes } from '../../core/traffic/applications.ts';
 import type { PoolMemory } from '../../core/traffic/pools/pool-memory.ts';
 import type { Clock } from '../../util/clock.ts';
-import { type Diagnosis, diagnose } from '../doctor/pure/diagnose.ts';
+import { type Diagnosis, diagnose, mapDiagnosisAdvice } from '../doctor/pure/diagnose.ts';
 import { arePoolsKnown } from '../doctor/pure/impact.ts';
 
 /** Runs the checks of `doctor` on the state that `watch` has read. The status page and the metrics for the alerts both show the result. */
@@ -14,8 +15,7 @@ export interface Diagnoser {
   remember(diagnosis: Diagnosis): void;
 }
 
-/** @param formatCommand expands arguments to a flannel-bigip command line for suggested fixes */
-export function createDiagnoser(formatCommand: (args: string) => string, clock: Clock) {
+export function createDiagnoser(formatAdvice: (advice: Advice) => string, clock: Clock) {
   const poolMemories = new Map<string, PoolMemory>();
   return {
     diagnose(site, observed, isWatchPaused = false) {
@@ -34,7 +34,7 @@ export function createDiagnoser(formatCommand: (args: string) => string, clock: 
       // The host checks are omitted, because `watch` does not read the host on which it runs.
       const providerNames = ['etcd', 'nodes', ...site.bigips.map(({ name }) => name)];
       const isSelected = (name: string) => providerNames.includes(name);
-      return diagnose(observations, formatCommand, { isSelected });
+      return mapDiagnosisAdvice(diagnose(observations, { isSelected }), formatAdvice);
     },
 
     remember({ trafficByBigip, applications, observed }) {

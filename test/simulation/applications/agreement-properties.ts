@@ -12,7 +12,6 @@ import { addRoutesToRows } from '../../../src/commands/list/pure/node-routes.ts'
 import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/commands/watch/page.ts';
 import type { Clock } from '../../../src/util/clock.ts';
-import { formatCommand } from './observe.ts';
 import { listOutcomes } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
 
@@ -52,7 +51,7 @@ export function checkTrace(world: World, diagnosis: Diagnosis): string[] {
 /** @param diagnosis the result of `doctor` without pings, which `watch` does not send */
 export function checkStatusPage({ site, observed }: Observations, diagnosis: Diagnosis): string[] {
   const page = createWatchPage(CLOCK);
-  const isInSync = page.update(createDiagnoser(formatCommand, CLOCK).diagnose(site, observed), []);
+  const isInSync = page.update(createDiagnoser(String, CLOCK).diagnose(site, observed), []);
   const html = page.render([], [], false);
   const text = html.replaceAll(/<[^>]*>/g, '').replaceAll(/&#(39|x27);|&apos;/g, "'");
 

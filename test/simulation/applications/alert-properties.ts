@@ -7,7 +7,7 @@ import { createWatchMetrics, renderMetrics } from '../../../src/commands/watch/s
 import { RiskMetrics } from '../../../src/commands/watch/status/risk-metrics.ts';
 import type { Alert } from '../../support/promtool.ts';
 import { CLOCK } from './agreement-properties.ts';
-import { formatCommand, observeWorld } from './observe.ts';
+import { observeWorld } from './observe.ts';
 import { type Outcome, sendClientRequests } from './oracle.ts';
 import {
   describe,
@@ -31,7 +31,7 @@ export function scrapeDryRun(world: World): Promise<string> {
   const { site, observed } = observeWorld(world);
   // `watch` reads neither a sample of the pods nor flannel's ConfigMap.
   const { flannelConfig: _, ...watchedState } = { ...observed, pods: null };
-  const diagnosis = createDiagnoser(formatCommand, CLOCK).diagnose(site, watchedState);
+  const diagnosis = createDiagnoser(String, CLOCK).diagnose(site, watchedState);
 
   const statuses = [...diagnosis.trafficByBigip].map(([name, traffic]) => {
     const applications = diagnosis.applications.get(name) ?? [];

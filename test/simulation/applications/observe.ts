@@ -2,14 +2,14 @@
 
 import { pingPodsFromBigips } from '../../../src/commands/doctor/probes/ping-pods.ts';
 import type { Observations } from '../../../src/commands/doctor/pure/check.ts';
-import { diagnoseDerivedSite } from '../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
-import { type Diagnosis, diagnose } from '../../../src/commands/doctor/pure/diagnose.ts';
+import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../src/core/model/state.ts';
 import type { Site } from '../../../src/core/site/site.ts';
 import type { ProviderSet } from '../../../src/engine/providers.ts';
 import type { BigipProvider } from '../../../src/providers/bigip/provider.ts';
+import { diagnose, diagnoseDerivedSite } from '../../support/diagnosis.ts';
 import { flannelNode } from '../../unit/commands/doctor/pure/node-cluster.ts';
 import { kubeNode, NOT_READ, read } from '../../unit/commands/doctor/pure/observations.ts';
 import {
@@ -25,8 +25,6 @@ import { getUnitAddresses, observeDevice } from './observe-device.ts';
 import { BIGIP_DENIAL } from './observe-pools.ts';
 import { readCounters, sendPing } from './requests.ts';
 import { type Unit, usesTunnel, type World } from './world.ts';
-
-export const formatCommand = (args: string) => `flannel-bigip ${args}`;
 
 /** Returns what `watch` and `list` can read. They send no pings, and read no counters. */
 export function observeWorld(world: World): Observations {
@@ -73,10 +71,10 @@ export async function probeWorld(
 }
 
 export function runDoctor({ setup }: World, observations: Observations): Diagnosis {
-  if (setup.hasSiteFile) return diagnose(observations, formatCommand);
+  if (setup.hasSiteFile) return diagnose(observations);
   const flags = '--bigip 10.1.1.245';
   const derivation = { bigipFlags: flags, initFlags: flags };
-  return diagnoseDerivedSite(observations, derivation, () => true, formatCommand);
+  return diagnoseDerivedSite(observations, derivation, () => true);
 }
 
 function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'readMemberStatistics'> {

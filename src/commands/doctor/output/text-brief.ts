@@ -3,7 +3,6 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Check } from '../pure/check.ts';
-import type { NextStep } from '../pure/derived/next-step.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import type { GroupedReport } from '../pure/report/cause-groups.ts';
 import { groupChecksForDisplay } from '../pure/report/sections.ts';
@@ -20,7 +19,7 @@ import {
 
 /** @param grouped replaces the results about single pools and resources, unless it is null */
 export function formatBriefChecks(
-  diagnosis: Diagnosis & NextStep,
+  diagnosis: Diagnosis,
   grouped: GroupedReport | null,
   style: Style,
 ): string {

@@ -2,7 +2,6 @@ import { escapeUnprintable, type Style } from '../../../io/output/terminal/style
 import { formatTable } from '../../../io/output/terminal/table.ts';
 import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
 import { pluralize } from '../../../util/wording.ts';
-import type { NextStep } from '../pure/derived/next-step.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { groupByCause } from '../pure/report/cause-groups.ts';
 import { buildPoolTable, POOL_TABLE_HEADER } from '../pure/report/pool-table.ts';
@@ -16,11 +15,7 @@ const MAX_POOL_ROWS = 30;
  * Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. In a terminal, the checks
  * are abridged unless `isVerbose` is set.
  */
-export function formatDoctorReport(
-  diagnosis: Diagnosis & NextStep,
-  style: Style,
-  isVerbose = false,
-): string {
+export function formatDoctorReport(diagnosis: Diagnosis, style: Style, isVerbose = false): string {
   const { checks, site, nextStep, verdict } = diagnosis;
   const isBrief = style.width !== null && !isVerbose;
   const { colour } = style;

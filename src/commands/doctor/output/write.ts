@@ -1,15 +1,17 @@
+import type { Advice } from '../../../core/model/advice.ts';
 import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
-import type { Diagnosis } from '../pure/diagnose.ts';
+import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 
 /** Writes the results of `doctor` to standard output. Only the module for the requested format is loaded. */
 export async function writeDiagnosis(
-  diagnosis: Diagnosis,
+  results: Diagnosis<Advice>,
   format: 'text' | 'json' | 'junit' | 'html',
-  { stdout, env }: Runtime,
+  { stdout, env, formatAdvice }: Runtime,
   isVerbose = false,
 ): Promise<void> {
+  const diagnosis = mapDiagnosisAdvice(results, formatAdvice);
   switch (format) {
     case 'json': {
       const { doctorReportToJson } = await import('./json.ts');

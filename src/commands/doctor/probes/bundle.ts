@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { type Advice, asCommandLine, citeCommand } from '../../../core/model/advice.ts';
 import { JS_RUNTIME_VERSION } from '../../../io/files/runtime.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import { formatJson } from '../../../io/output/formats/json-yaml.ts';
@@ -15,7 +16,7 @@ import { doctorReportToJson } from '../output/json.ts';
 import { formatDoctorReport } from '../output/text.ts';
 import { createBundleRecord } from '../pure/bundle/bundle.ts';
 import type { Derivation } from '../pure/derived/derivation.ts';
-import type { Diagnosis } from '../pure/diagnose.ts';
+import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 
 interface BundleOptions {
   readonly archive: string;
@@ -29,12 +30,13 @@ interface BundleOptions {
 export async function writeSupportBundle(
   options: BundleOptions,
   siteText: string,
-  diagnosis: Diagnosis,
+  diagnosis: Diagnosis<Advice>,
   runtime: Runtime,
 ): Promise<void> {
   const { archive } = options;
   const secrets = collectSecrets(options, runtime);
   const record = createBundleRecord(siteText, diagnosis, secrets, options.derivation);
+  const report = mapDiagnosisAdvice(diagnosis, runtime.formatAdvice);
   const versions = {
     'flannel-bigip': VERSION,
     runtime: JS_RUNTIME_VERSION,
@@ -42,15 +44,16 @@ export async function writeSupportBundle(
   };
   await writeBundleArchive(path.resolve(runtime.cwd, archive), record, {
     'site.yaml': record.site,
-    'doctor.txt': redactText(`${formatDoctorReport(diagnosis, detectStyle({}, {}))}\n`, secrets),
-    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(diagnosis), secrets), 2)}\n`,
+    'doctor.txt': redactText(`${formatDoctorReport(report, detectStyle({}, {}))}\n`, secrets),
+    'doctor.json': `${formatJson(redactSecrets(doctorReportToJson(report), secrets), 2)}\n`,
     'versions.json': `${formatJson(redactSecrets(versions, secrets), 2)}\n`,
   });
 
   const hint =
     'Passwords, tokens and keys were removed. Review the contents before you share the file.';
   writeWrapped(runtime.stdout, `Wrote ${archive}. ${hint}`, runtime.env);
-  const command = `flannel-bigip doctor ${formatShellOption('from', archive)}`;
+  // A bundle contains its site, so the command repeats none of this run's flags.
+  const command = String(asCommandLine(citeCommand('doctor', formatShellOption('from', archive))));
   printNextStep(runtime, 'table', command, 'show the results on any machine');
 }
 

@@ -59,7 +59,7 @@ export async function readCisResources(
 /** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none can be read. */
 export async function readNeededCisLogs(
   providers: ProviderSet,
-  diagnosis: Diagnosis,
+  diagnosis: Diagnosis<unknown>,
 ): Promise<CisLogs | null> {
   const kubernetes = getKubernetesProvider(providers.access);
   if (kubernetes === null) return null;

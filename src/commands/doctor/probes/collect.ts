@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
+import type { Advice } from '../../../core/model/advice.ts';
 import { usageError } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
@@ -64,8 +65,8 @@ export async function diagnoseLive(
   flags: DoctorFlags,
   context: ProbeContext,
   { limit: timeLimitMs = 0, ...pingOptions }: ProbeOptions = {},
-): Promise<Diagnosis> {
-  const { site, findings, derivation, runtime, formatCommand } = context;
+): Promise<Diagnosis<Advice>> {
+  const { site, findings, derivation, runtime } = context;
   const isSelected = context.selectChecks(flags.only);
   const isNodeAccordingToUser =
     flags.onNode ?? selectsHostChecks(flags.only?.split(',') ?? [], site);
@@ -113,10 +114,10 @@ export async function diagnoseLive(
   };
 
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
-  const runChecks = (observations: Observations): Diagnosis => {
-    if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected, formatCommand);
-    const diagnosis = diagnose(observations, formatCommand, { extent, isSelected });
-    const probeOffer = isHealthy(diagnosis.checks) ? offerProbe(diagnosis, formatCommand) : null;
+  const runChecks = (observations: Observations): Diagnosis<Advice> => {
+    if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected);
+    const diagnosis = diagnose(observations, { extent, isSelected });
+    const probeOffer = isHealthy(diagnosis.checks) ? offerProbe(diagnosis) : null;
     return probeOffer ? { ...diagnosis, nextStep: describePassedRun(probeOffer) } : diagnosis;
   };
   return withProviders(access, runtime, (providers) =>

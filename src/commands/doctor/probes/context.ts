@@ -17,8 +17,6 @@ export interface ProbeContext {
   readonly derivation?: Derivation;
   readonly findings: readonly FileFinding[];
   isWatchPaused(): boolean;
-  /** Formats a suggested command line, repeating this run's connection options. */
-  readonly formatCommand: (args: string) => string;
   /** Parses the value of `--only`. Throws a usage error for an unknown name. */
   selectChecks(only: string | undefined): ProviderFilter;
   /** Reads only the Kubernetes Nodes, to learn their pod subnets. */

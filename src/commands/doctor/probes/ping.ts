@@ -2,7 +2,7 @@ import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress, SentPing } from '../output/ping.ts';
 import { findCausesOfLoss } from '../pure/causes/ping-causes.ts';
 import { type Check, hasNoPacketLoss } from '../pure/check.ts';
-import type { Diagnosis } from '../pure/diagnose.ts';
+import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 import {
   createNoPingSentError,
   type PingDestination,
@@ -32,11 +32,11 @@ export async function pingDestinations(
   const only = selectors.join(',') || 'host';
 
   // A pod is also pinged from the BIG-IPs, which works from any host. The host checks therefore run only if this host turns out to be a node.
-  const diagnosis = await diagnoseLive(
-    { only, ...(includesPod ? { onNode: false } : {}) },
-    context,
-    { targets, count },
-  );
+  const results = await diagnoseLive({ only, ...(includesPod ? { onNode: false } : {}) }, context, {
+    targets,
+    count,
+  });
+  const diagnosis = mapDiagnosisAdvice(results, context.runtime.formatAdvice);
   const pinged = targets.map((target) => collectPingResults(target, diagnosis));
   if (pinged.every(({ pings }) => pings.length === 0)) {
     throw createNoPingSentError(diagnosis, targets);

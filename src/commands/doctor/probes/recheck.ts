@@ -1,3 +1,4 @@
+import type { Advice } from '../../../core/model/advice.ts';
 import type { ProviderSet } from '../../../engine/providers.ts';
 import { isHealthy, type Observations } from '../pure/check.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
@@ -7,7 +8,7 @@ const RECHECK_INTERVAL_MS = 1_000;
 
 interface DiagnosisSteps {
   observe(): Promise<Observations>;
-  runChecks(observations: Observations): Diagnosis;
+  runChecks(observations: Observations): Diagnosis<Advice>;
   readonly timeLimitMs: number;
   readonly mayReadCisLogs: boolean;
 }
@@ -16,7 +17,7 @@ interface DiagnosisSteps {
 export async function diagnoseUntilHealthy(
   providers: ProviderSet,
   { observe, runChecks, timeLimitMs, mayReadCisLogs }: DiagnosisSteps,
-): Promise<Diagnosis> {
+): Promise<Diagnosis<Advice>> {
   const { clock } = providers.runtime;
   const deadline = clock.monotonicMs() + timeLimitMs;
   for (;;) {

@@ -1,6 +1,7 @@
 // The one place where findings become results. It derives the status and the root cause of each, which applications are affected, and the
 // verdict.
 
+import type { Advice } from '../../../core/model/advice.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import type { BigIp } from '../../../core/site/site.ts';
 import { type Application, addObstructions } from '../../../core/traffic/applications.ts';
@@ -25,9 +26,9 @@ import {
 } from './impact.ts';
 import { reachVerdict, type Verdict } from './verdict/verdict.ts';
 
-export interface Assessment {
+export interface Assessment<Text = Advice> {
   /** The selected results, in report order. */
-  readonly checks: readonly Check[];
+  readonly checks: readonly Check<Text>[];
   /** The pools of this cluster on each BIG-IP that was read, by BIG-IP name. */
   readonly applications: ReadonlyMap<string, readonly Application[]>;
   readonly verdict: Verdict;
@@ -220,7 +221,7 @@ function toCheck(
   { finding, cause }: Explained,
   effect: Effect | undefined,
   input: AssessmentInput,
-): Check {
+): Check<Advice> {
   const { id, kind, subjects, message, rule, expected, found, remediation, advice } = finding;
   if (kind === 'not-applicable')
     return { id, status: 'skip', subjects, message, isNotApplicable: true };
@@ -264,9 +265,9 @@ function toCheck(
 }
 
 /** Sorts results by check, and then with the most severe status first. A check without a result does not apply to the site. */
-function sortForReport(results: readonly Check[]): Check[] {
+function sortForReport(results: readonly Check<Advice>[]): Check<Advice>[] {
   const resultsById = groupBy(results, ({ id }) => id);
-  return CHECKS.flatMap(({ id }): Check[] => {
+  return CHECKS.flatMap(({ id }): Check<Advice>[] => {
     const checkResults = resultsById
       .get(id)
       ?.toSorted((a, b) => STATUS_ORDER[a.status] - STATUS_ORDER[b.status]);

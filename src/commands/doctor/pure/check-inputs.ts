@@ -76,11 +76,11 @@ function requireRead<Value>(
 
   const prefix = subjects.map((subject) => `${subject}: `).join('');
   if (result.state === 'failed') {
-    const { message, fix } = result.why;
+    const { message, advice } = result.why;
     const problem = {
       message: `${prefix}${message}`,
       subjects,
-      advice: fix,
+      advice,
       impact: BREAKS_CHECKS,
     };
     return {

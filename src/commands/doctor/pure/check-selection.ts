@@ -36,11 +36,11 @@ function findCheckProvider(id: CheckId): string | undefined {
 }
 
 /** Returns the checks that `--only` selects, and the failed checks that caused any of them to be skipped. */
-export function filterSelectedChecks(
-  checks: readonly Check[],
+export function filterSelectedChecks<Text>(
+  checks: readonly Check<Text>[],
   isSelected: ProviderFilter,
-): Check[] {
-  const isCheckSelected = ({ id, subjects }: Check) =>
+): Check<Text>[] {
+  const isCheckSelected = ({ id, subjects }: Check<Text>) =>
     isSelected(id) || [findCheckProvider(id) ?? subjects].flat().some(isSelected);
 
   // The check named in `because` may itself have been skipped because of a third check, so follow the chain to its end.

@@ -1,4 +1,5 @@
 import type { KnownCis } from '../../../core/cis/known-deployments.ts';
+import type { AdvisedCommand } from '../../../core/model/advice.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import type { PingResult } from '../../../core/model/host.ts';
@@ -68,18 +69,18 @@ export type SkippedOutcome = 'fail' | 'warn' | 'inconclusive';
  */
 export type Effect = 'lost' | 'broken' | 'later';
 
-/** One result of a `doctor` check. A check can have several results, such as one for each BIG-IP. */
-export interface Check<Command = string> {
+/** One result of a `doctor` check, which can have several, such as one for each BIG-IP. `Text` is `Advice` until the result is printed. */
+export interface Check<Text = string> {
   readonly id: CheckId;
   readonly status: CheckStatus;
-  readonly message: string;
+  readonly message: Text;
   /** Names the affected BIG-IPs, Nodes or leases. It is empty if the result applies to the whole site. */
   readonly subjects: readonly string[];
   readonly expected?: string | undefined;
   readonly found?: string | undefined;
-  readonly remediation?: Remediation<Command> | undefined;
+  readonly remediation?: Remediation<Text> | undefined;
   /** Gives background or further steps, in addition to the remediation. */
-  readonly advice?: string | undefined;
+  readonly advice?: Text | undefined;
   /** Identifies the violated rule in `docs/rules.md`, if there is one. */
   readonly rule?: RuleId | undefined;
   /** Identifies the failed check that caused this check to be skipped. */
@@ -110,7 +111,7 @@ export interface FlanneldAction {
   readonly where?: string;
 }
 
-export type FixCommand = string | FlanneldAction;
+export type FixCommand = string | AdvisedCommand | FlanneldAction;
 
 /** Commands that the user can paste unchanged to fix the cause of a failed check. */
 export interface Remediation<Command = FixCommand> {
@@ -124,7 +125,7 @@ export interface Remediation<Command = FixCommand> {
 }
 
 /** Returns whether a check applies to the site. For example, tunnel checks do not apply to a site with only static routes. */
-export function isCheckApplicable({ isNotApplicable }: Check): boolean {
+export function isCheckApplicable({ isNotApplicable }: Check<unknown>): boolean {
   return !isNotApplicable;
 }
 
@@ -133,17 +134,17 @@ export function listSectionCheckIds(section: CheckSection): CheckId[] {
 }
 
 /** Returns whether a check was skipped for a reason other than the failure of another check. */
-export function isSkippedWithoutCause({ status, because }: Check): boolean {
+export function isSkippedWithoutCause({ status, because }: Check<unknown>): boolean {
   return status === 'skip' && !because;
 }
 
 /** Returns whether a check failed because etcd, Kubernetes or a BIG-IP could not be read. */
-export function isReadFailure({ id, status }: Check): boolean {
+export function isReadFailure({ id, status }: Check<unknown>): boolean {
   return status === 'fail' && id.endsWith('-reachable');
 }
 
 /** Warnings and skipped checks do not make the result unhealthy. */
-export function isHealthy(checks: readonly Check[]): boolean {
+export function isHealthy(checks: readonly Check<unknown>[]): boolean {
   return checks.every(({ status }) => status !== 'fail');
 }
 

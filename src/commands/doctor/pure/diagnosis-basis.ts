@@ -4,7 +4,7 @@ import type { Lease } from '../../../core/flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import { resolveSite } from '../../../core/leases/resolve-site.ts';
 import type { Plan } from '../../../core/model/change.ts';
-import { type Finding, renderPlanAdvice } from '../../../core/model/finding.ts';
+import type { Finding } from '../../../core/model/finding.ts';
 import { getKnownNodes } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { type HostNode, identifyHostNode } from '../../../core/plan/host/host-node.ts';
@@ -16,7 +16,6 @@ import { getLeasesForReachability } from '../../../core/plan/nodes/node-reservat
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import type { Observations } from './check.ts';
-import type { Report } from './findings.ts';
 import { markHiddenPools } from './restricted-access.ts';
 import { evaluateSite, type SiteModel } from './site-model.ts';
 import { modelSiteTraffic } from './site-traffic.ts';
@@ -52,15 +51,11 @@ export interface DiagnosisBasis extends Observations, SiteModel {
   readonly localNode: HostNode | null;
 }
 
-export function prepareDiagnosis(
-  input: Observations,
-  extent: Extent,
-  formatCommand: Report['formatCommand'],
-): DiagnosisBasis {
+export function prepareDiagnosis(input: Observations, extent: Extent): DiagnosisBasis {
   const defaults = { extent, comparison: null, leases: null, localNode: null };
   switch (extent.kind) {
     case 'site':
-      return { ...defaults, ...prepareSite(input, formatCommand) };
+      return { ...defaults, ...prepareSite(input) };
     case 'pools':
       return { ...defaults, ...preparePools(input) };
     case 'host':
@@ -70,10 +65,7 @@ export function prepareDiagnosis(
   }
 }
 
-function prepareSite(
-  input: Observations,
-  formatCommand: Report['formatCommand'],
-): Omit<DiagnosisBasis, 'extent'> {
+function prepareSite(input: Observations): Omit<DiagnosisBasis, 'extent'> {
   const resolved = resolveObservations(input);
   const observations = input.isSiteDerived
     ? { ...resolved, site: ignoreNodesLeftOutByCis(resolved) }
@@ -82,7 +74,7 @@ function prepareSite(
 
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, countsReachableNodes: false };
   const sitePlan = planApply(site, observed, () => true, planOptions);
-  const plan = renderPlanAdvice(addIgnoreNodesAdvice(sitePlan, observations), formatCommand);
+  const plan = addIgnoreNodesAdvice(sitePlan, observations);
 
   const observedLeases = getLeasesForReachability(observed, site);
   const etcdUnusedError = findEtcdUnusedError(observedLeases, observations);

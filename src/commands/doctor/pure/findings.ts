@@ -1,9 +1,10 @@
 // A check reports findings, and never reads those of another check. A problem says what it breaks, and which failures would explain it.
 // `assess.ts` then derives every status and root cause, and the verdict.
 
+import type { Advice } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { MemberKey } from '../../../core/model/state.ts';
-import type { Check, CheckId, FixCommand } from './check.ts';
+import type { Check, CheckId, Remediation } from './check.ts';
 
 /** One thing that a problem breaks. Nodes are named by their leases, and absent `nodes` stand for every node. */
 export type Breakage =
@@ -71,10 +72,9 @@ export function packetLossOn(
 
 /** What a check says about a finding. */
 export interface CheckDetails
-  extends Pick<
-    Check<FixCommand>,
-    'message' | 'expected' | 'found' | 'remediation' | 'advice' | 'rule' | 'pools' | 'requiresRoot'
-  > {
+  extends Pick<Check, 'message' | 'expected' | 'found' | 'rule' | 'pools' | 'requiresRoot'> {
+  readonly remediation?: Remediation | undefined;
+  readonly advice?: Advice | undefined;
   readonly subjects?: readonly string[];
   /** If one of these causes applies, the finding is shown as its symptom. */
   readonly causedBy?: readonly Cause[];
@@ -86,6 +86,9 @@ export interface CheckDetails
   readonly isDefault?: true;
 }
 
+/** The reason for a skip may say which command covers the gap. */
+type SkipDetails = Omit<CheckDetails, 'message'> & { readonly message: Advice };
+
 export interface ProblemDetails extends CheckDetails {
   readonly impact: Impact;
   /** Identifies the error of the planner or of site validation that the problem reports. Several checks may report one error. */
@@ -94,7 +97,7 @@ export interface ProblemDetails extends CheckDetails {
 
 export type CheckFinding = { readonly id: CheckId; readonly subjects: readonly string[] } & (
   | (ProblemDetails & { readonly kind: 'problem' })
-  | (CheckDetails & { readonly kind: 'pass' | 'skip' | 'inconclusive' | 'not-applicable' })
+  | (SkipDetails & { readonly kind: 'pass' | 'skip' | 'inconclusive' | 'not-applicable' })
 );
 
 export type Problem = CheckFinding & { readonly kind: 'problem' };
@@ -109,11 +112,7 @@ export function describeUnknownLeases(...subjects: readonly string[]): CheckDeta
 export class Report {
   readonly #add: (finding: CheckFinding) => void;
 
-  /** @param formatCommand expands arguments such as `apply --rewrite` to a flannel-bigip command line for the same site and etcd */
-  constructor(
-    readonly formatCommand: (args: string) => string,
-    add: (finding: CheckFinding) => void,
-  ) {
+  constructor(add: (finding: CheckFinding) => void) {
     this.#add = add;
   }
 
@@ -132,7 +131,7 @@ export class Report {
     { rule, severity, message, fix, object, about }: Finding,
     { impact, ...overrides }: Partial<CheckDetails> & Pick<ProblemDetails, 'impact'>,
   ): void {
-    const details = { rule, message, advice: fix?.toString(), ...overrides };
+    const details = { rule, message, advice: fix, ...overrides };
     if (severity !== 'error') this.warn(id, details);
     else
       this.problem(id, {
@@ -159,7 +158,7 @@ export class Report {
   }
 
   /** Reports that one or more checks did not run, or did not cover something. */
-  skip(ids: CheckId | readonly CheckId[], details: string | CheckDetails): void {
+  skip(ids: CheckId | readonly CheckId[], details: string | SkipDetails): void {
     const fields = typeof details === 'string' ? { message: details } : details;
     for (const id of [ids].flat()) this.#add({ subjects: [], ...fields, id, kind: 'skip' });
   }

@@ -5,7 +5,7 @@ import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/sit
 import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
-import type { Diagnosis } from './diagnose.ts';
+import type { Observations } from './check.ts';
 
 /** A BIG-IP or a pod that `doctor ping` sends packets to. */
 export interface PingDestination {
@@ -69,7 +69,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
 export function createNoPingSentError(
-  { site, isSiteDerived, observed: { host }, pings }: Diagnosis,
+  { site, isSiteDerived, observed: { host }, pings }: Observations,
   destinations: readonly PingDestination[],
 ): CliError {
   if (host.state === 'failed') return host.why;

@@ -1,12 +1,12 @@
+import { type Advice, advise } from '../../../core/model/advice.ts';
 import type { Diagnosis } from './diagnose.ts';
-import type { Report } from './findings.ts';
 import { suggestRealRequests } from './fixes/probe-command.ts';
 
 /** Says that passed checks prove no client request, and offers to send some. Returns null if no application could get one. */
-export function offerProbe(
-  { trafficByBigip, applications }: Pick<Diagnosis, 'trafficByBigip' | 'applications'>,
-  formatCommand: Report['formatCommand'],
-): string | null {
+export function offerProbe({
+  trafficByBigip,
+  applications,
+}: Pick<Diagnosis, 'trafficByBigip' | 'applications'>): Advice | null {
   const traffic = [...trafficByBigip.values()].find(({ isActive }) => isActive);
   const exposed = (applications.get(traffic?.bigip.name ?? '') ?? []).filter(
     ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
@@ -14,9 +14,9 @@ export function offerProbe(
   const serving = exposed.filter(({ servingCount }) => servingCount > 0);
   const example = serving.find(({ problem }) => problem !== null) ?? serving[0];
   if (traffic === undefined || example === undefined) return null;
-  return `doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic, formatCommand)}`;
+  return advise`doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic)}`;
 }
 
-export function describePassedRun(probeOffer: string | null): string {
-  return `No check failed, but ${probeOffer ?? 'doctor sent no client request.'}`;
+export function describePassedRun(probeOffer: Advice | null): Advice {
+  return advise`No check failed, but ${probeOffer ?? 'doctor sent no client request.'}`;
 }

@@ -2,6 +2,7 @@ import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../../core/leases/from-nodes.ts';
 import { listNodeIps } from '../../../core/leases/node-addresses.ts';
+import { advise } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
@@ -123,7 +124,7 @@ export function reportAddressMismatch(
     : `No flannel lease matches the Node IP of ${truncatedList(names)}. The leases without a Node have these IPs: ${truncatedList(addresses)}.`;
   const advice = isLeaseShared
     ? "Start flanneld with --iface set to the interface that has the Node's IP. On Vagrant, the first interface has the same IP on every machine."
-    : `${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.`;
+    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.`;
   const details = { rule: 'node-without-lease', message, subjects: names, advice } as const;
   if (needsAnnotations || isLeaseShared) {
     const leaseNames = leasesInOtherNetwork.map(({ name }) => name);
@@ -167,7 +168,7 @@ export function reportChangedNodeAddresses(
       report.warn('nodes-lease', {
         message: `${difference} The node probably has both IPs, because monitors show that its pods are reachable.`,
         subjects: [name],
-        advice: `If the node has both IPs, add the one that flannel uses to the site file. ${siteEdit} Otherwise, restart flanneld on ${name}.`,
+        advice: advise`If the node has both IPs, add the one that flannel uses to the site file. ${siteEdit} Otherwise, restart flanneld on ${name}.`,
       });
       continue;
     }
@@ -180,7 +181,7 @@ export function reportChangedNodeAddresses(
         ...createFlanneldRestartFix([], { on: name }),
         interrupts: `With flannel v0.18 and later, ${name} may get a new subnet. Its pods must then be recreated.`,
       },
-      advice: `If the node has both IPs, update the site file instead of restarting flanneld. ${siteEdit}`,
+      advice: advise`If the node has both IPs, update the site file instead of restarting flanneld. ${siteEdit}`,
     });
   }
 }

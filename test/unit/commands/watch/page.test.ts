@@ -55,6 +55,21 @@ it('recommends apply for a missing route, but not during a pause', () => {
     return checks.flatMap(({ remediation }) => remediation?.commands ?? []);
   };
 
-  expect(listFixCommands(false)).toContain('apply');
+  expect(listFixCommands(false)).toContain('flannel-bigip apply');
   expect(listFixCommands(true)).toEqual([]);
+});
+
+it('advises apply for a stale route, but not during a pause', () => {
+  const { site, observed } = observeCluster({
+    nodes: [flannelNode(11)],
+    device: { routes: [routeTo(11), routeTo(12)] },
+  });
+  const describeRoutes = (isPaused: boolean) => {
+    const { checks } = createDiagnoser(String, systemClock).diagnose(site, observed, isPaused);
+    return JSON.stringify(checks.filter(({ id }) => id === 'bigip-routes'));
+  };
+
+  expect(describeRoutes(false)).toContain('run `flannel-bigip apply` to delete the routes');
+  expect(describeRoutes(true)).not.toContain('flannel-bigip apply');
+  expect(describeRoutes(true)).toContain('`watch` is paused');
 });

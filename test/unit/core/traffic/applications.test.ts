@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { isHealthy } from '../../../../src/commands/doctor/pure/check.ts';
-import { diagnose } from '../../../../src/commands/doctor/pure/diagnose.ts';
 import { selectInitialPings } from '../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../../src/commands/doctor/pure/paths/probe-targets.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
@@ -8,6 +7,7 @@ import type { PoolMember } from '../../../../src/core/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../src/core/model/pod.ts';
 import type { KubeService } from '../../../../src/core/model/service.ts';
 import type { BigipPingResults, ObservedState } from '../../../../src/core/model/state.ts';
+import { diagnose } from '../../../support/diagnosis.ts';
 import { buildClusterSite, flannelNode } from '../../commands/doctor/pure/node-cluster.ts';
 import { read } from '../../commands/doctor/pure/observations.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
@@ -105,7 +105,7 @@ function diagnoseShop({ device, members, standby, answers = {}, ...cluster }: Ch
     cisVersion: CIS.version,
     cisCalls: [CIS],
   };
-  return diagnose(observations, (args) => `flannel-bigip ${args}`);
+  return diagnose(observations);
 }
 
 /** Sums up the verdict, and the state of one pool on the first unit. */

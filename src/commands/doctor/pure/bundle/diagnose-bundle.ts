@@ -1,3 +1,4 @@
+import type { Advice } from '../../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../../core/model/errors.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Observations } from '../check.ts';
@@ -8,7 +9,6 @@ import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
 /**
  * Runs the checks of `doctor` on the observations in a support bundle.
  *
- * @param formatCommand expands arguments to a flannel-bigip command line for suggested fixes
  * @throws CliError with exit status 3 if the record is corrupt
  */
 export function diagnoseSupportBundle(
@@ -16,8 +16,7 @@ export function diagnoseSupportBundle(
   record: SupportBundleRecord,
   { site, findings, ignoredNames }: Pick<Observations, 'site' | 'findings' | 'ignoredNames'>,
   isSelected: ProviderFilter,
-  formatCommand: (args: string) => string,
-): Diagnosis {
+): Diagnosis<Advice> {
   const { takenAt, cisVersion, cisCalls, cisResources, derivation } = record;
   try {
     const pings = new Map(record.pings);
@@ -34,8 +33,8 @@ export function diagnoseSupportBundle(
       ignoredNames,
     };
     return derivation
-      ? diagnoseDerivedSite(observations, derivation, isSelected, formatCommand)
-      : diagnose(observations, formatCommand, { isSelected });
+      ? diagnoseDerivedSite(observations, derivation, isSelected)
+      : diagnose(observations, { isSelected });
   } catch (cause) {
     throw new CliError(`${archivePath} is not a valid support bundle: the content is corrupt.`, {
       exit: EXIT.invalid,

@@ -6,6 +6,13 @@ import { effectiveVxlanPort } from '../../../../core/flannel/compare-config.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { isBigipLease } from '../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../../../core/model/advice.ts';
 import { formatFlannelDeviceName } from '../../../../core/plan/host/pinned-device.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import { isDefaultEntry } from '../../../../core/traffic/routing/forwarding-table.ts';
@@ -115,7 +122,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
 ];
 
 /** Lists the causes that fit, with the affected Services and a command that tests one of the pods. */
-export function adviseOnSilence(silence: Silence, formatCommand: (args: string) => string): string {
+export function adviseOnSilence(silence: Silence): Advice {
   const { services, exampleIP, doNeighboursRespond } = silence;
   const causes = listLikelyCauses(silence);
   const introduction = [
@@ -124,29 +131,28 @@ export function adviseOnSilence(silence: Silence, formatCommand: (args: string) 
     ...(silence.doPodsAnswerPings ? ['The pods reply to pings.'] : []),
     'Check these possible causes in order:',
   ];
-  return [
+  const ping = exampleIP && citeCommand('doctor ping', quoteShellWord(exampleIP));
+  const paragraphs = [
     introduction.join(' '),
     ...causes.map(({ title, hint }, index) => `${index + 1}. ${title}. ${hint(silence)}`),
-    ...(exampleIP
-      ? [
-          'To test one of the pods, run:',
-          `  ${formatCommand(`doctor ping ${quoteShellWord(exampleIP)}`)}`,
-        ]
-      : []),
-    ...describeHarmlessReading(silence, formatCommand),
-  ].join('\n');
+    ...(ping ? [advise`To test one of the pods, run:${onOwnLine(ping)}`] : []),
+    ...describeHarmlessReading(silence),
+  ];
+  return joinAdvice(paragraphs, '\n');
 }
 
 /** A working application can fail monitors or ignore pings on purpose. */
-function describeHarmlessReading(
-  { traffic, servingPool, areMonitorsDown, doPodsAnswerPings }: Silence,
-  formatCommand: (args: string) => string,
-): string[] {
+function describeHarmlessReading({
+  traffic,
+  servingPool,
+  areMonitorsDown,
+  doPodsAnswerPings,
+}: Silence): Advice[] {
   if (servingPool === undefined || (areMonitorsDown && !doPodsAnswerPings)) return [];
   const reading = areMonitorsDown
     ? 'The monitor may also accept only some pods on purpose, such as the leader of a database.'
     : 'The pods may also serve their clients, and only ignore pings.';
-  return [`${reading} To find out, ${suggestRealRequests(servingPool, traffic, formatCommand)}`];
+  return [advise`${reading} To find out, ${suggestRealRequests(servingPool, traffic)}`];
 }
 
 /** If the pods reply to pings while other pods pass their monitors, the application is more likely at fault than the path. */

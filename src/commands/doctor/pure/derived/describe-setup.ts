@@ -2,6 +2,7 @@
 // to do, or else with the default. The defaults are not validated, so that `doctor` can report an invalid setup.
 
 import type { NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import { advise, citeCommand } from '../../../../core/model/advice.ts';
 import { type DeviceState, listCisArpEntries } from '../../../../core/model/bigip/device-state.ts';
 import { CliError, EXIT } from '../../../../core/model/errors.ts';
 import { findRouteSite } from '../../../../core/traffic/site-objects.ts';
@@ -67,7 +68,7 @@ export function deriveSiteFromLiveState(
   const config = parseDraftNetworkConfig(networkDraft);
   if (config === null) {
     throw new CliError('Cannot determine the cluster CIDR, because no node has a pod subnet.', {
-      fix: 'Run `flannel-bigip init --network CIDR` to create a site file, and then run `doctor` without --bigip.',
+      fix: advise`Run ${citeCommand('init', '--network', 'CIDR')} to create a site file, and then run \`doctor\` without --bigip.`,
     });
   }
 

@@ -3,6 +3,7 @@
 
 import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { collectCisPartitions } from '../../../../core/cis/partitions.ts';
+import { type Advice, advise } from '../../../../core/model/advice.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import type { Member, Pool } from '../../../../core/traffic/pools/pools.ts';
@@ -50,8 +51,10 @@ export function guardCisStart(advice: string, contestedPartition: string | null)
     : describeContestedPartition(contestedPartition);
 }
 
-export function guardCisStartOnSite(advice: string, context: Units): string {
-  return guardCisStart(advice, findContestedPartitionOnSite(context));
+export function guardCisStartOnSite(advice: Advice, context: Units): Advice {
+  const partition = findContestedPartitionOnSite(context);
+  if (partition !== null) return describeContestedPartition(partition);
+  return advise`${advice}\n${CIS_START_WARNING}`;
 }
 
 export function describeContestedPartition(partition: string): string {

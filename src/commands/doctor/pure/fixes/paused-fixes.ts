@@ -1,30 +1,19 @@
 // Users pause `watch` to roll a change back. The live state then differs from the site file on purpose, and `apply` would repeat the change.
 
-import type { FixCommand } from '../check.ts';
-import type { CheckFinding, Report } from '../findings.ts';
+import { type Advice, listCommands } from '../../../../core/model/advice.ts';
+import type { Check } from '../check.ts';
 
 const PAUSE_ADVICE =
   '`watch` is paused, for example for a rollback, which `apply` would undo. Make sure that the site file is correct, end the pause, and then run doctor again.';
 
-/** Recognizes the fixes that run `apply`, provided that their commands come from `formatCommand` of this object. */
-export class ApplyFixes {
-  readonly #applyCommands = new Set<FixCommand>();
+/** Replaces a result's advice if the result recommends `apply`. A remediation remains only if it does not run `apply`. */
+export function withholdApply(check: Check<Advice>): Check<Advice> {
+  const { remediation, advice = '' } = check;
+  if (remediation?.commands.some(runsApply))
+    return { ...check, remediation: undefined, advice: PAUSE_ADVICE };
+  return runsApply(advice) ? { ...check, advice: PAUSE_ADVICE } : check;
+}
 
-  constructor(private readonly formatAnyCommand: Report['formatCommand']) {}
-
-  readonly formatCommand = (args: string): string => {
-    const command = this.formatAnyCommand(args);
-    const [subcommand] = args.split(' ');
-    if (subcommand === 'apply') this.#applyCommands.add(command);
-    return command;
-  };
-
-  replaceWithPauseAdvice(findings: readonly CheckFinding[]): readonly CheckFinding[] {
-    return findings.map((finding) => {
-      if (finding.kind !== 'problem') return finding;
-      const { commands = [] } = finding.remediation ?? {};
-      const runsApply = commands.some((command) => this.#applyCommands.has(command));
-      return runsApply ? { ...finding, remediation: undefined, advice: PAUSE_ADVICE } : finding;
-    });
-  }
+function runsApply(advice: Advice): boolean {
+  return listCommands(advice).some(({ name }) => name === 'apply');
 }

@@ -1,24 +1,20 @@
+import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import { parseDestination } from '../../../../core/traffic/requests/destination.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { formatUrlHost } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
-import type { Report } from '../findings.ts';
 
 const SCHEME_BY_PORT: Readonly<Record<string, string>> = { 80: 'http', 443: 'https' };
 
 /** Says how to send real requests to a pool, as the end of a sentence. The command is on an indented line of its own. */
-export function suggestRealRequests(
-  pool: Pool,
-  { publications }: Traffic,
-  formatCommand: Report['formatCommand'],
-): string {
-  const formatProbe = (target: string) =>
-    `\n  ${formatCommand(`doctor trace ${quoteShellWord(target)} --probe`)}`;
+export function suggestRealRequests(pool: Pool, { publications }: Traffic): Advice {
+  const citeProbe = (target: string) =>
+    onOwnLine(citeCommand('doctor trace', quoteShellWord(target), '--probe'));
   const isDeclaredAsHttp = publications.some(
     ({ pools, publication }) => publication.scheme !== null && pools.includes(pool.path),
   );
-  if (isDeclaredAsHttp) return `send real requests:${formatProbe(pool.path)}`;
+  if (isDeclaredAsHttp) return advise`send real requests:${citeProbe(pool.path)}`;
 
   // Otherwise, only a URL makes `--probe` send requests instead of just connecting.
   const destinations = pool.virtualServers
@@ -26,12 +22,12 @@ export function suggestRealRequests(
     .flatMap(({ destination = '' }) => parseDestination(destination) ?? []);
   for (const { ip, port = '' } of destinations) {
     const scheme = SCHEME_BY_PORT[port];
-    if (scheme) return `send real requests:${formatProbe(`${scheme}://${formatUrlHost(ip)}/`)}`;
+    if (scheme) return advise`send real requests:${citeProbe(`${scheme}://${formatUrlHost(ip)}/`)}`;
   }
 
   const advice = "send requests with the application's own client.";
   const destination = destinations.find(({ port }) => Number(port) > 0);
   if (destination === undefined) return advice;
   const url = `http://${formatUrlHost(destination.ip)}:${destination.port}/`;
-  return `${advice} If it speaks HTTP, run:${formatProbe(url)}`;
+  return advise`${advice} If it speaks HTTP, run:${citeProbe(url)}`;
 }

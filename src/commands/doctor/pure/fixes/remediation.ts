@@ -3,6 +3,7 @@ import {
   type FlanneldRestartScope,
   RESTART_SCOPE_TEXT,
 } from '../../../../core/flannel/unreadable-entry.ts';
+import { asSiteEdit, citeCommand, joinAdvice } from '../../../../core/model/advice.ts';
 import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
@@ -11,7 +12,7 @@ import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { FixCommand, FlanneldAction, Remediation } from '../check.ts';
-import type { CheckDetails, Report } from '../findings.ts';
+import type { CheckDetails } from '../findings.ts';
 
 export function createNonDisruptiveFix(...commands: readonly FixCommand[]): Remediation {
   return { commands, interrupts: 'nothing' };
@@ -29,27 +30,31 @@ export function createFlanneldStartupFix(...commands: readonly FixCommand[]): Re
  * Suggests `apply` as the fix for a failed check, with the plan's risks as its impact, and the edits of the site file that avoid them.
  * If an error blocks the plan, it returns advice about that error instead.
  *
- * @param args the subcommand and flags that produce the plan
+ * @param flags the flags with which `apply` produces the plan
  */
 export function suggestApply(
   { findings, risks }: Plan,
-  report: Report,
-  args = 'apply',
+  ...flags: readonly string[]
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
   const siteEdits = listSiteEdits(risks);
   const blockingError = findings.find(isBlocking);
   if (blockingError) {
     const { message, fix } = blockingError;
     const explanation = `Resolve the following error first, because it blocks \`apply\`. ${escapeUnprintable(message)}`;
-    return { advice: [explanation, ...(fix ? [fix] : []), ...siteEdits].join('\n') };
+    // Without a site file, the user cannot go on to `apply`.
+    return {
+      advice: asSiteEdit(joinAdvice([explanation, ...(fix ? [fix] : []), ...siteEdits], '\n')),
+    };
   }
 
   const interrupts =
     risks.length === 0
       ? 'nothing'
       : `This is a disruptive change, so \`apply\` asks for confirmation. ${listRiskMessages(risks).join(' ')}`;
-  const remediation = { commands: [report.formatCommand(args)], interrupts };
-  return siteEdits.length === 0 ? { remediation } : { remediation, advice: siteEdits.join('\n') };
+  const remediation = { commands: [citeCommand('apply', ...flags)], interrupts };
+  return siteEdits.length === 0
+    ? { remediation }
+    : { remediation, advice: joinAdvice(siteEdits, '\n') };
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

@@ -1,5 +1,7 @@
 /** Turns the steps of a fix into commands that suit the way in which flanneld runs on this host. */
+
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
+import { type Advice, asCommandLine } from '../../../../core/model/advice.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
@@ -8,13 +10,12 @@ import type { Check, CheckId, FlanneldAction, Observations, Remediation } from '
 export type FixRenderer = (
   id: CheckId,
   remediation: Remediation,
-  advice: string | undefined,
-) => Pick<Check, 'remediation' | 'advice'>;
+  advice: Advice | undefined,
+) => Pick<Check<Advice>, 'remediation' | 'advice'>;
 
 export function createFixRenderer(
   localNode: HostNode | null,
   { site, observed }: Observations,
-  adaptCommands = (commands: readonly string[]) => commands,
 ): FixRenderer {
   const nodeName = storesSubnetsInKubernetes(site) ? localNode?.lease?.name : undefined;
   const render =
@@ -25,10 +26,11 @@ export function createFixRenderer(
     if (nodeName !== undefined && id.startsWith('linux-') && remediation.isFixedByFlanneldRestart)
       return { remediation: suggestFlannelRestart(nodeName, observed) };
 
-    const commands = remediation.commands.flatMap((command) =>
-      typeof command === 'string' ? command : render(command),
-    );
-    return { remediation: { ...remediation, commands: adaptCommands(commands) }, advice };
+    const commands = remediation.commands.flatMap((command): Advice | readonly Advice[] => {
+      if (typeof command === 'string') return command;
+      return 'verb' in command ? render(command) : asCommandLine(command);
+    });
+    return { remediation: { ...remediation, commands }, advice };
   };
 }
 

@@ -6,6 +6,7 @@
 import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
 import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
+import { type Advice, advise, citeCommand, joinAdvice } from '../../../../core/model/advice.ts';
 import {
   appendRouteDomain,
   stripRouteDomainAndMask,
@@ -46,12 +47,10 @@ export function suggestOwnerFix(
   context: CheckContext,
 ): Fix {
   const fixByOwner: Record<OtherOwner, () => Fix> = {
-    cis: () => ({
-      advice: [
-        ...explainWrongCisSubnets(missingPaths, traffic, context.site),
-        adviseOnCisRoutes(context),
-      ].join('\n'),
-    }),
+    cis: () => {
+      const wrongSubnets = explainWrongCisSubnets(missingPaths, traffic, context.site);
+      return { advice: joinAdvice([...wrongSubnets, adviseOnCisRoutes(context)], '\n') };
+    },
     'dynamic-routing': () => ({ advice: adviseOnDynamicRouting(bigip) }),
     manual: () => suggestManualRoutes(bigip, missingPaths, traffic, context.site),
     unknown: () => ({
@@ -60,17 +59,17 @@ export function suggestOwnerFix(
     }),
   };
   const { remediation, advice } = fixByOwner[owner]();
-  const takeover = `Alternatively, ${describeRouteTakeover(owner, context)}`;
-  return { remediation, advice: advice ? `${advice}\n${takeover}` : takeover };
+  const takeover = advise`Alternatively, ${describeRouteTakeover(owner, context)}`;
+  return { remediation, advice: advice ? advise`${advice}\n${takeover}` : takeover };
 }
 
 /** Explains how to let flannel-bigip take over the routes. The text starts in lower case, so that it can follow "Alternatively,". */
-export function describeRouteTakeover(owner: OtherOwner, { site, report }: CheckContext): string {
-  const command = report.formatCommand(owner === 'manual' ? 'apply --adopt' : 'apply');
+export function describeRouteTakeover(owner: OtherOwner, { site }: CheckContext): Advice {
+  const command = citeCommand('apply', ...(owner === 'manual' ? ['--adopt'] : []));
   const upkeep = canRunWatch(site)
-    ? '`flannel-bigip watch` must then run, or the routes will not be updated when nodes change.'
+    ? advise`${citeCommand('watch')} must then run, or the routes will not be updated when nodes change.`
     : 'Repeat that with a current node list whenever nodes change.';
-  return `run \`${command}\` to let flannel-bigip take over the routes. ${upkeep}`;
+  return advise`run ${command} to let flannel-bigip take over the routes. ${upkeep}`;
 }
 
 /** Explains that CIS has routes to the unreachable nodes, but for subnets that are not theirs. Returns no lines if it has no such routes. */
@@ -98,7 +97,7 @@ function explainWrongCisSubnets(
   ];
 }
 
-function adviseOnCisRoutes(context: CheckContext): string {
+function adviseOnCisRoutes(context: CheckContext): Advice {
   const deployments = listCisDeployments(context.cisCalls);
   const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
   if (deployments.length > 0 && routeWriters.length === 0) {

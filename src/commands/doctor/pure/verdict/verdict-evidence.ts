@@ -19,8 +19,8 @@ export interface VerdictInput
     'site' | 'observed' | 'trafficByBigip' | 'publications' | 'cisCalls' | 'cisResources'
   > {
   /** The results that `--only` selects. */
-  readonly checks: readonly Check[];
-  readonly allChecks: readonly Check[];
+  readonly checks: readonly Check<unknown>[];
+  readonly allChecks: readonly Check<unknown>[];
   readonly applications: ReadonlyMap<string, readonly Application[]>;
   readonly isSelected: ProviderFilter;
 }

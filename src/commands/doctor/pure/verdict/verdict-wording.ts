@@ -76,7 +76,7 @@ export function describeVerification(
 }
 
 export function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string {
-  const showsLoss = ({ status, effect }: Check) => status === 'fail' && effect === 'lost';
+  const showsLoss = ({ status, effect }: Check<unknown>) => status === 'fail' && effect === 'lost';
   const unselectedCause = checks.some(showsLoss) ? undefined : allChecks.find(showsLoss);
   const runAllChecks = 'Run doctor without --only to find the cause.';
   if (unselectedCause) return `${describeUnselectedCheck(unselectedCause)} ${runAllChecks}`;
@@ -86,12 +86,13 @@ export function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string 
 }
 
 export function describeUnselectedEvidence({ checks, allChecks }: VerdictInput): string[] {
-  const isEvidence = ({ id, status }: Check) => status === 'pass' && EVIDENCE_CHECKS.includes(id);
+  const isEvidence = ({ id, status }: Check<unknown>) =>
+    status === 'pass' && EVIDENCE_CHECKS.includes(id);
   const unselectedEvidence = checks.some(isEvidence) ? undefined : allChecks.find(isEvidence);
   return unselectedEvidence ? [describeUnselectedCheck(unselectedEvidence)] : [];
 }
 
-function describeUnselectedCheck({ id }: Check): string {
+function describeUnselectedCheck({ id }: Check<unknown>): string {
   return `This verdict rests on the check ${id}, which was not selected.`;
 }
 
@@ -209,7 +210,7 @@ export function describeApplications(
 }
 
 export function describeRisk(
-  { id, effect, subjects }: Check,
+  { id, effect, subjects }: Check<unknown>,
   isVerified: boolean,
   { trafficByBigip }: VerdictInput,
 ): string[] {

@@ -121,8 +121,9 @@ function summarizeTraffic(input: VerdictInput): Verdict {
 }
 
 function checksOnlyCluster({ checks, trafficByBigip }: VerdictInput): boolean {
-  const isAboutCis = ({ id }: Check) => CIS_CHECKS.includes(id);
-  const isAboutCluster = (check: Check) => isAboutCis(check) || check.id === 'nodes-reachable';
+  const isAboutCis = ({ id }: Check<unknown>) => CIS_CHECKS.includes(id);
+  const isAboutCluster = (check: Check<unknown>) =>
+    isAboutCis(check) || check.id === 'nodes-reachable';
   return trafficByBigip.size === 0 && checks.some(isAboutCis) && checks.every(isAboutCluster);
 }
 

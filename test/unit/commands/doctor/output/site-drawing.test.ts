@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { drawAddressMaps } from '../../../../../src/commands/doctor/output/html/map-drawing.ts';
 import { drawSite } from '../../../../../src/commands/doctor/output/html/site-drawing.ts';
 import type { Diagnosis } from '../../../../../src/commands/doctor/pure/diagnose.ts';
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
 import { listPoolRows } from '../../../../../src/commands/doctor/pure/report/pool-table.ts';
 import { buildTopology } from '../../../../../src/commands/doctor/pure/report/topology.ts';
+import { diagnose } from '../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
   HTTP_PORT,
@@ -179,7 +179,7 @@ it('draws the address map only where flannel allocates subnets', () => {
 
 describe('the diagram beside the table of pools', () => {
   function drawApplications(parts: ApplicationParts) {
-    const diagnosis = diagnose(observeApplications(parts), String);
+    const diagnosis = diagnose(observeApplications(parts));
     return {
       ...drawDiagnosis(diagnosis),
       problems: listPoolRows(diagnosis).map(({ problem }) => problem),

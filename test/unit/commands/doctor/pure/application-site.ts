@@ -2,12 +2,12 @@
 
 import { formatDoctorReport } from '../../../../../src/commands/doctor/output/text.ts';
 import type { Observations } from '../../../../../src/commands/doctor/pure/check.ts';
-import { diagnoseDerivedSite } from '../../../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts';
 import type { CisDeployment } from '../../../../../src/core/model/cis.ts';
 import type { KubeService } from '../../../../../src/core/model/service.ts';
 import type { BigipPingResults } from '../../../../../src/core/model/state.ts';
+import { diagnoseDerivedSite } from '../../../../support/diagnosis.ts';
 import { PLAIN } from '../../../io/output/plain.ts';
 import { type ClusterParts, flannelNode, observeCluster } from './node-cluster.ts';
 
@@ -127,7 +127,6 @@ export function diagnoseApplications(parts: ApplicationParts) {
     observeApplications(parts),
     { bigipFlags: '--bigip URL', initFlags: '--bigip URL' },
     () => true,
-    (args) => `flannel-bigip ${args}`,
   );
   const findStatus = (wanted: string) => diagnosis.checks.find(({ status }) => status === wanted);
   const problem = findStatus('fail') ?? findStatus('warn');

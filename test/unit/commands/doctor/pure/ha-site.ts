@@ -1,9 +1,9 @@
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
+import { diagnose } from '../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
 import {
   buildObservedEtcd,
@@ -94,7 +94,7 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
     cisVersion: null,
     cisCalls: [],
   };
-  return diagnose(observations, (args) => `flannel-bigip ${args}`);
+  return diagnose(observations);
 }
 
 function buildEmptyDevice(unit: number, nodeNumbers: readonly number[]): DeviceState {

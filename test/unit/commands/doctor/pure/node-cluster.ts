@@ -1,9 +1,9 @@
 /** A cluster with leases in Kubernetes and a BIG-IP with static routes, for the tests of the checks on Nodes. */
 import type { Observations } from '../../../../../src/commands/doctor/pure/check.ts';
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { Pod } from '../../../../../src/core/model/pod.ts';
+import { diagnose } from '../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../snapshots.ts';
 import { kubeNode, macOf, NOT_READ, read } from './observations.ts';
@@ -82,7 +82,7 @@ export function observeCluster(parts: ClusterParts): Observations {
 }
 
 export function diagnoseCluster(parts: ClusterParts) {
-  return diagnose(observeCluster(parts), (args) => `flannel-bigip ${args}`);
+  return diagnose(observeCluster(parts));
 }
 
 /** Returns the results of `nodes-lease`, except the warning about annotations that static routes do not need. */

@@ -6,7 +6,6 @@ import type {
 import {
   concludeDiagnosis,
   type Diagnosis,
-  diagnose,
 } from '../../../../../src/commands/doctor/pure/diagnose.ts';
 import { type CheckFinding, Report } from '../../../../../src/commands/doctor/pure/findings.ts';
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
@@ -23,6 +22,7 @@ import type {
 } from '../../../../../src/core/model/state.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import type { Traffic } from '../../../../../src/core/traffic/traffic.ts';
+import { diagnose, renderWithoutFlags } from '../../../../support/diagnosis.ts';
 import { IN_SYNC_DEVICE } from '../../../core/plan/bigip/states.ts';
 import {
   BIGIP_KEY,
@@ -254,7 +254,7 @@ export function diagnoseSite(parts: Parts = {}) {
       ...(parts.serviceSlices === undefined ? {} : { serviceSlices: parts.serviceSlices }),
     },
   };
-  return diagnose(observations, (words) => `flannel-bigip ${words}`);
+  return diagnose(observations);
 }
 
 /** The ids of checks with a status, each once and in their order. */
@@ -278,13 +278,13 @@ export function runChecks(
   run: (report: Report) => void,
   diagnosis: Diagnosis = { ...diagnoseSite({}), trafficByBigip: new Map() },
 ): readonly Check[] {
-  const { checks } = concludeDiagnosis(diagnosis, collectFindings(run), {});
+  const { checks } = renderWithoutFlags(concludeDiagnosis(diagnosis, collectFindings(run), {}));
   return checks.filter(({ isNotApplicable }) => !isNotApplicable);
 }
 
 /** Runs checks, and returns their findings in the order in which they were reported. */
 export function collectFindings(runChecks: (report: Report) => void): readonly CheckFinding[] {
   const findings: CheckFinding[] = [];
-  runChecks(new Report(String, (finding) => findings.push(finding)));
+  runChecks(new Report((finding) => findings.push(finding)));
   return findings;
 }

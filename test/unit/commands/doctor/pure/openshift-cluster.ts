@@ -1,9 +1,10 @@
 /** Builds a small OpenShift cluster with one BIG-IP, and evaluates it as `diff` and `doctor` do. */
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
+
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
+import { diagnose } from '../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../snapshots.ts';
 import { kubeNode, NOT_READ, read } from './observations.ts';
@@ -44,9 +45,14 @@ export function evaluateOpenShift(
     ...state,
   };
   const takenAt = '2026-01-02T03:04:05.000Z';
-  const { checks } = diagnose(
-    { site, observed, takenAt, cisCalls: [], pings: new Map(), findings: [], cisVersion: null },
-    (words) => `flannel-bigip ${words}`,
-  );
+  const { checks } = diagnose({
+    site,
+    observed,
+    takenAt,
+    cisCalls: [],
+    pings: new Map(),
+    findings: [],
+    cisVersion: null,
+  });
   return { site, observed, checks, ...planApply(site, observed, () => true) };
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
 import { renderWatchPage } from '../../../../../src/commands/watch/output/watch-page.ts';
+import { diagnose } from '../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
   members,
@@ -12,7 +12,7 @@ import { buildClusterSite, flannelNode } from '../../doctor/pure/node-cluster.ts
 
 function renderPage(parts: ApplicationParts): string {
   return renderWatchPage({
-    diagnosis: diagnose(observeApplications(parts), (args) => `flannel-bigip ${args}`),
+    diagnosis: diagnose(observeApplications(parts)),
     since: new Map(),
     conditions: [],
     restored: [],

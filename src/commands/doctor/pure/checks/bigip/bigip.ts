@@ -1,6 +1,7 @@
 import { DEFAULT_VXLAN_PORT } from '../../../../../core/flannel/backends.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
+import { advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
 import {
   type DeviceState,
   listTunnelSelfIps,
@@ -237,8 +238,9 @@ function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
     rule: 'tunnel-missing',
     impact: BREAKS_ALL_PATHS,
     message: `${name} has no VXLAN tunnel, so it cannot exchange traffic with pods.`,
-    advice: onboardingWarning && `${onboardingWarning.message}\n${onboardingWarning.fix}`,
-    ...suggestApply(plan, report),
+    advice:
+      onboardingWarning && advise`${onboardingWarning.message}\n${onboardingWarning.fix ?? ''}`,
+    ...suggestApply(plan),
   });
 }
 
@@ -249,7 +251,7 @@ function reportTunnelMustBeReplaced(
   report: Report,
 ): void {
   const remediation = {
-    commands: [report.formatCommand('apply --replace')],
+    commands: [citeCommand('apply', '--replace')],
     interrupts: `All traffic through the tunnel of ${name} stops until the nodes learn its new MAC.`,
   };
   report.problem('bigip-tunnel', {
@@ -257,7 +259,7 @@ function reportTunnelMustBeReplaced(
     rule,
     message,
     remediation,
-    advice: listSiteEdits(risks).join('\n') || undefined,
+    advice: joinAdvice(listSiteEdits(risks), '\n') || undefined,
     impact: BREAKS_ALL_PATHS,
   });
 }

@@ -4,6 +4,7 @@
  */
 
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { ResourceKind } from '../../../../../core/model/bigip/kinds.ts';
 import { splitVlanEntryPath } from '../../../../../core/model/bigip/route-domain-vlans.ts';
 import {
@@ -62,7 +63,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
     for (const [effect, changes] of groupBy(checkChanges, classify)) {
       const details = {
         ...describeDrift(analysis, changes, context),
-        ...suggestApply(plan, report),
+        ...suggestApply(plan),
       };
       if (effect !== 'harmless') {
         report.problem(id, {
@@ -99,7 +100,7 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
     paths.some(({ reaches }) => reaches === 'listed');
   const drift = listDriftChanges(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupChangesByCheck(drift, 'bigip-routes')) {
-    const details = { ...describeDrift(analysis, changes, context), ...suggestApply(plan, report) };
+    const details = { ...describeDrift(analysis, changes, context), ...suggestApply(plan) };
     if (reliesOnAbsentCis) {
       const message = `${details.message} New pods will be unreachable.`;
       report.problem(id, { ...details, message, impact: BREAKS_LATER });
@@ -124,7 +125,7 @@ export function reportUnsavedConfig(
     plan.changes.every((change) => isDeviceChange(change, 'saved-config'));
   if (!isOnlyUnsaved) return;
   const message = `${bigip.name} has unsaved configuration changes, which will be lost at the next reboot.`;
-  report.warn(id, { message, subjects: [bigip.name], ...suggestApply(plan, report) });
+  report.warn(id, { message, subjects: [bigip.name], ...suggestApply(plan) });
 }
 
 /**
@@ -209,7 +210,7 @@ export function reportStaleRoutes(
     ({ rule, nodes }) => rule === 'route-without-lease' && nodes,
   );
   for (const { rule, message } of formerSubnets) {
-    const advice = `Recreate any pods that still have addresses in the former subnet. Then run \`${report.formatCommand('apply')}\` to delete the route.`;
+    const advice = advise`Recreate any pods that still have addresses in the former subnet. Then run ${citeCommand('apply')} to delete the route.`;
     report.warn('bigip-routes', { rule, message, subjects: [name], advice });
   }
 
@@ -230,6 +231,6 @@ export function reportStaleRoutes(
     message,
     causedBy: [failureOf(['nodes-lease'])],
     subjects: [name],
-    advice: `Check whether ${areSubnetsInKubernetes ? 'a kubelet' : 'flanneld'} is still running on those nodes. If they were permanently removed, run \`${report.formatCommand('apply')}\` to delete the routes.`,
+    advice: advise`Check whether ${areSubnetsInKubernetes ? 'a kubelet' : 'flanneld'} is still running on those nodes. If they were permanently removed, run ${citeCommand('apply')} to delete the routes.`,
   });
 }

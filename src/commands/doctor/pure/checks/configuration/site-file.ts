@@ -1,5 +1,6 @@
 import { evaluateNetworkConfig } from '../../../../../core/flannel/network-config.ts';
 import { checkClusterId } from '../../../../../core/leases/cluster-id.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { FileFinding } from '../../../../../core/model/finding.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import type { Site } from '../../../../../core/site/site.ts';
@@ -35,16 +36,16 @@ export function checkSiteFile(fileFindings: readonly FileFinding[], context: Che
     }
 
     const { commands, interrupts } =
-      (plan && suggestApply(plan, report).remediation) ?? createNonDisruptiveFix();
+      (plan && suggestApply(plan).remediation) ?? createNonDisruptiveFix();
     const hasSaferAlternative = rule === 'range-includes-bigip' && hasRisks;
     report.planFinding('site-file', finding, {
       remediation: correction && {
-        commands: [report.formatCommand('validate --fix'), ...commands],
+        commands: [citeCommand('validate', '--fix'), ...commands],
         interrupts,
       },
       ...(hasSaferAlternative
         ? {
-            advice: `${fix}\nAlternatively, give the BIG-IP a subnet outside the allocation range.`,
+            advice: advise`${fix ?? ''}\nAlternatively, give the BIG-IP a subnet outside the allocation range.`,
           }
         : {}),
       impact: BREAKS_CHECKS,

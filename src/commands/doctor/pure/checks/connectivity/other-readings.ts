@@ -1,6 +1,7 @@
 // A healthy and a broken site can give the same observations. The result then stays a failure or a warning, and the advice also gives the
 // harmless explanation, and says how to tell the two apart.
 
+import { type Advice, advise } from '../../../../../core/model/advice.ts';
 import type { Application } from '../../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -14,13 +15,12 @@ export function describeOtherReadings(
   applications: readonly Application[],
   traffic: Traffic,
   context: CheckContext,
-): string[] {
-  const paragraphs: string[] = [];
+): Advice[] {
+  const paragraphs: Advice[] = [];
   const addProbeReading = (matches: (application: Application) => boolean, text: string) => {
     const pool = applications.find(matches)?.pool;
     if (pool === undefined) return;
-    const test = suggestRealRequests(pool, traffic, context.report.formatCommand);
-    paragraphs.push(`${text} To find out, ${test}`);
+    paragraphs.push(advise`${text} To find out, ${suggestRealRequests(pool, traffic)}`);
   };
 
   addProbeReading(
@@ -46,7 +46,7 @@ export function describeOtherReadings(
     .map(({ pool }) => pool.path);
   if (orphanedPaths.length > 0) {
     paragraphs.push(
-      `No Service belongs to ${formatPools(orphanedPaths)}. Either the application is broken, or it was uninstalled and its pool and virtual server are left over. Such a pool can be deleted or ignored. ${suggestIgnoringPools(orphanedPaths, context)}`,
+      advise`No Service belongs to ${formatPools(orphanedPaths)}. Either the application is broken, or it was uninstalled and its pool and virtual server are left over. Such a pool can be deleted or ignored. ${suggestIgnoringPools(orphanedPaths, context)}`,
     );
   }
   return paragraphs;

@@ -1,5 +1,6 @@
 /** Builds the advice for pool members that are down although no other check has found a cause. */
 
+import { type Advice, joinAdvice } from '../../../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
 import type { DownReason } from '../../../../../core/model/state.ts';
 import {
@@ -34,7 +35,7 @@ export function suggestFixForDownMembers(
   members: readonly Member[],
   traffic: Traffic,
   context: CheckContext,
-): string {
+): Advice {
   const reasons = findDownReasons(members, traffic);
   const nodeMonitorReasons = reasons.filter(({ cause }) => cause === 'node-monitor');
   const downAddresses = new Set(nodeMonitorReasons.map(({ address }) => address));
@@ -43,11 +44,12 @@ export function suggestFixForDownMembers(
     ({ cause, text }) => cause === 'member-monitor' && !text.startsWith(GENERIC_REASON),
   );
 
-  return [
+  const paragraphs = [
     ...adviseOnNodeMonitor(nodeMonitorReasons),
     ...(monitorReason ? [`The BIG-IP gives this reason: "${monitorReason.text}"`] : []),
     ...(otherMembers.length > 0 ? adviseOnFailedMonitors(otherMembers, traffic, context) : []),
-  ].join('\n');
+  ];
+  return joinAdvice(paragraphs, '\n');
 }
 
 function adviseOnNodeMonitor(reasons: readonly DownReason[]): string[] {
@@ -63,7 +65,7 @@ function adviseOnFailedMonitors(
   members: readonly Member[],
   traffic: Traffic,
   context: CheckContext,
-): string[] {
+): Advice[] {
   const poolByPath = new Map(listPoolsOf(members, traffic).map((pool) => [pool.path, pool]));
   const usesWrongPort = (member: Member) => {
     const pool = poolByPath.get(member.pool);
@@ -81,7 +83,7 @@ function adviseOnFailedMonitors(
   const notReady = selectMembers('not-ready');
   const unexplained = selectMembers('ready', 'unknown');
 
-  const paragraphs: string[] = [];
+  const paragraphs: Advice[] = [];
   if (stale.length > 0) {
     paragraphs.push(`These pool members are not pods of any Service: ${formatAddresses(stale)}.`);
   }
@@ -94,8 +96,7 @@ function adviseOnFailedMonitors(
   }
   if (wrongPort.length > 0) paragraphs.push(adviseOnWrongPorts(wrongPort, traffic));
   if (unexplained.length > 0) {
-    const silence = describeSilence(unexplained, traffic);
-    paragraphs.push(adviseOnSilence(silence, context.report.formatCommand));
+    paragraphs.push(adviseOnSilence(describeSilence(unexplained, traffic)));
   }
   if (outsideMembers.length > 0) {
     paragraphs.push(

@@ -1,6 +1,7 @@
 /** Reports pools whose members differ from the pods of their Service. */
 
 import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
+import { type Advice, advise, joinAdvice } from '../../../../../core/model/advice.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { PoolDifference } from '../../../../../core/traffic/pools/pool-differences.ts';
@@ -28,7 +29,7 @@ export const AS3_LABELS_ADVICE =
 interface Outcome {
   readonly status: 'pass' | 'warn' | 'skip';
   readonly message: string;
-  readonly advice?: string;
+  readonly advice?: Advice;
   readonly pools?: readonly string[];
 }
 
@@ -205,23 +206,23 @@ function suggestFixForDifferences(
   differences: readonly PoolDifference[],
   traffic: Traffic,
   context: CheckContext,
-): string {
+): Advice {
   const outdatedPaths = new Set(
     differences
       .filter(({ stale, missing }) => stale.length > 0 || missing.length > 0)
       .map(({ pool }) => pool),
   );
   const pools = traffic.clusterPools.filter(({ path }) => outdatedPaths.has(path));
-  const lines: string[] = [];
+  const lines: Advice[] = [];
   if (pools[0] !== undefined) {
-    const test = suggestRealRequests(pools[0], traffic, context.report.formatCommand);
+    const test = suggestRealRequests(pools[0], traffic);
     lines.push(
-      `Differences are normal during a rollout, and for pods without a Service. But a pod may also be stuck, and the pool outdated. To find out, ${test}`,
+      advise`Differences are normal during a rollout, and for pods without a Service. But a pod may also be stuck, and the pool outdated. To find out, ${test}`,
       `If the differences last, the pool is outdated. ${adviseOnOutdatedPools(pools, traffic, context)}`,
     );
   }
   if (differences.some(({ wrongPort }) => wrongPort !== null)) lines.push(WRONG_PORT_ADVICE);
-  return lines.join('\n');
+  return joinAdvice(lines, '\n');
 }
 
 /** Describes the first few differences. A Service has a pool for each port, so pools with the same difference share a description. */

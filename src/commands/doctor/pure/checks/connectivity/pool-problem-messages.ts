@@ -1,6 +1,7 @@
 /** Words the message and the advice for pools that have the same problem. */
 
 import { usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
+import { type Advice, advise } from '../../../../../core/model/advice.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { AUDITOR_ADVICE } from '../../../../../core/model/bigip/restricted-access.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
@@ -283,21 +284,21 @@ function describeRetiredPools({
     };
 
   const message = `${traffic.bigip.name}: no Service, virtual server or policy uses ${formatPoolsOf(applications)}.`;
-  const alternative = ` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
+  const alternative = advise` It can also be ignored. ${suggestIgnoringPools(listPoolPaths(applications), context)}`;
   if (!applications.some(({ pool }) => pool.mayBeSelectedByRule))
     return {
       message,
-      advice: `If the pool is no longer needed, its owner can delete it.${alternative}`,
+      advice: advise`If the pool is no longer needed, its owner can delete it.${alternative}`,
     };
   return {
     message: `${message} An iRule may still select such a pool, which was not checked.`,
-    advice: `Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
+    advice: advise`Search the iRules for the pool's name, to find out whether the pool has clients.${alternative}`,
   };
 }
 
 function describePoolsServedElsewhere(
   { applications, traffic }: AffectedPools,
-  adviseOnIdleMembers: () => string,
+  adviseOnIdleMembers: () => Advice,
 ): Pick<CheckDetails, 'message' | 'advice'> {
   const isStatic = applications.every(isServedByStaticMembers);
   const servers = isStatic

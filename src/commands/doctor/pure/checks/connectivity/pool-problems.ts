@@ -1,6 +1,7 @@
 /** Reports the pools that have a problem, with one result for each kind of problem. The traffic model makes the decisions. */
 
 import { CNI_DRIVERS } from '../../../../../core/cni/registry.ts';
+import { joinAdvice } from '../../../../../core/model/advice.ts';
 import {
   type Application,
   HARMLESS_IF_DOWN,
@@ -141,13 +142,11 @@ function reportDownPools(
 
   const kind = applications[0] && classifyDownPool(applications[0], traffic);
   const causeIds = kind === 'beside-working-pods' ? PER_POD_CAUSES : undefined;
+  const fix = suggestFixForDownMembers(members, traffic, context);
   context.report.problem('bigip-pools', {
     message: `${bigipName} marks every member of ${formatPoolsOf(applications)} as down${exception}.${nodeNote}`,
     subjects: [bigipName],
-    advice: [
-      suggestFixForDownMembers(members, traffic, context),
-      ...describeOtherReadings(applications, traffic, context),
-    ].join('\n'),
+    advice: joinAdvice([fix, ...describeOtherReadings(applications, traffic, context)], '\n'),
     pools: listPoolPaths(applications),
     impact: BREAKS_APPLICATIONS,
     causedBy: [
@@ -184,7 +183,7 @@ function reportProblem(
   const paragraphs = [advice ?? [], describeOtherReadings(applications, traffic, context)].flat();
   context.report.problem(id, {
     message: [message, ...describeSplits(applications, traffic)].join(' '),
-    advice: paragraphs.join('\n') || undefined,
+    advice: joinAdvice(paragraphs, '\n') || undefined,
     subjects: [bigipName],
     pools: listPoolPaths(applications),
     impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,

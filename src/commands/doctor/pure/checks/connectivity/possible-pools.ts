@@ -1,3 +1,4 @@
+import { type Advice, advise } from '../../../../../core/model/advice.ts';
 import { suggestIgnorePoolsEdit } from '../../../../../core/site/snippets.ts';
 import { provesPath, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
@@ -17,7 +18,7 @@ export function reportPossiblePools({ bigip, pools }: Traffic, context: CheckCon
     message: `${bigip.name}: no member is up in ${formatPools(paths)}, which may belong to this cluster. A name, label, node port or pod matches a Service, but few or no members are pods or nodes of this cluster.`,
     subjects: [bigip.name],
     pools: paths,
-    advice: `If a pool is this cluster's, find out why its members are not updated. A pool of another cluster, such as one that is switched off, can be ignored. ${suggestIgnoringPools(paths, context)}`,
+    advice: advise`If a pool is this cluster's, find out why its members are not updated. A pool of another cluster, such as one that is switched off, can be ignored. ${suggestIgnoringPools(paths, context)}`,
   });
 }
 
@@ -48,7 +49,7 @@ function needsServices({ reason, members, isIgnored }: Pool): boolean {
 export function suggestIgnoringPools(
   paths: readonly string[],
   { site, isSiteDerived }: CheckContext,
-): string {
+): Advice {
   if (isSiteDerived) return 'Pass its name in --ignore.';
   return paths.length > MAX_SUGGESTED_POOLS
     ? 'List it under ignorePools in the site file.'

@@ -1,5 +1,6 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 
+import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
 import type { BigipPingResults, ObservedState } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
@@ -86,7 +87,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   );
 
   const subjects = [bigipName];
-  const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: string) => {
+  const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: Advice) => {
     const nodes = listNodeNames(unreachable);
     const causedBy = [packetLossOn(bigipName, nodes)];
     report.problem('bigip-to-pods', {
@@ -98,7 +99,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     });
   };
   const adviseOn = (unreachable: readonly ProbeTarget[]) =>
-    adviseOnSilence(describeUnansweredPings(unreachable, traffic, context), report.formatCommand);
+    adviseOnSilence(describeUnansweredPings(unreachable, traffic, context));
   if (lost.length > 0) {
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
     reportLoss(lost, message, suggestFixForSilentNodes(lost, pings) ?? adviseOn(lost));
@@ -163,16 +164,16 @@ function adviseOnSilentNodeNetwork(traffic: Traffic): string {
 
 /** Puts a note about an assumed VXLAN port before the advice, because a wrong port is the first thing to rule out. */
 function prependAssumedPortNote(
-  advice: string,
+  advice: Advice,
   bigipName: string,
   site: Site,
   observed: ObservedState,
-): string {
+): Advice {
   const hasTunnel = vxlanBigips(site).some(({ name }) => name === bigipName);
   const assumedPort = hasTunnel ? describeAssumedPort(site, observed) : null;
   return assumedPort === null
     ? advice
-    : `${assumedPort}\nIf the port is correct, look for another cause. ${advice}`;
+    : advise`${assumedPort}\nIf the port is correct, look for another cause. ${advice}`;
 }
 
 /**
@@ -213,10 +214,10 @@ function reportUntestedNodes(
   const explanation = haveNodesReplied
     ? 'The nodes respond, but no pod on them has a health monitor'
     : 'No pool member on those nodes is up, and no pod IP is available for the BIG-IP to ping';
-  const hint = `To test a pod, run \`${report.formatCommand('doctor ping ADDRESS')}\``;
+  const hint = advise`To test a pod, run ${citeCommand('doctor ping', 'ADDRESS')}`;
   const summary = `Cannot verify that ${bigipName} reaches pods on ${formatNodeNames(untested)}`;
   const message =
-    failure === null ? `${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
+    failure === null ? advise`${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
   report.skip('bigip-to-pods', { message, subjects: [bigipName] });
 }
 
@@ -257,13 +258,13 @@ function areNodesSilent(targets: readonly ProbeTarget[], pings: BigipPingResults
 function suggestFixForSilentNodes(
   lost: readonly ProbeTarget[],
   pings: BigipPingResults,
-): string | null {
+): Advice | null {
   if (areNodesSilent(lost, pings))
     return 'Check that the nodes are running and are on the correct VLAN, because their own IPs do not respond either.';
 
   const deviceReplies = listNodeReplies('flannelDeviceIP', lost, pings);
   return deviceReplies.length > 0 && deviceReplies.every(Boolean)
-    ? 'Run `flannel-bigip doctor` as root on the affected nodes. Either IP forwarding is disabled there, or the firewall drops new connections.'
+    ? advise`Run ${citeCommand('doctor')} as root on the affected nodes. Either IP forwarding is disabled there, or the firewall drops new connections.`
     : null;
 }
 

@@ -7,7 +7,7 @@ import {
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
-import { renderQualifiedAdvice } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig } from '../../../../../core/site/site.ts';
 import { escapeUnprintable } from '../../../../../util/printable.ts';
@@ -35,14 +35,14 @@ export function reportNoNodeLeases(
 ): void {
   if (snapshot.config === null) return;
 
-  const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
+  const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations);
   report.problem('etcd-leases', {
     supersededBy: [failureOf(['etcd-store', 'etcd-config', 'etcd-leases'])],
     message: otherConfigs
       ? `No node has a lease under this prefix, but etcd has another network config ${otherConfigs.locations}.`
       : 'No node has a lease. Either flanneld is not running, or it does not use this network config.',
     remediation: otherConfigs?.remediation,
-    advice: `If flanneld is not running yet, start it on the nodes, then run \`${report.formatCommand('apply')}\` again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+    advice: advise`If flanneld is not running yet, start it on the nodes, then run ${citeCommand('apply')} again. Otherwise, compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. This check read the network config ${describeStoreAndPrefix(snapshot)}. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
     impact: MAY_BREAK_ALL_PATHS,
   });
 }
@@ -63,14 +63,14 @@ export function reportEmptyPrefix(
 ): void {
   const { api, prefix } = snapshot;
   const canCreateConfig = managesNetworkConfig(site);
-  const formatApply = (targetApi = api) =>
-    report.formatCommand(hasBothStores ? `apply --etcd-api ${targetApi}` : 'apply');
+  const citeApply = (targetApi = api) =>
+    citeCommand('apply', ...(hasBothStores ? ['--etcd-api', targetApi] : []));
 
   const misplaced = configLocations.find(({ key }) => isMisplacedConfigKey(key, prefix));
   if (misplaced) {
     const cleanupCommands = buildCommandToDeleteKeyAtPrefix(misplaced, prefix, etcdDescription);
     const fixWithApply = {
-      remediation: createNonDisruptiveFix(...cleanupCommands, formatApply(misplaced.api)),
+      remediation: createNonDisruptiveFix(...cleanupCommands, citeApply(misplaced.api)),
       advice: `Check the network section of the site file first. \`apply\` writes that config, and ignores the value of ${escapeUnprintable(misplaced.key)}.`,
     };
     const manualFix = {
@@ -83,21 +83,19 @@ export function reportEmptyPrefix(
       impact: MAY_BREAK_ALL_PATHS,
     });
   } else {
-    const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations, report);
+    const otherConfigs = findOtherNetworkConfigs(snapshot, configLocations);
     const message = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)}`;
     const creationAdvice = canCreateConfig
-      ? ` To create a new flannel network, run \`${formatApply()}\`.`
+      ? advise` To create a new flannel network, run ${citeApply()}.`
       : '';
     const mayHaveLostKeys = otherConfigs === null && (api === 'v2' || hasBothStores);
-    const restoreAdvice = mayHaveLostKeys
-      ? ` ${renderQualifiedAdvice(RESTORE_EMPTY_ETCD, report.formatCommand)}`
-      : '';
+    const restoreAdvice = mayHaveLostKeys ? advise` ${RESTORE_EMPTY_ETCD}` : '';
     report.problem('etcd-config', {
       message: otherConfigs
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
         : `${message}.`,
       remediation: otherConfigs?.remediation,
-      advice: `Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}${restoreAdvice}`,
+      advice: advise`Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}${restoreAdvice}`,
       impact: MAY_BREAK_ALL_PATHS,
     });
   }
@@ -132,7 +130,6 @@ function buildCommandToDeleteKeyAtPrefix(
 function findOtherNetworkConfigs(
   { api, prefix }: StoreAndPrefix,
   configLocations: readonly NetworkConfigLocation[],
-  report: Report,
 ): { readonly locations: string; readonly remediation: Remediation } | null {
   const otherLocations = configLocations
     .filter(({ key }) => key.endsWith('/config'))
@@ -147,13 +144,12 @@ function findOtherNetworkConfigs(
   if (suggested === undefined) return null;
 
   const args = [
-    'doctor',
-    ...(suggested.api === api ? [] : [`--etcd-api ${suggested.api}`]),
+    ...(suggested.api === api ? [] : ['--etcd-api', suggested.api]),
     ...(suggested.prefix === prefix ? [] : [formatShellOption('prefix', suggested.prefix)]),
   ];
   return {
     locations: truncatedList(otherLocations.map(describeStoreAndPrefix)),
-    remediation: createNonDisruptiveFix(report.formatCommand(args.join(' '))),
+    remediation: createNonDisruptiveFix(citeCommand('doctor', ...args)),
   };
 }
 

@@ -2,6 +2,7 @@ import { type DecodedSnapshot, hasFlannelKeys } from '../../../../../core/flanne
 import { filterNodeLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
 import { checkStoresAgree } from '../../../../../core/leases/other-store.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -36,7 +37,7 @@ export function checkEtcdV2AndV3Stores(
     report.problem('etcd-store', {
       impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
       message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
-      remediation: createNonDisruptiveFix(report.formatCommand(`doctor --etcd-api ${otherApi}`)),
+      remediation: createNonDisruptiveFix(citeCommand('doctor', '--etcd-api', otherApi)),
       advice: isSiteDerived
         ? ETCD_STORE_BY_FLANNEL_VERSION
         : `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
@@ -58,18 +59,17 @@ function checkKeysInOtherStore(
   const { api: otherApi } = otherStore.snapshot;
   const otherStoreHasNodes = filterNodeLeases(otherStore.leases, bigips).length > 0;
   const strayLeases = otherStore.leases.filter((lease) => findBigipForLease(lease, bigips));
-  const leaseArguments = strayLeases.map(formatLeaseArgument).join(' ');
   // Nodes that still use the other store also need the BIG-IP's lease in that store.
   const canRemove = strayLeases.length > 0 && !otherStoreHasNodes;
   const removeCommands = canRemove
-    ? [report.formatCommand(`remove ${leaseArguments} --etcd-api ${otherApi}`)]
+    ? [citeCommand('remove', ...strayLeases.map(formatLeaseArgument), '--etcd-api', otherApi)]
     : [];
 
   const onlyInOtherStore = strayLeases.filter(
     ({ name }) => !selectedStore.leases.some((lease) => lease.name === name),
   );
   if (onlyInOtherStore.length > 0) {
-    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan, report);
+    const { remediation, advice = ETCD_STORE_BY_FLANNEL_VERSION } = suggestApply(plan);
     report.problem('etcd-store', {
       message: `The BIG-IP lease ${truncatedList(strayLeases.map(({ name }) => name))} is in the etcd ${otherApi} store. Nodes cannot see it, because flanneld uses ${api}.`,
       subjects: onlyInOtherStore.flatMap((lease) => findBigipForLease(lease, bigips)?.name ?? []),
@@ -104,6 +104,6 @@ function checkKeysInOtherStore(
   report.warn('etcd-store', {
     message: `flanneld uses the etcd ${api} store, but the ${otherApi} store also has flannel keys.${upgradeNote}`,
     ...(canRemove ? { remediation: createNonDisruptiveFix(...removeCommands) } : {}),
-    advice: `When no flanneld uses the ${otherApi} store any more, run \`${report.formatCommand(`migrate --retire ${otherApi}`)}\` to delete those keys.`,
+    advice: advise`When no flanneld uses the ${otherApi} store any more, run ${citeCommand('migrate', '--retire', otherApi)} to delete those keys.`,
   });
 }

@@ -21,7 +21,7 @@ import {
   affectsBigips,
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
-import { renderQualifiedAdvice } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -155,7 +155,7 @@ function checkBigipLeasesExist(
         subjects: [name],
         rule: 'bigip-lease-missing',
         advice: `Make sure that \`apply\` can log in to ${name}, because it reads the tunnel's MAC from the device.`,
-        ...suggestApply(plan, report),
+        ...suggestApply(plan),
       });
     }
   }
@@ -193,14 +193,14 @@ function reportConfigDrift(
     return;
   }
 
-  const applyFix = suggestApply(plan, report);
+  const applyFix = suggestApply(plan);
   const fix =
     applyFix.remediation && hasStartedWithWrongVni(keys, observed, site)
       ? { remediation: createFlanneldRestartFix(applyFix.remediation.commands) }
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
-    const restoreAdvice = `${renderQualifiedAdvice(RESTORE_LOST_KEYS, report.formatCommand)} Otherwise, run \`${report.formatCommand('apply')}\`.`;
+    const restoreAdvice = advise`${RESTORE_LOST_KEYS} Otherwise, run ${citeCommand('apply')}.`;
     // `apply` would write the config without the lost leases, whose nodes could then take new subnets.
     const missingConfigFix = keys.snapshot.api === 'v2' ? { advice: restoreAdvice } : fix;
     report.problem('etcd-config', { message, ...missingConfigFix, impact: MAY_BREAK_ALL_PATHS });
@@ -219,7 +219,7 @@ function reportConfigDrift(
     ...formatExpectedAndFound(fields),
     ...fix,
     ...(fix.remediation && {
-      advice: `${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Restart any flanneld that started with the wrong config.`,
+      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Restart any flanneld that started with the wrong config.`,
     }),
   });
 }
@@ -259,7 +259,7 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void 
   const restartScope = plan.findings.find(
     (finding) => finding.object === object && finding.restarts,
   )?.restarts;
-  const applyFix = suggestApply(plan, report);
+  const applyFix = suggestApply(plan);
   const commands = applyFix.remediation?.commands;
   const fix =
     restartScope && commands
@@ -304,7 +304,7 @@ function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string
 /** Suggests `apply --prune` for non-expiring leases that belong to no BIG-IP in the site file. Returns undefined if it would delete no lease. */
 function suggestPrune(
   violatedRules: ReadonlySet<RuleId>,
-  { site, observed, report }: CheckContext,
+  { site, observed }: CheckContext,
 ): Remediation | undefined {
   if (!violatedRules.has('undeclared-reservation')) return undefined;
 
@@ -314,7 +314,7 @@ function suggestPrune(
   );
   if (!deletesLease) return undefined;
 
-  const { remediation } = suggestApply(plan, report, 'apply --prune');
+  const { remediation } = suggestApply(plan, '--prune');
   if (!remediation || plan.risks.length > 0 || !violatedRules.has('vtep-mac-shared')) {
     return remediation;
   }
@@ -337,11 +337,10 @@ function suggestLeaseRemovalAndFlanneldRestart(
   { rule, restarts: restartScope }: Finding,
   leases: readonly StoredLease[],
   { snapshot }: DecodedSnapshot,
-  report: Report,
 ): Remediation | null {
   if (restartScope === undefined || leases.some(isNodeLease)) return null;
 
-  const command = report.formatCommand(`remove ${leases.map(formatLeaseArgument).join(' ')}`);
+  const command = citeCommand('remove', ...leases.map(formatLeaseArgument));
   const remediation = createFlanneldRestartFix([command], selectNodesForRestart(restartScope));
   const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';
   return dropsRoutes ? { ...remediation, interrupts: UNREADABLE_KEY_REMOVAL_IMPACT } : remediation;
@@ -361,7 +360,7 @@ function reportRuleViolations(
 
   const reportedKeys = new Set(findings.map(({ object }) => object));
   const leases = keys.leases.filter(({ stored }) => reportedKeys.has(stored.key));
-  const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys, report);
+  const removalFix = suggestLeaseRemovalAndFlanneldRestart(firstFinding, leases, keys);
   const isFixedByPruning = rule === 'undeclared-reservation' || topic === 'lease-conflict';
   let fix: Partial<CheckDetails> = {};
   if (removalFix) {

@@ -10,6 +10,7 @@ import {
   suggestMoreSubnets,
 } from '../../../../../core/leases/free-subnets.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -29,8 +30,8 @@ export function checkRangeExhaustion(
   const rule = 'range-nearly-exhausted';
   const nextStep = isSiteDerived
     ? 'Make the change in the network config in etcd, then restart flanneld on each node.'
-    : `Make the change in the site file, then run \`${report.formatCommand('apply')}\`.`;
-  const advice = `${suggestMoreSubnets(range, leases)} ${nextStep}`;
+    : advise`Make the change in the site file, then run ${citeCommand('apply')}.`;
+  const advice = advise`${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
   if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {
     const message = describeFullRange(range);
@@ -57,9 +58,9 @@ export function checkRangeExhaustion(
   }
 
   const { total } = countFreeSubnets(range, []);
-  const forceFlag = removableLeases.some(isNodeLease) ? ' --force' : '';
-  const leaseArguments = removableLeases.map(formatLeaseArgument).join(' ');
-  const removeCommand = report.formatCommand(`remove ${leaseArguments}${forceFlag}`);
+  const leaseArguments = removableLeases.map(formatLeaseArgument);
+  const forceFlag = removableLeases.some(isNodeLease) ? ['--force'] : [];
+  const removeCommand = citeCommand('remove', ...leaseArguments, ...forceFlag);
   const hosts = removableLeases.map((lease) => formatLeasePublicIP(lease) ?? lease.name).join(', ');
   report.problem('etcd-range', {
     rule,

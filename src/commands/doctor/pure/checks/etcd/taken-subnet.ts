@@ -1,6 +1,7 @@
 import type { StoredLease } from '../../../../../core/flannel/snapshot.ts';
 import { filterNodeLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { findBigipSubnetHeldByNode } from '../../../../../core/leases/rules.ts';
+import { citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange } from '../../../../../core/model/change.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
@@ -34,7 +35,7 @@ export function reportTakenBigipSubnets(
   const bigipNames = bigips.map(({ name }) => name);
   const nodeList = truncatedList(nodes.map((node) => formatLeasePublicIP(node) ?? node.name));
   const reason = configChange ? ' The allocation range in etcd includes that subnet.' : '';
-  const applyCommand = report.formatCommand('apply');
+  const applyCommand = citeCommand('apply');
   const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeList });
 
   report.problem(configChange ? 'etcd-config' : 'etcd-bigip-lease', {

@@ -1,5 +1,6 @@
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import {
   buildStaleEntryRemovalCommands,
   type ComparedEntries,
@@ -31,7 +32,7 @@ export function checkKernelEntries(
   { site, leases, report }: CheckContextWithLeases,
 ): void {
   // With a wrong VXLAN device or without the node's own lease, every route, ARP entry and FDB entry would appear to be wrong.
-  if (node.lease === undefined || findVxlanDeviceProblems(node, report.formatCommand).length > 0) {
+  if (node.lease === undefined || findVxlanDeviceProblems(node).length > 0) {
     const cause = failureOf(['linux-device', 'linux-node', 'linux-flanneld']);
     report.skip(KERNEL_CHECK_IDS, {
       message: "Requires this node's VXLAN device and lease",
@@ -46,14 +47,14 @@ export function checkKernelEntries(
     ...new Set(comparisons.map(({ entries }) => getOwnerName(entries.lease))),
   ];
   const missedOwners = listOwners(compared.filter(isMissedByFlanneld));
-  const repairCommand = report.formatCommand('node repair');
+  const repairCommand = citeCommand('node repair');
   if (missedOwners.length > 0) {
     report.problem('linux-flanneld', {
       supersededBy: [failureOf(['linux-flanneld'])],
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
       remediation: createFlanneldRestartFix([repairCommand]),
-      advice: `flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run \`${report.formatCommand('apply --rewrite')}\`.`,
+      advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeCommand('apply', '--rewrite')}.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
   }

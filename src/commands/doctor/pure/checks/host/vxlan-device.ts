@@ -1,5 +1,6 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
+import { citeCommand } from '../../../../../core/model/advice.ts';
 import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
 import {
   type HostNode,
@@ -18,17 +19,14 @@ const VXLAN_OVERHEAD_BYTES = 50;
 /** Checks the local node's VXLAN device, such as `flannel.1`, against the site file and the node's lease. */
 export function checkVxlanDevice(node: HostNode, report: Report): void {
   const { device, deviceName, config } = node;
-  for (const problem of findVxlanDeviceProblems(node, report.formatCommand))
+  for (const problem of findVxlanDeviceProblems(node))
     report.problem('linux-device', { ...problem, impact: MAY_BREAK_LOCAL_NODE });
 
   const settings = `VNI ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, MAC ${device?.mac}`;
   report.pass('linux-device', `${deviceName} is up: ${settings}`);
 }
 
-export function findVxlanDeviceProblems(
-  node: HostNode,
-  formatCommand: Report['formatCommand'],
-): CheckDetails[] {
+export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
   const { host, device, deviceName: name, config, lease } = node;
   const problems: CheckDetails[] = [];
   const fail = (message: string, expected: string, found: string, remediation: Remediation) =>
@@ -69,7 +67,7 @@ export function findVxlanDeviceProblems(
 
   const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
   const subnet = ipv4Subnet(lease);
-  const repairCommand = formatCommand('node repair');
+  const repairCommand = citeCommand('node repair');
   if (leaseMac !== null && leaseMac !== device.mac) {
     const message = `The MAC of ${name} does not match this node's lease, so the device drops incoming packets.`;
     // The repair must follow, because the kernel flushes a device's ARP entries when its MAC changes.

@@ -25,7 +25,7 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
     });
   }
 
-  const fix = suggestApply(plan, report);
+  const fix = suggestApply(plan);
   for (const { name } of bigips) {
     const changes = plan.changes.filter(({ about }) => about === name);
     if (changes.length === 0) continue;

@@ -1,12 +1,12 @@
 import { formatDeploymentName, usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../../core/cis/known-deployments.ts';
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
+import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
 import type { TunnelBigIp } from '../../../../../core/site/site.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import type { CheckContext } from '../../check-context.ts';
-import type { Report } from '../../findings.ts';
 import { BREAKS_LATER, failureOf } from '../../findings.ts';
 import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
@@ -46,7 +46,7 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
     const { name, tunnel, makesRoutes } = deployment;
     const label = `The CIS Deployment ${formatDeploymentName(deployment)}`;
     const advice = guardCisStartOnSite(
-      suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges, report),
+      suggestCisRestartWithNewArguments(deployment, hasPendingBigipChanges),
       context,
     );
     const details = { subjects: [name], advice };
@@ -144,8 +144,7 @@ function doesCisAgentRequireTunnel({ agent, version }: CisDeployment): boolean {
 function suggestCisRestartWithNewArguments(
   deployment: CisDeployment,
   hasPendingBigipChanges: boolean,
-  report: Report,
-): string {
+): Advice {
   const { tunnel, makesRoutes } = deployment;
   const flagsToRemove = [
     ...(tunnel === null ? [] : ['--flannel-name']),
@@ -158,10 +157,10 @@ function suggestCisRestartWithNewArguments(
 
   const mustApplyFirst = hasPendingBigipChanges && flagsToRemove.length > 0;
   const restartStep = mustApplyFirst
-    ? `Run \`${report.formatCommand('apply')}\` first. Then restart CIS`
+    ? advise`Run ${citeCommand('apply')} first. Then restart CIS`
     : 'Restart CIS';
   const cleanupStep = makesRoutes
-    ? ` Afterwards, run \`${report.formatCommand('diff')}\` to see how to delete the routes that CIS created.`
+    ? advise` Afterwards, run ${citeCommand('diff')} to see how to delete the routes that CIS created.`
     : '';
-  return `${restartStep} ${argumentChanges.join(' and ')}.${cleanupStep}`;
+  return advise`${restartStep} ${argumentChanges.join(' and ')}.${cleanupStep}`;
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../../../core/flannel/annotations.ts';
 import type { Snapshot } from '../../../../../core/flannel/snapshot.ts';
 import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
@@ -140,7 +141,7 @@ function reportNodeFinding(
     ...(isLeaseMissing && snapshot.config === null ? [failureOf(['etcd-config'])] : []),
     ...(isLocalNode ? [failureOf(['linux-flanneld', 'linux-node'])] : []),
   ];
-  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, snapshot, report) : {};
+  const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, snapshot) : {};
   report.planFinding('nodes-lease', finding, { subjects: [nodeName], impact, causedBy, ...fix });
 }
 
@@ -148,17 +149,13 @@ function reportNodeFinding(
  * Suggests restarting flanneld so that a node acquires a new lease. With etcd v2, it gives instructions instead of a command, because old
  * flannel releases reclaim their former subnet even if another node now uses it.
  */
-function suggestLeaseRecovery(
-  nodeName: string,
-  { api, config }: Snapshot,
-  report: Report,
-): Partial<CheckDetails> {
+function suggestLeaseRecovery(nodeName: string, { api, config }: Snapshot): Partial<CheckDetails> {
   if (config === null)
     return {
       advice: 'First restore the network config in etcd. A restarted flanneld would wait for it.',
     };
   if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
-  const advice = `Compare /run/flannel/subnet.env on ${nodeName} with the output of \`${report.formatCommand('list')}\`. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
+  const advice = advise`Compare /run/flannel/subnet.env on ${nodeName} with the output of ${citeCommand('list')}. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
   return { advice };
 }
 
@@ -177,7 +174,7 @@ function checkAnnotations(
   report: Report,
 ): void {
   const changes = plan.changes as readonly NodeChange[];
-  const fix = suggestApply(plan, report);
+  const fix = suggestApply(plan);
   const parseMac = getCisBehavior(cisVersion)?.parsesMacByQuotes
     ? parseVtepMacByQuotes
     : parseVtepMacAsJson;

@@ -8,6 +8,7 @@ import {
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
+import { type Advice, advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
 import { parseBigipSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../../core/model/bigip/full-paths.ts';
@@ -56,8 +57,7 @@ import {
 import { describeWrongGateway } from '../../paths/wrong-gateway.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from '../bigip/drift.ts';
 
-const RUN_WATCH_ADVICE =
-  'Run `flannel-bigip watch` as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.';
+const RUN_WATCH_ADVICE = advise`Run ${citeCommand('watch')} as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.`;
 
 const OTHER_TUNNEL_ADVICE =
   'Check that the tunnel has an FDB record for each node, that this version of the CNI plugin supports the tunnel, and that the nodes send their replies through it.';
@@ -247,7 +247,7 @@ function suggestFixForUnreachablePods(
     if (analysis.paths.some(({ carriesPackets }) => carriesPackets))
       return { advice: OTHER_TUNNEL_ADVICE };
     return {
-      advice: `${OTHER_TUNNEL_ADVICE}\nTo replace the tunnel with static routes, ${describeRouteTakeover('unknown', context)}`,
+      advice: advise`${OTHER_TUNNEL_ADVICE}\nTo replace the tunnel with static routes, ${describeRouteTakeover('unknown', context)}`,
     };
   }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {
@@ -269,13 +269,13 @@ function suggestFixForUnreachablePods(
         : buildExpectedRouteDetails(lostPaths, changes)),
       advice:
         id === 'bigip-arp' && update && canRunWatch(context.site) ? RUN_WATCH_ADVICE : undefined,
-      ...suggestApply(plan, context.report),
+      ...suggestApply(plan),
     };
   }
 
   const leftoverWarning = plan.findings.find(({ rule }) => rule === 'other-mode-left');
   return leftoverWarning
-    ? { advice: leftoverWarning.fix?.toString() }
+    ? { advice: leftoverWarning.fix }
     : suggestCisFix(id, bigip, device, context);
 }
 
@@ -336,9 +336,9 @@ function areAnnotationsUnmanaged({ site, observed }: CheckContextWithLeases): bo
   return !storesSubnetsInKubernetes(site) && !hasKubeconfig && observed.nodes.state !== 'read';
 }
 
-function suggestPodRoutes(bigipName: string, { site, isSiteDerived }: CheckContext): string {
+function suggestPodRoutes(bigipName: string, { site, isSiteDerived }: CheckContext): Advice {
   if (isSiteDerived || !canRunWatch(site)) return '';
-  return `To avoid per-pod ARP entries, set podRoutes: true for ${bigipName} in the site file and run \`flannel-bigip watch\`.`;
+  return advise`To avoid per-pod ARP entries, set podRoutes: true for ${bigipName} in the site file and run ${citeCommand('watch')}.`;
 }
 
 /** Suggests how to make CIS write missing FDB records or ARP entries. The result is empty if CIS does not manage the tunnel. */
@@ -354,22 +354,22 @@ function suggestCisFix(
   const isNewTunnel = device.fdb.length === 0;
   const takeover = context.isSiteDerived
     ? ''
-    : ` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run \`${context.report.formatCommand('apply')}\`.`;
+    : advise` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run ${citeCommand('apply')}.`;
   const alternative = isNewTunnel
-    ? `CIS creates FDB records only after it is running for this BIG-IP and exposes a Service.${takeover}`
+    ? advise`CIS creates FDB records only after it is running for this BIG-IP and exposes a Service.${takeover}`
     : suggestPodRoutes(name, context);
 
   const isWrittenByCis = id === 'bigip-fdb' || id === 'bigip-arp';
   if (isWrittenByCis && areAnnotationsUnmanaged(context)) {
     const nextStep = context.isSiteDerived
       ? 'To check them, run doctor again with --kubeconfig.'
-      : `The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run \`${context.report.formatCommand('apply')}\`.`;
-    const advice = `CIS writes FDB records and ARP entries from the flannel annotations of the Nodes, which were not read. ${nextStep}`;
-    return { advice: isNewTunnel ? `${advice}\n${alternative}` : advice };
+      : advise`The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run ${citeCommand('apply')}.`;
+    const advice = advise`CIS writes FDB records and ARP entries from the flannel annotations of the Nodes, which were not read. ${nextStep}`;
+    return { advice: isNewTunnel ? advise`${advice}\n${alternative}` : advice };
   }
 
   const { remediation, advice } = suggestCisStart(device, context);
-  return { remediation, advice: [advice, alternative].filter(Boolean).join('\n') };
+  return { remediation, advice: joinAdvice([advice || [], alternative || []].flat(), '\n') };
 }
 
 function suggestCisStart(

@@ -1,5 +1,6 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
 
+import { advise } from '../../../../../core/model/advice.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
@@ -37,18 +38,18 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
     report.warn('bigip-routes', {
       message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
       subjects,
-      advice: `${guardCisStartOnSite('Restart CIS with --static-routing-mode.', context)}\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+      advice: advise`${guardCisStartOnSite('Restart CIS with --static-routing-mode.', context)}\nAlternatively, ${describeRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
     report.warn('bigip-routes', {
       rule: 'network-taken',
       message: `${summary}, so you must update them whenever a node is added or changes its IP.`,
       subjects,
-      advice: `Update the routes whenever a node changes.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+      advice: advise`Update the routes whenever a node changes.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'unknown') {
     const message = `${name} reaches the pods although it has no static route to them, and runs no known routing protocol.`;
-    const advice = `Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeRouteTakeover(owner, context)}`;
+    const advice = advise`Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeRouteTakeover(owner, context)}`;
     report.warn('bigip-routes', { message, subjects, advice });
   } else if (owner !== 'manual') {
     report.pass('bigip-routes', summary, name);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
 import { kubeNode, NOT_READ, read } from '../observations.ts';
@@ -24,10 +24,15 @@ function checkCis(...containers: { args?: string[]; command?: string[] }[]) {
   const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
   const observed = { etcd: NOT_READ, host: NOT_READ, nodes, bigips };
   const takenAt = '2026-01-02T03:04:05.000Z';
-  const { checks } = diagnose(
-    { site, observed, cisCalls, takenAt, pings: new Map(), findings: [], cisVersion: null },
-    (words) => `flannel-bigip ${words}`,
-  );
+  const { checks } = diagnose({
+    site,
+    observed,
+    cisCalls,
+    takenAt,
+    pings: new Map(),
+    findings: [],
+    cisVersion: null,
+  });
   return checks.filter(({ id }) => id === 'nodes-cis');
 }
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { selectInitialPings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../../../../src/commands/doctor/pure/paths/probe-targets.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { BIGIP, buildSite, buildSnapshot, NETWORK } from '../../../../snapshots.ts';
 import {
@@ -81,7 +81,7 @@ function diagnoseRouted(state: Partial<DeviceState>, parts: Parts = {}) {
 }
 
 function withoutSiteFile(diagnosis: ReturnType<typeof diagnoseSite>) {
-  return diagnose({ ...diagnosis, isSiteDerived: true }, (args) => `flannel-bigip ${args}`);
+  return diagnose({ ...diagnosis, isSiteDerived: true });
 }
 
 const routeChecks = ({ checks }: ReturnType<typeof diagnoseSite>) =>

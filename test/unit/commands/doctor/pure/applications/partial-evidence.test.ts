@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { selectNodePings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { CisResource } from '../../../../../../src/core/model/cis-resource.ts';
@@ -7,6 +6,7 @@ import { getKnownNodes } from '../../../../../../src/core/model/state.ts';
 import { viewCluster } from '../../../../../../src/core/plan/nodes/node-reservations.ts';
 import { ServiceIndex } from '../../../../../../src/core/traffic/pools/service-index.ts';
 import { extractServiceSlice } from '../../../../../../src/providers/kubernetes/endpoint-slices.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { sliceOf } from '../../../../../support/kubernetes/slices.ts';
 import { members, observeApplications, WEB_PODS } from '../application-site.ts';
 
@@ -36,10 +36,10 @@ it.each<[string, string, Partial<DeviceState>]>([
     const observations = observeApplications({
       device: { members: members(WEB_PODS, 'up'), automap: [], ...access },
     });
-    const { publications } = diagnose(
-      { ...observations, cisResources: { resources: [resource], unread: [] } },
-      String,
-    );
+    const { publications } = diagnose({
+      ...observations,
+      cisResources: { resources: [resource], unread: [] },
+    });
     expect(publications.map(({ match }) => match?.state)).toEqual([state]);
   },
 );
@@ -66,7 +66,7 @@ it('pings a NotReady node and its neighbours only if its pool has no monitor', (
   const nodeIPs = nodes.flatMap(({ internalIPs }) => internalIPs);
   const selectPings = (monitored: 'up' | null) => {
     const device = { members: members(nodeIPs, monitored, { port: 30080 }) };
-    const { trafficByBigip } = diagnose(observeApplications({ nodes, device }), String);
+    const { trafficByBigip } = diagnose(observeApplications({ nodes, device }));
     return [...trafficByBigip.values()].flatMap(selectNodePings);
   };
   expect(selectPings(null)).toEqual(nodeIPs);
@@ -83,7 +83,7 @@ it('an endpoint without a Pod reference is neither a stale member nor a pod', ()
     device: { members: members(WEB_PODS, null) },
     observed: { serviceSlices: slice ? [slice] : [] },
   });
-  const traffic = diagnose(observations, String).trafficByBigip.get('bigip-1');
+  const traffic = diagnose(observations).trafficByBigip.get('bigip-1');
   expect(traffic?.poolDifferences).toMatchObject([{ stale: [staleIP] }]);
   expect(traffic?.cluster.getEndpoints()?.listPods('shop/web')).toEqual([]);
   expect(traffic?.cluster.getEndpoints()?.areAllEndpointsPods('shop/web')).toBe(false);

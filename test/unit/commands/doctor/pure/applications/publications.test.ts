@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { toPublicationRow } from '../../../../../../src/commands/doctor/pure/publications/rows.ts';
 import { listPoolRows } from '../../../../../../src/commands/doctor/pure/report/pool-table.ts';
 import type { CisResource } from '../../../../../../src/core/model/cis-resource.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
   members,
@@ -52,10 +52,12 @@ function run(parts: ApplicationParts, resources = [resource()]) {
     ...parts.device,
   };
   const observations = observeApplications({ ...parts, device });
-  const diagnosis = diagnose(
-    { ...observations, isSiteDerived: true, takenAt: NOW, cisResources: { resources, unread: [] } },
-    String,
-  );
+  const diagnosis = diagnose({
+    ...observations,
+    isSiteDerived: true,
+    takenAt: NOW,
+    cisResources: { resources, unread: [] },
+  });
   return {
     ...diagnosis,
     rows: diagnosis.publications.filter(({ isRelevant }) => isRelevant).map(toPublicationRow),

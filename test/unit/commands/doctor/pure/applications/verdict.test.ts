@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { diagnoseDerivedSite } from '../../../../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { buildPoolTable } from '../../../../../../src/commands/doctor/pure/report/pool-table.ts';
+import { diagnose, diagnoseDerivedSite } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import {
   BIGIP,
@@ -57,7 +56,7 @@ describe('the verdict', () => {
       ...input.observed.bigips,
       ['bigip-2', read({ device, unsaved: null })],
     ]);
-    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } });
     expect(verdict).toMatchObject({ traffic: 'verified', atRisk: true });
     expect(verdict.message).toContain(
       'failover to bigip-2 would lose traffic, because bigip-pools',
@@ -67,7 +66,7 @@ describe('the verdict', () => {
   it('says that the active unit is verified although its peer is unreachable', () => {
     const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
     const bigips = new Map([...input.observed.bigips, ['bigip-2', failed('Connection refused.')]]);
-    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    const { verdict } = diagnose({ ...input, observed: { ...input.observed, bigips } });
     expect(verdict.traffic).toBe('not-verified');
     expect(verdict.message).toContain('read bigip-2. On bigip-1, it is verified for 1 pool');
   });
@@ -89,7 +88,7 @@ describe('the verdict', () => {
       host: NOT_READ,
     });
     const isSelected = (name: string) => name === 'etcd' || name === 'bigip-1';
-    expect(diagnose(input, String, { isSelected }).verdict.traffic).toBe('verified');
+    expect(diagnose(input, { isSelected }).verdict.traffic).toBe('verified');
   });
 
   it('says that only some requests to a Service fail if another of its pools serves', () => {
@@ -139,10 +138,9 @@ describe('the next step', () => {
       observeApplications({ device: { members: members(WEB_PODS, 'down'), routes: [] } }),
       { bigipFlags: '--bigip URL', initFlags: '--bigip URL' },
       (id) => id === 'bigip-reachable',
-      String,
     );
     expect(verdict.traffic).toBe('lost');
-    expect(nextStep).toMatch(/Run all checks:\n {2}doctor --bigip URL$/);
+    expect(nextStep).toMatch(/Run all checks:\n {2}flannel-bigip doctor --bigip URL$/);
   });
 
   it('questions the cluster before any fix if no pool belongs to it', () => {
@@ -212,7 +210,7 @@ describe('a message', () => {
     const input = observeApplications({ site: PAIR, device: { members: UP_MEMBERS } });
     const peer = read({ device: UNCONFIGURED_DEVICE, unsaved: null });
     const bigips = new Map([...input.observed.bigips, ['bigip-2', peer]]);
-    const diagnosis = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    const diagnosis = diagnose({ ...input, observed: { ...input.observed, bigips } });
     expect(buildPoolTable(diagnosis).notes).toContain(
       'No pool on bigip-2 belongs to this cluster.',
     );

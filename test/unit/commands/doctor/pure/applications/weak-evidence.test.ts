@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { diagnoseDerivedSite } from '../../../../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
+import { diagnose, diagnoseDerivedSite } from '../../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
   CIS_ROUTES,
@@ -29,9 +28,12 @@ const OTHER_POOL = { pool: '/k8s/Shared/other_8080_shop' };
 
 function examine(parts: ApplicationParts, only?: string) {
   const isSelected = (id: string) => only === undefined || id === only;
-  const diagnosis = diagnose({ ...observeApplications(parts), isSiteDerived: true }, String, {
-    isSelected,
-  });
+  const diagnosis = diagnose(
+    { ...observeApplications(parts), isSiteDerived: true },
+    {
+      isSelected,
+    },
+  );
   const traffic = diagnosis.trafficByBigip.get('bigip-1');
   return { ...diagnosis, traffic, firstNodeState: traffic?.nodes.get('node-11')?.state };
 }
@@ -160,7 +162,7 @@ describe('the verdict line', () => {
     });
     const input = observeApplications({ site, device: { ...broken, failoverState } });
     const bigips = new Map([...input.observed.bigips, ['bigip-2', failed('Timed out')]]);
-    const { checks } = diagnose({ ...input, observed: { ...input.observed, bigips } }, String);
+    const { checks } = diagnose({ ...input, observed: { ...input.observed, bigips } });
     expect(findFirstFailure(checks)?.id).toBe(id);
   });
 });
@@ -251,7 +253,7 @@ it.each([
     });
     const unroutable = { message: 'The pods need a tunnel.', fix: 'Create the tunnel.' };
     const derivation = { bigipFlags: '', initFlags: '', unroutable };
-    const { nextStep } = diagnoseDerivedSite(observations, derivation, () => true, String);
+    const { nextStep } = diagnoseDerivedSite(observations, derivation, () => true);
     expect(nextStep?.includes(unroutable.fix)).toBe(isAdvised);
   },
 );

@@ -4,11 +4,11 @@ import {
   decodeObservedState,
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { buildLeasesFromNodes } from '../../../../../../src/core/leases/from-nodes.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
 import { ignoreNodesLeftOutByCis } from '../../../../../../src/core/plan/nodes/cis-node-selector.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { BIGIP } from '../../../../snapshots.ts';
 import {
   buildClusterSite,
@@ -133,7 +133,7 @@ describe('nodes in another network', () => {
       });
       const record = createBundleRecord('', live, []);
       const stored = { ...live, observed: decodeObservedState(record) };
-      expect(diagnose(stored, String).checks).toEqual(diagnose(live, String).checks);
+      expect(diagnose(stored).checks).toEqual(diagnose(live).checks);
       expect(JSON.stringify(record)).not.toContain('secret');
     },
   );

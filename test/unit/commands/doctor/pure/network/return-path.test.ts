@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
 import type { ObservedState } from '../../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
@@ -8,6 +7,7 @@ import {
   collectExternalGateways,
   type ExternalRoutePolicy,
 } from '../../../../../../src/providers/kubernetes/ovn-gateways.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
 import { idsOf, kubeNode, NOT_READ, read } from '../observations.ts';
@@ -80,7 +80,7 @@ function runChecks(observed: ObservedState, answers: Record<string, boolean> = {
     cisVersion: null,
     cisCalls: [],
   };
-  return diagnose(seen, (words) => `flannel-bigip ${words}`).checks;
+  return diagnose(seen).checks;
 }
 
 function returnPathChecks(observed: ObservedState, answers?: Record<string, boolean>) {

@@ -3,10 +3,10 @@ import {
   checkStaticRouteSnat,
   checkTunnelSnat,
 } from '../../../../../../src/commands/doctor/pure/checks/bigip/snat.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../../src/core/model/bigip/objects.ts';
 import { vxlanBigips } from '../../../../../../src/core/site/site.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { BIGIP, buildEtcdOnlyState, buildSite, buildSnapshot } from '../../../../snapshots.ts';
 import { device, diagnoseSite, read, runChecks } from '../observations.ts';
 
@@ -107,7 +107,7 @@ function listFailures(units: readonly DeviceState[]) {
     (unit, i) => [`bigip-${i + 1}`, read({ device: unit, unsaved: null })] as const,
   );
   const observed = { ...buildEtcdOnlyState(buildSnapshot()), bigips: new Map(named) };
-  const diagnosis = diagnose({ ...diagnoseSite({}), site: SITE, observed }, String);
+  const diagnosis = diagnose({ ...diagnoseSite({}), site: SITE, observed });
   return vxlanBigips(SITE).flatMap((bigip, i) => {
     const checks = runChecks(
       (report) => checkTunnelSnat(bigip, units[i] ?? device(), { site: SITE, observed, report }),

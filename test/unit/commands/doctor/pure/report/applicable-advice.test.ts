@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { SILENCE_CAUSES } from '../../../../../../src/commands/doctor/pure/causes/silence-causes.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
   CIS_ROUTES,
   diagnoseApplications,
@@ -78,7 +78,7 @@ describe('advice', () => {
       site: { ...site, kubernetes: { ...site.kubernetes, nodeList: 'nodes.json' } },
       device: { members: UP_MEMBERS, routes: CIS_ROUTES.slice(0, 2), hasOnboarding: true },
     });
-    const { checks } = diagnose(observations, (args) => args);
+    const { checks } = diagnose(observations);
     const { findings } = planApply(observations.site, observations.observed, () => true);
     const advice = [
       ...checks.map((check) => check.advice),

@@ -1,9 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { formatDoctorReport } from '../../../../../../src/commands/doctor/output/text.ts';
 import type { Observations } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { diagnoseDerivedSite } from '../../../../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import { getObservedDevice } from '../../../../../../src/core/model/state.ts';
+import { diagnose, diagnoseDerivedSite } from '../../../../../support/diagnosis.ts';
 import { PLAIN } from '../../../../io/output/plain.ts';
 import {
   CIS_ROUTES,
@@ -17,7 +16,6 @@ import { read } from '../observations.ts';
 
 const COLUMNS = 80;
 const TERMINAL = { ...PLAIN, width: COLUMNS, unicode: true };
-const formatCommand = (args: string) => `flannel-bigip ${args}`;
 
 /** Commands are never wrapped, so a long one takes several rows. */
 const countRows = (text: string) =>
@@ -83,12 +81,7 @@ function diagnoseWithBigipFlags(input: Observations) {
   const flags = input.site.bigips
     .map((_, index) => `--bigip https://10.1.1.${245 + index}`)
     .join(' ');
-  return diagnoseDerivedSite(
-    input,
-    { bigipFlags: flags, initFlags: flags },
-    () => true,
-    formatCommand,
-  );
+  return diagnoseDerivedSite(input, { bigipFlags: flags, initFlags: flags }, () => true);
 }
 
 describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
@@ -98,9 +91,9 @@ describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
     const pair = addStandbyUnit(single);
 
     it.each([
-      ['with a site file', () => diagnose(single, formatCommand)],
+      ['with a site file', () => diagnose(single)],
       ['with --bigip', () => diagnoseWithBigipFlags(single)],
-      ['on an HA pair with a site file', () => diagnose(pair, formatCommand)],
+      ['on an HA pair with a site file', () => diagnose(pair)],
       ['on an HA pair with --bigip', () => diagnoseWithBigipFlags(pair)],
     ])('fits in 30 rows of a terminal %s', (_, runDiagnosis) => {
       const report = formatDoctorReport(runDiagnosis(), TERMINAL);

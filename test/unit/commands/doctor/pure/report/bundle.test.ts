@@ -4,9 +4,9 @@ import {
   decodeObservedState,
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
 import { parseBundleRecord } from '../../../../../../src/commands/doctor/pure/bundle/parse-bundle.ts';
-import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import { unwrapReadResult } from '../../../../../../src/core/model/state.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
 import { device, diagnoseSite, failed, host, kubeNode, read } from '../observations.ts';
 
 /** What a bundle carries from one machine to another. */
@@ -23,10 +23,7 @@ it('a support bundle gives the same check results as the live site', () => {
     ...{ host: read(host({ flanneld: 'stopped' })), nodes: failed('no route') },
     pods: 'it was not allowed',
   });
-  const { checks } = diagnose(
-    { ...seen, observed: decodeObservedState(carried(seen)) },
-    (words) => `flannel-bigip ${words}`,
-  );
+  const { checks } = diagnose({ ...seen, observed: decodeObservedState(carried(seen)) });
   expect(checks).toEqual(seen.checks);
 });
 
