@@ -22,8 +22,8 @@ export async function readClusterDetails(
     ...(await cluster.readClusterDetails(nodes, listDownPodMembers(state.bigips, nodes))),
     ...(await readCisIfPoolsMayBeHidden(cluster, state)),
   };
-  if (cluster.isFile || details.serviceSlices !== undefined || !mayNeedAllEndpoints(state))
-    return details;
+  const areSlicesRequested = details.serviceSlices !== undefined;
+  if (cluster.isFile || areSlicesRequested || !mayNeedAllEndpoints(state)) return details;
 
   // The plan must not depend on whether all pods were read, so it keeps the sample.
   const { pods: _, orphanedPods: __, ...endpoints } = await cluster.readServiceSlices(nodes);

@@ -11,7 +11,7 @@ import {
 } from '../core/leases/unsupported-clusters.ts';
 import { CliError } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
-import { getKnownPods } from '../core/model/pod.ts';
+import { listReadItems } from '../core/model/reading.ts';
 import type { ObservedState } from '../core/model/state.ts';
 import type { KubeApiError } from '../providers/kubernetes/errors.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
@@ -52,7 +52,7 @@ export function needsClusterSupportCheck(
   // Node leases in etcd show that the cluster runs flannel.
   if (etcd.state === 'read' && filterNodeLeases(etcd.value.keys.leases, []).length > 0)
     return false;
-  if (nodes.state === 'read') return mayBeUnsupportedCluster(nodes.value, getKnownPods(pods));
+  if (nodes.state === 'read') return mayBeUnsupportedCluster(nodes.value, listReadItems(pods));
   if (nodes.state === 'skipped') return false;
 
   // Reading the Nodes can fail because the CNI plugin's custom resources do not exist, which suggests that the cluster uses

@@ -2,6 +2,7 @@ import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import type { ObservedState, Provider, ReadResult } from '../core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../core/model/state.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { showWhileWaiting } from '../io/output/terminal/progress.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
@@ -143,6 +144,7 @@ export class ProviderSet {
       nodes: nodesResult,
       host: hostResult,
       bigips: state.bigips,
+      ...NO_OPTIONAL_READINGS,
       ...clusterDetails,
     };
 

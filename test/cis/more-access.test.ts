@@ -6,6 +6,7 @@ import type { Observations } from '../../src/commands/doctor/pure/check.ts';
 import type { Diagnosis } from '../../src/commands/doctor/pure/diagnose.ts';
 import { selectErrorLines } from '../../src/core/cis/log.ts';
 import { formatResource } from '../../src/core/cis/publication.ts';
+import { createFailedReading } from '../../src/core/model/reading.ts';
 import { parseBundledSiteDraft } from '../../src/engine/connect/site-file.ts';
 import { startRecordedSite } from '../support/cis/recorded-site.ts';
 import { loadRecording, RECORDING_NAMES } from '../support/cis/recordings.ts';
@@ -25,10 +26,17 @@ const REMOVALS: Record<string, (input: Observations) => Observations> = {
     return { ...input, observed: { ...input.observed, bigips: new Map(bigips) } };
   },
   bigip: (input) => ({ ...input, observed: { ...input.observed, bigips: new Map() } }),
-  services: (input) => ({ ...input, observed: { ...input.observed, services: DENIED } }),
+  services: (input) => ({
+    ...input,
+    observed: { ...input.observed, services: createFailedReading(DENIED) },
+  }),
   slices: (input) => ({
     ...input,
-    observed: { ...input.observed, serviceSlices: DENIED, pods: DENIED },
+    observed: {
+      ...input.observed,
+      serviceSlices: createFailedReading(DENIED),
+      pods: createFailedReading(DENIED),
+    },
   }),
   deployments: (input) => ({ ...input, cisCalls: DENIED }),
   log: (input) => ({ ...input, cisLogs: undefined }),

@@ -45,7 +45,7 @@ it('a sample ends with the first page at which enough pods are known', async () 
   });
   const { pods, serviceSlices } = await provider.readClusterDetails(await provider.read());
 
-  expect(pods).toHaveLength(5);
+  expect(pods).toMatchObject({ state: 'read', value: { length: 5 } });
   expect(serviceSlices).toBeUndefined();
 });
 

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { listReadItems } from '../../src/core/model/reading.ts';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { LabCluster } from '../lab/kubernetes/cluster.ts';
@@ -389,16 +390,18 @@ bigips:
       nodePort: expect.any(Number),
     };
     const { services } = await createProvider('reader').readServiceSlices([]);
-    expect(services).toContainEqual({ name: 'shop/web', ports: [port] });
+    expect(listReadItems(services)).toContainEqual({ name: 'shop/web', ports: [port] });
     expect(await createProvider('reader').listCisDeployments()).toEqual([]);
 
     const denied = await createProvider('reader-without-services').readServiceSlices([]);
-    expect(denied.services).toContain('no permission to list services');
-    expect(denied.serviceSlices).toMatchObject([
+    expect(denied.services).toEqual({
+      state: 'denied',
+      why: expect.stringContaining('no permission to list services'),
+    });
+    expect(listReadItems(denied.serviceSlices)).toMatchObject([
       { service: 'default/kubernetes', isCustom: true },
       { service: expect.stringMatching(/^shop\//) },
     ]);
-    expect(denied).not.toHaveProperty('hasPodReadFailed');
   });
 
   it('get a route each, and watch follows a block to its new node', async () => {

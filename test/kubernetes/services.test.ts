@@ -1,4 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import {
+  createFailedReading,
+  createReading,
+  explainFailedReading,
+  NOT_REQUESTED,
+} from '../../src/core/model/reading.ts';
 import { ENDPOINT_SLICES_PATH } from '../../src/providers/kubernetes/endpoint-slices.ts';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { SERVICES_PATH } from '../../src/providers/kubernetes/services.ts';
@@ -28,22 +34,22 @@ describe.each(['readServiceSlices', 'readClusterDetails'] as const)('%s', (metho
   it('returns the Services of every page', async () => {
     const services = Array.from({ length: 300 }, (_, index) => serviceOf(`web-${index}`));
     api.lists.set(SERVICES_PATH, services);
-    expect((await createProvider()[method]([])).services).toHaveLength(300);
+    expect((await createProvider()[method]([])).services).toMatchObject({ value: { length: 300 } });
   });
 
   it.each([
-    [403, 'no permission to list services'],
-    [501, '501'],
+    [403, 'no permission to list services', { state: 'denied' }],
+    [501, '501', { state: 'failed', isTemporary: true }],
   ])(
     'gives the reason, and still succeeds, if Services fail with HTTP %i',
-    async (status, reason) => {
+    async (status, reason, outcome) => {
       api.listFailures.set(SERVICES_PATH, status);
       expect(await createProvider()[method]([])).toEqual({
-        pods: [],
+        pods: createReading([]),
         orphanedPods: [],
-        serviceSlices: [],
-        services: expect.stringContaining(reason),
-        ...(status === 403 && { areServicesDenied: true }),
+        serviceSlices: createReading([]),
+        services: { ...outcome, why: expect.stringContaining(reason) },
+        ...(method === 'readClusterDetails' && { waysOut: NOT_REQUESTED }),
       });
     },
   );
@@ -51,17 +57,24 @@ describe.each(['readServiceSlices', 'readClusterDetails'] as const)('%s', (metho
   it('gives the reason if the list of Services is malformed', async () => {
     api.lists.set(SERVICES_PATH, [{ spec: { ports: 80 } }]);
     const { services } = await createProvider()[method]([]);
-    expect(services).toBe('the API server did not return a valid list of Services');
+    expect(services).toEqual(
+      createFailedReading('the API server did not return a valid list of Services'),
+    );
   });
 
   it('returns the Services although the EndpointSlices are forbidden', async () => {
     api.listFailures.set(ENDPOINT_SLICES_PATH, 403);
-    expect((await createProvider()[method]([])).services).toMatchObject([{ name: 'shop/web' }]);
+    expect((await createProvider()[method]([])).services).toMatchObject({
+      value: [{ name: 'shop/web' }],
+    });
   });
 });
 
 it('a sample of the pods comes without Services', async () => {
-  expect(await createProvider('sample').readClusterDetails([])).toEqual({ pods: [] });
+  expect(await createProvider('sample').readClusterDetails([])).toEqual({
+    pods: createReading([]),
+    waysOut: NOT_REQUESTED,
+  });
 });
 
 it('does not wait for the retry of a failed read once its requests are aborted', async () => {
@@ -74,5 +87,5 @@ it('does not wait for the retry of a failed read once its requests are aborted',
 
   await provider.abortRequests();
 
-  expect((await read).services).toContain('500');
+  expect(explainFailedReading((await read).services)).toContain('500');
 });

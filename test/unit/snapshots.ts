@@ -7,6 +7,7 @@ import {
   type StoredKey,
 } from '../../src/core/flannel/snapshot.ts';
 import type { ObservedEtcd, ObservedState } from '../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../src/core/model/state.ts';
 import {
   type EtcdPlanOptions,
   planConfigAndReservations,
@@ -146,7 +147,7 @@ export function buildEtcdOnlyState(
 ): ObservedState {
   const skipped = { state: 'skipped', why: 'not requested' } as const;
   const etcd = { state: 'read', at: location, value: buildObservedEtcd(keys) } as const;
-  return { etcd, nodes: skipped, host: skipped, bigips: new Map() };
+  return { ...NO_OPTIONAL_READINGS, etcd, nodes: skipped, host: skipped, bigips: new Map() };
 }
 
 /** What `list` shows of leases in etcd. */

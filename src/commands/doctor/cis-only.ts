@@ -51,7 +51,7 @@ export async function diagnoseCisWithoutSite(
 }
 
 function chooseNextStep({ observed, cisResources }: Observations): Advice {
-  if (observed.areServicesDenied && cisResources?.namespace === undefined)
+  if (observed.services.state === 'denied' && cisResources?.namespace === undefined)
     return advise`The account may not read all namespaces. To check one of them, run:${onOwnLine(citeCommand('doctor', '--only cis', '--namespace NAMESPACE'))}`;
   return advise`Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`;
 }

@@ -5,7 +5,7 @@ import { FALLBACK_CNI } from '../../core/cni/registry.ts';
 import { formatEtcdPrefix } from '../../core/flannel/snapshot.ts';
 import { replaceSubnetsWithPodIps } from '../../core/leases/pod-addresses.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
-import { getKnownPods } from '../../core/model/pod.ts';
+import { listReadItems } from '../../core/model/reading.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import type { InitFacts } from '../init/pure/answers.ts';
 import { PLACEHOLDER_CIDR } from '../init/pure/node-addresses.ts';
@@ -53,7 +53,7 @@ export async function discoverCluster(
   } catch (error) {
     if (clusterReader.rejectedCluster === null) throw error;
     const { kubernetes, evidence, reason } = clusterReader.rejectedCluster;
-    const nodes = replaceSubnetsWithPodIps(evidence.nodes, getKnownPods(evidence.pods));
+    const nodes = replaceSubnetsWithPodIps(evidence.nodes, listReadItems(evidence.pods));
     const hasAddresses = nodes.some(({ podCIDRs }) => podCIDRs.length > 0);
     if (!hasAddresses) flagAnswers.set('network', PLACEHOLDER_CIDR);
     const cluster = { cni: FALLBACK_CNI, kubernetes, nodes, network: null };

@@ -1,7 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import { CliError } from '../../core/model/errors.ts';
 import {
+  addWatchHistory,
   markOutdated,
+  NO_OPTIONAL_READINGS,
   type ObservedState,
   type Provider,
   type ReadResult,
@@ -81,7 +83,9 @@ export class WatchSession {
       nodes: chooseInitialResult(nodes),
       host: SKIPPED_RESULT,
       bigips: new Map([...bigips].map(([name, slot]) => [name, chooseInitialResult(slot)])),
-      pods: null,
+      ...NO_OPTIONAL_READINGS,
+      ignoresPods: true,
+      watchHistory: {},
     };
     this.ledger = new Ledger(watched.site, service.runtime.clock);
     if (service.lastLedger) this.ledger.inheritPoolEvidence(service.lastLedger);
@@ -123,7 +127,7 @@ export class WatchSession {
     }
     if (update.etcd) this.lastLeaseChangeAt = this.clock.monotonicMs();
     this.ledger.recordState(this.observed);
-    this.observed = { ...this.observed, leaseEvents: this.ledger.origins.events };
+    this.observed = addWatchHistory(this.observed, { leaseEvents: this.ledger.origins.events });
     this.changeExplainer.update(this.observed);
     this.wake();
   }

@@ -7,7 +7,7 @@ import type { CniEvidence } from './cni-evidence.ts';
 import { isMachineNode, isVirtualKubeletNode } from './from-nodes.ts';
 
 /** The data that was read from a cluster, and what that data implies about its CNI plugin. */
-export interface ClusterFacts extends CniEvidence {
+export interface ClusterFacts extends Omit<CniEvidence, 'pods'> {
   readonly pods: readonly Pod[];
   /** The plugin that the Nodes' conditions or annotations indicate. */
   readonly indicatedCni: CniName | undefined;

@@ -5,6 +5,7 @@
 import { advise } from '../model/advice.ts';
 import { CliError, UnsupportedClusterError } from '../model/errors.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
+import { explainFailedReading } from '../model/reading.ts';
 import type { CniEvidence } from './cni-evidence.ts';
 
 export type UnsupportedClusterVerdict =
@@ -49,8 +50,9 @@ export function warnAboutCluster(
 
 function adviseHowToGetPodIps({ isNodeList, pods }: CniEvidence): string {
   if (isNodeList) return 'Add the EndpointSlices of all namespaces to the node list file.';
-  return typeof pods === 'string'
-    ? `Those IPs come from EndpointSlices, which were not read: ${pods}.`
+  const whyUnread = explainFailedReading(pods);
+  return whyUnread !== null
+    ? `Those IPs come from EndpointSlices, which were not read: ${whyUnread}.`
     : 'Run the command again when more pods are running.';
 }
 

@@ -2,6 +2,7 @@ import type { CloudIpamMode } from '../cni/cilium.ts';
 import type { CliError } from '../model/errors.ts';
 import type { CniName, KubeNode } from '../model/kube-node.ts';
 import type { ExternalGateways, Pod } from '../model/pod.ts';
+import type { Reading } from '../model/reading.ts';
 
 /** For each candidate plugin, the Nodes with the pod subnets that the plugin has assigned to them. */
 export type NodesByCni = ReadonlyMap<CniName, readonly KubeNode[]>;
@@ -14,10 +15,10 @@ export interface CniEvidence {
   readonly candidates: NodesByCni;
   /** The errors for plugins whose custom resources could not be read. */
   readonly readErrors: ReadonlyMap<CniName, CliError>;
-  /** The pods that back Services. A string explains why they could not be read. */
-  readonly pods: readonly Pod[] | string;
-  /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. */
-  readonly waysOut?: ExternalGateways | string;
+  /** The pods that back Services. */
+  readonly pods: Reading<readonly Pod[]>;
+  /** The external gateways of OVN-Kubernetes. */
+  readonly waysOut: Reading<ExternalGateways>;
   /** Set if Cilium takes the pod IPs of every node from the cloud's network. */
   readonly cloudIpam?: CloudIpamMode | undefined;
   /** True if the cluster has the HostSubnet resource of OpenShift SDN. */

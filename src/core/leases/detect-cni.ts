@@ -11,7 +11,8 @@ import { detectAnnotationWriter } from '../flannel/annotations.ts';
 import { CliError } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
-import { getKnownPods, type Pod } from '../model/pod.ts';
+import type { Pod } from '../model/pod.ts';
+import { listReadItems } from '../model/reading.ts';
 import { addClusterWarning } from './cluster-verdict.ts';
 import type { CniEvidence, NodesByCni } from './cni-evidence.ts';
 import {
@@ -66,7 +67,7 @@ export function detectClusterCni(evidence: CniEvidence): DetectedCni | CliError 
 
 function detectSupportedCni(evidence: CniEvidence): DetectedCni | CliError | null {
   const { nodes, readErrors } = evidence;
-  const pods = omitHybridOverlayPods(getKnownPods(evidence.pods), nodes);
+  const pods = omitHybridOverlayPods(listReadItems(evidence.pods), nodes);
   const candidates = new Map(evidence.candidates);
   const hasFlannelAnnotations = nodes.some(
     ({ annotations }) => detectAnnotationWriter(annotations) !== null,
@@ -120,7 +121,7 @@ function detectFromNodeMetadata(
   // If every Node has a podCIDR, assume a plugin that uses podCIDRs. Clusters with flannel on etcd rarely allocate them.
   const guess = toResult(FALLBACK_CNI, 'guess');
   const hasPodCidrs = guess.nodes.length > 0 && guess.nodes.every(hasPodSubnet);
-  return hasPodCidrs && !areAllPodsOutsideOwnNodeSubnets(guess.nodes, getKnownPods(pods))
+  return hasPodCidrs && !areAllPodsOutsideOwnNodeSubnets(guess.nodes, listReadItems(pods))
     ? guess
     : null;
 }
@@ -174,7 +175,7 @@ function explainPodIpsOutsideNodeSubnets(
 export function explainUnidentifiedCni(evidence: CniEvidence, location: string): CliError {
   const { nodes, pods } = evidence;
   const withPodCidr = nodes.filter(hasPodSubnet).length;
-  const [pod] = getKnownPods(pods);
+  const [pod] = listReadItems(pods);
   const podObservation = pod
     ? `Pod IPs such as ${pod.ip} on ${pod.node} are in no known subnet of their node.`
     : 'No pod IPs are known.';

@@ -4,7 +4,7 @@ import { formatSubnet, type Subnet, subnetContains } from '../../util/net/addres
 import { oncePerObject } from '../../util/once-per-object.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import type { Lease } from '../flannel/lease.ts';
-import { getKnownPods } from '../model/pod.ts';
+import { listReadItems } from '../model/reading.ts';
 import { isStateUnknown, type ObservedState } from '../model/state.ts';
 import { type BigIp, hasAddressFamily, type Site } from '../site/site.ts';
 import { buildLeasesFromNodes } from './from-nodes.ts';
@@ -20,7 +20,7 @@ export function getObservedLeases(
     if (nodes.state !== 'read') return null;
     const leases = resolveLeftoverNodes(buildLeasesFromNodes(nodes.value, site));
     // The pods of a NotReady Node stay listed after its machine is gone, so the Ready condition decides first.
-    return dropStaleSubnetAssignments(leases, getKnownPods(pods));
+    return dropStaleSubnetAssignments(leases, listReadItems(pods));
   }
   return etcd.state === 'read' ? etcd.value.keys.leases : null;
 }

@@ -3,7 +3,8 @@
 
 import { groupBy } from '../../util/group-by.ts';
 import type { KubeNode } from '../model/kube-node.ts';
-import { getKnownPods, type Pod } from '../model/pod.ts';
+import type { Pod } from '../model/pod.ts';
+import { listReadItems } from '../model/reading.ts';
 import type { ObservedState } from '../model/state.ts';
 
 /** Replaces each Node's pod subnets with the IPs of its pods. If the list of pods is empty, the Nodes keep their podCIDRs. */
@@ -27,6 +28,6 @@ export function treatPodIpsAsNodeSubnets(observed: ObservedState): ObservedState
   if (nodes.state !== 'read') return observed;
   return {
     ...observed,
-    nodes: { ...nodes, value: replaceSubnetsWithPodIps(nodes.value, getKnownPods(pods)) },
+    nodes: { ...nodes, value: replaceSubnetsWithPodIps(nodes.value, listReadItems(pods)) },
   };
 }

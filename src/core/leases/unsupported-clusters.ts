@@ -6,7 +6,8 @@
  */
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
-import { getKnownPods, type Pod } from '../model/pod.ts';
+import type { Pod } from '../model/pod.ts';
+import { listReadItems } from '../model/reading.ts';
 import {
   describeAzurePodSubnetLabels,
   describeEniConfigReferences,
@@ -174,7 +175,7 @@ export function findUnsupportedCluster(
   declaredCni?: CniName,
 ): UnsupportedClusterVerdict | null {
   const { nodes, candidates } = evidence;
-  const pods = getKnownPods(evidence.pods);
+  const pods = listReadItems(evidence.pods);
   const arePodsInNodeSubnets = [...candidates.values()].some((cniNodes) =>
     doPodIpsFitNodeSubnets(cniNodes, pods),
   );
@@ -192,7 +193,7 @@ export function findUnsupportedCluster(
 
 /** Returns whether enough pod IPs are known to confirm or rule out a plugin. */
 export function hasEnoughPodIpsToIdentifyCni({ nodes, pods }: CniEvidence): boolean {
-  return hasEnoughPodSamples(getKnownPods(pods), nodes);
+  return hasEnoughPodSamples(listReadItems(pods), nodes);
 }
 
 /** For an unidentified CNI plugin on EKS or OpenShift, describes that platform's default plugin. Returns null on other platforms. */

@@ -56,11 +56,6 @@ export interface ExternalGateways {
   readonly isolatedNamespaces?: readonly string[];
 }
 
-/** Returns the pods in `ObservedState.pods`, or an empty list if the pods were not read. */
-export function getKnownPods(pods: readonly Pod[] | string | null | undefined): readonly Pod[] {
-  return typeof pods === 'object' ? (pods ?? []) : [];
-}
-
 /**
  * Infers from kubelet versions whether the cluster supports AdminPolicyBasedExternalRoutes. They are available since
  * OpenShift 4.14, which has Kubernetes 1.27.

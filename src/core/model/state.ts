@@ -1,6 +1,6 @@
 /**
- * The observed state, and the `Provider` interface through which it is read and changed. Support bundles store the
- * observed state, so its property names must not change.
+ * The observed state, and the `Provider` interface through which it is read and changed. Support bundles store what
+ * the providers have read, so those property names must not change.
  */
 
 import type { BackupDocument } from '../../generated/documents.ts';
@@ -17,6 +17,7 @@ import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
 import type { KubeNode } from './kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from './pod.ts';
+import { NOT_REQUESTED, type Reading } from './reading.ts';
 import type { KubeService } from './service.ts';
 
 /** The result of reading one provider. `at` and `address` are copied from the `Provider`. */
@@ -81,66 +82,75 @@ export function unwrapReadResult<T>(result: ReadResult<T>): T {
   throw result.state === 'failed' ? result.why : new Error(`not read: ${result.why}`);
 }
 
+/** The parts of a cluster that a command reads only if it needs them, and can do without. */
+export interface OptionalReadings {
+  /** The DaemonSets whose pods would stay pending on a Node without a kubelet. */
+  readonly daemonSets: Reading<readonly string[]>;
+  /** The network config in flannel's ConfigMap, as text. The value is null if no readable ConfigMap has it. */
+  readonly flannelConfig: Reading<string | null>;
+  /** The range from which Kubernetes allocates pod subnets (`--cluster-cidr`). The value is null if no readable object has it. */
+  readonly clusterCidr: Reading<string | null>;
+  /** The pods that back Services, or a sample of them. */
+  readonly pods: Reading<readonly Pod[]>;
+  /** All EndpointSlices with pods. */
+  readonly serviceSlices: Reading<readonly ServiceSlice[]>;
+  /** All Services. They are read whenever `serviceSlices` are. */
+  readonly services: Reading<readonly KubeService[]>;
+  /** The external gateways of OVN-Kubernetes. */
+  readonly waysOut: Reading<ExternalGateways>;
+}
+
+export const NO_OPTIONAL_READINGS: OptionalReadings = {
+  daemonSets: NOT_REQUESTED,
+  flannelConfig: NOT_REQUESTED,
+  clusterCidr: NOT_REQUESTED,
+  pods: NOT_REQUESTED,
+  serviceSlices: NOT_REQUESTED,
+  services: NOT_REQUESTED,
+  waysOut: NOT_REQUESTED,
+};
+
 /** The state of all providers at one point in time. */
-export interface ObservedState {
+export interface ObservedState extends OptionalReadings {
   readonly etcd: ReadResult<ObservedEtcd>;
   /** The BIG-IPs, by their names in the site file. */
   readonly bigips: ReadonlyMap<string, ReadResult<ObservedBigip>>;
   readonly nodes: ReadResult<readonly KubeNode[]>;
   readonly host: ReadResult<HostState>;
-  /**
-   * The DaemonSets whose pods would stay pending on a Node without a kubelet. Null without permission to read them,
-   * and absent if not requested.
-   */
-  readonly daemonSets?: readonly string[] | null;
-  /**
-   * The network config in flannel's ConfigMap, as text. Null without permission to read it, and absent if not
-   * requested.
-   */
-  readonly flannelConfig?: string | null;
-  /**
-   * The range from which Kubernetes allocates pod subnets (`--cluster-cidr`). Null without permission to read it, and
-   * absent if not requested.
-   */
-  readonly clusterCidr?: string | null;
-  /**
-   * The pods that back Services, or a sample of them. A string explains why they could not be read. Absent if not requested. Null
-   * in the plans of `watch`, which ignore pods and leave in place the objects that `apply` chose based on pod IPs.
-   */
-  readonly pods?: readonly Pod[] | string | null;
   /** The pods that back Services, but whose Node object does not exist. `pods` omits them. Only `doctor` uses them. */
   readonly orphanedPods?: readonly Pod[];
-  /**
-   * All EndpointSlices with pods, as read from the API server. A string explains why they could not be read. Only
-   * `doctor` and the pool monitor of `watch` request them.
-   */
-  readonly serviceSlices?: readonly ServiceSlice[] | string;
-  /** True if `serviceSlices` come from a saved export, so that pods may have started or stopped since. */
-  readonly areSlicesFromExport?: true;
-  /** All Services. They are read whenever `serviceSlices` are. A string explains why they could not be read. */
-  readonly services?: readonly KubeService[] | string;
-  /** True if the account has no permission to list Services. */
-  readonly areServicesDenied?: true;
-  /** The cluster's CIS Deployments. Absent if they were not requested or could not be read. */
+  /** The cluster's CIS Deployments. Absent if they are unknown. */
   readonly cisDeployments?: readonly CisDeployment[];
-  /** True if the EndpointSlices could not be read for a reason that may pass, unlike a missing permission or API. */
-  readonly hasPodReadFailed?: true;
-  /** The external gateways of OVN-Kubernetes. A string explains why they could not be read. Absent if not requested. */
-  readonly waysOut?: ExternalGateways | string;
   /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */
   readonly kubeContext?: string;
   /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
   readonly kubernetesClusterId?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */
   readonly clusterWarning?: Finding;
-  /** The last known lease of each BIG-IP, by the BIG-IP's name. Only `watch` sets this. */
-  readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
-  /** How the leases have changed while `watch` was connected. Only `watch` sets this. */
-  readonly leaseEvents?: LeaseEvents;
-  /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. Only `watch` sets this. */
-  readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;
+  /** True if plans must not depend on pod IPs, as in `watch`. They then leave in place the objects that `apply` chose by pod IPs. */
+  readonly ignoresPods?: true;
+  /** Present exactly if `watch` has observed this state. */
+  readonly watchHistory?: WatchHistory;
   /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */
   readonly unread?: readonly string[] | undefined;
+}
+
+/** What `watch` remembers of earlier states. Each part is passed only to the plans that need it. */
+interface WatchHistory {
+  /** The last known lease of each BIG-IP, by the BIG-IP's name. */
+  readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
+  /** How the leases have changed while `watch` was connected. */
+  readonly leaseEvents?: LeaseEvents;
+  /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. */
+  readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+export function addWatchHistory(observed: ObservedState, history: WatchHistory): ObservedState {
+  return { ...observed, watchHistory: { ...observed.watchHistory, ...history } };
+}
+
+export function isObservedByWatch({ watchHistory }: Pick<ObservedState, 'watchHistory'>): boolean {
+  return watchHistory !== undefined;
 }
 
 /** The changes of the leases that `watch` has seen as events, as opposed to finding them in a list. Subnets are in CIDR notation. */

@@ -6,7 +6,7 @@ import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { type Change, EMPTY_PLAN, mergePlans, type Plan } from '../model/change.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
-import { getKnownPods } from '../model/pod.ts';
+import { listReadItems } from '../model/reading.ts';
 import type { Risk } from '../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type RoutedBigIp, routedBigips, type Site, vxlanBigips } from '../site/site.ts';
@@ -118,7 +118,7 @@ function planDevices(
   options: ApplyOptions,
 ): ReadonlyMap<string, DevicePlan> {
   const leases = listRemainingLeases(site, observed, only, options);
-  const pods = observed.pods === null ? null : getKnownPods(observed.pods);
+  const pods = observed.ignoresPods ? null : listReadItems(observed.pods);
   const isWritten = (name: string) =>
     options.writesPeersTogether && only(name) && !skippedBigips.has(name);
   const isPartialRun = options.writesPeersTogether && !site.bigips.every(({ name }) => only(name));

@@ -8,7 +8,8 @@ import { listLeaseNodeIps, listNodeIps } from '../leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../leases/pod-placement.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import type { PoolMember } from '../model/bigip/objects.ts';
-import { getKnownPods, type Pod, type ServiceSlice } from '../model/pod.ts';
+import type { Pod, ServiceSlice } from '../model/pod.ts';
+import { hasFailedTemporarily, isFromExport, listReadItems } from '../model/reading.ts';
 import { getKnownNodes, type ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { ServiceDirectory } from './pools/service-directory.ts';
@@ -19,11 +20,21 @@ export type ClusterState = Pick<
   | 'nodes'
   | 'pods'
   | 'serviceSlices'
-  | 'areSlicesFromExport'
   | 'services'
   | 'cisDeployments'
-  | 'hasPodReadFailed'
+  | 'ignoresPods'
+  | 'watchHistory'
 >;
+
+/** Returns whether a later read may supply the EndpointSlices: their read failed for a passing reason, or `watch` has not needed them yet. */
+export function areEndpointsPending({
+  pods,
+  serviceSlices,
+  ignoresPods,
+}: Pick<ClusterState, 'pods' | 'serviceSlices' | 'ignoresPods'>): boolean {
+  if (hasFailedTemporarily(pods) || hasFailedTemporarily(serviceSlices)) return true;
+  return serviceSlices.state === 'not-requested' && ignoresPods === true;
+}
 
 /** The pings, the plan and the checks of `doctor` each have a view of the same EndpointSlices. */
 const indexSlices = oncePerObject((slices: readonly ServiceSlice[]) => new ServiceIndex(slices));
@@ -48,25 +59,18 @@ export class ClusterView {
   /** Returns the index of the EndpointSlices, or null unless all of them were read. */
   readonly getEndpoints = once(() => {
     const { nodes, serviceSlices } = this.state;
-    const areSlicesRead = nodes.state === 'read' && typeof serviceSlices === 'object';
-    return areSlicesRead ? indexSlices(serviceSlices) : null;
+    const areSlicesRead = nodes.state === 'read' && serviceSlices.state === 'read';
+    return areSlicesRead ? indexSlices(serviceSlices.value) : null;
   });
 
   /** True if the EndpointSlices list today's pods, so that the absence of an address proves something. An export does not. */
   get areEndpointsCurrent(): boolean {
-    return this.getEndpoints() !== null && !this.state.areSlicesFromExport;
+    return this.getEndpoints() !== null && !isFromExport(this.state.serviceSlices);
   }
 
   readonly getServiceDirectory = once(() => {
-    const { services } = this.state;
-    return new ServiceDirectory(typeof services === 'object' ? services : [], this.getEndpoints());
+    return new ServiceDirectory(listReadItems(this.state.services), this.getEndpoints());
   });
-
-  /** True if a later read may supply the EndpointSlices: their read failed for a passing reason, or `watch` has not needed them yet. */
-  get areEndpointsPending(): boolean {
-    const { pods, serviceSlices, hasPodReadFailed } = this.state;
-    return hasPodReadFailed === true || (serviceSlices === undefined && pods === null);
-  }
 
   /** Returns the lease whose subnet contains an address. */
   findLease(ip: string): Lease | undefined {
@@ -168,7 +172,7 @@ export class ClusterView {
   readonly #hasPodSubnets = once(() => this.leases.some(({ subnets }) => subnets.length > 0));
 
   readonly #getPodsByAddress = once(
-    () => new Map(getKnownPods(this.state.pods).map((pod) => [pod.ip, pod])),
+    () => new Map(listReadItems(this.state.pods).map((pod) => [pod.ip, pod])),
   );
 
   readonly #getNodeIPsByName = once(() => {

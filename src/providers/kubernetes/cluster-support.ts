@@ -1,6 +1,12 @@
 /** Reads the objects that show whether a cluster uses a network that flannel-bigip does not support, such as OpenShift SDN. */
 import type { CniEvidence } from '../../core/leases/cni-evidence.ts';
 import { mayUseOpenShiftSdn } from '../../core/leases/unsupported-clusters.ts';
+import {
+  createFailedReading,
+  createReading,
+  NOT_REQUESTED,
+  type Reading,
+} from '../../core/model/reading.ts';
 import { type KubernetesClient, NODES_PATH, parseKubeNode } from './client.ts';
 import { KubeApiError } from './errors.ts';
 import { buildCniEvidence } from './evidence.ts';
@@ -19,14 +25,18 @@ const HOST_SUBNETS = {
  */
 export async function readEvidenceForCniDetection(
   client: KubernetesClient,
-  knownPods: CniEvidence['pods'] | null | undefined,
+  knownPods: CniEvidence['pods'],
 ): Promise<CniEvidence> {
   const [{ items: nodes }, assignmentsByCni] = await Promise.all([
     client.listCollection(NODES_PATH, parseKubeNode),
     client.readAssignmentsByCni(),
   ]);
-  const pods = knownPods ?? (await client.sampleServicePods(nodes).catch(describeApiError));
-  return addHostSubnetEvidence({ ...buildCniEvidence(nodes, assignmentsByCni), pods }, client);
+  const pods =
+    knownPods.state === 'not-requested'
+      ? await client.sampleServicePods(nodes).then(createReading, toFailedReading)
+      : knownPods;
+  const evidence = { ...buildCniEvidence(nodes, assignmentsByCni), pods, waysOut: NOT_REQUESTED };
+  return addHostSubnetEvidence(evidence, client);
 }
 
 /** Sets `hasHostSubnets` if the cluster serves OpenShift SDN's HostSubnet resource. API discovery requires no permissions. */
@@ -44,7 +54,7 @@ export async function addHostSubnetEvidence(
   }
 }
 
-function describeApiError(error: unknown): string {
-  if (error instanceof KubeApiError) return error.message;
+function toFailedReading(error: unknown): Reading<never> {
+  if (error instanceof KubeApiError) return createFailedReading(error.message);
   throw error;
 }

@@ -4,6 +4,7 @@ import type { CisDeployment } from '../../core/model/cis.ts';
 import type { CisResources } from '../../core/model/cis-resource.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { CniName, KubeNode } from '../../core/model/kube-node.ts';
+import { createFailedReading, createReading } from '../../core/model/reading.ts';
 import type { ObservedState, Provider } from '../../core/model/state.ts';
 import { type FileReadRuntime, readTextInput } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -74,23 +75,17 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
   }
 
   async readClusterDetails(): Promise<ClusterDetails> {
-    const {
-      pods,
-      orphanedPods,
-      services,
-      kubernetesClusterId,
-      waysOut: externalGateways,
-      flannelConfig,
-    } = await this.readCniEvidence();
+    const { pods, orphanedPods, services, kubernetesClusterId, waysOut, flannelConfig } =
+      await this.readCniEvidence();
     // Another CNI plugin may have replaced flannel and left its ConfigMap behind.
     const hasFlannelConfig = flannelConfig !== undefined && this.cni === 'flannel';
     return {
       pods,
+      waysOut,
       ...(orphanedPods === undefined ? {} : { orphanedPods }),
       ...(kubernetesClusterId === undefined ? {} : { kubernetesClusterId }),
-      ...(services === undefined ? {} : { services }),
-      ...(externalGateways === undefined ? {} : { waysOut: externalGateways }),
-      ...(hasFlannelConfig ? { flannelConfig } : {}),
+      ...(services === undefined ? {} : { services: createReading(services) }),
+      ...(hasFlannelConfig ? { flannelConfig: createReading(flannelConfig) } : {}),
     };
   }
 
@@ -109,13 +104,15 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
   }
 
   /** Returns the EndpointSlices if the file also has Services. The file may be out of date, so no plan may depend on them. */
-  async readExportedSlices(): Promise<
-    Pick<ObservedState, 'serviceSlices' | 'areSlicesFromExport'>
-  > {
+  async readExportedSlices(): Promise<Pick<ObservedState, 'serviceSlices'>> {
     const { serviceSlices } = await this.readCniEvidence();
     return serviceSlices
-      ? { serviceSlices, areSlicesFromExport: true }
-      : { serviceSlices: 'the Nodes were read from a file, which may be out of date' };
+      ? { serviceSlices: { state: 'read', value: serviceSlices, isFromExport: true } }
+      : {
+          serviceSlices: createFailedReading(
+            'the Nodes were read from a file, which may be out of date',
+          ),
+        };
   }
 
   write(): never {

@@ -3,6 +3,7 @@
  * namespace. Gateways are set by an AdminPolicyBasedExternalRoute or by a namespace annotation.
  */
 import type { ExternalGateway, ExternalGateways } from '../../core/model/pod.ts';
+import { createReading, type Reading } from '../../core/model/reading.ts';
 import { type LabelSelector, parseLabelSelector } from '../../core/site/label-selector.ts';
 
 export const NAMESPACES_PATH = '/api/v1/namespaces';
@@ -47,23 +48,24 @@ const PRIMARY_NETWORK_LABEL = 'k8s.ovn.org/primary-user-defined-network';
  * Collects the OVN-Kubernetes external gateways from policies and namespace annotations.
  *
  * @param policies null if the cluster does not support AdminPolicyBasedExternalRoutes
- * @param namespaces the Namespaces, or the reason why they could not be read. Without them, only
- *   policies that select namespaces by name can be evaluated.
- * @returns the gateways, or the reason why they are unknown
+ * @param namespaceReading without the Namespaces, only policies that select namespaces by name can be evaluated
  */
 export function collectExternalGateways(
   policies: readonly ExternalRoutePolicy[] | null,
-  namespaces: readonly KubeNamespace[] | string,
-): ExternalGateways | string {
+  namespaceReading: Reading<readonly KubeNamespace[]>,
+): Reading<ExternalGateways> {
   const knowsPolicies = policies !== null;
   const policyGateways: ExternalGateway[] = [];
   for (const { metadata, spec, status } of policies ?? []) {
     const selector = spec?.from?.namespaceSelector ?? {};
-    const selectedNamespaces =
-      typeof namespaces === 'string'
-        ? listExplicitNames(selector)
-        : selectNamespaces(selector, namespaces);
-    if (selectedNamespaces === null) return String(namespaces);
+    let selectedNamespaces: ExternalGateway['namespaces'];
+    if (namespaceReading.state === 'read') {
+      selectedNamespaces = selectNamespaces(selector, namespaceReading.value);
+    } else {
+      const explicitNames = listExplicitNames(selector);
+      if (explicitNames === null) return namespaceReading;
+      selectedNamespaces = explicitNames;
+    }
 
     policyGateways.push({
       policy: metadata?.name ?? '',
@@ -73,18 +75,19 @@ export function collectExternalGateways(
     });
   }
 
-  if (typeof namespaces === 'string') {
-    return knowsPolicies ? { knowsPolicies, all: policyGateways } : namespaces;
+  if (namespaceReading.state !== 'read') {
+    return knowsPolicies ? createReading({ knowsPolicies, all: policyGateways }) : namespaceReading;
   }
 
+  const namespaces = namespaceReading.value;
   const isolatedNamespaces = namespaces.flatMap(({ metadata: { name = '', labels = {} } = {} }) =>
     PRIMARY_NETWORK_LABEL in labels ? [name] : [],
   );
-  return {
+  return createReading({
     knowsPolicies,
     all: [...policyGateways, ...namespaces.flatMap(parseGatewayAnnotation)],
     ...(isolatedNamespaces.length > 0 ? { isolatedNamespaces } : {}),
-  };
+  });
 }
 
 function parseGatewayAnnotation({

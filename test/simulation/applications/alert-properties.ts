@@ -5,7 +5,9 @@ import { publishPoolMetrics } from '../../../src/commands/watch/pools/pool-metri
 import { summarizePools } from '../../../src/commands/watch/pools/pool-status.ts';
 import { createWatchMetrics, renderMetrics } from '../../../src/commands/watch/status/metrics.ts';
 import { RiskMetrics } from '../../../src/commands/watch/status/risk-metrics.ts';
+import { NOT_REQUESTED } from '../../../src/core/model/reading.ts';
 import type { Alert } from '../../support/promtool.ts';
+import { WATCH_STATE } from '../../support/readings.ts';
 import { CLOCK } from './agreement-properties.ts';
 import { observeWorld } from './observe.ts';
 import { type Outcome, sendClientRequests } from './oracle.ts';
@@ -30,7 +32,7 @@ import {
 export function scrapeDryRun(world: World): Promise<string> {
   const { site, observed } = observeWorld(world);
   // `watch` reads neither a sample of the pods nor flannel's ConfigMap.
-  const { flannelConfig: _, ...watchedState } = { ...observed, pods: null };
+  const watchedState = { ...observed, ...WATCH_STATE, flannelConfig: NOT_REQUESTED };
   const diagnosis = createDiagnoser(String, CLOCK).diagnose(site, watchedState);
 
   const statuses = [...diagnosis.trafficByBigip].map(([name, traffic]) => {

@@ -4,6 +4,7 @@ import { readCisResource } from '../../../src/core/cis/registry.ts';
 import type { CisDeployment } from '../../../src/core/model/cis.ts';
 import type { CisResources } from '../../../src/core/model/cis-resource.ts';
 import type { ObservedState } from '../../../src/core/model/state.ts';
+import { toReading } from '../../support/readings.ts';
 import { TUNNEL } from './observe-device.ts';
 import {
   formatNodeName,
@@ -46,9 +47,9 @@ export function observeServices(
       .map(({ ip, node }) => ({ ip, node: formatNodeName(node), service: name })),
   );
   return {
-    services: setup.canReadServices ? services : DENIALS.canReadServices,
-    serviceSlices: setup.canReadSlices ? serviceSlices : DENIALS.canReadSlices,
-    pods: setup.canReadSlices ? runningPods : DENIALS.canReadSlices,
+    services: toReading(setup.canReadServices ? services : DENIALS.canReadServices),
+    serviceSlices: toReading(setup.canReadSlices ? serviceSlices : DENIALS.canReadSlices),
+    pods: toReading(setup.canReadSlices ? runningPods : DENIALS.canReadSlices),
   };
 }
 

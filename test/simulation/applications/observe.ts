@@ -5,7 +5,9 @@ import type { Observations } from '../../../src/commands/doctor/pure/check.ts';
 import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../src/core/model/state.ts';
 import type { Site } from '../../../src/core/site/site.ts';
 import type { ProviderSet } from '../../../src/engine/providers.ts';
 import type { BigipProvider } from '../../../src/providers/bigip/provider.ts';
@@ -37,11 +39,12 @@ export function observeWorld(world: World): Observations {
   return {
     site: describeSite(world),
     observed: {
+      ...NO_OPTIONAL_READINGS,
       etcd: world.setup.leases === 'etcd' ? observeEtcd(world) : NOT_READ,
       host: NOT_READ,
       nodes: read(observeNodes(world)),
       bigips: new Map(devices),
-      flannelConfig: JSON.stringify(KUBERNETES_NETWORK),
+      flannelConfig: createReading(JSON.stringify(KUBERNETES_NETWORK)),
       ...observeServices(world),
       ...(cisDeployments && { cisDeployments }),
     },
@@ -63,7 +66,7 @@ export async function probeWorld(
     (unit) => [unit.name, { provider: fakeBigip(world, unit) }] as const,
   );
   const providers = {
-    access: { bigips: new Map(bigips), host: { skipped: '' } },
+    access: { ...NO_OPTIONAL_READINGS, bigips: new Map(bigips), host: { skipped: '' } },
     waitWithProgress: (_: unknown, result: unknown) => result,
   };
   const { pings } = await pingPodsFromBigips(providers as unknown as ProviderSet, observations);

@@ -1,4 +1,5 @@
 import { wasNamespaceRead } from '../../../core/cis/publication.ts';
+import { mapReading } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { getRequiredProvider, type ProviderSet } from '../../../engine/providers.ts';
@@ -66,8 +67,9 @@ async function addServices(
 
 /** A Service can be a resource itself, so an export must not contribute those of other namespaces. */
 function selectNamespace(observed: ObservedState, namespace: string | undefined): ObservedState {
-  const { services } = observed;
-  if (namespace === undefined || typeof services !== 'object') return observed;
-  const selected = services.filter(({ name }) => wasNamespaceRead({ namespace }, name));
-  return { ...observed, services: selected };
+  if (namespace === undefined) return observed;
+  const services = mapReading(observed.services, (allServices) =>
+    allServices.filter(({ name }) => wasNamespaceRead({ namespace }, name)),
+  );
+  return { ...observed, services };
 }

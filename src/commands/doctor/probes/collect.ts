@@ -141,8 +141,8 @@ async function addServicesAndSlices(
   checksCis: boolean,
 ): Promise<ObservedState> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
-  if (observed.serviceSlices || observed.nodes.state !== 'read' || kubernetes === null)
-    return observed;
+  const areSlicesRequested = observed.serviceSlices.state !== 'not-requested';
+  if (areSlicesRequested || observed.nodes.state !== 'read' || kubernetes === null) return observed;
   if (kubernetes.isFile) return { ...observed, ...(await kubernetes.readExportedSlices()) };
 
   const hasPoolsToCompare = hasReadBigip(observed);

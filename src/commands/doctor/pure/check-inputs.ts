@@ -3,6 +3,7 @@
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
+import { explainFailedReading } from '../../../core/model/reading.ts';
 import type { ObservedBigip, ReadResult } from '../../../core/model/state.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
@@ -176,7 +177,8 @@ function requireCisInUse({ cisCalls, publications, observed }: DiagnosisBasis): 
 }
 
 function requirePods({ observed: { pods }, trafficByBigip }: DiagnosisBasis): Input<null> {
-  if (typeof pods !== 'string') return AVAILABLE;
+  const whyUnread = explainFailedReading(pods);
+  if (whyUnread === null) return AVAILABLE;
   const subjects = [...trafficByBigip.keys()];
-  return { skip: { message: `Cannot list pods to ping: ${pods}`, subjects } };
+  return { skip: { message: `Cannot list pods to ping: ${whyUnread}`, subjects } };
 }

@@ -87,7 +87,12 @@ export interface DiscoveredCluster {
   readonly observed?: Pick<ObservedState, 'pods' | 'waysOut'>;
   /** The CIS Deployments, and the objects that show which Nodes run pool members. They are needed only if CIS has a node selector. */
   readonly cisUsage?:
-    | Pick<ObservedState, 'cisDeployments' | 'pods' | 'orphanedPods' | 'serviceSlices' | 'services'>
+    | Partial<
+        Pick<
+          ObservedState,
+          'cisDeployments' | 'pods' | 'orphanedPods' | 'serviceSlices' | 'services'
+        >
+      >
     | undefined;
 }
 

@@ -2,6 +2,7 @@ import { isEquivalentConfig } from '../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import type { ObservedBigip, ObservedState, ReadResult } from '../../../core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import { assessConfigRisks } from '../../../core/plan/etcd/risks.ts';
 import { parseManagementUrl } from '../../../core/site/read-management.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from './answers.ts';
@@ -88,14 +89,15 @@ function buildObservedState(draft: SiteDraft, { cluster, bigipsByUrl }: InitFact
   }
 
   const skipped = { state: 'skipped', why: 'init does not check this target' } as const;
-  const { pods, waysOut: externalGateways } = cluster?.observed ?? {};
+  const { pods, waysOut } = cluster?.observed ?? NO_OPTIONAL_READINGS;
   return {
     etcd: skipped,
     host: skipped,
     bigips,
     nodes: cluster ? { state: 'read', at: 'Kubernetes', value: cluster.nodes } : skipped,
-    ...(pods === undefined ? {} : { pods }),
-    ...(externalGateways === undefined ? {} : { waysOut: externalGateways }),
+    ...NO_OPTIONAL_READINGS,
+    pods,
+    waysOut,
   };
 }
 

@@ -5,6 +5,7 @@ import { createLeaseLookupByAddress } from '../../../core/leases/pod-placement.t
 import { resolveSite } from '../../../core/leases/resolve-site.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import {
   findNodesUnusedByCis,
   listCisNodeSelectors,
@@ -43,7 +44,14 @@ export function predictNodesUnusedByCis(facts: InitFacts): ReadonlySet<string> {
 
   const skipped = { state: 'skipped', why: 'Not needed' } as const;
   const nodes = { state: 'read', at: 'Kubernetes', value: cluster.nodes } as const;
-  const observed = { nodes, etcd: skipped, host: skipped, bigips: new Map(), pods: null };
+  const observed = {
+    nodes,
+    etcd: skipped,
+    host: skipped,
+    bigips: new Map(),
+    ...NO_OPTIONAL_READINGS,
+    ignoresPods: true,
+  } as const;
   const site = buildPlaceholderSite(cluster);
   const { nodeNames = [] } = findNodesUnusedByCis({ site, observed, cisCalls }) ?? {};
 

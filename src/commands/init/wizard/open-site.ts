@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { CliError, formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import { parseManagementUrl } from '../../../core/site/read-management.ts';
 import { type Site, selectsCluster } from '../../../core/site/site.ts';
 import { findSiteRoot } from '../../../core/validate/document.ts';
@@ -140,7 +141,7 @@ async function openSiteFile(
   const etcdState = observed?.etcd.state === 'read' ? observed.etcd.value.keys : null;
   const nodes = observed?.nodes.state === 'read' ? observed.nodes.value : [];
   const cluster = kubernetes
-    ? { cni, kubernetes, network: null, nodes, observed: observed ?? {} }
+    ? { cni, kubernetes, network: null, nodes, observed: observed ?? NO_OPTIONAL_READINGS }
     : null;
 
   const leaseFacts = assignReservationsToNodes(etcdState, nodes, existing.annotatedCluster?.nodes);

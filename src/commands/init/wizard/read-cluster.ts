@@ -16,6 +16,7 @@ import {
 import { findUnsupportedCluster } from '../../../core/leases/unsupported-clusters.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
+import { createReading, explainFailedReading, NOT_REQUESTED } from '../../../core/model/reading.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askText } from '../../../io/output/terminal/ask.ts';
@@ -353,8 +354,14 @@ export class ClusterReader {
     }
 
     this.announceCni(detected, evidence.pods, `in ${provider.at}`);
-    // `cisUsage` is merged into an observed state, in which `nodes` has another type.
-    const { nodes: _, ...cisUsage } = evidence;
+    const { pods, orphanedPods = [], cisDeployments = [], services, serviceSlices } = evidence;
+    const cisUsage = {
+      pods,
+      orphanedPods,
+      cisDeployments,
+      services: services ? createReading(services) : NOT_REQUESTED,
+      serviceSlices: serviceSlices ? createReading(serviceSlices) : NOT_REQUESTED,
+    };
     return {
       cni: detected.cni,
       id: evidence.kubernetesClusterId,
@@ -369,8 +376,6 @@ export class ClusterReader {
 
   /**
    * Prints which CNI plugin was detected, and from what evidence.
-   *
-   * @param pods the pods that were read, or a string that explains why they were not
    */
   private announceCni(
     { cni, nodes, proof, warning }: DetectedCni,
@@ -393,9 +398,10 @@ export class ClusterReader {
     }
 
     // flannel's Node annotations are enough to confirm flannel. Other CNI plugins are confirmed by pod IPs.
-    if (typeof pods === 'string' && cni !== 'flannel') {
+    const whyUnread = explainFailedReading(pods);
+    if (whyUnread !== null && cni !== 'flannel') {
       this.print(
-        `Could not confirm the CNI plugin, because pod IPs were not read: ${withFullStop(pods)}`,
+        `Could not confirm the CNI plugin, because pod IPs were not read: ${withFullStop(whyUnread)}`,
       );
     }
     if (warning) this.print(`warning: ${warning.message}\n${warning.fix}`);

@@ -1,6 +1,11 @@
 import { EXIT, type ExitCode, usageError } from '../../../core/model/errors.ts';
 import { inferCniFromNodes, type KubeNode } from '../../../core/model/kube-node.ts';
-import { type ObservedState, type Provider, unwrapReadResult } from '../../../core/model/state.ts';
+import {
+  NO_OPTIONAL_READINGS,
+  type ObservedState,
+  type Provider,
+  unwrapReadResult,
+} from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { ProviderSet } from '../../../engine/providers.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
@@ -50,6 +55,7 @@ const EMPTY_STATE: ObservedState = {
   etcd: SKIPPED,
   nodes: SKIPPED,
   host: SKIPPED,
+  ...NO_OPTIONAL_READINGS,
   bigips: new Map(),
 };
 

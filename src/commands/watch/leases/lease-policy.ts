@@ -110,7 +110,7 @@ function findTunnelMismatch(
 
   const format = (address: Address | null | undefined) =>
     address ? addressToString(address) : null;
-  const lastLease = observed.lastLeases?.get(name);
+  const lastLease = observed.watchHistory?.lastLeases?.get(name);
   const getLastIP = (family: 4 | 6) => format(findByFamily(family, lastLease?.publicIPs ?? []));
   const currentIPv4 = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : getLastIP(4);
   // If `watch` has access to the BIG-IP, it waits for a successful read instead of trusting the site file.

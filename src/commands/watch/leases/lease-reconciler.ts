@@ -1,5 +1,6 @@
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
+import { addWatchHistory } from '../../../core/model/state.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
 import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
@@ -57,7 +58,7 @@ function planTasks(session: LeaseContext): LeaseTask[] {
     const bigip = findBigipForLease(lease, site.bigips);
     if (bigip && typeof lease.value === 'object') service.lastLeases.set(bigip.name, lease.value);
   }
-  return createLeaseTasks(site, { ...observed, lastLeases: service.lastLeases });
+  return createLeaseTasks(site, addWatchHistory(observed, { lastLeases: service.lastLeases }));
 }
 
 /** Blocks a restore if another client keeps changing the lease. Restores resume after SIGHUP, or when the lease is in sync again. */

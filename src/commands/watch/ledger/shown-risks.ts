@@ -5,6 +5,7 @@
 // All reconcilers share these risks, because the units of an HA group are planned separately while one of them is slow.
 
 import type { Plan } from '../../../core/model/change.ts';
+import { explainFailedReading } from '../../../core/model/reading.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { isCausedByUnreadPools, RISK_TRAITS } from '../../../core/model/risk-traits.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
@@ -66,6 +67,6 @@ function isRetainedWithoutEvidence({ id, place }: Risk, observed: ObservedState)
   const bigip = observed.bigips.get(place);
   if (bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined) return true;
   const areEndpointsUnreadable =
-    typeof observed.serviceSlices === 'string' || observed.nodes.state !== 'read';
+    explainFailedReading(observed.serviceSlices) !== null || observed.nodes.state !== 'read';
   return evidence === 'pools-and-slices' && areEndpointsUnreadable;
 }

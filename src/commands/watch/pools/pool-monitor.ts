@@ -1,5 +1,6 @@
 /** Publishes the results of the BIG-IPs' health monitors in the metrics and on the status page. */
 
+import { createFailedReading } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { Diagnosis } from '../../doctor/pure/diagnose.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
@@ -93,7 +94,7 @@ export function addPoolReadings(observed: ObservedState, readings: PoolReadings)
   );
   return {
     ...addPools(observed, listings),
-    serviceSlices: 'no BIG-IP has a pool',
+    serviceSlices: createFailedReading('no BIG-IP has a pool'),
     ...newestFirst.map(({ slices, fallbackSlices }) => fallbackSlices ?? slices).find(Boolean),
     unread: hasUnreadPools ? CHECKS_NEEDING_POOLS : [],
   };

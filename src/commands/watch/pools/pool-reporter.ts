@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
 import { AUDITOR_ADVICE } from '../../../core/model/bigip/restricted-access.ts';
 import { CliError } from '../../../core/model/errors.ts';
+import { explainFailedReading } from '../../../core/model/reading.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { formatMemberKey } from '../../../core/traffic/member-state.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
@@ -158,7 +159,7 @@ export class PoolReporter {
       : null;
     if (session.hasEnded) return;
 
-    if (typeof slices?.serviceSlices === 'object') this.#lastSlices = { listing, slices };
+    if (slices?.serviceSlices.state === 'read') this.#lastSlices = { listing, slices };
     const fallbackSlices = this.findFallbackSlices(listing, slices);
     const observed = {
       ...addPools(session.observed, [[name, listing]]),
@@ -192,7 +193,8 @@ export class PoolReporter {
    */
   private findFallbackSlices(listing: PoolListing, slices: SliceState | null): SliceState | null {
     const mayRecover = slices === NOT_CONNECTED || this.sliceReader.latest.hasFailed;
-    if (typeof slices?.serviceSlices !== 'string' || !mayRecover || !this.#lastSlices) return null;
+    const haveSlicesFailed = slices !== null && slices.serviceSlices.state !== 'read';
+    if (!haveSlicesFailed || !mayRecover || !this.#lastSlices) return null;
 
     const ownPaths = new Set(this.#evaluation?.status.pools.map(({ path }) => path));
     const collectMembers = ({ members }: PoolListing) =>
@@ -224,12 +226,12 @@ export class PoolReporter {
 
   private warnIfUnreadable(slices: SliceState): void {
     if (slices === NOT_CONNECTED) return;
-    const { serviceSlices } = slices;
-    const unreadKinds = typeof serviceSlices === 'string' ? ['EndpointSlices'] : [];
+    const whyUnread = explainFailedReading(slices.serviceSlices);
+    const unreadKinds = whyUnread !== null ? ['EndpointSlices'] : [];
     // All BIG-IPs share the topic, so that a problem of the cluster is logged once.
     if (this.session.service.conditions.selectNew('unread kinds', unreadKinds).length > 0) {
       const message = 'Cannot compare pool members with the pods of their Services';
-      const reason = `Cannot read EndpointSlices: ${serviceSlices}. watch cannot report stale or missing pool members, and may mistake pods that are not ready for a network outage.`;
+      const reason = `Cannot read EndpointSlices: ${whyUnread}. watch cannot report stale or missing pool members, and may mistake pods that are not ready for a network outage.`;
       this.session.service.conditions.log('warn', message, { source: 'kubernetes', reason });
     }
   }

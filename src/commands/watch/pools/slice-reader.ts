@@ -1,4 +1,5 @@
 import type { CisDeployment } from '../../../core/model/cis.ts';
+import { createFailedReading, hasFailedTemporarily } from '../../../core/model/reading.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../../core/model/state.ts';
 import { getKubernetesProvider } from '../../../engine/providers.ts';
 import { type ClusterIdContext, refreshClusterId } from '../cluster-id.ts';
@@ -8,10 +9,15 @@ import { OptionalRead } from './optional-read.ts';
 
 type SliceReaderContext = ClusterIdContext & Pick<WatchSession, 'clock' | 'hasEnded'>;
 
-export type SliceState = Pick<ObservedState, 'serviceSlices' | 'services' | 'cisDeployments'>;
+export type SliceState = Pick<ObservedState, 'serviceSlices' | 'cisDeployments'> &
+  Partial<Pick<ObservedState, 'services'>>;
 
-export const NOT_CONNECTED: SliceState = { serviceSlices: 'watch is not connected to Kubernetes' };
-const SERVICES_PENDING = { services: 'the API server has not listed the Services yet' };
+export const NOT_CONNECTED: SliceState = {
+  serviceSlices: createFailedReading('watch is not connected to Kubernetes'),
+};
+const SERVICES_PENDING = {
+  services: createFailedReading('the API server has not listed the Services yet'),
+};
 
 /** Makes all reads of the cluster's EndpointSlices, Services and CIS Deployments, which show whose pools a BIG-IP has. */
 export class SliceReader {
@@ -70,7 +76,7 @@ export class SliceReader {
 
     const startedAt = clock.monotonicMs();
     const deploymentsWait = this.refreshDeployments();
-    const [{ pods: _, orphanedPods: __, hasPodReadFailed, ...slices }] = await Promise.all([
+    const [{ serviceSlices }] = await Promise.all([
       kubernetes.readEndpointSlices(getKnownNodes(observed.nodes)),
       this.#services.refresh(() => kubernetes.readServices()),
       deploymentsWait,
@@ -79,12 +85,14 @@ export class SliceReader {
     ]);
     const deployments = this.#deployments.latest;
     const state = {
-      ...slices,
+      // Plans would wait for a temporary failure without a time limit. `watch` limits that wait itself, by `hasFailed`.
+      serviceSlices:
+        serviceSlices.state === 'failed' ? createFailedReading(serviceSlices.why) : serviceSlices,
       ...(this.#services.latest ?? SERVICES_PENDING),
       ...(deployments?.state === 'read' && { cisDeployments: deployments.value }),
     };
     if (startedAt >= this.latest.startedAt)
-      this.latest = { state, startedAt, hasFailed: hasPodReadFailed === true };
+      this.latest = { state, startedAt, hasFailed: hasFailedTemporarily(serviceSlices) };
     return state;
   }
 }

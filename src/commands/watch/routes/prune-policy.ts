@@ -105,7 +105,9 @@ function listDeparturesWithoutMembers(place: string, input: PruneInput): SubnetF
   const networksWithMembers = groupMembersByNetwork(device.members, networks);
   const resolver = getResolver(device);
   const leadsToDepartedNode = (route: StaticRoute) => {
-    const formerAddresses = observed.leaseEvents?.formerAddresses.get(getRouteSubnet(route));
+    const formerAddresses = observed.watchHistory?.leaseEvents?.formerAddresses.get(
+      getRouteSubnet(route),
+    );
     return formerAddresses?.has(resolver.identifyNode(route));
   };
   return routes

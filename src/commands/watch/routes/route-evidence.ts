@@ -1,6 +1,10 @@
 import type { PoolMember } from '../../../core/model/bigip/objects.ts';
 import { listRisksWith, RISK_TRAITS } from '../../../core/model/risk-traits.ts';
-import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import {
+  addWatchHistory,
+  getObservedDevice,
+  type ObservedState,
+} from '../../../core/model/state.ts';
 import type { WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { isUntested, provesPath } from '../../../core/traffic/member-state.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
@@ -240,7 +244,7 @@ export class RouteEvidence {
       .flatMap(({ members }) => members.find(provesPath) ?? members.slice(0, 1));
     pools.observe('guard-members', polledMembers, MEMBER_POLL_INTERVAL_MS, read);
 
-    const hasSlices = typeof this.slices.latest.state.serviceSlices === 'object';
+    const hasSlices = this.slices.latest.state.serviceSlices.state === 'read';
     const needsFullReads = suspicions.some(({ members }) =>
       members.every((member) => hasSlices && isUntested(member)),
     );
@@ -292,7 +296,7 @@ export class RouteEvidence {
     const longDownMembers = new Map(
       units.map(({ name }) => [name, collectLongDownMembers(this.session.ledger, name)]),
     );
-    return { ...withPools, ...state, longDownMembers };
+    return addWatchHistory({ ...withPools, ...state }, { longDownMembers });
   }
 }
 

@@ -212,7 +212,7 @@ export class RoutedUnit {
     return networks.every(
       (network) =>
         departedNetworks.has(network) &&
-        observed.leaseEvents?.formerAddresses.has(stripRouteDomain(network)),
+        observed.watchHistory?.leaseEvents?.formerAddresses.has(stripRouteDomain(network)),
     );
   }
 }

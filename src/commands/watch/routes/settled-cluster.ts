@@ -111,7 +111,7 @@ export class SettledCluster {
       return settled !== null && current !== null && hasOnlyGainedRoutes(settled, current);
     };
     return (
-      observed.serviceSlices === undefined &&
+      observed.serviceSlices.state === 'not-requested' &&
       isDeepStrictEqual(getNetworkConfig(this.settledState), getNetworkConfig(observed)) &&
       this.bigipNames.every(isSameDevice)
     );

@@ -3,6 +3,7 @@ import { formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';
+import { areEndpointsPending } from '../../traffic/cluster-view.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
 import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
 import { isOnlyClaimed } from '../../traffic/pools/pool-ownership.ts';
@@ -27,7 +28,7 @@ export function assessDivertedForeignMembers(
   if (untested.length === 0) return [];
 
   const { name: place } = traffic.bigip;
-  if (traffic.cluster.areEndpointsPending) {
+  if (areEndpointsPending(traffic.cluster.state)) {
     const objects = listSubnets(untested);
     const message = `The EndpointSlices were not read, so it is unknown whether the pool members in ${truncatedList(objects)} on ${place} are this cluster's pods. If they are not, the new routes would cut them off.`;
     const suspicion = { reason: 'not-read', members: [] } as const;

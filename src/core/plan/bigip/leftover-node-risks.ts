@@ -5,6 +5,7 @@ import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { areEndpointsPending } from '../../traffic/cluster-view.ts';
 import { isInService, isUntested } from '../../traffic/member-state.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
 import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
@@ -58,6 +59,6 @@ export function assessMembersOfLeftoverNodes(traffic: Traffic, after: DeviceStat
   const message = `${bigip.name} would redirect unmonitored pool members to a Node that is not known to run them: ${truncatedList(redirected.map(({ text }) => text))}. A Node that is not Ready may still run pods.`;
   const objects = [...new Set(redirected.map(({ subnet }) => subnet))];
   const risk = { id: 'unready-node-in-use', place: bigip.name, objects, message } as const;
-  if (!cluster.areEndpointsPending) return [risk];
+  if (!areEndpointsPending(cluster.state)) return [risk];
   return [{ ...risk, suspicion: { reason: 'not-read', members: [] } }];
 }

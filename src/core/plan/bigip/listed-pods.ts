@@ -1,8 +1,10 @@
 import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
-import { getKnownPods, omitCustomSlices } from '../../model/pod.ts';
+import { omitCustomSlices } from '../../model/pod.ts';
+import { listReadItems } from '../../model/reading.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
+import { areEndpointsPending } from '../../traffic/cluster-view.ts';
 import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 
 /** The ports of the pods behind Services, by pod IP. A pod's list is empty if its ports are unknown. */
@@ -10,20 +12,20 @@ export type ListedPods = ReadonlyMap<string, readonly number[]>;
 
 /** Indexes the pods in the site's pod network. Returns `pending` if they were not read this time, and `unavailable` if they never can be. */
 export function indexListedPods(
-  observed: Pick<ObservedState, 'pods' | 'serviceSlices' | 'hasPodReadFailed'>,
+  observed: Pick<ObservedState, 'pods' | 'serviceSlices' | 'ignoresPods'>,
   site: Site,
 ): ListedPods | 'pending' | 'unavailable' {
-  const { pods, serviceSlices, hasPodReadFailed } = observed;
-  const source = serviceSlices ?? pods;
-  if (hasPodReadFailed || source === null) return 'pending';
-  if (typeof source !== 'object') return 'unavailable';
+  const { pods, serviceSlices } = observed;
+  if (areEndpointsPending(observed)) return 'pending';
+  const source = serviceSlices.state === 'not-requested' ? pods : serviceSlices;
+  if (source.state !== 'read') return 'unavailable';
 
   const endpoints =
-    typeof serviceSlices === 'object'
-      ? omitCustomSlices(serviceSlices).flatMap(({ ready, notReady, targetPorts = [] }) =>
+    serviceSlices.state === 'read'
+      ? omitCustomSlices(serviceSlices.value).flatMap(({ ready, notReady, targetPorts = [] }) =>
           [...ready, ...notReady].map((ip) => ({ ip, targetPorts })),
         )
-      : getKnownPods(pods).map(({ ip }) => ({ ip, targetPorts: [] }));
+      : listReadItems(pods).map(({ ip }) => ({ ip, targetPorts: [] }));
 
   const portsByIP = new Map<string, readonly number[]>();
   for (const { ip, targetPorts } of endpoints) {

@@ -6,7 +6,7 @@ import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
-import { getKnownPods } from '../../model/pod.ts';
+import { listReadItems } from '../../model/reading.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { findSubnetsBehindWiderRoutes } from '../../traffic/paths/wider-routes.ts';
@@ -141,7 +141,7 @@ export function buildDevicePlanInput(
 ): DevicePlanInput | null {
   const result = observed.bigips.get(bigip.name);
   if (result?.state !== 'read') return null;
-  const pods = getKnownPods(observed.pods);
+  const pods = listReadItems(observed.pods);
   const input = {
     ...DEFAULT_APPLY_OPTIONS,
     ...result.value,

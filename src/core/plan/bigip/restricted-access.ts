@@ -9,6 +9,7 @@ import {
 } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import { isObservedByWatch } from '../../model/state.ts';
 import {
   explainHiddenPools,
   type HiddenPoolOptions,
@@ -28,7 +29,7 @@ export function markHiddenPools(
 
 /** Reports each part of a BIG-IP that the plan needs but could not read. It is an error if one of the changes depends on the part. */
 export function checkUnreadParts(input: DevicePlanInput, changes: readonly Change[]): Finding[] {
-  const { bigip, device, poolsUnknownBecause, pods } = input;
+  const { bigip, device, poolsUnknownBecause, cluster } = input;
   const { name } = bigip;
   const findings = (device.unreadParts ?? []).flatMap((unread) => {
     if (changes.some((change) => dependsOn(change, unread.part, input)))
@@ -36,9 +37,9 @@ export function checkUnreadParts(input: DevicePlanInput, changes: readonly Chang
     return isNeededForFindings(unread.part, input) ? createWarning(name, unread) : [];
   });
 
-  // `watch` plans without pods, and logs by itself that the pools are unreadable.
+  // `watch` logs by itself that the pools are unreadable.
   const hasWarnedOfPools = findUnreadPart(device, 'pools') !== undefined;
-  if (poolsUnknownBecause !== undefined && pods !== null && !hasWarnedOfPools)
+  if (poolsUnknownBecause !== undefined && !isObservedByWatch(cluster.state) && !hasWarnedOfPools)
     findings.push(createWarning(name, { part: 'pools', reason: poolsUnknownBecause }));
   return findings.map((finding) => ({ ...finding, place: name }));
 }

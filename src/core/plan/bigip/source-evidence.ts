@@ -17,6 +17,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { Suspicion } from '../../model/risk.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { areEndpointsPending } from '../../traffic/cluster-view.ts';
 import {
   formatMemberKey,
   isInService,
@@ -48,13 +49,7 @@ type EvidenceInput = Pick<
 
 type ClusterEvidence = Pick<
   ObservedState,
-  | 'etcd'
-  | 'kubernetesClusterId'
-  | 'longDownMembers'
-  | 'leaseEvents'
-  | 'pods'
-  | 'serviceSlices'
-  | 'hasPodReadFailed'
+  'etcd' | 'kubernetesClusterId' | 'watchHistory' | 'pods' | 'serviceSlices' | 'ignoresPods'
 >;
 
 /** One of the site's routes, compared with the leases. */
@@ -103,7 +98,7 @@ export class SourceEvidence {
 
   /** Returns whether `watch` has seen a pod subnet being leased for the first time. */
   isNewSubnet(podSubnet: string): boolean {
-    return this.cluster.leaseEvents?.newSubnets.has(podSubnet) ?? false;
+    return this.cluster.watchHistory?.leaseEvents?.newSubnets.has(podSubnet) ?? false;
   }
 
   /** Returns whether events explain the drift of a pod subnet. Nodes also join a wrong cluster, so a new subnet needs a confirmed source. */
@@ -117,7 +112,7 @@ export class SourceEvidence {
 
   /** Lists the pod subnets whose node has left in an event, and whose route never led to that node. */
   listSubnetsLeftByOtherNode(): string[] {
-    const formerAddresses = this.cluster.leaseEvents?.formerAddresses;
+    const formerAddresses = this.cluster.watchHistory?.leaseEvents?.formerAddresses;
     return this.routes
       .filter(({ status, isLeased }) => status === 'contradicted' && !isLeased)
       .map(({ podSubnet }) => podSubnet)
@@ -153,7 +148,7 @@ export class SourceEvidence {
 
   /** Lists the addresses that nodes had before an event changed or ended their lease. */
   listFormerNodeAddresses(): ReadonlySet<string> {
-    const addressSets = this.cluster.leaseEvents?.formerAddresses.values() ?? [];
+    const addressSets = this.cluster.watchHistory?.leaseEvents?.formerAddresses.values() ?? [];
     return new Set([...addressSets].flatMap((addresses) => [...addresses]));
   }
 
@@ -165,7 +160,11 @@ export class SourceEvidence {
     const contradictedRoutes = this.listContradictedRoutes();
     const members = this.listMembersInService(contradictedRoutes, family);
     if (hasOtherId) return { reason: 'other-cluster-id', members };
-    if (members.length > 0 && members.every(isUntested) && this.input.cluster.areEndpointsPending)
+    if (
+      members.length > 0 &&
+      members.every(isUntested) &&
+      areEndpointsPending(this.input.cluster.state)
+    )
       return NOT_READ;
     if (members.length > 0) return { reason: 'members-in-use', members };
 
@@ -182,7 +181,7 @@ export class SourceEvidence {
     const unreachedSubnets = this.traces.flatMap((trace) => (isReached(trace) ? [] : trace.subnet));
     const members = this.listMembersIn(unreachedSubnets, family);
     if (members.some((member) => isMarkedDown(member) || this.hasMoved(member))) return null;
-    const mayHaveMoved = members.some(isUntested) && this.input.cluster.areEndpointsPending;
+    const mayHaveMoved = members.some(isUntested) && areEndpointsPending(this.input.cluster.state);
     return mayHaveMoved ? NOT_READ : { reason: 'nothing-to-repair', members: [] };
   }
 
@@ -308,7 +307,7 @@ export class SourceEvidence {
   /** Lists the pools that may have clients, and have a member behind the routes that may only be restarting. */
   private listPoolsInUseBehind(routes: readonly ComparedRoute[]): string[] {
     const { bigip, device } = this.input;
-    const longDownMembers = this.cluster.longDownMembers?.get(bigip.name);
+    const longDownMembers = this.cluster.watchHistory?.longDownMembers?.get(bigip.name);
     const pools = filterMembersIn(
       this.scopedDevice.members,
       routes.map(({ destination }) => destination),
@@ -331,7 +330,7 @@ export class SourceEvidence {
    * new node may not take over an existing route.
    */
   private listSubnetsLeasedByEvents(): string[] {
-    const { newSubnets = [], formerAddresses } = this.cluster.leaseEvents ?? {};
+    const { newSubnets = [], formerAddresses } = this.cluster.watchHistory?.leaseEvents ?? {};
     const routedSubnets = new Set(this.routes.map(({ podSubnet }) => podSubnet));
     const hasNoRoute = (subnet: string) => !routedSubnets.has(subnet);
     const contradictsOtherNode = this.routes.some(
@@ -359,7 +358,7 @@ export class SourceEvidence {
     const { site } = this.input;
     const device = this.scopedDevice;
     const resolver = getResolver(device);
-    const formerAddresses = this.cluster.leaseEvents?.formerAddresses ?? new Map();
+    const formerAddresses = this.cluster.watchHistory?.leaseEvents?.formerAddresses ?? new Map();
     const traceBySubnet = new Map(this.traces.map((trace) => [formatSubnet(trace.subnet), trace]));
     const knownSubnets = new Set([...traceBySubnet.keys(), ...formerAddresses.keys()]);
 

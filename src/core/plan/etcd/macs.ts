@@ -40,7 +40,7 @@ import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-chan
 
 /** Returns the MAC of a BIG-IP's tunnel from the device, or else from its lease in etcd, or else from its last known lease. */
 export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState): string | null {
-  const { etcd, lastLeases } = observed;
+  const { etcd, watchHistory } = observed;
   const deviceMac = getObservedDevice(observed, bigip.name)?.mac ?? null;
   if (deviceMac !== null || etcd.state !== 'read') return deviceMac;
 
@@ -48,7 +48,8 @@ export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState):
   const lease = etcd.value.keys.leases.find(
     (candidate) => findBigipForLease(candidate, [bigip]) !== undefined,
   );
-  const value = typeof lease?.value === 'object' ? lease.value : lastLeases?.get(bigip.name);
+  const value =
+    typeof lease?.value === 'object' ? lease.value : watchHistory?.lastLeases?.get(bigip.name);
   return value?.vtepMAC ?? null;
 }
 

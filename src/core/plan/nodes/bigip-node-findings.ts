@@ -20,6 +20,7 @@ import {
 } from '../../model/bigip/addresses.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import { getReadValue, listReadItems } from '../../model/reading.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
@@ -78,7 +79,7 @@ export function checkBigipNodeAllowed(
   { name, ipv4, entry }: TunnelBigIp,
   nodes: readonly KubeNode[],
   bigipNode: KubeNode | undefined,
-  { clusterCidr = null }: ObservedState,
+  { clusterCidr }: ObservedState,
 ): Finding | null {
   const toError = (
     rule: Finding['rule'],
@@ -121,7 +122,7 @@ export function checkBigipNodeAllowed(
     return advise`${omitSubnet} Next, run ${removeCommand}. ${nextSteps}`;
   };
 
-  const clusterRange = clusterCidr
+  const clusterRange = getReadValue(clusterCidr)
     ?.split(',')
     .map(parseSubnet)
     .find((range) => range?.family === 4);
@@ -186,7 +187,8 @@ export function warnIfClusterCidrUnreadable(
   { name, ipv4 }: TunnelBigIp,
   { clusterCidr }: ObservedState,
 ): Finding[] {
-  if (clusterCidr !== null || isUnallocatedSubnet(ipv4.subnet)) return [];
+  const isUnreadable = clusterCidr.state !== 'not-requested' && getReadValue(clusterCidr) === null;
+  if (!isUnreadable || isUnallocatedSubnet(ipv4.subnet)) return [];
 
   const subnet = formatSubnet(ipv4.subnet);
   const message = `Cannot verify that subnet ${subnet} of ${name} is inside the cluster CIDR, because this account cannot read --cluster-cidr. If the subnet is outside, kube-controller-manager cannot restart.`;
@@ -224,11 +226,13 @@ export function warnNodeNeverReady(
   { name }: TunnelBigIp,
   { daemonSets }: ObservedState,
 ): Finding[] {
-  if (daemonSets === undefined) return [];
+  if (daemonSets.state === 'not-requested') return [];
 
-  const daemonSetNote = daemonSets?.length
-    ? ` DaemonSet pods on this Node will stay Pending: ${truncatedList(daemonSets, 5)}.`
-    : '';
+  const pendingDaemonSets = listReadItems(daemonSets);
+  const daemonSetNote =
+    pendingDaemonSets.length > 0
+      ? ` DaemonSet pods on this Node will stay Pending: ${truncatedList(pendingDaemonSets, 5)}.`
+      : '';
   const daemonSetFix = daemonSetNote ? ' Give these DaemonSets a nodeSelector.' : '';
   const message = `Node ${name} will never be Ready, because it is a placeholder for a BIG-IP. Alerts and autoscalers will count it as an unready Node.${daemonSetNote}`;
   const fix = `Exclude Nodes with the taint flannel-bigip/not-a-node from alerts and autoscalers.${daemonSetFix}`;

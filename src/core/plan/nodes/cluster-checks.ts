@@ -23,7 +23,8 @@ import { findOmittedNodes } from '../../leases/node-coverage.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
 import type { CniName, KubeNode } from '../../model/kube-node.ts';
-import { getKnownPods, type Pod } from '../../model/pod.ts';
+import type { Pod } from '../../model/pod.ts';
+import { getReadValue, listReadItems } from '../../model/reading.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { checkNodeAddresses } from '../../site/rules/node-address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
@@ -46,14 +47,14 @@ export function checkSiteAgainstCluster(
 ): Finding[] {
   if (observed.nodes.state !== 'read') return [];
   const nodes = observed.nodes.value;
-  const pods = getKnownPods(observed.pods);
+  const pods = listReadItems(observed.pods);
   const leases = buildLeasesFromNodes(nodes, site).filter(
     (lease) => isNodeLease(lease) && lease.subnets.length > 0,
   );
 
   const cniMismatch = isCniMismatchReported
     ? null
-    : checkCniMatchesCluster(leases, site, observed.pods === null ? null : pods);
+    : checkCniMatchesCluster(leases, site, observed.ignoresPods ? null : pods);
   // A machine that was reinstalled under a new name leaves behind an unready Node with the same address.
   const unreadyNames = new Set(
     nodes.filter(({ isReady }) => isReady === false).map(({ name }) => name),
@@ -64,7 +65,7 @@ export function checkSiteAgainstCluster(
     ...(cniMismatch ? [cniMismatch] : []),
     ...checkUnusedSubnetAssignments(leases, site, pods),
     ...checkConfigMapWithinLimits(observed),
-    ...checkConfigMapNetwork(site, observed.flannelConfig ?? null),
+    ...checkConfigMapNetwork(site, getReadValue(observed.flannelConfig)),
     ...checkConfigMapBackend(site, observed),
     ...checkSubnetsInPodNetwork(leases, site),
     ...checkNodeBackends(leases, site),
@@ -91,7 +92,7 @@ export function checkTunnelMatchesCluster(
   });
 
   const siteVni = network.config.vxlan.vni;
-  const clusterConfig = parseFlannelConfig(flannelConfig ?? null);
+  const clusterConfig = parseFlannelConfig(getReadValue(flannelConfig));
   const vnis = collectNodeVnis(nodes, clusterConfig?.vxlan.vni ?? siteVni);
   if (vnis.size > 0 && !vnis.has(siteVni)) {
     const message = `The nodes use VNI ${[...vnis].join(' and ')}, but the site file specifies ${siteVni}. The nodes would drop all traffic from ${name}.`;
@@ -134,7 +135,10 @@ export function parseFlannelConfig(text: string | null): NetworkConfig | null {
 
 /** Warns if flannel's ConfigMap exceeds an input limit, because the site file then cannot be compared with it. */
 function checkConfigMapWithinLimits({ flannelConfig }: ObservedState): Finding[] {
-  const exceededLimit = describeLimitExceededByValue("flannel's ConfigMap", flannelConfig ?? '');
+  const exceededLimit = describeLimitExceededByValue(
+    "flannel's ConfigMap",
+    getReadValue(flannelConfig) ?? '',
+  );
   if (exceededLimit === null) return [];
   const message = `${exceededLimit} The site file was not compared with flannel's ConfigMap.`;
   const fix = 'Check that the site file has the same network and backend as net-conf.json.';
@@ -160,7 +164,7 @@ function checkConfigMapNetwork({ network }: Site, configText: string | null): Fi
 /** Warns if flannel's ConfigMap no longer has the vxlan backend while nodes still run it. The tunnel then fails when flanneld restarts. */
 function checkConfigMapBackend(site: Site, observed: ObservedState): Finding[] {
   const [bigip] = vxlanBigips(site);
-  const config = parseFlannelConfig(observed.flannelConfig ?? null);
+  const config = parseFlannelConfig(getReadValue(observed.flannelConfig));
   if (bigip === undefined || config === null || isVxlan(config)) return [];
   if (checkNodesRunVxlan(bigip, site, observed) !== null) return [];
 

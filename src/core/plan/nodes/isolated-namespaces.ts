@@ -5,20 +5,19 @@
 
 import { truncatedList } from '../../../util/wording.ts';
 import { NODE_PORT_FIX } from '../../leases/pod-placement.ts';
-import { getKnownPods, type Pod } from '../../model/pod.ts';
+import type { Pod } from '../../model/pod.ts';
+import { getReadValue, listReadItems } from '../../model/reading.ts';
 import type { ObservedState } from '../../model/state.ts';
 
 /** Lists the namespaces that have a primary user-defined network. Returns none if the Namespaces were not read. */
-export function listIsolatedNamespaces({
-  waysOut: externalGateways,
-}: ObservedState): readonly string[] {
-  return typeof externalGateways === 'object' ? (externalGateways.isolatedNamespaces ?? []) : [];
+export function listIsolatedNamespaces({ waysOut }: ObservedState): readonly string[] {
+  return getReadValue(waysOut)?.isolatedNamespaces ?? [];
 }
 
 /** Lists the known pods in namespaces that have a primary user-defined network. */
 export function listIsolatedPods(observed: ObservedState): readonly Pod[] {
   const namespaces = new Set(listIsolatedNamespaces(observed));
-  return getKnownPods(observed.pods).filter(({ service }) =>
+  return listReadItems(observed.pods).filter(({ service }) =>
     namespaces.has(service.replace(/\/.*/, '')),
   );
 }

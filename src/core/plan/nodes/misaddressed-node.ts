@@ -9,7 +9,7 @@ import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { getObservedDevice, isObservedByWatch, type ObservedState } from '../../model/state.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
 
@@ -47,8 +47,7 @@ export function guardNodeCorrection(
       ? undefined
       : `If ${likelyAddress} is correct, keep that address instead. ${suggestSiteEdit({ publicIP: likelyAddress }, name)}`;
 
-  const isWatching = observed.pods === null;
-  if (isWatching) {
+  if (isObservedByWatch(observed)) {
     const fix = advise`Run ${citeCommand('diff')} to review the correction, which only \`apply\` makes.`;
     const error = { ...liveError('bigip-node-address', node.name, message, fix), leavesOut: true };
     return { ...EMPTY_PLAN, findings: [error] };

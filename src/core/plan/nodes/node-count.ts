@@ -3,7 +3,7 @@ import { buildLeasesFromNodes } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { findOmittedNodes } from '../../leases/node-coverage.ts';
 import type { Plan } from '../../model/change.ts';
-import { getKnownPods } from '../../model/pod.ts';
+import { listReadItems } from '../../model/reading.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { findNodesWithUnreachablePods } from './pods.ts';
@@ -20,7 +20,7 @@ export function countNodesWithoutSubnet(plan: Plan, site: Site, observed: Observ
 
   // Nodes with unreachable pods are already counted as unreachable, and must not be counted twice.
   const leases = filterPodLeases(buildLeasesFromNodes(nodes, site), site);
-  const countedNames = findNodesWithUnreachablePods(leases, site, getKnownPods(observed.pods));
+  const countedNames = findNodesWithUnreachablePods(leases, site, listReadItems(observed.pods));
   const omissions = [...omittedNodes]
     .flatMap(([reason, group]) => group.map(({ name }) => ({ name, reason })))
     .filter(({ name }) => !countedNames.has(name));

@@ -10,6 +10,7 @@ import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/lease
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { omitCustomSlices } from '../../model/pod.ts';
+import { mapReading } from '../../model/reading.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { ClusterView } from '../../traffic/cluster-view.ts';
@@ -76,10 +77,9 @@ export function viewCluster(
   site: Site,
   leases = getObservedLeases(observed, site),
 ): ClusterView {
-  const { serviceSlices } = observed;
-  const state =
-    typeof serviceSlices === 'object'
-      ? { ...observed, serviceSlices: omitCustomSlices(serviceSlices) }
-      : observed;
+  const state = {
+    ...observed,
+    serviceSlices: mapReading(observed.serviceSlices, omitCustomSlices),
+  };
   return new ClusterView(site, getLeasesForReachability(observed, site, leases) ?? [], state);
 }

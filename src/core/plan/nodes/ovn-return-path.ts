@@ -28,9 +28,14 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import {
   type ExternalGateway,
   type ExternalGateways,
-  getKnownPods,
   supportsExternalRoutePolicies,
 } from '../../model/pod.ts';
+import {
+  explainFailedReading,
+  getReadValue,
+  listReadItems,
+  type Reading,
+} from '../../model/reading.ts';
 import { getObservedDevice, isStateUnknown, type ObservedState } from '../../model/state.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
 import { isMarkedDown, provesPath } from '../../traffic/member-state.ts';
@@ -158,8 +163,8 @@ function assessReturnPathFromBigips(
   nodes: readonly KubeNode[],
 ): readonly ReturnPathFailure[] {
   const unverified = groups?.filter(({ isUp }) => !isUp) ?? [];
-  const { waysOut: externalGateways = GATEWAYS_NOT_READ } = observed;
-  const gateways = typeof externalGateways === 'string' ? [] : externalGateways.all;
+  const { waysOut: externalGateways } = observed;
+  const gateways = getReadValue(externalGateways)?.all ?? [];
 
   const rejected = findRejectedPolicies(gateways, groups && unverified, bigips);
   const rejections = rejected.map(({ failure }) => failure);
@@ -182,7 +187,7 @@ function assessReturnPathFromBigips(
  * command did not read the external gateways, as in `watch`.
  */
 export function checkOvnReturnPath(site: Site, observed: ObservedState): Finding[] {
-  if (observed.waysOut === undefined) return [];
+  if (observed.waysOut.state === 'not-requested') return [];
 
   return assessReturnPath(site, observed).failures.map((failure) => ({
     // The return path rule is derived from `apbroute/network_client.go` in OVN-Kubernetes, and was not tested on
@@ -292,8 +297,8 @@ function assessReturnPathFromSiteFile(
     members: [],
   }));
 
-  const { waysOut: externalGateways = GATEWAYS_NOT_READ } = observed;
-  const gateways = typeof externalGateways === 'string' ? [] : externalGateways.all;
+  const { waysOut: externalGateways } = observed;
+  const gateways = getReadValue(externalGateways)?.all ?? [];
   if (gateways.some(selectsNonPlaceholderNamespace)) {
     return findRejectedPolicies(gateways, null, bigips).map(({ failure }) => failure);
   }
@@ -350,7 +355,7 @@ function groupPoolMembers(
   observed: ObservedState,
 ): MemberGroup[] | null {
   const namespacesByIP = new Map(
-    getKnownPods(observed.pods).map(({ ip, service }) => [ip, service.replace(/\/.*/, '')]),
+    listReadItems(observed.pods).map(({ ip, service }) => [ip, service.replace(/\/.*/, '')]),
   );
   const members = bigips.flatMap((bigip) => {
     const hops = bigip.hops.filter((hop) => hop !== null);
@@ -401,7 +406,7 @@ function reportMissingFloatingIp(
  */
 function checkExternalGateways(
   unverified: readonly MemberGroup[],
-  externalGateways: ExternalGateways | string,
+  reading: Reading<ExternalGateways>,
   site: Site,
   bigips: readonly OnLinkBigip[],
   nodes: readonly KubeNode[],
@@ -415,10 +420,11 @@ function checkExternalGateways(
   };
   const bigipList = bigipNames.join(' and ');
 
-  if (typeof externalGateways === 'string') {
+  if (reading.state !== 'read') {
+    const why = explainFailedReading(reading) ?? GATEWAYS_NOT_READ;
     const scope =
       unverified.length > 0 ? ` in ${truncatedList(unverified.map(({ name }) => name))}` : '';
-    const message = `Cannot verify the return path from pods${scope} to ${bigipList}: ${externalGateways}.`;
+    const message = `Cannot verify the return path from pods${scope} to ${bigipList}: ${why}.`;
     const predatesPolicies =
       nodes.some(({ kubelet }) => kubelet) && !supportsExternalRoutePolicies(nodes);
     const assumedGateways = predatesPolicies ? { knowsPolicies: false, all: [] } : null;
@@ -431,6 +437,7 @@ function checkExternalGateways(
     return [{ ...common, message, ...remediation, isUnverified: true }];
   }
 
+  const externalGateways = reading.value;
   const { all: gateways } = externalGateways;
   if (unverified.length === 0) {
     const usesBigip = (gateway: ExternalGateway) =>

@@ -7,6 +7,7 @@ import { listNodeIps } from '../../leases/node-addresses.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { getPartition } from '../../model/bigip/full-paths.ts';
+import { listReadItems } from '../../model/reading.ts';
 import { getKnownNodes } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import type { ClusterState } from '../cluster-view.ts';
@@ -36,7 +37,7 @@ export function explainHiddenPools(
   // These partitions may be on another BIG-IP.
   const possiblePartitions = [
     ...cisDeployments.flatMap(({ partition, bigipHost }) => (!bigipHost && partition) || []),
-    ...(typeof services === 'object' ? services : []).flatMap(({ labelledPool }) =>
+    ...listReadItems(services).flatMap(({ labelledPool }) =>
       labelledPool ? getPartition(labelledPool) : [],
     ),
   ];

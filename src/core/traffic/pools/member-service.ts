@@ -2,6 +2,7 @@
 
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
 import { type DeviceState, mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
+import { isFromExport } from '../../model/reading.ts';
 import {
   hasAnsweredMonitor,
   haveSeveralAddresses,
@@ -214,7 +215,7 @@ export class MemberEvaluator {
   /** Without the Services, a node port that is down cannot be told from one that is closed on purpose. */
   private explainDownMember({ kind, endpoint }: Member): MemberProblem {
     const isNodePort = kind === 'node' && endpoint === 'unknown';
-    const areServicesKnown = typeof this.traffic.cluster.state.services === 'object';
+    const areServicesKnown = this.traffic.cluster.state.services.state === 'read';
     return isNodePort && !areServicesKnown ? 'closed-node-port' : 'monitor-down';
   }
 
@@ -284,7 +285,7 @@ export class MemberEvaluator {
     if (absence === 'not-ready') return false;
     if (clientLoss === 'certain') return true;
 
-    if (cluster.state.areSlicesFromExport) return false;
+    if (isFromExport(cluster.state.serviceSlices)) return false;
     if (absence === 'closed-node-port') return !member.isChecking;
     if (absence === 'other-service') return true;
     if (answersAtAddress !== undefined) return !answersAtAddress;
@@ -373,8 +374,8 @@ export function hasUnusedNodePort(
   { kind, endpoint, port = 0 }: Member,
   { cluster }: Traffic,
 ): boolean {
-  const { services, areSlicesFromExport } = cluster.state;
-  if (typeof services !== 'object' || areSlicesFromExport) return false;
+  const { services, serviceSlices } = cluster.state;
+  if (services.state !== 'read' || isFromExport(serviceSlices)) return false;
   if (kind !== 'node' || endpoint !== 'unknown') return false;
   const isInRange = port >= NODE_PORT_RANGE.first && port <= NODE_PORT_RANGE.last;
   return isInRange && !cluster.getServiceDirectory().isNodePort(port);

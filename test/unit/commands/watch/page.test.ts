@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { createDiagnoser } from '../../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../../src/commands/watch/page.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
+import { createReading } from '../../../../src/core/model/reading.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 import { flannelNode, member, observeCluster, routeTo } from '../doctor/pure/node-cluster.ts';
 
@@ -12,7 +13,7 @@ function renderAfter(...devices: Partial<DeviceState>[]): string {
     const { site, observed } = observeCluster({
       nodes: [flannelNode(11)],
       device: { routes: [routeTo(11)], ...device },
-      observed: { serviceSlices: [] },
+      observed: { serviceSlices: createReading([]) },
     });
     const diagnosis = diagnoser.diagnose(site, observed);
     diagnoser.remember(diagnosis);

@@ -6,6 +6,7 @@ import type { DeviceState } from '../../../../src/core/model/bigip/device-state.
 import type { DeviceChange } from '../../../../src/core/model/change.ts';
 import { CliError, EXIT } from '../../../../src/core/model/errors.ts';
 import type { ObservedState } from '../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../src/core/model/state.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import { simulateChanges } from '../../../../src/core/plan/bigip/simulate.ts';
 import type { Site } from '../../../../src/core/site/site.ts';
@@ -29,6 +30,7 @@ import { decideUnattended } from './unattended.ts';
 function buildObservedState(etcd: SnapshotParts, device?: DeviceState): ObservedState {
   const none = new Map<string, number>();
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: read({
       keys: buildSnapshot(etcd),
       other: null,
@@ -244,7 +246,10 @@ const SEEN = new Map([['bigip-1', parseLeaseValue(RESERVATION) as LeaseValue]]);
 describe('the task for the lease of a BIG-IP', () => {
   const site = buildSite();
   const taskOf = (parts: SnapshotParts, declared = site, last = NEVER_SEEN, device?: DeviceState) =>
-    createLeaseTasks(declared, { ...buildObservedState(parts, device), lastLeases: last })[0];
+    createLeaseTasks(declared, {
+      ...buildObservedState(parts, device),
+      watchHistory: { lastLeases: last },
+    })[0];
 
   it('overwrites a value that flannel cannot parse', () => {
     const task = taskOf({ leases: [reservation(BIGIP_KEY, 'nonsense')] });

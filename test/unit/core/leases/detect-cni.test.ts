@@ -3,6 +3,7 @@ import { buildFlannelAnnotations } from '../../../../src/core/flannel/annotation
 import { detectClusterCni } from '../../../../src/core/leases/detect-cni.ts';
 import { CliError } from '../../../../src/core/model/errors.ts';
 import type { CniName } from '../../../../src/core/model/kube-node.ts';
+import { createReading, NOT_REQUESTED } from '../../../../src/core/model/reading.ts';
 import { kubeNode } from '../../commands/doctor/pure/observations.ts';
 
 const NODES = [1, 2, 3];
@@ -32,7 +33,8 @@ function detectInCluster({ shown, given, ips, nodes = NODES, unread, annotations
     nodes: kubeNodes,
     candidates: new Map(candidates),
     readErrors: refused,
-    pods,
+    pods: createReading(pods),
+    waysOut: NOT_REQUESTED,
   });
 }
 

@@ -4,7 +4,7 @@ import {
   explainUnidentifiedCni,
 } from '../../../../src/core/leases/detect-cni.ts';
 import { findUnsupportedCluster } from '../../../../src/core/leases/unsupported-clusters.ts';
-import { getKnownPods } from '../../../../src/core/model/pod.ts';
+import { createReading, listReadItems } from '../../../../src/core/model/reading.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 import {
   buildCluster,
@@ -56,7 +56,7 @@ it.each<[string, ClusterShape, string]>([
   const evidence = buildEvidence(shape);
   const verdict = findUnsupportedCluster({
     ...evidence,
-    pods: getKnownPods(evidence.pods).slice(0, 4),
+    pods: createReading(listReadItems(evidence.pods).slice(0, 4)),
   });
   expect(verdict).toMatchObject({
     isCertain: false,

@@ -3,6 +3,7 @@ import { listLeases } from '../../../../src/commands/list/pure/lease-list.ts';
 import { planBigips } from '../../../../src/commands/watch/routes/route-decision.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { ObservedState } from '../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../src/core/model/state.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import { decideWrites } from '../../../../src/core/plan/gate/gate.ts';
 import { parseKubeNode } from '../../../../src/providers/kubernetes/client.ts';
@@ -36,6 +37,7 @@ const LEASES = [11, 12].map((n) =>
 const IN_ETCD = buildEtcdOnlyState(buildSnapshot({ config: DUAL, leases: LEASES }));
 
 const IN_KUBERNETES: ObservedState = {
+  ...NO_OPTIONAL_READINGS,
   etcd: NOT_READ,
   host: NOT_READ,
   bigips: new Map(),

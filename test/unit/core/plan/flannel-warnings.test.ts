@@ -2,10 +2,13 @@ import { describe, expect, it } from 'vitest';
 import { BACKEND_TYPE, buildFlannelAnnotations } from '../../../../src/core/flannel/annotations.ts';
 import { checkLeases } from '../../../../src/core/leases/rules.ts';
 import type { KubeNode } from '../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../src/core/model/state.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import type { Site } from '../../../../src/core/site/site.ts';
 import { checkDocument } from '../../../../src/core/validate/document.ts';
+import { WATCH_STATE } from '../../../support/readings.ts';
 import {
   BIGIP_MAC,
   diagnoseSite,
@@ -28,7 +31,13 @@ function worker(n: number, publicIP = `10.1.10.${n}`, backend = 'vxlan'): KubeNo
 }
 
 function findingsOf(rule: string, site: Site, observed: Partial<ObservedState> = {}) {
-  const defaults = { etcd: NOT_READ, host: NOT_READ, nodes: read([worker(11)]), bigips: new Map() };
+  const defaults = {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    nodes: read([worker(11)]),
+    bigips: new Map(),
+  };
   const { findings } = planApply(site, { ...defaults, ...observed }, () => true);
   return findings.filter((finding) => finding.rule === rule);
 }
@@ -36,8 +45,8 @@ function findingsOf(rule: string, site: Site, observed: Partial<ObservedState> =
 describe('vxlan-port-assumed', () => {
   it.each([
     ['only a node list is given', {}],
-    ['the ConfigMap is unreadable', { flannelConfig: null }],
-    ['the ConfigMap is invalid', { flannelConfig: '{' }],
+    ['the ConfigMap is unreadable', { flannelConfig: createReading(null) }],
+    ['the ConfigMap is invalid', { flannelConfig: createReading('{') }],
   ])('is reported when %s', (_, observed) => {
     expect(findingsOf('vxlan-port-assumed', kubernetesSite(), observed)).toMatchObject([
       { severity: 'warning', place: 'nodes' },
@@ -46,10 +55,14 @@ describe('vxlan-port-assumed', () => {
 
   it.each([
     ['the site file sets the port', kubernetesSite({ network: withPort(8472) }), {}],
-    ['the ConfigMap was read', kubernetesSite(), { flannelConfig: JSON.stringify(NETWORK) }],
+    [
+      'the ConfigMap was read',
+      kubernetesSite(),
+      { flannelConfig: createReading(JSON.stringify(NETWORK)) },
+    ],
     ['there is no tunnel', kubernetesSite({ bigips: [ROUTED] }), {}],
     ['the leases are in etcd', buildSite(), {}],
-    ['watch is running', kubernetesSite(), { pods: null }],
+    ['watch is running', kubernetesSite(), WATCH_STATE],
   ])('is not reported when %s', (_, site, observed) => {
     expect(findingsOf('vxlan-port-assumed', site, observed)).toEqual([]);
   });

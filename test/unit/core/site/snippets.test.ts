@@ -4,6 +4,8 @@ import { buildFlannelAnnotations } from '../../../../src/core/flannel/annotation
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { Finding } from '../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../src/core/model/reading.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../src/core/model/state.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import { checkDocument } from '../../../../src/core/validate/document.ts';
 import { kubeNode, NOT_READ, read } from '../../commands/doctor/pure/observations.ts';
@@ -90,11 +92,12 @@ function planned(document: Document, nodes: readonly KubeNode[], device: DeviceS
   if (site === null) throw new Error(`the file is invalid: ${JSON.stringify(findings)}`);
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
   const observed = {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read(nodes),
     bigips,
-    flannelConfig: '',
+    flannelConfig: createReading(''),
   };
   return planApply(site, observed, () => true).findings;
 }

@@ -5,9 +5,11 @@ import { selectProbeTargets } from '../../../../src/commands/doctor/pure/paths/p
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/core/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../src/core/model/pod.ts';
+import { createFailedReading, createReading } from '../../../../src/core/model/reading.ts';
 import type { KubeService } from '../../../../src/core/model/service.ts';
 import type { BigipPingResults, ObservedState } from '../../../../src/core/model/state.ts';
 import { diagnose } from '../../../support/diagnosis.ts';
+import { toReading } from '../../../support/readings.ts';
 import { buildClusterSite, flannelNode } from '../../commands/doctor/pure/node-cluster.ts';
 import { read } from '../../commands/doctor/pure/observations.ts';
 import { UNCONFIGURED_DEVICE } from '../plan/bigip/states.ts';
@@ -92,8 +94,8 @@ function diagnoseShop({ device, members, standby, answers = {}, ...cluster }: Ch
     bigips: new Map(
       units.map((unit, index) => [`bigip-${index + 1}`, read({ device: unit, unsaved: null })]),
     ),
-    serviceSlices: [BOTH_PODS],
-    services: [WEB_SERVICE],
+    serviceSlices: createReading([BOTH_PODS]),
+    services: createReading([WEB_SERVICE]),
     ...cluster,
   });
   const observations = {
@@ -134,13 +136,18 @@ describe('traffic is lost', () => {
     ],
     [
       'the BIG-IP selects a member whose pod is gone',
-      { members: [web(POD_11), web(POD_12)], serviceSlices: [ONLY_POD_11] },
+      { members: [web(POD_11), web(POD_12)], serviceSlices: createReading([ONLY_POD_11]) },
       'stale',
       'some',
     ],
     [
       "the BIG-IP selects another Service's pod",
-      { serviceSlices: [ONLY_POD_11, { ...webSlice({ [POD_12]: 12 }), service: 'shop/api' }] },
+      {
+        serviceSlices: createReading([
+          ONLY_POD_11,
+          { ...webSlice({ [POD_12]: 12 }), service: 'shop/api' },
+        ]),
+      },
       'other-service',
       'some',
     ],
@@ -155,7 +162,7 @@ describe('traffic is lost', () => {
       {
         members: [web(POD_12, 'down')],
         nodes: NODE_12_LOST,
-        serviceSlices: [withUnready(webSlice({ [POD_12]: 12 }), POD_12)],
+        serviceSlices: createReading([withUnready(webSlice({ [POD_12]: 12 }), POD_12)]),
       },
       'pods-lost-with-nodes',
       'all',
@@ -164,8 +171,8 @@ describe('traffic is lost', () => {
       'the BIG-IP selects a closed node port, even during a rollout',
       {
         members: [nodePort(11), nodePort(12)],
-        services: [LOCAL_SERVICE],
-        serviceSlices: [withUnready(ONLY_POD_11, '10.244.11.3')],
+        services: createReading([LOCAL_SERVICE]),
+        serviceSlices: createReading([withUnready(ONLY_POD_11, '10.244.11.3')]),
       },
       'closed-node-port',
       'some',
@@ -193,8 +200,8 @@ describe('traffic is lost', () => {
     const changes = {
       members,
       device: { routes: [siteRoute(11)] },
-      serviceSlices: [],
-      services: [],
+      serviceSlices: createReading([]),
+      services: createReading([]),
     };
     expect(judge(changes)).toMatchObject({ traffic: 'lost', loss: 'some', servingCount: 1 });
   });
@@ -215,7 +222,7 @@ describe('the verdict names the application, but nothing fails', () => {
       'one monitor is down on a proven path',
       {
         members: [web(POD_11, 'up'), web('10.244.11.3', 'down')],
-        serviceSlices: [webSlice({ [POD_11]: 11, '10.244.11.3': 11 })],
+        serviceSlices: createReading([webSlice({ [POD_11]: 11, '10.244.11.3': 11 })]),
       },
       'monitor-down',
       'has members that are down',
@@ -224,7 +231,7 @@ describe('the verdict names the application, but nothing fails', () => {
       'only another cluster serves the pool',
       {
         members: [web(POD_11, 'down'), web('10.42.0.5', 'up')],
-        serviceSlices: [withUnready(ONLY_POD_11, POD_11)],
+        serviceSlices: createReading([withUnready(ONLY_POD_11, POD_11)]),
       },
       'served-elsewhere',
       'is served only from outside this cluster',
@@ -233,7 +240,7 @@ describe('the verdict names the application, but nothing fails', () => {
       'a member outlives its pod during a rollout',
       {
         members: [web(POD_11), web(POD_12)],
-        serviceSlices: [withUnready(ONLY_POD_11, '10.244.12.3')],
+        serviceSlices: createReading([withUnready(ONLY_POD_11, '10.244.12.3')]),
       },
       'stale',
       'has members without a known pod',
@@ -248,20 +255,20 @@ describe('the verdict names the application, but nothing fails', () => {
       'the pods crash on Ready nodes',
       {
         members: [web(POD_11, 'down'), web(POD_12, 'down')],
-        serviceSlices: [withUnready(BOTH_PODS, POD_11, POD_12)],
+        serviceSlices: createReading([withUnready(BOTH_PODS, POD_11, POD_12)]),
       },
       'pods-not-ready',
       'has no ready pod',
     ],
     [
       'the Service has no endpoints',
-      { members: [], device: { emptyPools: [POOL] }, serviceSlices: [] },
+      { members: [], device: { emptyPools: [POOL] }, serviceSlices: createReading([]) },
       'no-endpoints',
       'has no endpoints',
     ],
     [
       'the Service behind node ports without a monitor has no endpoints',
-      { members: [nodePort(11), nodePort(12)], serviceSlices: [] },
+      { members: [nodePort(11), nodePort(12)], serviceSlices: createReading([]) },
       'no-endpoints',
       'has no endpoints',
     ],
@@ -269,7 +276,7 @@ describe('the verdict names the application, but nothing fails', () => {
       'the virtual server is disabled, so that no client meets the stale members',
       {
         members: [web(POD_11), web(POD_12)],
-        serviceSlices: [ONLY_POD_11],
+        serviceSlices: createReading([ONLY_POD_11]),
         device: { automap: [virtualServer(POOL, { isDisabled: true })] },
       },
       'virtual-server-disabled',
@@ -307,7 +314,7 @@ describe('traffic is at risk', () => {
   test('if a Ready node without members has no route', () => {
     const changes = {
       members: [web(POD_11, 'up')],
-      serviceSlices: [ONLY_POD_11],
+      serviceSlices: createReading([ONLY_POD_11]),
       device: { routes: [siteRoute(11)] },
     };
     expect(judge(changes)).toMatchObject(AT_RISK);
@@ -320,7 +327,11 @@ describe('nothing is wrong', () => {
 
   test('if externalTrafficPolicy: Local closes a monitored node port', () => {
     const members = [nodePort(11, 'up'), nodePort(12, 'down')];
-    const changes = { members, services: [LOCAL_SERVICE], serviceSlices: [ONLY_POD_11] };
+    const changes = {
+      members,
+      services: createReading([LOCAL_SERVICE]),
+      serviceSlices: createReading([ONLY_POD_11]),
+    };
     expect(judge(changes)).toMatchObject(HEALTHY);
   });
 
@@ -329,13 +340,20 @@ describe('nothing is wrong', () => {
     ['cannot be read', 'no permission'],
   ])('if a NotReady node has lost its route, and the EndpointSlices %s', (_, serviceSlices) => {
     const device = { routes: [siteRoute(11)] };
-    const changes = { members: ONE_DOWN, nodes: NODE_12_LOST, device, serviceSlices };
+    const changes = {
+      members: ONE_DOWN,
+      nodes: NODE_12_LOST,
+      device,
+      serviceSlices: toReading(serviceSlices),
+    };
     expect(judge(changes)).toMatchObject(HEALTHY);
   });
 
   test('if the member of a removed node is down, and the EndpointSlices cannot be read', () => {
     const members = [web(POD_11, 'up'), web('10.244.40.2', 'down')];
-    expect(judge({ members, serviceSlices: 'no permission' })).toMatchObject(HEALTHY);
+    expect(judge({ members, serviceSlices: createFailedReading('no permission') })).toMatchObject(
+      HEALTHY,
+    );
   });
 });
 
@@ -346,7 +364,11 @@ describe('without the EndpointSlices', () => {
   const DOWN_ON_12 = [api('10.244.12.8', 'down'), api('10.244.12.9', 'down')];
 
   test('a selected member on a NotReady node is a warning', () => {
-    const changes = { members: [web(POD_11), web(POD_12)], nodes: NODE_12_LOST, serviceSlices };
+    const changes = {
+      members: [web(POD_11), web(POD_12)],
+      nodes: NODE_12_LOST,
+      serviceSlices: toReading(serviceSlices),
+    };
     expect(judge(changes)).toMatchObject({
       problem: 'node-not-ready',
       loss: null,
@@ -355,19 +377,35 @@ describe('without the EndpointSlices', () => {
   });
 
   test('a pool that is down everywhere does not condemn its neighbours', () => {
-    expect(judge({ members: [web(POD_12), ...DOWN_ON_12], serviceSlices }).loss).toBeNull();
+    expect(
+      judge({
+        members: [web(POD_12), ...DOWN_ON_12],
+        serviceSlices: createFailedReading(serviceSlices),
+      }).loss,
+    ).toBeNull();
   });
 
   test('a pool that is down on only one node condemns its neighbours there, unless they reply', () => {
     const members = [web(POD_12), ...DOWN_ON_12, api('10.244.11.8', 'up')];
-    expect(judge({ members, serviceSlices }).problem).toBe('node-silent');
-    expect(judge({ members, serviceSlices, answers: { [POD_12]: true } }).problem).toBeNull();
+    expect(judge({ members, serviceSlices: createFailedReading(serviceSlices) }).problem).toBe(
+      'node-silent',
+    );
+    expect(
+      judge({
+        members,
+        serviceSlices: createFailedReading(serviceSlices),
+        answers: { [POD_12]: true },
+      }).problem,
+    ).toBeNull();
   });
 });
 
 describe('a retired pool', () => {
   const retiredMember = memberOf('10.244.12.99', null, { pool: '/Common/old' });
-  const changes = { members: [web(POD_11, 'up'), retiredMember], serviceSlices: [ONLY_POD_11] };
+  const changes = {
+    members: [web(POD_11, 'up'), retiredMember],
+    serviceSlices: createReading([ONLY_POD_11]),
+  };
 
   test('is a warning', () => {
     const expected = { traffic: 'verified', ok: true, problem: 'retired' };

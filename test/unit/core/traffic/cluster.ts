@@ -3,7 +3,12 @@
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { Named, PoolMember, VirtualServer } from '../../../../src/core/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../src/core/model/pod.ts';
-import { getObservedDevice, type ObservedState } from '../../../../src/core/model/state.ts';
+import { createReading } from '../../../../src/core/model/reading.ts';
+import {
+  getObservedDevice,
+  NO_OPTIONAL_READINGS,
+  type ObservedState,
+} from '../../../../src/core/model/state.ts';
 import { viewCluster } from '../../../../src/core/plan/nodes/node-reservations.ts';
 import type { BigIp } from '../../../../src/core/site/site.ts';
 import { Traffic } from '../../../../src/core/traffic/traffic.ts';
@@ -65,6 +70,7 @@ export function observeCluster(
   cluster: Partial<ObservedState> = {},
 ): ObservedState {
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read([nodeOf(11), nodeOf(12)]),
@@ -74,7 +80,7 @@ export function observeCluster(
         read({ device: { ...UNCONFIGURED_DEVICE, policies: [], ...device }, unsaved: null }),
       ],
     ]),
-    serviceSlices: [],
+    serviceSlices: createReading([]),
     ...cluster,
   };
 }

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/core/model/bigip/objects.ts';
+import { createReading } from '../../../../src/core/model/reading.ts';
 import { DEFAULT_ROUTE, memberOf, modelTraffic, siteRoute, webSlice } from './cluster.ts';
 
 const POD = '10.244.11.5';
@@ -16,7 +17,11 @@ describe('the path to a pod subnet', () => {
     slice = SLICE,
   ) => {
     const pings = { answers, drops: null, failure: null };
-    const traffic = modelTraffic({ members, routes }, { serviceSlices: [slice] }, { pings });
+    const traffic = modelTraffic(
+      { members, routes },
+      { serviceSlices: createReading([slice]) },
+      { pings },
+    );
     const [path] = traffic.paths;
     expect(traffic.nodes.get('node-11')).toMatchObject({ state: path?.state, cause: path?.cause });
     return `${path?.state} ${path?.cause} ${path?.maintainer}`;

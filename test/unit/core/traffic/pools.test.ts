@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../src/core/model/bigip/objects.ts';
+import { createFailedReading, createReading } from '../../../../src/core/model/reading.ts';
 import type { KubeService } from '../../../../src/core/model/service.ts';
 import type { ObservedState } from '../../../../src/core/model/state.ts';
 import { isReached } from '../../../../src/core/traffic/routing/reachability.ts';
@@ -14,8 +15,8 @@ import {
 } from './cluster.ts';
 
 const POD = '10.244.11.5';
-const WITH_POD = { serviceSlices: [webSlice({ [POD]: 11 })] };
-const UNREADABLE = { serviceSlices: 'forbidden' };
+const WITH_POD = { serviceSlices: createReading([webSlice({ [POD]: 11 })]) };
+const UNREADABLE = { serviceSlices: createFailedReading('forbidden') };
 const WEB: KubeService = {
   name: 'shop/web',
   ports: [{ name: 'http', protocol: 'TCP', port: 80, targetPort: 8080, nodePort: 30080 }],
@@ -50,7 +51,7 @@ describe('the owner of a pool', () => {
     [
       'a load balancer address',
       holding('192.0.2.7'),
-      { services: [WEB] },
+      { services: createReading([WEB]) },
       'ours load-balancer-address',
     ],
     [
@@ -68,13 +69,16 @@ describe('the owner of a pool', () => {
     [
       "no members, and the path in a Service's labels",
       { emptyPools: ['/shop/app/web'] },
-      { ...WITH_POD, services: [{ ...WEB, labelledPool: '/shop/app/web' }] },
+      { ...WITH_POD, services: createReading([{ ...WEB, labelledPool: '/shop/app/web' }]) },
       'ours service-labels',
     ],
     [
       "another cluster's pods, and the path in a Service's labels",
       holding('10.9.0.1'),
-      { ...WITH_POD, services: [{ ...WEB, labelledPool: memberOf('10.9.0.1').pool }] },
+      {
+        ...WITH_POD,
+        services: createReading([{ ...WEB, labelledPool: memberOf('10.9.0.1').pool }]),
+      },
       'foreign not-in-cluster',
     ],
     ['pods without a route', holding(POD), WITH_POD, 'ours endpoints'],
@@ -148,25 +152,25 @@ describe('the owner of a pool', () => {
     [
       'nothing, under the name of a Service',
       { emptyPools: ['/apps/web_80_shop'] },
-      { services: [WEB] },
+      { services: createReading([WEB]) },
       'foreign not-in-cluster',
     ],
     [
       'nothing, under the name of a Service, if the target of CIS is unknown',
       { emptyPools: ['/apps/web_80_shop'] },
-      { ...cis(), services: [WEB] },
+      { ...cis(), services: createReading([WEB]) },
       'ours cis-pool-name',
     ],
     [
       'nothing, under the name of a Service, if CIS targets another BIG-IP',
       { emptyPools: ['/apps/web_80_shop'] },
-      { ...cis('10.9.9.9'), services: [WEB] },
+      { ...cis('10.9.9.9'), services: createReading([WEB]) },
       'foreign not-in-cluster',
     ],
     [
       'nothing, under another name, if the target of CIS is unknown',
       { emptyPools: ['/apps/api_80_shop'] },
-      { ...cis(), services: [WEB] },
+      { ...cis(), services: createReading([WEB]) },
       'foreign not-in-cluster',
     ],
   ])('that holds %s', (_, device, cluster, expected) => {
@@ -219,7 +223,11 @@ describe('the Service of a pool', () => {
       emptyPools: members.length > 0 ? [] : [path],
     };
     const options = { rememberedPools: new Set([path]) };
-    const [pool] = modelTraffic(device, { ...WITH_POD, services }, options).pools;
+    const [pool] = modelTraffic(
+      device,
+      { ...WITH_POD, services: createReading(services) },
+      options,
+    ).pools;
     return pool?.service && `${pool.service.name} by ${pool.service.foundBy}`;
   };
 

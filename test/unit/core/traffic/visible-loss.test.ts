@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createReading } from '../../../../src/core/model/reading.ts';
 import {
   type ApplicationParts,
   diagnoseApplications,
@@ -119,7 +120,7 @@ describe('three unmonitored members whose pods are gone', () => {
       nodes: [flannelNode(11), flannelNode(12), flannelNode(13, { isReady })],
       device: { members: members([...WEB_PODS, ...GONE], null) },
       observed: {
-        serviceSlices: [
+        serviceSlices: createReading([
           {
             service: 'shop/web',
             ports: ['http'],
@@ -128,7 +129,7 @@ describe('three unmonitored members whose pods are gone', () => {
             terminating,
             nodeByIP,
           },
-        ],
+        ]),
       },
     });
     expect(traffic === 'lost').toBe(isLost);
@@ -208,7 +209,7 @@ it.each([
     };
     const { traffic } = diagnoseApplications({
       device: { members: members(WEB_PODS, monitored) },
-      observed: { serviceSlices: [slice] },
+      observed: { serviceSlices: createReading([slice]) },
     });
     expect(traffic === 'lost').toBe(isLost);
   },

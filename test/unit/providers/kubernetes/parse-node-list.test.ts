@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { stringify } from 'yaml';
+import { explainFailedReading, getReadValue } from '../../../../src/core/model/reading.ts';
 import { getNodesWithCniSubnets } from '../../../../src/providers/kubernetes/evidence.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 
@@ -97,7 +98,7 @@ it.each([
 
 it('a list without EndpointSlices says how to get them', () => {
   const items = [...ITEMS, named('CiliumNode')];
-  expect(parseNodeList(formatList({ items }), 'nodes.json').pods).toMatch(
+  expect(explainFailedReading(parseNodeList(formatList({ items }), 'nodes.json').pods)).toMatch(
     /^nodes\.json contains no EndpointSlices\. .*kubectl get nodes,ciliumnodes\S*,endpointslices -A /,
   );
 });
@@ -272,7 +273,8 @@ it.each<[what: string, kubelet: string, items: readonly object[], found: unknown
   ],
 ])('external gateways are read from a list with %s', (_, kubelet, items, found) => {
   const text = formatList({ items: [ofOvn(kubelet), ...items] });
-  expect(parseNodeList(text, 'nodes.json').waysOut).toEqual(found);
+  const { waysOut } = parseNodeList(text, 'nodes.json');
+  expect(getReadValue(waysOut) ?? explainFailedReading(waysOut)).toEqual(found);
 });
 
 it.each(['node', 'NODE', 'Nodes', 'Node ', 'Nod', '', 'NodeList', 'List', 'endpointslice', 7])(

@@ -2,15 +2,16 @@ import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { stripUnusedLabels } from '../../../../core/cis/used-labels.ts';
 import { listNamespaceLabelKeys } from '../../../../core/cis/watchers.ts';
 import type { CisResources, Labels } from '../../../../core/model/cis-resource.ts';
+import { mapReading, type Reading } from '../../../../core/model/reading.ts';
 import type { KubeService } from '../../../../core/model/service.ts';
 import type { Observations } from '../check.ts';
 
 /** Returns the Services and the resources of CIS for a support bundle, with only the labels that a check uses. */
-export function encodeLabelledObjects({
+export function stripLabelsForBundle({
   observed: { services },
   cisCalls,
   cisResources,
-}: Observations): { services?: readonly KubeService[] | string; cisResources?: CisResources } {
+}: Observations): { services: Reading<readonly KubeService[]>; cisResources?: CisResources } {
   const deployments = listCisDeployments(cisCalls);
   const strip = <T extends { readonly labels?: Labels }>(objects: readonly T[]) =>
     stripUnusedLabels(objects, deployments, cisResources?.resources ?? []);
@@ -20,7 +21,7 @@ export function encodeLabelledObjects({
     resources: strip(cisResources.resources),
   };
   return {
-    ...(services ? { services: typeof services === 'string' ? services : strip(services) } : {}),
+    services: mapReading(services, strip),
     ...(storedResources ? { cisResources: storedResources } : {}),
   };
 }

@@ -8,14 +8,25 @@ import type { Finding } from '../../../../core/model/finding.ts';
 import type { HostState } from '../../../../core/model/host.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import type { ExternalGateways, Pod, ServiceSlice } from '../../../../core/model/pod.ts';
+import {
+  createFailedReading,
+  createReading,
+  explainFailedReading,
+  getReadValue,
+  isFromExport,
+  NOT_REQUESTED,
+  type Reading,
+} from '../../../../core/model/reading.ts';
 import type { KubeService } from '../../../../core/model/service.ts';
 import type {
   BigipPingResults,
   NetworkConfigLocation,
   ObservedBigip,
   ObservedState,
+  OptionalReadings,
   ReadResult,
 } from '../../../../core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../core/model/state.ts';
 import {
   HOSTNAME_LABEL,
   listCisNodeSelectors,
@@ -24,7 +35,7 @@ import { listSelectorKeys } from '../../../../core/site/label-selector.ts';
 import { redactSecrets } from '../../../../util/redact.ts';
 import type { CheckId, Observations } from '../check.ts';
 import type { Derivation } from '../derived/derivation.ts';
-import { encodeLabelledObjects } from './bundle-labels.ts';
+import { stripLabelsForBundle } from './bundle-labels.ts';
 
 export const BUNDLE_KIND = 'Readings';
 export const BUNDLE_VERSION = 'flannel-bigip/v1';
@@ -105,6 +116,8 @@ export function createBundleRecord(
 ): SupportBundleRecord {
   const { site, observed, pings, takenAt, cisVersion, cisCalls } = observations;
   const labelKeys = listUsedLabelKeys(site, cisCalls);
+  const { services, cisResources } = stripLabelsForBundle(observations);
+  const flannelConfig = getReadValue(observed.flannelConfig);
   const record: SupportBundleRecord = {
     apiVersion: BUNDLE_VERSION,
     kind: BUNDLE_KIND,
@@ -126,14 +139,15 @@ export function createBundleRecord(
     nodes: encodeReadResult(observed.nodes, (nodes) =>
       nodes.map((node) => stripUnrelatedMetadata(node, labelKeys)),
     ),
-    ...(observed.pods ? { pods: observed.pods } : {}),
+    ...encodeReading('pods', observed.pods),
     ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
-    ...(observed.serviceSlices ? { serviceSlices: observed.serviceSlices } : {}),
-    ...(observed.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
-    ...(observed.areServicesDenied ? { areServicesDenied: true } : {}),
-    ...encodeLabelledObjects(observations),
-    ...(observed.waysOut === undefined ? {} : { waysOut: observed.waysOut }),
-    ...(observed.flannelConfig ? { flannelConfig: observed.flannelConfig } : {}),
+    ...encodeReading('serviceSlices', observed.serviceSlices),
+    ...(isFromExport(observed.serviceSlices) ? { areSlicesFromExport: true } : {}),
+    ...(services.state === 'denied' ? { areServicesDenied: true } : {}),
+    ...encodeReading('services', services),
+    ...(cisResources ? { cisResources } : {}),
+    ...encodeReading('waysOut', observed.waysOut),
+    ...(flannelConfig ? { flannelConfig } : {}),
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
     ...(observed.kubernetesClusterId ? { kubernetesClusterId: observed.kubernetesClusterId } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
@@ -143,6 +157,20 @@ export function createBundleRecord(
     })),
   };
   return redactSecrets(record, secrets) as SupportBundleRecord;
+}
+
+/** A bundle stores a reading as its value, as the reason why it has none, or not at all if it was not requested. */
+function encodeReading<Field extends keyof OptionalReadings, T extends object>(
+  field: Field,
+  reading: Reading<T>,
+): Partial<Record<Field, T | string>> {
+  const stored = getReadValue(reading) ?? explainFailedReading(reading);
+  return stored === null ? {} : ({ [field]: stored } as Record<Field, T | string>);
+}
+
+function decodeReading<T extends object>(stored: T | string | undefined): Reading<T> {
+  if (stored === undefined) return NOT_REQUESTED;
+  return typeof stored === 'string' ? createFailedReading(stored) : createReading(stored);
 }
 
 function encodeReadResult<T, Encoded>(
@@ -195,7 +223,7 @@ function keepFlannelVariables(file: HostState['subnetEnv']): HostState['subnetEn
 
 /** Rebuilds the observed state from a support bundle. The record is not validated, so a corrupt one can throw any error. */
 export function decodeObservedState(record: SupportBundleRecord): ObservedState {
-  const { etcd, bigips, pings, nodes, pods, waysOut, flannelConfig, host, unread } = record;
+  const { etcd, bigips, pings, nodes, host, unread } = record;
   const pingsByBigip = new Map(pings);
   return {
     unread,
@@ -213,18 +241,31 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
       ]),
     ),
     nodes: decodeReadResult(nodes, (storedNodes) => storedNodes.map(addMissingPodCidrs)),
-    ...(pods === undefined ? {} : { pods }),
+    ...decodeOptionalReadings(record),
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
-    serviceSlices: record.serviceSlices ?? 'the support bundle does not include them',
-    ...(record.areSlicesFromExport ? { areSlicesFromExport: true } : {}),
-    ...(record.areServicesDenied ? { areServicesDenied: true } : {}),
-    services: record.services ?? 'the support bundle does not include them',
-    ...(waysOut === undefined ? {} : { waysOut }),
-    ...(flannelConfig === undefined ? {} : { flannelConfig }),
     ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
     ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     host: decodeReadResult(host, (value) => value),
+  };
+}
+
+function decodeOptionalReadings(record: SupportBundleRecord): OptionalReadings {
+  const notIncluded = 'the support bundle does not include them';
+  const { flannelConfig, areSlicesFromExport, areServicesDenied } = record;
+  const slices = decodeReading(record.serviceSlices ?? notIncluded);
+  const services = decodeReading(record.services ?? notIncluded);
+  return {
+    ...NO_OPTIONAL_READINGS,
+    pods: decodeReading(record.pods),
+    serviceSlices:
+      areSlicesFromExport && slices.state === 'read' ? { ...slices, isFromExport: true } : slices,
+    services:
+      areServicesDenied && services.state === 'failed'
+        ? { ...services, state: 'denied' }
+        : services,
+    waysOut: decodeReading(record.waysOut),
+    flannelConfig: flannelConfig === undefined ? NOT_REQUESTED : createReading(flannelConfig),
   };
 }
 

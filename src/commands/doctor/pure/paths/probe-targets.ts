@@ -4,7 +4,8 @@ import {
   stripRouteDomainAndMask,
 } from '../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
-import { getKnownPods, type Pod } from '../../../../core/model/pod.ts';
+import type { Pod } from '../../../../core/model/pod.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
 import { listIsolatedPods } from '../../../../core/plan/nodes/isolated-namespaces.ts';
 import { scopeToSite } from '../../../../core/site/route-domain.ts';
@@ -79,7 +80,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
 
   // Pods that Kubernetes lists are preferred. Pool members and ARP entries are the fallback.
   const confirmedPodsByNode = samplePodsByNode(
-    getKnownPods(observed.pods).filter(({ ip }) => canPing(ip)),
+    listReadItems(observed.pods).filter(({ ip }) => canPing(ip)),
   );
   const localPodIP = observed.host.state === 'read' ? observed.host.value.pod : null;
   const localIPs = localPodIP === null ? [] : [localPodIP];

@@ -15,6 +15,7 @@ import {
 import { type CisCluster, listPublications } from '../../../../core/cis/publications.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
+import { getReadValue } from '../../../../core/model/reading.ts';
 import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Observations } from '../check.ts';
@@ -58,7 +59,7 @@ function viewCisCluster({
   return {
     resources: cisResources,
     deployments: listCisDeployments(cisCalls),
-    services: typeof observed.services === 'object' ? observed.services : null,
+    services: getReadValue(observed.services),
     logs: cisLogs,
   };
 }

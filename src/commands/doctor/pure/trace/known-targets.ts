@@ -1,6 +1,7 @@
 // Lists the names that `doctor trace` accepts, both to resolve a target and to suggest one.
 
 import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -16,8 +17,8 @@ export function listVirtualServers(units: readonly Traffic[]): NamedObject[] {
 
 export function listServiceNames({ services, serviceSlices }: ObservedState): string[] {
   return [
-    ...(typeof services === 'object' ? services.map(({ name }) => name) : []),
-    ...(typeof serviceSlices === 'object' ? serviceSlices.map(({ service }) => service) : []),
+    ...listReadItems(services).map(({ name }) => name),
+    ...listReadItems(serviceSlices).map(({ service }) => service),
   ];
 }
 

@@ -50,7 +50,7 @@ export function createUnknownTargetError(
     ...findNearMatches(webTarget?.path ? webTarget.host : target, clusterNames, servers, pools),
   ];
   const areServicesUnread =
-    typeof observed.services !== 'object' && typeof observed.serviceSlices !== 'object';
+    observed.services.state !== 'read' && observed.serviceSlices.state !== 'read';
   const advice = [
     nearMatches.length > 0
       ? `Similar targets: ${formatMatches(nearMatches)}.`

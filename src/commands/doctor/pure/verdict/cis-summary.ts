@@ -91,7 +91,7 @@ function listUnreadInputs(input: VerdictInput): string[] {
   const kinds = cisResources.unread.map(({ kind }) => kind);
   return [
     ...(typeof cisCalls === 'string' ? ['the CIS Deployments'] : []),
-    ...(typeof observed.services === 'object' ? [] : ['the Services']),
+    ...(observed.services.state === 'read' ? [] : ['the Services']),
     ...(mayUseConfigMaps(input) ? ['AS3 ConfigMaps'] : []),
     ...(kinds.length > 0 ? [`the resources of the kind ${kinds.join(', ')}`] : []),
   ];

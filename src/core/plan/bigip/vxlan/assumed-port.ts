@@ -8,7 +8,9 @@ import { decodeConfig } from '../../../flannel/config-fields.ts';
 import { decodeStruct } from '../../../flannel/go-decode.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
+import { getReadValue } from '../../../model/reading.ts';
 import type { ObservedState } from '../../../model/state.ts';
+import { isObservedByWatch } from '../../../model/state.ts';
 import { type Site, vxlanBigips } from '../../../site/site.ts';
 import { parseFlannelConfig } from '../../nodes/cluster-checks.ts';
 import type { ProviderFilter } from '../../options.ts';
@@ -31,8 +33,8 @@ export function checkAssumedPort(
   observed: ObservedState,
   only: ProviderFilter,
 ): Finding[] {
-  // Only `watch` plans without reading pods. It gets no warning, because it never reads the ConfigMap or changes the port.
-  const isWatching = observed.pods === null;
+  // `watch` gets no warning, because it never reads the ConfigMap or changes the port.
+  const isWatching = isObservedByWatch(observed);
   const place = ['nodes', ...vxlanBigips(site).map(({ name }) => name)].find(only);
   if (isWatching || place === undefined || !isPortAssumed(site, observed)) return [];
   // flannel's Node annotations do not include the port, and Talos uses 4789 instead of the default.
@@ -43,7 +45,9 @@ export function checkAssumedPort(
 export function isPortAssumed(site: Site, observed: ObservedState): boolean {
   // With leases in etcd, the port is known, because flannel's network config is in etcd too.
   if (!storesSubnetsInKubernetes(site) || vxlanBigips(site).length === 0) return false;
-  return !isPortSetInSiteFile(site) && parseFlannelConfig(observed.flannelConfig ?? null) === null;
+  return (
+    !isPortSetInSiteFile(site) && parseFlannelConfig(getReadValue(observed.flannelConfig)) === null
+  );
 }
 
 function isPortSetInSiteFile({ network }: Site): boolean {

@@ -5,6 +5,7 @@ import type { Observations } from '../../../../../src/commands/doctor/pure/check
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts';
 import type { CisDeployment } from '../../../../../src/core/model/cis.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type { KubeService } from '../../../../../src/core/model/service.ts';
 import type { BigipPingResults } from '../../../../../src/core/model/state.ts';
 import { diagnoseDerivedSite } from '../../../../support/diagnosis.ts';
@@ -107,15 +108,17 @@ export function observeApplications(parts: ApplicationParts): Observations {
     pings: new Map([['bigip-1', { answers: {}, drops: null, failure: null, ...pings }]]),
     observed: {
       cisDeployments: [deployment],
-      services,
-      serviceSlices: services.map(({ name, ports, pods }) => ({
-        service: name,
-        ports: ports.map((port) => port.name),
-        targetPorts: ports.map(({ targetPort }) => Number(targetPort)),
-        ready: pods,
-        notReady: [],
-        nodeByIP: Object.fromEntries(pods.map((ip) => [ip, findNode(ip)])),
-      })),
+      services: createReading(services),
+      serviceSlices: createReading(
+        services.map(({ name, ports, pods }) => ({
+          service: name,
+          ports: ports.map((port) => port.name),
+          targetPorts: ports.map(({ targetPort }) => Number(targetPort)),
+          ready: pods,
+          notReady: [],
+          nodeByIP: Object.fromEntries(pods.map((ip) => [ip, findNode(ip)])),
+        })),
+      ),
       ...observed,
     },
   });

@@ -1,6 +1,7 @@
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import { diagnose } from '../../../../support/diagnosis.ts';
@@ -56,6 +57,7 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
   });
   const leases = [...nodeNumbers.map((number) => node(number)), ...reservations];
   const observe = (devices: readonly (DeviceState | null)[]): ObservedState => ({
+    ...NO_OPTIONAL_READINGS,
     etcd: read(buildObservedEtcd(buildSnapshot({ config: network, leases }))),
     nodes: NOT_READ,
     host: NOT_READ,

@@ -3,6 +3,8 @@ import type { Observations } from '../../../../../src/commands/doctor/pure/check
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { Pod } from '../../../../../src/core/model/pod.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { diagnose } from '../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../snapshots.ts';
@@ -71,10 +73,11 @@ export function observeCluster(parts: ClusterParts): Observations {
     cisCalls: [],
     ...overrides,
     observed: {
+      ...NO_OPTIONAL_READINGS,
       etcd: NOT_READ,
       host: NOT_READ,
       nodes: read(nodes),
-      pods,
+      pods: createReading(pods),
       bigips: new Map([['bigip-1', bigip]]),
       ...observed,
     },

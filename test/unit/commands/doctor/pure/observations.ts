@@ -14,12 +14,14 @@ import type { DeviceState } from '../../../../../src/core/model/bigip/device-sta
 import { CliError, EXIT } from '../../../../../src/core/model/errors.ts';
 import type { HostState, Link, PacketTrace } from '../../../../../src/core/model/host.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type {
   BigipPingResults,
   ObservedBigip,
   ObservedState,
   ReadResult,
 } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import type { Traffic } from '../../../../../src/core/traffic/traffic.ts';
 import { diagnose, renderWithoutFlags } from '../../../../support/diagnosis.ts';
@@ -156,7 +158,7 @@ export const NOT_READ = { state: 'skipped', why: 'it is left out' } as const;
 /** The EndpointSlices that match the pool members of the healthy site. */
 export function healthySlices(): ObservedState['serviceSlices'] {
   const ready = device().members.map(({ address }) => address);
-  return [{ service: 'shop/web', ports: ['http'], ready, notReady: [] }];
+  return createReading([{ service: 'shop/web', ports: ['http'], ready, notReady: [] }]);
 }
 
 /** The addresses that no longer reply once the BIG-IP has lost its path to both nodes. Its monitors notice that only later. */
@@ -245,6 +247,7 @@ export function diagnoseSite(parts: Parts = {}) {
     cisCalls: parts.cisCalls ?? [],
     cisResources: parts.cisResources,
     observed: {
+      ...NO_OPTIONAL_READINGS,
       etcd:
         parts.etcd ?? read({ keys, other, ttls: new Map(), otherTtls: new Map(), networks: [] }),
       nodes: parts.nodes ?? read([kubeNode(11), kubeNode(12)]),

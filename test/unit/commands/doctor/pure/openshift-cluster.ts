@@ -3,6 +3,7 @@
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { diagnose } from '../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
@@ -38,6 +39,7 @@ export function evaluateOpenShift(
     unsaved: null,
   });
   const observed: ObservedState = {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read([buildOpenShiftNode()]),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { listLeases } from '../../../../../src/commands/list/pure/lease-list.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import { rendered } from '../../../rendered.ts';
 import {
@@ -63,7 +64,13 @@ it('lists one row per Calico block, and reports no problem for a Node without a 
   const nodes = [blocks, []].map((podCIDRs, i) =>
     kubeNode(11 + i, { podCIDRs, kubelet: 'v1.31.2' }),
   );
-  const observed = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
+  const observed = {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    bigips: new Map(),
+    nodes: read(nodes),
+  };
   const { leases } = listLeases(observed, buildSite(declared));
   expect(leases.map(({ subnet, problems }) => [subnet, problems])).toEqual([
     [blocks[0], []],
@@ -84,7 +91,13 @@ it.each([
       kubelet: version,
     }),
   );
-  const observed = { etcd: NOT_READ, host: NOT_READ, bigips: new Map(), nodes: read(nodes) };
+  const observed = {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    bigips: new Map(),
+    nodes: read(nodes),
+  };
   const { leases } = listLeases(observed, buildSite({ cni: 'pod-cidr', bigips: [] }));
   expect(leases.map((row) => row.kind)).toEqual(['node', kind]);
 });

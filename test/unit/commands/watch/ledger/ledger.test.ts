@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
 import { Ledger } from '../../../../../src/commands/watch/ledger/ledger.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
+import { WATCH_STATE } from '../../../../support/readings.ts';
 import { buildDevice, planSituation } from '../../../core/plan/gate/situation.ts';
 import { buildClusterSite } from '../../doctor/pure/node-cluster.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/pure/observations.ts';
@@ -40,11 +42,12 @@ it('remembers only the last 500 subnets that have lost their node, and those tha
   ledger.getBigip('bigip-1').lastRoutes = [route];
   const recordNodes = (value: KubeNode[]) =>
     ledger.recordState({
+      ...NO_OPTIONAL_READINGS,
       nodes: read(value),
       etcd: NOT_READ,
       host: NOT_READ,
       bigips: new Map(),
-      pods: null,
+      ...WATCH_STATE,
     });
 
   recordNodes([]);

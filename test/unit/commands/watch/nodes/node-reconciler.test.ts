@@ -8,8 +8,10 @@ import type { WatchSession } from '../../../../../src/commands/watch/session.ts'
 import { createWatchMetrics } from '../../../../../src/commands/watch/status/metrics.ts';
 import type { ReconcileTask } from '../../../../../src/commands/watch/writer.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import type { KubernetesProvider } from '../../../../../src/providers/kubernetes/provider.ts';
 import { FakeClock } from '../../../../support/fake-clock.ts';
+import { WATCH_STATE } from '../../../../support/readings.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/pure/observations.ts';
 
@@ -45,7 +47,8 @@ function start() {
       nodes: NOT_READ,
       host: NOT_READ,
       bigips: new Map(),
-      pods: null,
+      ...NO_OPTIONAL_READINGS,
+      ...WATCH_STATE,
     },
     writer: { runTask },
     lastLeaseChangeAt: 0,

@@ -11,6 +11,7 @@ import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts'
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
 import { CliError } from '../../../../../src/core/model/errors.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { listObservedHaPeers } from '../../../../../src/core/plan/bigip/ha-pair.ts';
 import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
@@ -41,6 +42,7 @@ function withMember(monitored: PoolMember['monitored'], device = ROUTED_DEVICE):
 function observe(nodeNumbers: readonly number[], ...devices: DeviceState[]): ObservedState {
   const keys = buildSnapshot({ leases: nodeNumbers.map((n) => node(n)) });
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] }),
     nodes: read(nodeNumbers.map((n) => kubeNode(n))),
     host: NOT_READ,
@@ -159,9 +161,11 @@ describe('pruning after most nodes have left', () => {
   const subnets = ['10.244.24.0/24'];
   const observeDeparture = (device: DeviceState, formerAddress = '10.1.10.24'): ObservedState => ({
     ...observe([21], device),
-    leaseEvents: {
-      formerAddresses: new Map(subnets.map((subnet) => [subnet, new Set([formerAddress])])),
-      newSubnets: new Set(),
+    watchHistory: {
+      leaseEvents: {
+        formerAddresses: new Map(subnets.map((subnet) => [subnet, new Set([formerAddress])])),
+        newSubnets: new Set(),
+      },
     },
   });
 

@@ -10,6 +10,11 @@ import { createWatchMetrics } from '../../../../../src/commands/watch/status/met
 import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../../../../../src/core/model/change.ts';
 import { CliError } from '../../../../../src/core/model/errors.ts';
+import {
+  createFailedReading,
+  createReading,
+  NOT_REQUESTED,
+} from '../../../../../src/core/model/reading.ts';
 import type { Risk } from '../../../../../src/core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_CHANGES } from '../../../../../src/core/plan/gate/gate.ts';
@@ -35,7 +40,7 @@ function decide(observed: ObservedState, verdict: Verdict) {
   const bigip = observed.bigips.get('bigip-1');
   const lacksPools = bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined;
   const notRead: Verdict = { id: verdict.id, suspicion: { reason: 'not-read', members: [] } };
-  const withPools = observed.serviceSlices === undefined ? notRead : verdict;
+  const withPools = observed.serviceSlices.state === 'not-requested' ? notRead : verdict;
   const cause: Verdict = lacksPools ? { id: 'pools-unknown' } : withPools;
   const risk = { ...cause, place: 'bigip-1', objects: [SUBNET], message: '' };
   const withheld = [{ risk, changes: [], objects: [SUBNET] }];
@@ -51,8 +56,8 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
     return result;
   };
   const cluster = {
-    slices: { serviceSlices: [] } as object,
-    services: { services: [] } as object,
+    slices: { serviceSlices: createReading([]) } as object,
+    services: { services: createReading([]) } as object,
     deployments: [] as object,
   };
   const kubernetes = {
@@ -139,7 +144,11 @@ it('reads the pools and then the EndpointSlices in one decision, if any risk ask
   expect(reads).toEqual(['all pools', 'deployments', 'slices']);
   expect(withheld[0]?.risk.suspicion).toBeUndefined();
   expect(getObservedDevice(observed, 'bigip-1')).toMatchObject(LISTING);
-  expect(observed).toMatchObject({ serviceSlices: [], services: [], cisDeployments: [] });
+  expect(observed).toMatchObject({
+    serviceSlices: createReading([]),
+    services: createReading([]),
+    cisDeployments: [],
+  });
 });
 
 it('reads all pools and EndpointSlices again for each decision, and Deployments every ten minutes', async () => {
@@ -169,21 +178,20 @@ it('polls the EndpointSlices while members without a monitor keep a guard in for
   await decideAndPoll();
 
   for (const serviceSlices of [['first'], ['second']]) {
-    cluster.slices = { serviceSlices };
+    cluster.slices = { serviceSlices: createReading(serviceSlices) };
     await runRounds(8);
-    expect(decideOnCache().observed.serviceSlices).toEqual(serviceSlices);
+    expect(decideOnCache().observed.serviceSlices).toEqual(createReading(serviceSlices));
   }
 });
 
 it('decides without the EndpointSlices after their reads have failed for ten seconds', async () => {
   const { clock, cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
-  cluster.slices = { serviceSlices: 'timeout', hasPodReadFailed: true };
-  expect((await decideAndPoll()).observed.serviceSlices).toBeUndefined();
+  cluster.slices = { serviceSlices: { state: 'failed', why: 'timeout', isTemporary: true } };
+  expect((await decideAndPoll()).observed.serviceSlices).toEqual(NOT_REQUESTED);
 
   await clock.advance(10_000);
   const { observed } = await decideAndPoll();
-  expect(observed.serviceSlices).toBe('timeout');
-  expect(observed.hasPodReadFailed).toBeUndefined();
+  expect(observed.serviceSlices).toEqual({ state: 'failed', why: 'timeout' });
 });
 
 it('decides on a new route without the pools, and not with earlier ones, if their read hangs', async () => {
@@ -222,26 +230,34 @@ it('waits for a slow read of the pools if the change cannot be made without them
 
 it('gives the planner a reason instead of EndpointSlices if watch has no access to Kubernetes', async () => {
   const { observed } = await startEvidence(MONTHS_LONG, { hasKubernetes: false }).decideAndPoll();
-  expect(observed.serviceSlices).toBe('watch is not connected to Kubernetes');
+  expect(observed.serviceSlices).toEqual(
+    createFailedReading('watch is not connected to Kubernetes'),
+  );
 });
 
 it('waits one second for Services and Deployments, and uses their late results in the next decision', async () => {
   const { clock, cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
-  cluster.services = clock.sleep(5_000).then(() => ({ services: ['late'] }));
+  cluster.services = clock.sleep(5_000).then(() => ({ services: createReading(['late']) }));
   cluster.deployments = clock.sleep(5_000).then(() => ['late']);
   const [first] = await Promise.all([decideAndPoll(), clock.advance(1_000)]);
-  expect(first.observed).toMatchObject({ serviceSlices: [], services: expect.any(String) });
+  expect(first.observed).toMatchObject({
+    serviceSlices: createReading([]),
+    services: { state: 'failed' },
+  });
 
   await clock.advance(4_000);
   cluster.services = NO_REPLY;
   const [second] = await Promise.all([decideAndPoll(), clock.advance(1_000)]);
-  expect(second.observed).toMatchObject({ services: ['late'], cisDeployments: ['late'] });
+  expect(second.observed).toMatchObject({
+    services: createReading(['late']),
+    cisDeployments: ['late'],
+  });
 });
 
 it('omits CIS Deployments that it may not list', async () => {
   const { cluster, decideAndPoll } = startEvidence(MONTHS_LONG);
   cluster.deployments = new CliError('Forbidden.');
   const { observed } = await decideAndPoll();
-  expect(observed.serviceSlices).toEqual([]);
+  expect(observed.serviceSlices).toEqual(createReading([]));
   expect(observed).not.toHaveProperty('cisDeployments');
 });

@@ -4,9 +4,14 @@ import { planBigips } from '../../../../../src/commands/watch/routes/route-decis
 import { RoutePlanner } from '../../../../../src/commands/watch/routes/route-planner.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
-import { getKnownNodes, type ObservedState } from '../../../../../src/core/model/state.ts';
+import {
+  getKnownNodes,
+  NO_OPTIONAL_READINGS,
+  type ObservedState,
+} from '../../../../../src/core/model/state.ts';
 import { decideWrites } from '../../../../../src/core/plan/gate/gate.ts';
 import { testPropertyInBatches } from '../../../../support/batches.ts';
+import { WATCH_STATE } from '../../../../support/readings.ts';
 import { UNCONFIGURED_DEVICE } from '../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../snapshots.ts';
 import { kubeNode, NOT_READ, read } from '../../doctor/pure/observations.ts';
@@ -60,11 +65,12 @@ function buildState(
   const pools = members ? {} : { poolsUnknownBecause: 'Not read.', arePoolsPending: true as const };
   const bigip = { device: { ...device, members: members ?? [] }, unsaved: null, ...pools };
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read(nodes),
     bigips: new Map([['bigip-1', read(bigip)]]),
-    pods: null,
+    ...WATCH_STATE,
   };
 }
 

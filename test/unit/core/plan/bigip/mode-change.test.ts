@@ -8,6 +8,7 @@ import {
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../src/core/model/bigip/objects.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { simulateChange } from '../../../../../src/core/plan/bigip/simulate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
@@ -282,6 +283,7 @@ describe('where flannel keeps its leases in Kubernetes', () => {
   };
   const routed = { name: 'bigip-1', mode: 'static-routes', publicIP: '10.1.10.245' };
   const inKubernetes = (nodes: readonly KubeNode[], device: DeviceState): ObservedState => ({
+    ...NO_OPTIONAL_READINGS,
     ...{ etcd: NOT_READ, host: NOT_READ, nodes: read(nodes) },
     bigips: new Map([['bigip-1', read({ device, unsaved: null })]]),
   });

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { classifyNewRoutes } from '../../../../../src/core/plan/bigip/route-moves.ts';
 import { ClusterView } from '../../../../../src/core/traffic/cluster-view.ts';
 import { Traffic } from '../../../../../src/core/traffic/traffic.ts';
@@ -18,7 +19,10 @@ describe('a route to the right node', () => {
   ])('reaches %s of its pods if %s covers the next hop', (reaches, _, otherRoutes) => {
     const routes = [buildManualRoute('10.244.21.0/24', '10.1.10.21'), ...otherRoutes];
     const device = { ...UNCONFIGURED_DEVICE, routes };
-    const cluster = new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } });
+    const cluster = new ClusterView(site, leases, {
+      ...NO_OPTIONAL_READINGS,
+      nodes: { state: 'skipped', why: '' },
+    });
     const traces = site.bigips.flatMap((bigip) => new Traffic(bigip, device, cluster).paths);
     expect(traces).toMatchObject([{ reaches }]);
   });

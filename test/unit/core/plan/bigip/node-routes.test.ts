@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { buildLeasesFromNodes } from '../../../../../src/core/leases/from-nodes.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { checkPublicIpsNearNodes } from '../../../../../src/core/plan/bigip/routes/off-link-nodes.ts';
 import { parseKubeNode } from '../../../../../src/providers/kubernetes/client.ts';
 import { leaseNode, nodeObject } from '../../../../support/kubernetes/nodes.ts';
@@ -297,7 +298,13 @@ describe('if the self IPs are unknown, a publicIP far from the nodes is reported
     ],
     ['nor without nodes', [], '', 0],
   ])('%s', (_, nodes, extraYaml, count) => {
-    const observed = { etcd: skipped, host: skipped, bigips: new Map(), nodes: read(nodes) };
+    const observed = {
+      ...NO_OPTIONAL_READINGS,
+      etcd: skipped,
+      host: skipped,
+      bigips: new Map(),
+      nodes: read(nodes),
+    };
     const findings = checkPublicIpsNearNodes(siteWith(extraYaml), observed);
     expect(findings.map(({ rule, severity }) => `${severity} ${rule}`)).toEqual(
       Array(count).fill('warning gateway-unreachable'),

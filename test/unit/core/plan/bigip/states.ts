@@ -3,6 +3,7 @@ import { filterPodLeases } from '../../../../../src/core/leases/bigip-lease.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { Named, SelfIp } from '../../../../../src/core/model/bigip/objects.ts';
 import { listRiskMessages } from '../../../../../src/core/model/risk.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { buildDesiredDevice } from '../../../../../src/core/plan/bigip/desired.ts';
 import { assessRisks } from '../../../../../src/core/plan/bigip/risks.ts';
 import { listRouteMoves } from '../../../../../src/core/plan/bigip/route-moves.ts';
@@ -88,7 +89,10 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
   const [bigip] = routedBigips(site);
   if (bigip === undefined) throw new Error('the site has no BIG-IP');
   const options = { prune: false, canMoveRoutes: true, adopt: null };
-  const cluster = new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } });
+  const cluster = new ClusterView(site, leases, {
+    ...NO_OPTIONAL_READINGS,
+    nodes: { state: 'skipped', why: '' },
+  });
   const planned = planRoutes({ bigip, site, device, leases, cluster, pods: [], ...options });
   const after = planned.steps.length === 0 ? device : stateAfter(device, planned.steps);
   const { findings } = planned;

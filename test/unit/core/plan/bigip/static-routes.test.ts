@@ -3,6 +3,7 @@ import { decodeSnapshot, type StoredLease } from '../../../../../src/core/flanne
 import { filterPodLeases } from '../../../../../src/core/leases/bigip-lease.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { assessRisks } from '../../../../../src/core/plan/bigip/risks.ts';
 import { listRouteMoves } from '../../../../../src/core/plan/bigip/route-moves.ts';
@@ -109,7 +110,10 @@ describe('static routes', () => {
       site,
       device: UNCONFIGURED_DEVICE,
       leases,
-      cluster: new ClusterView(site, leases, { nodes: { state: 'skipped', why: '' } }),
+      cluster: new ClusterView(site, leases, {
+        ...NO_OPTIONAL_READINGS,
+        nodes: { state: 'skipped', why: '' },
+      }),
       pods: [],
       prune: false,
       canMoveRoutes: true,

@@ -7,6 +7,7 @@ import { buildLeasesFromNodes } from '../../../../../src/core/leases/from-nodes.
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../../../../src/core/model/bigip/objects.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import {
   buildDevicePlanInput,
   buildPlanFromSteps,
@@ -64,7 +65,7 @@ function buildDevice(
 
 function observe(device: DeviceState): ObservedState {
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-  return { etcd: NOT_READ, nodes: read(NODES), host: NOT_READ, bigips };
+  return { ...NO_OPTIONAL_READINGS, etcd: NOT_READ, nodes: read(NODES), host: NOT_READ, bigips };
 }
 
 const planFor = (device: DeviceState) => planBigips(['bigip-1'], SITE, observe(device));

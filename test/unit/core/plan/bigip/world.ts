@@ -18,7 +18,9 @@ import type {
 } from '../../../../../src/core/model/change.ts';
 import type { Finding } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState, UnsavedRun } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { type DeviceStep, stepToChange } from '../../../../../src/core/plan/bigip/step.ts';
 import { resolvePodCidrPlaceholders } from '../../../../../src/core/plan/bigip/vxlan/awaited-subnet.ts';
 import { completeChangeWithMac } from '../../../../../src/core/plan/etcd/macs.ts';
@@ -94,12 +96,13 @@ export function newWorld(store: World['store']): World {
 
 export function observeWorld({ store, device, unsaved, keys, nodes }: World): ObservedState {
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: store === 'etcd' ? read(buildObservedEtcd(buildSnapshot({ leases: keys }))) : NOT_READ,
     nodes: read(nodes),
     host: NOT_READ,
     bigips: new Map([['bigip-1', read({ device, unsaved })]]),
-    daemonSets: [],
-    clusterCidr: '10.244.0.0/16',
+    daemonSets: createReading([]),
+    clusterCidr: createReading('10.244.0.0/16'),
   };
 }
 

@@ -4,9 +4,11 @@ import { planBigips } from '../../../../../src/commands/watch/routes/route-decis
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { mayNeedAllEndpoints } from '../../../../../src/core/plan/bigip/needed-endpoints.ts';
 import { decideWrites } from '../../../../../src/core/plan/gate/gate.ts';
+import { toReading } from '../../../../support/readings.ts';
 import { read } from '../../../commands/doctor/pure/observations.ts';
 import {
   DEFAULT_ROUTE,
@@ -83,7 +85,7 @@ describe('a Ready Node with the subnet of a NotReady Node', () => {
       service: 'shop/web',
     }));
     const movedRoutes = [{ ...siteRoute(11), gateway: '10.1.10.21' }, siteRoute(12)];
-    const { plan } = decide({ routes: movedRoutes }, { nodes, pods }, 'yes');
+    const { plan } = decide({ routes: movedRoutes }, { nodes, pods: createReading(pods) }, 'yes');
 
     expect(plan.changes).toEqual([]);
     expect(plan.findings).toMatchObject([{ rule: 'gateway-shared', severity: 'warning' }]);
@@ -97,9 +99,9 @@ describe('a Ready Node with the subnet of a NotReady Node', () => {
 
   it('takes the route if each member is down or its own pod', () => {
     const members = [memberOf('10.244.11.5'), memberOf('10.244.11.6', 'down')];
-    expect(decide({ routes, members }, { nodes, serviceSlices: onSuccessor }).writes).toEqual([
-      'update 10.1.10.21',
-    ]);
+    expect(
+      decide({ routes, members }, { nodes, serviceSlices: createReading(onSuccessor) }).writes,
+    ).toEqual(['update 10.1.10.21']);
   });
 
   it.each([
@@ -107,7 +109,9 @@ describe('a Ready Node with the subnet of a NotReady Node', () => {
     ['is not its pod', memberOf('10.244.11.6'), onSuccessor, 'unready-node-in-use'],
     ['cannot be identified', memberOf('10.244.11.5'), 'forbidden', 'unready-node-in-use'],
   ])('leaves the route while a member %s', (_, member, serviceSlices, risk) => {
-    expect(decide({ routes, members: [member] }, { nodes, serviceSlices })).toMatchObject({
+    expect(
+      decide({ routes, members: [member] }, { nodes, serviceSlices: toReading(serviceSlices) }),
+    ).toMatchObject({
       writes: [],
       risks: [risk],
     });
@@ -133,9 +137,10 @@ describe('a route to an unmonitored virtual machine in a pool of node ports', ()
     ],
     ['the EndpointSlices are denied', {}, 'forbidden'],
   ])('needs only --yes if %s', (_, overrides, serviceSlices) => {
-    expect(decide({ ...device, ...overrides }, { serviceSlices }, 'yes').writes).toContain(
-      'create 10.1.10.11',
-    );
+    expect(
+      decide({ ...device, ...overrides }, { serviceSlices: toReading(serviceSlices) }, 'yes')
+        .writes,
+    ).toContain('create 10.1.10.11');
   });
 });
 
@@ -150,7 +155,7 @@ describe('a dead IP in an unmonitored pool', () => {
   const replacedNodes = [nodeOf(11, 21), nodeOf(12, 22)];
   const cluster = {
     nodes: read([...replacedNodes, nodeOf(13)]),
-    serviceSlices: [webSlice({ '10.244.13.5': 13 })],
+    serviceSlices: createReading([webSlice({ '10.244.13.5': 13 })]),
   };
 
   it.each(['yes', 'unattended'] as const)('does not hold back replaced nodes (%s)', (level) => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { planBigips } from '../../../../../src/commands/watch/routes/route-decision.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { ServiceSlice } from '../../../../../src/core/model/pod.ts';
+import { createFailedReading, createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import type { Approval, SubnetFact } from '../../../../../src/core/plan/gate/approval.ts';
 import { decideWrites } from '../../../../../src/core/plan/gate/gate.ts';
@@ -61,12 +62,14 @@ describe('a route that would take the traffic of an unmonitored virtual machine'
   it('is still withheld if only the AS3 labels of a Service make the pool ours', () => {
     const members = [...device.members, memberOf('10.1.10.12', 'up', { pool: '/apps/nodes' })];
     const services = [{ name: 'shop/web', ports: [], labelledPool: '/apps/web' }];
-    expect(listRisks({ ...device, members }, { services })).toEqual([RISK]);
+    expect(listRisks({ ...device, members }, { services: createReading(services) })).toEqual([
+      RISK,
+    ]);
   });
 
   it('is still withheld if only a custom EndpointSlice lists the member', () => {
     const slice = { ...webSlice({ '10.244.11.77': 11 }), isCustom: true } as const;
-    expect(listRisks(device, { serviceSlices: [slice] })).toEqual([RISK]);
+    expect(listRisks(device, { serviceSlices: createReading([slice]) })).toEqual([RISK]);
   });
 
   it('is restored at once if it was deleted', () => {
@@ -75,14 +78,16 @@ describe('a route that would take the traffic of an unmonitored virtual machine'
 
   it('is written if the pool is retired, or holds pods of this cluster', () => {
     expect(listRisks({ ...device, automap: [virtualServer('/apps/other')] })).toEqual([]);
-    expect(listRisks(device, { serviceSlices: [webSlice({ '10.244.11.77': 11 })] })).toEqual([]);
+    expect(
+      listRisks(device, { serviceSlices: createReading([webSlice({ '10.244.11.77': 11 })]) }),
+    ).toEqual([]);
   });
 
   it('waits for EndpointSlices that may become readable, but not for a missing permission', () => {
-    expect(listRisks(device, { serviceSlices: 'timeout', hasPodReadFailed: true })).toEqual([
-      'foreign-members-diverted not-read',
-    ]);
-    expect(listRisks(device, { serviceSlices: 'forbidden' })).toEqual([]);
+    expect(
+      listRisks(device, { serviceSlices: { state: 'failed', why: 'timeout', isTemporary: true } }),
+    ).toEqual(['foreign-members-diverted not-read']);
+    expect(listRisks(device, { serviceSlices: createFailedReading('forbidden') })).toEqual([]);
   });
 });
 
@@ -117,7 +122,8 @@ describe('unmonitored pools after all nodes were replaced', () => {
     members: [memberOf('10.244.11.5'), memberOf('10.244.12.5')],
   };
   const nodes = read([nodeOf(11, 21), nodeOf(12, 22)]);
-  const decideWith = (slice: ServiceSlice) => listRisks(device, { nodes, serviceSlices: [slice] });
+  const decideWith = (slice: ServiceSlice) =>
+    listRisks(device, { nodes, serviceSlices: createReading([slice]) });
   const MOVED = webSlice({ '10.244.11.5': 21, '10.244.12.5': 22 });
 
   it('are healed once the members are pods on the new nodes', () => {

@@ -3,6 +3,7 @@ import type { DeviceState } from '../../../../../src/core/model/bigip/device-sta
 import type { Change } from '../../../../../src/core/model/change.ts';
 import type { Risk } from '../../../../../src/core/model/risk.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
@@ -39,6 +40,7 @@ export function planSituation(devices: readonly DeviceState[], situation: Situat
   const { leases = LEASES, extraRisks = [], ...unknown } = situation;
   const keys = buildSnapshot({ leases });
   const observed: ObservedState = {
+    ...NO_OPTIONAL_READINGS,
     etcd: read({ keys, other: null, ttls: new Map(), otherTtls: new Map(), networks: [] }),
     nodes: NOT_READ,
     host: NOT_READ,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
+import { createFailedReading, createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { formatMemberKey } from '../../../../../src/core/traffic/member-state.ts';
@@ -25,7 +26,7 @@ function plan(device: Partial<DeviceState>, cluster: Partial<ObservedState> = {}
     { routes: [siteRoute(11), siteRoute(12), siteRoute(13)], members: [POD], ...device },
     {
       nodes: read([nodeOf(11, 21), nodeOf(12, 22), nodeOf(13, 23)]),
-      serviceSlices: [webSlice({ '10.244.11.5': 21, '10.244.13.5': 23 })],
+      serviceSlices: createReading([webSlice({ '10.244.11.5': 21, '10.244.13.5': 23 })]),
       ...cluster,
     },
   );
@@ -69,11 +70,13 @@ describe('Nodes that contradict most routes while the members are down', () => {
 
   it('are followed once the pool without a pod has long been down', () => {
     const longDownMembers = new Map([['bigip-1', new Set([formatMemberKey(STRANGER)])]]);
-    expect(listReasons({ members }, { longDownMembers })).toEqual([]);
+    expect(listReasons({ members }, { watchHistory: { longDownMembers } })).toEqual([]);
   });
 
   it('are followed without permission to list EndpointSlices', () => {
-    expect(listReasons({ members }, { serviceSlices: 'forbidden' })).toEqual([]);
+    expect(listReasons({ members }, { serviceSlices: createFailedReading('forbidden') })).toEqual(
+      [],
+    );
   });
 
   it('are confirmed by one matching route, unless all members behind that route are down', () => {
@@ -96,7 +99,7 @@ describe('leases in etcd that contradict all routes while the members are down',
       {
         etcd: read(buildObservedEtcd(buildSnapshot({ leases: [node(11), node(12)] }))),
         nodes: read(hosts.map((host) => ({ ...nodeOf(host), kubelet: 'v1.34.3', isReady }))),
-        serviceSlices: [webSlice({ '10.244.11.5': 11 })],
+        serviceSlices: createReading([webSlice({ '10.244.11.5': 11 })]),
       },
     );
     const { changes, risks } = planApply(

@@ -4,6 +4,8 @@ import {
   buildFlannelAnnotations,
 } from '../../../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { completeChangeWithMac } from '../../../../../src/core/plan/etcd/macs.ts';
 import { planBigipNodes } from '../../../../../src/core/plan/nodes/bigip-nodes.ts';
 import { kubeNode, read } from '../../../commands/doctor/pure/observations.ts';
@@ -31,14 +33,15 @@ function buildManualNode(parts: Partial<KubeNode> = {}): KubeNode {
 
 function buildObservedState(nodes: readonly KubeNode[], clusterCidr: string | null = null) {
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: { state: 'skipped', why: '' } as const,
     host: { state: 'skipped', why: '' } as const,
     nodes: read(nodes),
     bigips: new Map([
       ['bigip-1', read({ device: NEAR as typeof UNCONFIGURED_DEVICE, unsaved: null })],
     ]),
-    daemonSets: ['monitoring/agent'],
-    clusterCidr,
+    daemonSets: createReading(['monitoring/agent']),
+    clusterCidr: createReading(clusterCidr),
   };
 }
 
@@ -316,7 +319,7 @@ describe('in a network with a VNI near 65536', () => {
     });
     const observed = buildObservedState(nodes, '10.244.0.0/16');
     const configMap = configMapVni
-      ? { flannelConfig: JSON.stringify(buildNetwork(configMapVni)) }
+      ? { flannelConfig: createReading(JSON.stringify(buildNetwork(configMapVni))) }
       : {};
     return planBigipNodes(site, { ...observed, ...configMap }, new Set(), rewrite);
   }

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import {
   diagnoseSite,
@@ -44,7 +46,14 @@ function buildObservedState(
   device = UNCONFIGURED_DEVICE,
 ) {
   const bigips = new Map([['bigip-1', read({ device, unsaved: null })]]);
-  return { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, flannelConfig };
+  return {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    nodes: read(nodes),
+    bigips,
+    flannelConfig: createReading(flannelConfig),
+  };
 }
 
 function siteFor({ bigip, network = NETWORK }: Declared) {

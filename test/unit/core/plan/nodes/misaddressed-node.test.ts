@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planBigipNodes } from '../../../../../src/core/plan/nodes/bigip-nodes.ts';
 import { kubeNode, NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
 import { buildSite, NETWORK } from '../../../snapshots.ts';
@@ -30,6 +31,7 @@ function plan(node: KubeNode, device: DeviceState | null = DEVICE, peers: object
   const bigips = [UNIT, ...peers];
   const site = buildSite({ subnetManager: 'kubernetes', network: NETWORK, bigips });
   const observed = {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read([node]),

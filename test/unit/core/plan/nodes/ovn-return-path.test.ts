@@ -3,7 +3,9 @@ import { parse } from 'yaml';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../src/core/model/bigip/objects.ts';
 import type { ExternalGateway } from '../../../../../src/core/model/pod.ts';
+import { createFailedReading, createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { planRemoval } from '../../../../../src/core/plan/remove.ts';
 import { kubeNode, NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
@@ -55,8 +57,8 @@ function planFindings(parts: Partial<ObservedState>, rule = 'no-way-back', site 
     ['bigip-2', unitAt(PEER_IP, SERVING)],
   ]);
   const observed = {
-    ...{ etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips },
-    ...{ pods: PODS, waysOut: buildGateways(), ...parts },
+    ...{ ...NO_OPTIONAL_READINGS, etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips },
+    ...{ pods: createReading(PODS), waysOut: createReading(buildGateways()), ...parts },
   };
   const { findings } = planApply(site, observed, () => true);
   return findings.filter((finding) => finding.rule === rule);
@@ -84,7 +86,7 @@ it('reports the namespaces once for an HA pair, with a policy that uses the floa
 
 it('keeps the namespaces of an existing policy in the suggested manifest', () => {
   const [finding] = planFindings({
-    waysOut: buildGateways(policy('bigip-site-a', [FLOATING_IP], 'shop', 'old')),
+    waysOut: createReading(buildGateways(policy('bigip-site-a', [FLOATING_IP], 'shop', 'old'))),
   });
   expect(finding?.message).toContain('pods in web do');
   const { from } = objectIn(finding?.fix?.toString()).spec;
@@ -115,7 +117,7 @@ it('does not overwrite a policy that may be newer than the node list file', () =
 it('does not count a policy that still has the NAMESPACE placeholder as a return path', () => {
   const waysOut = buildGateways(policy('bigip-site-a', [FLOATING_IP], 'NAMESPACE'));
   const idle = new Map([['bigip-1', unitAt(SELF_IP)]]);
-  expect(planFindings({ waysOut, bigips: idle })).toHaveLength(1);
+  expect(planFindings({ waysOut: createReading(waysOut), bigips: idle })).toHaveLength(1);
 });
 
 it("explains that OVN-Kubernetes accepts traffic only on br-ex if the BIG-IP is outside the nodes' network", () => {
@@ -132,7 +134,7 @@ const NAMESPACES = ['shop', 'web'];
 it.each<[what: string, parts: Partial<ObservedState>]>([
   [
     'the namespaces have the BIG-IP as their external gateway',
-    { waysOut: buildGateways(policy('f5', [FLOATING_IP], ...NAMESPACES)) },
+    { waysOut: createReading(buildGateways(policy('f5', [FLOATING_IP], ...NAMESPACES))) },
   ],
   [
     'pool monitors are up, as with BGP',
@@ -142,16 +144,16 @@ it.each<[what: string, parts: Partial<ObservedState>]>([
     'no pool has a pod yet, and some namespace uses the BIG-IP as its gateway',
     {
       bigips: new Map([['bigip-1', unitAt(SELF_IP)]]),
-      waysOut: buildGateways(policy('f5', [FLOATING_IP], 'shop')),
+      waysOut: createReading(buildGateways(policy('f5', [FLOATING_IP], 'shop'))),
     },
   ],
   [
     'an old cluster has the annotation',
     {
-      waysOut: {
+      waysOut: createReading({
         knowsPolicies: false,
         all: NAMESPACES.map((name) => ({ policy: null, namespaces: [name], hops: [FLOATING_IP] })),
-      },
+      }),
     },
   ],
 ])('reports nothing if %s', (_, parts) => {
@@ -184,28 +186,28 @@ describe('reports', () => {
     ],
     [
       'that the policy has the addresses of both units',
-      { waysOut: buildGateways(policy('both', [SELF_IP, PEER_IP], ...NAMESPACES)) },
+      { waysOut: createReading(buildGateways(policy('both', [SELF_IP, PEER_IP], ...NAMESPACES))) },
       'error',
       /^The AdminPolicyBasedExternalRoute both sends egress traffic from shop, web to 10.1.10.245 and 10.1.10.246 instead of 10.1.10.240\.$/,
       `kubectl patch adminpolicybasedexternalroute both --type merge -p '{"spec":{"nextHops":{"static":[{"ip":"${FLOATING_IP}"}]}}}'`,
     ],
     [
       'that the namespaces use a different gateway',
-      { waysOut: buildGateways(policy('firewall', ['10.1.10.1'], ...NAMESPACES)) },
+      { waysOut: createReading(buildGateways(policy('firewall', ['10.1.10.1'], ...NAMESPACES))) },
       'error',
       /sends egress traffic from shop, web to 10.1.10.1/,
       'Ask the owner of firewall',
     ],
     [
       'that newer releases ignore the annotation',
-      { waysOut: buildGateways(annotation) },
+      { waysOut: createReading(buildGateways(annotation)) },
       'warning',
       /shop, web to .* is configured with a namespace annotation, which newer releases/,
       'kind: AdminPolicyBasedExternalRoute',
     ],
     [
       'an annotation as the fix if the cluster does not support policies',
-      { waysOut: { knowsPolicies: false, all: [] } },
+      { waysOut: createReading({ knowsPolicies: false, all: [] }) },
       'error',
       /^Replies from pods in shop, web/,
       `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${FLOATING_IP}`,
@@ -219,14 +221,14 @@ describe('reports', () => {
     ],
     [
       'an unverified return path, with a manifest that overwrites no policy',
-      { waysOut: 'this account may not list them' },
+      { waysOut: createFailedReading('this account may not list them') },
       'warning',
       /^Cannot verify the return path .*: this account may not list them\.$/,
       "' | kubectl create -f -",
     ],
     [
       'an unverified return path, with an annotation if the nodes are too old for policies',
-      { waysOut: 'not read', nodes: read([{ ...NODE, kubelet: 'v1.24.6' }]) },
+      { waysOut: createFailedReading('not read'), nodes: read([{ ...NODE, kubelet: 'v1.24.6' }]) },
       'warning',
       /^Cannot verify the return path/,
       `kubectl annotate namespace shop web k8s.ovn.org/routing-external-gws=${FLOATING_IP}`,
@@ -246,7 +248,14 @@ it('warns before removing a BIG-IP that may be an external gateway', () => {
     ...{ gateway: '10.1.10.11', description: `flannel-bigip ${PAIR.name}` },
   };
   const bigips = new Map([['bigip-1', unitAt(SELF_IP, { routes: [route] })]]);
-  const observed = { etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]), bigips, pods: PODS };
+  const observed = {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    nodes: read([NODE]),
+    bigips,
+    pods: createReading(PODS),
+  };
   const { findings } = planRemoval(['bigip-1'], observed, PAIR, () => true, false);
   expect(findings).toContainEqual(
     expect.objectContaining({

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { CniName } from '../../../../../src/core/model/kube-node.ts';
 import type { Pod } from '../../../../../src/core/model/pod.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
+import { toReading, WATCH_STATE } from '../../../../support/readings.ts';
 import { kubeNode, NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
 import { buildSite } from '../../../snapshots.ts';
 import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
@@ -38,7 +40,14 @@ function planned({ cni, shown, subnets = (n) => [`10.244.${n}.0/24`], pods }: Ca
     bigips: [bigip],
   });
   const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
-  const observed = { etcd: NOT_READ, host: NOT_READ, nodes: read(nodes), bigips, pods };
+  const observed = {
+    ...NO_OPTIONAL_READINGS,
+    etcd: NOT_READ,
+    host: NOT_READ,
+    nodes: read(nodes),
+    bigips,
+    ...(pods === null ? WATCH_STATE : { pods: toReading(pods) }),
+  };
   const { changes, findings, reach = [] } = planApply(site, observed, () => true);
   const routes = changes.flatMap(({ after }) => {
     const { network, gateway } = (after ?? {}) as Record<string, string>;

@@ -3,6 +3,7 @@
 import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { formatResource } from '../../../../../core/cis/publication.ts';
 import type { CisResources } from '../../../../../core/model/cis-resource.ts';
+import { explainFailedReading } from '../../../../../core/model/reading.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -34,8 +35,9 @@ export function checkPublications(cisResources: CisResources, context: CheckCont
       isAside: true,
     });
   }
-  if (typeof observed.services === 'string' && trafficByBigip.size === 0) {
-    const message = `The Services were not read: ${observed.services}`;
+  const whyServicesAreUnread = explainFailedReading(observed.services);
+  if (whyServicesAreUnread !== null && trafficByBigip.size === 0) {
+    const message = `The Services were not read: ${whyServicesAreUnread}`;
     report.skip(CHECK_ID, { message, isAside: true });
   }
 

@@ -40,7 +40,7 @@ export function describeOtherReadings(
     'Other members reply, so either some requests fail, or the packets belong to connections that have ended.',
   );
 
-  const areServicesKnown = typeof traffic.cluster.state.services === 'object';
+  const areServicesKnown = traffic.cluster.state.services.state === 'read';
   const orphanedPaths = applications
     .filter(({ pool, loss }) => areServicesKnown && pool.service === null && loss === 'all')
     .map(({ pool }) => pool.path);

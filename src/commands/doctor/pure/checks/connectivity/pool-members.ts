@@ -3,6 +3,7 @@
 import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { type Advice, advise, joinAdvice } from '../../../../../core/model/advice.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
+import { explainFailedReading, isFromExport } from '../../../../../core/model/reading.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { PoolDifference } from '../../../../../core/traffic/pools/pool-differences.ts';
 import { hasOnlyNodeMembers, type Member } from '../../../../../core/traffic/pools/pools.ts';
@@ -80,11 +81,11 @@ function reportUnreadEndpointSlices(
   bigipNames: readonly string[],
   { observed, report }: CheckContext,
 ): void {
-  const { nodes, serviceSlices, areSlicesFromExport } = observed;
-  const reason = areSlicesFromExport
+  const { nodes, serviceSlices } = observed;
+  const reason = isFromExport(serviceSlices)
     ? 'the Nodes were read from a file, which may be out of date'
-    : serviceSlices;
-  const hasReason = nodes.state === 'read' && typeof reason === 'string';
+    : explainFailedReading(serviceSlices);
+  const hasReason = nodes.state === 'read' && reason !== null;
   const message = `EndpointSlices were not read from the API server${hasReason ? `: ${reason}` : ''}`;
   report.skip(CHECK_ID, {
     message,

@@ -1,4 +1,5 @@
 import { type Advice, advise } from '../../../../../core/model/advice.ts';
+import { explainFailedReading } from '../../../../../core/model/reading.ts';
 import { suggestIgnorePoolsEdit } from '../../../../../core/site/snippets.ts';
 import { provesPath, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
@@ -30,11 +31,12 @@ export function reportUnreadServices(
   { bigip, pools }: Traffic,
   { observed, report }: CheckContext,
 ): void {
-  if (typeof observed.services !== 'string') return;
-  if (!observed.areServicesDenied && !pools.some(needsServices)) return;
+  const reason = explainFailedReading(observed.services);
+  if (reason === null) return;
+  if (observed.services.state !== 'denied' && !pools.some(needsServices)) return;
 
   report.skip('bigip-pools', {
-    message: `${bigip.name}: cannot compare the pools with their Services. The Services were not read: ${observed.services}`,
+    message: `${bigip.name}: cannot compare the pools with their Services. The Services were not read: ${reason}`,
     subjects: [bigip.name],
     isAside: true,
   });

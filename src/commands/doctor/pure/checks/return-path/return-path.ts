@@ -8,7 +8,7 @@ import {
   isAddressInSubnet,
   stripRouteDomainAndMask,
 } from '../../../../../core/model/bigip/addresses.ts';
-import { getKnownPods } from '../../../../../core/model/pod.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import {
   assessReturnPath,
@@ -123,7 +123,7 @@ function isConfirmedByPings(
     .filter(([address]) => site.network.pods.some((cidr) => isAddressInSubnet(address, cidr)))
     .map(([address, hasReplied]) => ({ ip: stripRouteDomainAndMask(address), hasReplied }));
   const affectedIps = new Set(
-    getKnownPods(observed.pods)
+    listReadItems(observed.pods)
       .filter(({ service }) => missingFor.some((namespace) => service.startsWith(`${namespace}/`)))
       .map(({ ip }) => ip),
   );

@@ -16,7 +16,8 @@ import {
   parseBigipSubnet,
   stripRouteDomainAndMask,
 } from '../../../../../core/model/bigip/addresses.ts';
-import { getKnownPods, type Pod } from '../../../../../core/model/pod.ts';
+import type { Pod } from '../../../../../core/model/pod.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getKnownNodes, getObservedDevice } from '../../../../../core/model/state.ts';
 import { createLeaseLookupByNode } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../../../../core/site/route-domain.ts';
@@ -49,9 +50,10 @@ const ROUTE_FIRST_ADVICE =
 export function checkOldPodAddresses(context: CheckContextWithLeases): void {
   const { site, observed, trafficByBigip, report } = context;
   const clusterMembers = listClusterMembers(trafficByBigip);
-  const strayPods = Array.isArray(observed.pods)
-    ? findPodsOutsideNodeSubnet(context)
-    : findMembersInFormerSubnets(context, clusterMembers);
+  const strayPods =
+    observed.pods.state === 'read'
+      ? findPodsOutsideNodeSubnet(context)
+      : findMembersInFormerSubnets(context, clusterMembers);
   if (strayPods.length === 0) return;
 
   const membersByIP = groupBy(clusterMembers, ({ address }) => stripRouteDomainAndMask(address));
@@ -119,7 +121,7 @@ function findPodsOutsideNodeSubnet({ site, observed, leases }: CheckContextWithL
       ? findLeaseByAddress(ip) === undefined
       : !subnets.some((subnet) => isAddressInSubnet(ip, subnet));
   };
-  return getKnownPods(observed.pods).flatMap((pod) => {
+  return listReadItems(observed.pods).flatMap((pod) => {
     const lease = leaseByNode.get(pod.node);
     return lease && isStray(pod, lease) ? [{ ...pod, lease }] : [];
   });

@@ -7,7 +7,7 @@ import { createLeaseLookupByAddress } from '../../../../../core/leases/pod-place
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { parsePodSubnets } from '../../../../../core/model/kube-node.ts';
-import { getKnownPods } from '../../../../../core/model/pod.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
 import { checkSiteAgainstCluster } from '../../../../../core/plan/nodes/cluster-checks.ts';
@@ -85,7 +85,7 @@ function assessTrafficImpact(
   { observed, trafficByBigip }: CheckContextWithLeases,
 ): Impact {
   const hasPods = (name: string) =>
-    getKnownPods(observed.pods).some(({ node }) => node === name) ||
+    listReadItems(observed.pods).some(({ node }) => node === name) ||
     [...trafficByBigip.values()].some((traffic) => traffic.nodes.get(name)?.members.length);
   // A node without a subnet loses no traffic until a pod is scheduled on it.
   const isEmpty = rule === 'node-without-subnet' && !nodes.some(hasPods);

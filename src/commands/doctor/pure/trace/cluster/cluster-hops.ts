@@ -8,6 +8,7 @@ import {
   type Publication,
   wasNamespaceRead,
 } from '../../../../../core/cis/publication.ts';
+import { explainFailedReading } from '../../../../../core/model/reading.ts';
 import type { ServiceIndex } from '../../../../../core/traffic/pools/service-index.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckStatus } from '../../check.ts';
@@ -107,10 +108,13 @@ function checkService(publication: Publication, readings: ClusterReadings): HopR
   const { services } = readings.observed;
   const reason = explainUnreadService(publication, readings);
   if (reason !== null) return { status: 'skip', text: `Not checked: ${reason}` };
-  if (typeof services !== 'object')
-    return { status: 'skip', text: `Not checked: ${services ?? 'the Services were not read'}` };
+  if (services.state !== 'read')
+    return {
+      status: 'skip',
+      text: `Not checked: ${explainFailedReading(services) ?? 'the Services were not read'}`,
+    };
 
-  if (services.some(({ name }) => name === service))
+  if (services.value.some(({ name }) => name === service))
     return { status: 'pass', text: `${service}${servicePort ? `, port ${servicePort}` : ''}` };
   if (staticAddresses)
     return { status: 'skip', text: `${service} does not exist, but the pool has static members` };
@@ -124,7 +128,10 @@ function checkPods(publication: Publication, readings: ClusterReadings): HopResu
   const { endpoints, observed } = readings;
   const reason = explainUnreadService(publication, readings);
   if (reason !== null || service === null) return { status: 'skip', text: 'Not checked' };
-  if (endpoints === null) return { status: 'skip', text: `Not checked: ${observed.serviceSlices}` };
+  if (endpoints === null) {
+    const why = explainFailedReading(observed.serviceSlices) ?? 'the EndpointSlices were not read';
+    return { status: 'skip', text: `Not checked: ${why}` };
+  }
   if (!endpoints.areAllEndpointsPods(service))
     return { status: 'skip', text: 'Not checked: the Service has endpoints that are not pods' };
 

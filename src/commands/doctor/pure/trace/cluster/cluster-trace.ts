@@ -51,7 +51,7 @@ export function traceInCluster(diagnosis: Diagnosis, targetText: string): Cluste
   if (failure) throw new CliError(failure.message, { exit: EXIT.found, fix: failure.advice });
 
   const { serviceSlices } = diagnosis.observed;
-  const endpoints = typeof serviceSlices === 'object' ? new ServiceIndex(serviceSlices) : null;
+  const endpoints = serviceSlices.state === 'read' ? new ServiceIndex(serviceSlices.value) : null;
   const readings = { ...diagnosis, endpoints };
   const { subject, requests } = resolveClusterTarget(targetText, diagnosis);
   const addressedRequests = requests.flatMap(addDeclaredListener);

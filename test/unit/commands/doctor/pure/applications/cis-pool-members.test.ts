@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { NO_OPTIONAL_READINGS } from '../../../../../../src/core/model/state.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
@@ -22,7 +23,7 @@ function checkCis(...containers: { args?: string[]; command?: string[] }[]) {
   });
   const nodes = read([kubeNode(11, { podCIDRs: ['10.244.11.0/24'] })]);
   const bigips = new Map([['bigip-1', read({ device: UNCONFIGURED_DEVICE, unsaved: null })]]);
-  const observed = { etcd: NOT_READ, host: NOT_READ, nodes, bigips };
+  const observed = { ...NO_OPTIONAL_READINGS, etcd: NOT_READ, host: NOT_READ, nodes, bigips };
   const takenAt = '2026-01-02T03:04:05.000Z';
   const { checks } = diagnose({
     site,

@@ -3,6 +3,7 @@ import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/che
 import { selectInitialPings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../../../../src/commands/doctor/pure/paths/probe-targets.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
@@ -151,7 +152,10 @@ describe('routes that work', () => {
     const diagnoseWith = (ready: string[], notReady: string[]) =>
       diagnoseRouted(
         { ...state, members: podMembers([12]) },
-        { pings: NO_PINGS, serviceSlices: [{ service: 'shop/web', ports: [''], ready, notReady }] },
+        {
+          pings: NO_PINGS,
+          serviceSlices: createReading([{ service: 'shop/web', ports: [''], ready, notReady }]),
+        },
       );
     expect(idsOf(diagnoseWith(['10.244.11.2'], ['10.244.12.2']).checks, 'fail')).toEqual([]);
     expect(idsOf(diagnoseWith(['10.244.11.2', '10.244.12.2'], []).checks, 'fail')).toEqual([

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { selectNodePings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { CisResource } from '../../../../../../src/core/model/cis-resource.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { getKnownNodes } from '../../../../../../src/core/model/state.ts';
 import { viewCluster } from '../../../../../../src/core/plan/nodes/node-reservations.ts';
 import { ServiceIndex } from '../../../../../../src/core/traffic/pools/service-index.ts';
@@ -50,7 +51,10 @@ it('plans do not see the pods of custom EndpointSlices', () => {
     { ...slice, ready: ['10.244.11.8'] },
     { ...slice, ready: ['10.244.11.9'], isCustom: true as const },
   ];
-  const { observed, site } = observeApplications({ services: [], observed: { serviceSlices } });
+  const { observed, site } = observeApplications({
+    services: [],
+    observed: { serviceSlices: createReading(serviceSlices) },
+  });
   const cluster = viewCluster(observed, site);
   expect([cluster.isEndpoint('10.244.11.8'), cluster.isEndpoint('10.244.11.9')]).toEqual([
     true,
@@ -81,7 +85,7 @@ it('an endpoint without a Pod reference is neither a stale member nor a pod', ()
   });
   const observations = observeApplications({
     device: { members: members(WEB_PODS, null) },
-    observed: { serviceSlices: slice ? [slice] : [] },
+    observed: { serviceSlices: createReading(slice ? [slice] : []) },
   });
   const traffic = diagnose(observations).trafficByBigip.get('bigip-1');
   expect(traffic?.poolDifferences).toMatchObject([{ stale: [staleIP] }]);

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import {
   diagnoseApplications,
   HTTP_PORT,
@@ -31,7 +32,7 @@ describe('pools of pods', () => {
     const slice = { service: 'shop/web', ports: ['http'], ready: WEB_PODS, notReady: API_PODS };
     const { text, fix } = diagnoseApplications({
       device: { members: members(API_PODS, null) },
-      observed: { serviceSlices: [slice] },
+      observed: { serviceSlices: createReading([slice]) },
     });
     expect(text).toContain('No member serves');
     expect(fix).toContain('CIS maintains the pool, and its log was not read');

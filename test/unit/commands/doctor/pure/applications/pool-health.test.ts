@@ -11,6 +11,7 @@ import { listDisplaySections } from '../../../../../../src/commands/doctor/pure/
 import { getObservedLeases } from '../../../../../../src/core/leases/leases.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../../../src/core/model/pod.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
 import {
@@ -120,9 +121,9 @@ describe('a pool whose members are all down', () => {
 
   it('is a warning about the application if the pods are not ready', () => {
     const serviceSlices = [slice('cms', [], [A2, B2])];
-    expect(checkPools([pool('cms', 'down', [A2, B2])], { serviceSlices })).toMatchObject([
-      result('warn', 'not ready'),
-    ]);
+    expect(
+      checkPools([pool('cms', 'down', [A2, B2])], { serviceSlices: createReading(serviceSlices) }),
+    ).toMatchObject([result('warn', 'not ready')]);
   });
 
   it.each([
@@ -140,10 +141,11 @@ describe('a pool whose members are all down', () => {
     ['the members have the wrong port', [slice('cms', [A2, B2], [], 80)], 'targetPort'],
   ])('fails if %s', (_, slices, advice) => {
     const serviceSlices = [WEB_SLICE, ...slices];
-    expect(checkPools([WEB, pool('cms', 'down', [A2, B2])], { serviceSlices })).toMatchObject([
-      { status: 'fail', advice: expect.stringContaining(advice) },
-      VERIFIED,
-    ]);
+    expect(
+      checkPools([WEB, pool('cms', 'down', [A2, B2])], {
+        serviceSlices: createReading(serviceSlices),
+      }),
+    ).toMatchObject([{ status: 'fail', advice: expect.stringContaining(advice) }, VERIFIED]);
   });
 
   it('is a warning if members outside the cluster serve its clients', () => {
@@ -152,7 +154,10 @@ describe('a pool whose members are all down', () => {
   });
 
   it('is not reported if the site file ignores it', () => {
-    const parts = { site: { ...site, ignorePools: ['/k8s/cms'] }, serviceSlices: [WEB_SLICE] };
+    const parts = {
+      site: { ...site, ignorePools: ['/k8s/cms'] },
+      serviceSlices: createReading([WEB_SLICE]),
+    };
     const pools = [WEB, pool('cms', 'down', [A2])];
     expect(checkPools(pools, parts)).toMatchObject([result('pass', 'Ignored: pool /k8s/cms')]);
     expect(checkPools(pools, parts, 'bigip-pool-members')).toMatchObject([{ status: 'pass' }]);
@@ -183,7 +188,9 @@ describe('the count of members that are up', () => {
 
   it('is shown beside a warning', () => {
     const serviceSlices = [slice('web', [B1]), slice('cms', [], [A2])];
-    expect(listShownMessages(diagnosePools(pools, { serviceSlices }))).toContain(COUNT);
+    expect(
+      listShownMessages(diagnosePools(pools, { serviceSlices: createReading(serviceSlices) })),
+    ).toContain(COUNT);
   });
 });
 
@@ -223,12 +230,16 @@ describe('a node whose members are all down', () => {
 
   it('is not blamed for pods that are not ready', () => {
     const serviceSlices = [slice('web', [B1], [A1, A2])];
-    expect(checkPools(pools, { serviceSlices })).toMatchObject([result('pass', '1 up, 2 down')]);
+    expect(checkPools(pools, { serviceSlices: createReading(serviceSlices) })).toMatchObject([
+      result('pass', '1 up, 2 down'),
+    ]);
   });
 
   it('is blamed if the same port works on another node, although no Service uses it', () => {
     const serviceSlices = [slice('web', [A1, A2, B1], [], 80)];
-    expect(checkPools(pools, { serviceSlices })[0]).toMatchObject(result('fail', 'on node-11'));
+    expect(checkPools(pools, { serviceSlices: createReading(serviceSlices) })[0]).toMatchObject(
+      result('fail', 'on node-11'),
+    );
   });
 
   it('fails although its node port is up', () => {
@@ -246,7 +257,7 @@ describe('a pool of node addresses', () => {
 
   it('passes both checks if it is up only on the node with the pod', () => {
     const pools = [pool('np', 'up', [NODE_A], 30080), pool('np', 'down', [NODE_B], 30080)];
-    const parts = { serviceSlices: [WEB_SLICE] };
+    const parts = { serviceSlices: createReading([WEB_SLICE]) };
     expect(checkPools(pools, parts)).toMatchObject([VERIFIED]);
     expect(diagnosePools(pools, parts).verdict.message).toBe(
       'Traffic is verified for 1 pool on 1 node.',
@@ -259,9 +270,11 @@ describe('a pool of node addresses', () => {
     ['only host-network pods on another port are not ready', 9100, 'fail'],
   ])('is down while %s', (_, port, status) => {
     const serviceSlices = [slice('host', [], [NODE_A, NODE_B], port)];
-    expect(checkPools([pool('host', 'down', [NODE_A, NODE_B])], { serviceSlices })).toMatchObject([
-      { status },
-    ]);
+    expect(
+      checkPools([pool('host', 'down', [NODE_A, NODE_B])], {
+        serviceSlices: createReading(serviceSlices),
+      }),
+    ).toMatchObject([{ status }]);
   });
 });
 
@@ -274,8 +287,8 @@ it('evaluates pools of pods and of nodes in a cluster without pod subnets', () =
   ];
   const checks = checkPools(pools, {
     nodes: read([kubeNode(11), kubeNode(12)]),
-    serviceSlices: [slice('web', ['172.31.0.5']), slice('cms', ['172.31.0.6'])],
-    pods: [{ node: 'node-11', ip: '172.31.0.5', service: 'shop/web' }],
+    serviceSlices: createReading([slice('web', ['172.31.0.5']), slice('cms', ['172.31.0.6'])]),
+    pods: createReading([{ node: 'node-11', ip: '172.31.0.5', service: 'shop/web' }]),
   });
   expect(checks).toMatchObject([result('fail', 'pools /k8s/cms, /k8s/np as down'), VERIFIED]);
 });
@@ -283,7 +296,7 @@ it('evaluates pools of pods and of nodes in a cluster without pod subnets', () =
 it('warns about a wrong port even if a ping monitor marks the members as up', () => {
   const checks = checkPools(
     [pool('web', 'up', [A1, B1], 80)],
-    { serviceSlices: [WEB_SLICE] },
+    { serviceSlices: createReading([WEB_SLICE]) },
     'bigip-pool-members',
   );
   expect(checks).toMatchObject([

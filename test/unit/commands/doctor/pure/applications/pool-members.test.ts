@@ -4,6 +4,7 @@ import { listPoolRows } from '../../../../../../src/commands/doctor/pure/report/
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
 import type { ServiceSlice } from '../../../../../../src/core/model/pod.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { extractServiceSlice } from '../../../../../../src/providers/kubernetes/endpoint-slices.ts';
 import { sliceOf } from '../../../../../support/kubernetes/slices.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
@@ -51,7 +52,7 @@ function diagnoseDevice(device: Partial<DeviceState>, parts: Parts) {
 }
 
 function checkPools(device: Partial<DeviceState>, serviceSlices: ServiceSlice[]) {
-  const { checks } = diagnoseDevice(device, { serviceSlices });
+  const { checks } = diagnoseDevice(device, { serviceSlices: createReading(serviceSlices) });
   return checks.filter(({ id }) => id === 'bigip-pool-members');
 }
 
@@ -82,7 +83,7 @@ describe('bigip-pool-members', () => {
   it('does not count a pool as healthy if ready pods are missing from it', () => {
     const diagnosis = diagnoseDevice(
       { members: pool([A], 'up') },
-      { serviceSlices: [slice([A, B])] },
+      { serviceSlices: createReading([slice([A, B])]) },
     );
     expect(listPoolRows(diagnosis)).toMatchObject([{ state: 'warning', problem: 'missing-pods' }]);
   });
@@ -146,7 +147,7 @@ describe('bigip-pool-members', () => {
   });
 
   it('reports a difference once for both units of an HA pair', () => {
-    const diagnosis = diagnoseDevice({ members: pool([A]) }, { serviceSlices: [] });
+    const diagnosis = diagnoseDevice({ members: pool([A]) }, { serviceSlices: createReading([]) });
     const names = ['bigip-1', 'bigip-2'];
     const trafficByBigip = new Map(names.map((name) => [name, trafficOf(diagnosis)]));
     const checks = runChecks((report) =>
@@ -157,7 +158,7 @@ describe('bigip-pool-members', () => {
 
   it('is skipped if only a sample of the pods was read', () => {
     const pods = [{ node: 'node-11', ip: A, service: 'shop/web' }];
-    const { checks } = diagnoseDevice({ members: pool([GONE]) }, { pods });
+    const { checks } = diagnoseDevice({ members: pool([GONE]) }, { pods: createReading(pods) });
     expect(checks.find(({ id }) => id === 'bigip-pool-members')?.status).toBe('skip');
   });
 });
@@ -169,7 +170,7 @@ it.each([
   const cis = { namespace: 'f5', name: 'cis', version: null, tunnel: null, agent: null };
   const { checks } = diagnoseDevice(
     { members: pool(addresses, 'down') },
-    { serviceSlices: [slice([C])], cisCalls: [{ ...cis, makesRoutes: false }] },
+    { serviceSlices: createReading([slice([C])]), cisCalls: [{ ...cis, makesRoutes: false }] },
   );
   const { status, advice = '' } = checks.find(({ id }) => id === 'bigip-pools') ?? {};
   expect(status).toBe('fail');

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { toPublicationRow } from '../../../../../../src/commands/doctor/pure/publications/rows.ts';
 import { listPoolRows } from '../../../../../../src/commands/doctor/pure/report/pool-table.ts';
 import type { CisResource } from '../../../../../../src/core/model/cis-resource.ts';
+import { listReadItems } from '../../../../../../src/core/model/reading.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
@@ -186,8 +187,8 @@ it("does not judge another cluster's pools in multi-cluster mode", () => {
 
 it('does not call a member stale because an export lacks its pod', () => {
   const device = { members: members(['10.244.13.9'], null, { pool: POOL }) };
-  expect(run({ device, observed: { areSlicesFromExport: true } }).pools).toMatchObject([
-    { state: 'ok' },
-  ]);
+  const value = listReadItems(observeApplications({}).observed.serviceSlices);
+  const serviceSlices = { state: 'read', value, isFromExport: true } as const;
+  expect(run({ device, observed: { serviceSlices } }).pools).toMatchObject([{ state: 'ok' }]);
   expect(run({ device }).pools).toMatchObject([{ problem: 'stale' }]);
 });

@@ -5,6 +5,7 @@ import { traceApplication } from '../../../../../../src/commands/doctor/pure/tra
 import { readCisResource } from '../../../../../../src/core/cis/registry.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { PolicyRule } from '../../../../../../src/core/model/bigip/objects.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { detectStyle } from '../../../../../../src/io/output/terminal/style.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
@@ -108,17 +109,21 @@ function trace(target: string, shop: Shop = {}) {
     },
     observed: {
       cisDeployments: cis,
-      serviceSlices: services.map(([service, ready]) => ({
-        service,
-        ports: [''],
-        targetPorts: [8080],
-        ready,
-        notReady: [],
-      })),
-      services: services.map(([name]) => ({
-        name,
-        ports: [{ name: '', protocol: 'TCP', port: 80, targetPort: 8080 }],
-      })),
+      serviceSlices: createReading(
+        services.map(([service, ready]) => ({
+          service,
+          ports: [''],
+          targetPorts: [8080],
+          ready,
+          notReady: [],
+        })),
+      ),
+      services: createReading(
+        services.map(([name]) => ({
+          name,
+          ports: [{ name: '', protocol: 'TCP', port: 80, targetPort: 8080 }],
+        })),
+      ),
     },
   });
   const result = traceApplication(diagnosis, target);

@@ -10,6 +10,7 @@ import { traceApplication } from '../../../../../../src/commands/doctor/pure/tra
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
 import { CliError, formatErrorWithFix } from '../../../../../../src/core/model/errors.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { detectStyle } from '../../../../../../src/io/output/terminal/style.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import {
@@ -79,18 +80,22 @@ function diagnoseShop({ podIPs, device, observed, ...parts }: ShopParts = {}): D
     pods: [pod(1, '10.244.1.5')],
     device: { ...DEVICE, ...device },
     observed: {
-      serviceSlices: entries.map(([name, ready]) => ({
-        service: `shop/${name}`,
-        ports: [''],
-        targetPorts: [8080],
-        ready,
-        notReady: [],
-      })),
-      services: entries.map(([name]) => ({
-        name: `shop/${name}`,
-        ports: [{ name: '', protocol: 'TCP', port: 80, targetPort: 8080 }],
-        labelledPool: `/k8s/Shared/${name}_pool`,
-      })),
+      serviceSlices: createReading(
+        entries.map(([name, ready]) => ({
+          service: `shop/${name}`,
+          ports: [''],
+          targetPorts: [8080],
+          ready,
+          notReady: [],
+        })),
+      ),
+      services: createReading(
+        entries.map(([name]) => ({
+          name: `shop/${name}`,
+          ports: [{ name: '', protocol: 'TCP', port: 80, targetPort: 8080 }],
+          labelledPool: `/k8s/Shared/${name}_pool`,
+        })),
+      ),
       ...observed,
     },
     ...parts,

@@ -5,6 +5,7 @@ import {
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
 import { buildLeasesFromNodes } from '../../../../../../src/core/leases/from-nodes.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
 import { ignoreNodesLeftOutByCis } from '../../../../../../src/core/plan/nodes/cis-node-selector.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
@@ -129,7 +130,7 @@ describe('nodes in another network', () => {
       const live = observeCluster({
         ...CLUSTER,
         site: buildClusterSite({ kubernetes }),
-        observed: { serviceSlices: [] },
+        observed: { serviceSlices: createReading([]) },
       });
       const record = createBundleRecord('', live, []);
       const stored = { ...live, observed: decodeObservedState(record) };

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { selectProbeTargets } from '../../../../../../src/commands/doctor/pure/paths/probe-targets.ts';
 import { isBlocking } from '../../../../../../src/core/model/finding.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { viewCluster } from '../../../../../../src/core/plan/nodes/node-reservations.ts';
 import { Traffic } from '../../../../../../src/core/traffic/traffic.ts';
 import { collectExternalGateways } from '../../../../../../src/providers/kubernetes/ovn-gateways.ts';
@@ -10,13 +11,13 @@ import { evaluateOpenShift } from '../openshift-cluster.ts';
 const TENANT_POD = { node: 'node-11', ip: '10.244.11.30', service: 'tenant/db' };
 const SHOP_POD = { node: 'node-11', ip: '10.244.11.9', service: 'shop/web' };
 const CLUSTER = {
-  pods: [TENANT_POD, SHOP_POD],
+  pods: createReading([TENANT_POD, SHOP_POD]),
   waysOut: collectExternalGateways(
     [],
-    [
+    createReading([
       { metadata: { name: 'shop' } },
       { metadata: { name: 'tenant', labels: { 'k8s.ovn.org/primary-user-defined-network': '' } } },
-    ],
+    ]),
   ),
 };
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import {
   ALL_ADDRESSES,
   device,
@@ -41,7 +42,7 @@ describe('members that are down and have no ARP entry', () => {
     const ready = members.map((member) => member.address);
     const { checks, verdict } = diagnoseWithoutEntries({
       bigip: read(device({ members })),
-      serviceSlices: [{ service: 'shop/web', ports: ['http'], ready, notReady: [] }],
+      serviceSlices: createReading([{ service: 'shop/web', ports: ['http'], ready, notReady: [] }]),
       silent: [],
     });
     expect(checks.filter(({ status }) => status === 'fail')).toMatchObject([
@@ -53,7 +54,7 @@ describe('members that are down and have no ARP entry', () => {
   it('needs no entry for a pod that is not ready', () => {
     const notReady = DOWN_MEMBERS.map(({ address }) => address);
     const { checks } = diagnoseWithoutEntries({
-      serviceSlices: [{ service: 'shop/web', ports: ['http'], ready: [], notReady }],
+      serviceSlices: createReading([{ service: 'shop/web', ports: ['http'], ready: [], notReady }]),
     });
     expect(idsOf(checks, 'fail')).not.toContain('bigip-arp');
   });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { findCausesOfLoss } from '../../../../../../src/commands/doctor/pure/causes/ping-causes.ts';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
+import { createFailedReading, createReading } from '../../../../../../src/core/model/reading.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
 import {
   BIGIP,
@@ -205,7 +206,7 @@ describe('a node that has returned with another subnet', () => {
   );
 
   it('is recognized by its old route if there is no access to Kubernetes', () => {
-    const observed = { ...etcd, nodes: NOT_READ, pods: 'not read' };
+    const observed = { ...etcd, nodes: NOT_READ, pods: createFailedReading('not read') };
     expect(findFirstFailure(diagnoseCluster({ ...inEtcd, observed }).checks)).toMatchObject({
       message: expect.stringMatching(/^Node 10\.1\.10\.12 has returned .*: 10\.244\.12\.5\.$/),
       advice: expect.stringMatching(/^Recreate these pods/),
@@ -265,7 +266,7 @@ describe('nodes that run another backend than the config says', () => {
     const { findings } = plan({
       site: tunnelSite,
       nodes: [flannelNode(11)],
-      observed: { flannelConfig },
+      observed: { flannelConfig: createReading(flannelConfig) },
     });
     expect(findings.map(({ message }) => message).join()).toContain(
       'specifies the backend host-gw',
@@ -275,7 +276,10 @@ describe('nodes that run another backend than the config says', () => {
 
 it("diff and doctor warn if flannel's ConfigMap exceeds an input limit, and name the limit", () => {
   const flannelConfig = `{"Note":${'['.repeat(70)}${']'.repeat(70)}}`;
-  const parts = { nodes: [flannelNode(11)], observed: { flannelConfig } };
+  const parts = {
+    nodes: [flannelNode(11)],
+    observed: { flannelConfig: createReading(flannelConfig) },
+  };
   const message = expect.stringContaining('is nested more than 64 levels deep');
   const isUnreadableConfig = ({ rule }: { rule?: string | undefined }) =>
     rule === 'config-unreadable';

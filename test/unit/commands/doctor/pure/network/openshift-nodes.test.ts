@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { read } from '../observations.ts';
 import { buildOpenShiftNode, evaluateOpenShift } from '../openshift-cluster.ts';
 
@@ -57,7 +58,10 @@ describe('nodes with a second interface', () => {
   });
 
   it('still have their return path checked', () => {
-    const state = { nodes: nodesWith('10.1.10.11/24'), waysOut: { knowsPolicies: true, all: [] } };
+    const state = {
+      nodes: nodesWith('10.1.10.11/24'),
+      waysOut: createReading({ knowsPolicies: true, all: [] }),
+    };
     const { findings } = evaluateOpenShift(state, {}, { nodes: { 'node-11': '10.1.10.11' } });
     expect(findings).toMatchObject([{ rule: 'no-way-back' }]);
   });

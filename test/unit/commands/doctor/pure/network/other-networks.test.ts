@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { Pod } from '../../../../../../src/core/model/pod.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import type { BigipPingResults } from '../../../../../../src/core/model/state.ts';
+import { toReading } from '../../../../../support/readings.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
 import { diagnoseSite, idsOf, kubeNode, NOT_READ, read } from '../observations.ts';
@@ -66,7 +68,13 @@ it('only warns about a subnet that two Nodes claim if pod IPs show the owner', (
     });
   });
   const pods = [{ node: 'node-11', ip: '10.244.11.7', service: 'k8s/web' }];
-  const parts = { site: SITE, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ, pods };
+  const parts = {
+    site: SITE,
+    nodes: read(nodes),
+    host: NOT_READ,
+    etcd: NOT_READ,
+    pods: createReading(pods),
+  };
   const { checks } = diagnoseSite({ ...parts, bigip: read(unit('up')) });
   expect(idsOf(checks, 'fail')).toEqual([]);
   expect(idsOf(checks, 'warn')).toEqual(['nodes-lease']);
@@ -109,7 +117,15 @@ describe('right after the first apply', () => {
 
   function checkPods(pods: readonly Pod[] | string, pings: Partial<BigipPingResults>) {
     const bigip = read({ ...UNCONFIGURED_DEVICE, routes, members });
-    const seen = { site, nodes: read(nodes), host: NOT_READ, etcd: NOT_READ, bigip, pods, pings };
+    const seen = {
+      site,
+      nodes: read(nodes),
+      host: NOT_READ,
+      etcd: NOT_READ,
+      bigip,
+      pods: toReading(pods),
+      pings,
+    };
     const { checks } = diagnoseSite(seen);
     expect(idsOf(checks, 'fail').filter((id) => id !== 'bigip-to-pods')).toEqual([]);
     return checks.filter(({ id }) => id === 'bigip-to-pods');

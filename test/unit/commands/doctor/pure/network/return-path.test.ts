@@ -1,13 +1,20 @@
 import { describe, expect, it } from 'vitest';
 import { findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
 import type { PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
+import {
+  createFailedReading,
+  createReading,
+  NOT_REQUESTED,
+} from '../../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../../src/core/plan/apply.ts';
 import {
   collectExternalGateways,
   type ExternalRoutePolicy,
 } from '../../../../../../src/providers/kubernetes/ovn-gateways.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
+import { WATCH_STATE } from '../../../../../support/readings.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
 import { idsOf, kubeNode, NOT_READ, read } from '../observations.ts';
@@ -57,14 +64,15 @@ function buildLive(
 ): ObservedState {
   const members = monitored === 'no pool' ? [] : [{ pool: '/k8s/web', address: POD.ip, monitored }];
   return {
+    ...NO_OPTIONAL_READINGS,
     etcd: NOT_READ,
     host: NOT_READ,
     nodes: read([NODE]),
     bigips: new Map([
       ['bigip-1', read({ device: { ...UNCONFIGURED_DEVICE, routes, members }, unsaved: null })],
     ]),
-    pods: [POD],
-    waysOut: collectExternalGateways(policies, [{ metadata: { name: 'shop' } }]),
+    pods: createReading([POD]),
+    waysOut: collectExternalGateways(policies, createReading([{ metadata: { name: 'shop' } }])),
   };
 }
 
@@ -153,13 +161,16 @@ describe('a cluster without a policy', () => {
 
 describe('policies that were not read', () => {
   it('do not turn lost pings into a failure of the return path', () => {
-    const observed = { ...buildLive([], null), waysOut: 'this account may not list them' };
+    const observed = {
+      ...buildLive([], null),
+      waysOut: createFailedReading('this account may not list them'),
+    };
     expect(returnPathChecks(observed, { [POD.ip]: false })).toMatchObject([{ status: 'skip' }]);
   });
 
   it('cause no finding when the command did not request them, as in watch', () => {
-    const { waysOut: _, ...observed } = buildLive([], 'no pool');
-    expect(planFindings({ ...observed, pods: null })).toEqual([]);
-    expect(returnPathChecks({ ...observed, pods: null })).toMatchObject([{ status: 'skip' }]);
+    const observed = { ...buildLive([], 'no pool'), waysOut: NOT_REQUESTED };
+    expect(planFindings({ ...observed, ...WATCH_STATE })).toEqual([]);
+    expect(returnPathChecks({ ...observed, ...WATCH_STATE })).toMatchObject([{ status: 'skip' }]);
   });
 });

@@ -5,6 +5,11 @@ import {
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
 import { parseBundleRecord } from '../../../../../../src/commands/doctor/pure/bundle/parse-bundle.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import {
+  createFailedReading,
+  createReading,
+  NOT_REQUESTED,
+} from '../../../../../../src/core/model/reading.ts';
 import { unwrapReadResult } from '../../../../../../src/core/model/state.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import { device, diagnoseSite, failed, host, kubeNode, read } from '../observations.ts';
@@ -21,7 +26,7 @@ function carried(seen: ReturnType<typeof diagnoseSite>) {
 it('a support bundle gives the same check results as the live site', () => {
   const seen = diagnoseSite({
     ...{ host: read(host({ flanneld: 'stopped' })), nodes: failed('no route') },
-    pods: 'it was not allowed',
+    pods: createFailedReading('it was not allowed'),
   });
   const { checks } = diagnose({ ...seen, observed: decodeObservedState(carried(seen)) });
   expect(checks).toEqual(seen.checks);
@@ -57,8 +62,11 @@ it('expands the virtual server paths in a support bundle from release 0.2', () =
 it("a support bundle stores flannel's network config, which shows the VXLAN port", () => {
   const flannelConfig = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":4789}}';
   const seen = diagnoseSite({});
-  const bundle = carried({ ...seen, observed: { ...seen.observed, flannelConfig } });
-  expect(decodeObservedState(bundle).flannelConfig).toBe(flannelConfig);
+  const bundle = carried({
+    ...seen,
+    observed: { ...seen.observed, flannelConfig: createReading(flannelConfig) },
+  });
+  expect(decodeObservedState(bundle).flannelConfig).toEqual(createReading(flannelConfig));
 });
 
 it('a support bundle stores Services, empty pools and LTM policies', () => {
@@ -69,16 +77,16 @@ it('a support bundle stores Services, empty pools and LTM policies', () => {
   };
   const seen = diagnoseSite({ bigip: read({ ...device(), ...pools }) });
   const decoded = decodeObservedState(
-    carried({ ...seen, observed: { ...seen.observed, services } }),
+    carried({ ...seen, observed: { ...seen.observed, services: createReading(services) } }),
   );
 
-  expect(decoded.services).toEqual(services);
+  expect(decoded.services).toEqual(createReading(services));
   expect(decoded.bigips.get('bigip-1')).toMatchObject({ value: { device: pools } });
 });
 
 it('a support bundle without Services does not claim that the cluster has none', () => {
   const seen = diagnoseSite({});
-  const { services: _, ...observed } = seen.observed;
+  const observed = { ...seen.observed, services: NOT_REQUESTED };
   const { services } = decodeObservedState(carried({ ...seen, observed }));
-  expect(services).toBe('the support bundle does not include them');
+  expect(services).toEqual(createFailedReading('the support bundle does not include them'));
 });
