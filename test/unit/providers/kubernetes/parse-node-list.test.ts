@@ -301,3 +301,32 @@ it('ignores kinds that only resemble a Node', () => {
   const text = formatList({ items: [...ITEMS, machine, named('CSINode'), named('NodePool')] });
   expect(parseNodeList(text, 'nodes.json').nodes).toHaveLength(ITEMS.length);
 });
+
+const withoutStatus = (backendData: object, labels = {}) => ({
+  kind: 'Node',
+  metadata: {
+    name: 'lb-east',
+    labels,
+    annotations: {
+      'flannel.alpha.coreos.com/backend-data': JSON.stringify(backendData),
+      'flannel.alpha.coreos.com/kube-subnet-manager': 'true',
+      'flannel.alpha.coreos.com/public-ip': '10.1.10.245',
+    },
+  },
+  spec: { podCIDR: '10.244.30.0/24' },
+});
+const MAC_ONLY = { VtepMAC: '00:0c:29:2e:db:2e' };
+
+it('reads the manually written Node of a BIG-IP, which has no status', () => {
+  const text = formatList({ items: [...ITEMS, withoutStatus(MAC_ONLY)] });
+  expect(parseNodeList(text, 'nodes.json').nodes.map(({ name }) => name)).toContain('lb-east');
+});
+
+it.each([
+  ["flanneld's annotations", [...ITEMS, withoutStatus({ VNI: 1, ...MAC_ONLY })]],
+  ["a kubelet's label", [...ITEMS, withoutStatus(MAC_ONLY, { 'kubernetes.io/hostname': 'a' })]],
+  ['no annotations', [...ITEMS, named('Node')]],
+  ['no other Node beside it', [withoutStatus(MAC_ONLY)]],
+])('rejects a Node without a status that has %s', (_, items) => {
+  expect(() => parseNodeList(formatList({ items }), 'nodes.json')).toThrow('without a status');
+});
