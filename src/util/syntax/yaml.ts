@@ -252,8 +252,8 @@ function explainYamlError(text: string, { code, message, pos }: YamlError): Synt
   if (bracket) return { span, message: `A closing ${bracket} is missing before this line.` };
   const [, quote] = /^Missing closing (['"])quote/.exec(message) ?? [];
   if (quote) return { span, message: `A closing quote (${quote}) is missing.` };
-  // After a colon, the library quotes the source. That may be a password that starts with `!` or `|`.
-  return { span, message: withFullStop(message.replace(/: .*/s, '')) };
+  // After a word with a colon, the library quotes the source. That may be a password that starts with `!` or `|`.
+  return { span, message: withFullStop(message.replace(/(?<=\w): .*/s, '')) };
 }
 
 /** Converts a document from the YAML library into `SourceNode`s, resolving aliases and merge keys within limits. */

@@ -100,6 +100,7 @@ describe('YAML text', () => {
       'a: &x {b: «[*x]}',
       'The document is nested more than 64 levels deep.',
     ],
+    ['a missing comma', 'a: ["x" «"y"]', 'Missing , or : between flow sequence items.'],
     ['a tag that YAML does not have', 'a: «!!js/function "x"', 'Unresolved tag.'],
     [
       'a raw control character',
