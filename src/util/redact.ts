@@ -21,12 +21,12 @@ const SECRET_FORMATS: readonly (readonly [RegExp, string])[] = [
 
 /** The ways in which users put a password into an address. Each is masked up to the last character that could belong to it. */
 const PASSWORD_IN_ADDRESS: readonly RegExp[] = [
-  // `admin:secret@host`, with or without a scheme
-  /((?:^|\/\/|,)[^:/,@]*:)(?!\/\/).+(?=@)/s,
+  // `admin:secret@host`, with or without a scheme. The user name may be an email address.
+  /((?:^|\/\/|,)[^:/,]*:)(?!\/\/).+(?=@)/s,
   // `host,password=secret` or `host?token=secret`
   /((?:pass\w*|pwd?|secret|token)=).+/is,
-  // `admin:secret`, but not `host:443`, `https:/host` or an IPv6 address
-  /((?:^|,)(?!https?:|[\da-f]*:[\da-f]*:)[a-z][\w.-]*:)(?!\d*(?:[,/]|$))[^@]+$/is,
+  // `admin:secret`, but not `host:443`, `https:/host`, `C:\site.yaml` or an IPv6 address
+  /((?:^|\/\/|,)(?!https?:|[\da-f]*:[\da-f]*:)[a-z][\w.@-]+:)(?!\d*(?:[,/]|$))[^@]+$/is,
 ];
 
 /** Masks the password in an address that a user has typed, so that an error can quote the address. It may mask too much. */

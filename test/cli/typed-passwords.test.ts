@@ -25,18 +25,24 @@ describe('a password on the command line', () => {
     'https://127.0.0.1:1?password=Hunter2x',
     'https://127.0.0.1:1,admin:Hunter2x',
     'https://127.0.0.1:1,Hunter2x',
+    'https://bob@example.test:Hunter2x@127.0.0.1:1',
+    'https://admin:Hunter2x',
+    'admin:Hunter2x==@127.0.0.1:1',
+    'https://admin:Hunt,er2x=y@127.0.0.1:1',
   ])('is not repeated from --bigip %s', async (value) => {
     await expectFailureWithoutPassword([...INIT, '--bigip', value]);
     await expectFailureWithoutPassword(['doctor', '--bigip', value]);
   });
 
-  it.each(['https://admin:Hunter2x@127.0.0.1:1', 'admin:Hunter2x@127.0.0.1:1'])(
-    'is not repeated from the argument or the etcd endpoint %s',
-    async (address) => {
-      await expectFailureWithoutPassword(['doctor', address]);
-      await expectFailureWithoutPassword(['list', '--endpoints', address]);
-    },
-  );
+  it.each([
+    'https://admin:Hunter2x@127.0.0.1:1',
+    'admin:Hunter2x@127.0.0.1:1',
+    'https://bob@example.test:Hunter2x@127.0.0.1:1',
+    'https://admin:Hunt,er2x@127.0.0.1:1',
+  ])('is not repeated from the argument or the etcd endpoint %s', async (address) => {
+    await expectFailureWithoutPassword(['doctor', address]);
+    await expectFailureWithoutPassword(['list', '--endpoints', address]);
+  });
 
   it.each(['https://lb-1:8443/mgmt', 'http://[fd00::1]:443', 'ftp://127.0.0.1'])(
     'is not suspected in the invalid address %s',
@@ -46,12 +52,22 @@ describe('a password on the command line', () => {
       });
     },
   );
+
+  it('is not suspected in a Windows path', async () => {
+    expect(await runCliFast(['doctor', 'C:\\sites\\a.yaml'])).toEndWith(64, {
+      stderr: ['Unexpected argument C:\\sites\\a.yaml', 'To use it as the site file'],
+    });
+  });
 });
 
 describe('a password in the site file', () => {
   it.each([
     '    password: Hunter2x',
     '    pass: Hunter2x',
+    '    password Hunter2x',
+    '    credentials: admin:Hunter2x',
+    '    auth: admin:Hunter2x',
+    '    management: { url: "https://admin:Hunter2x" }',
     '    password: !Hunter2x',
     '    password: *Hunter2x',
     '    password: |Hunter2x',

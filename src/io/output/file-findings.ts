@@ -17,9 +17,19 @@ const MAX_SNIPPET_WIDTH = 120;
 const MIN_SNIPPET_WIDTH = 20;
 const GUTTER_WIDTH = 8;
 
-/** Matches a key such as `password` but not `passwordFile`, `user: name:secret`, and an address such as `admin:secret@host`. */
-const LINE_WITH_PASSWORD =
-  /(?:pas+(?:w\w{0,4}|phrase)?|pwd|secret|token)["']?\s*[:=]|user["']?\s*:\s*["']?[^\s:,]{1,99}:|(?:\/\/|\w:)\S[^\n]{0,300}@/i;
+/** The forms of a line that may contain a password. */
+const LINES_WITH_PASSWORD: readonly RegExp[] = [
+  // A key such as `password`, but not `passwordFile`
+  /(?:pas+(?:w\w{0,4}|phrase)?|pwd|secret|token|credentials?|auth|login)["']?\s*[:=]/i,
+  // `password secret`, in which the colon is missing
+  /password\s+\S/i,
+  // `user: name:secret`
+  /user["']?\s*:\s*["']?[^\s:,]{1,99}:/i,
+  // `admin:secret@host`
+  /(?:\/\/|\w:)\S[^\n]{0,300}@/,
+  // `https://admin:secret`, but not `https://host:443`
+  /\/\/[\w.-]{1,99}:(?!\d*(?:[\s"',/\]}]|$))/,
+];
 
 /**
  * Formats a finding like a compiler diagnostic: position, message, source line with carets, and fix.
@@ -139,7 +149,8 @@ function mayContainSecret(line: string): boolean {
     const hasSecretKey = SECRET_BACKEND_KEYS.some((key) =>
       lowerCaseLine.includes(key.toLowerCase()),
     );
-    lastSecretCheck = { line, result: hasSecretKey || LINE_WITH_PASSWORD.test(line) };
+    const hasPassword = LINES_WITH_PASSWORD.some((pattern) => pattern.test(line));
+    lastSecretCheck = { line, result: hasSecretKey || hasPassword };
   }
   return lastSecretCheck.result;
 }

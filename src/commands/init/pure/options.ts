@@ -166,16 +166,25 @@ export function parseBigipOption(spec: string): readonly (readonly [key: string,
     if (isPair && /^(management|url)$/.test(key)) return ['management', value];
     if (isPair && BIGIP_OPTION_KEYS.includes(key)) return [key, value];
 
-    // The error quotes only a key or the first part, because any other text may be a password.
-    const partName = index === 0 ? JSON.stringify(part) : `Part ${index + 1}`;
-    const cause = isPair
-      ? `The key ${key} is unknown.`
-      : `${partName} is not in the form KEY=VALUE.`;
+    const cause = describeInvalidPart(spec, index);
     throw new CliError(`Invalid --bigip. ${cause}`, {
       exit: EXIT.usage,
       fix: suggestBigipKey(key),
     });
   });
+}
+
+/** Says what is wrong with one comma-separated part of `--bigip`, without quoting text that may belong to a password. */
+function describeInvalidPart(spec: string, index: number): string {
+  const part = spec.split(',')[index] ?? '';
+  const [key, value] = part.split('=');
+  if (value === undefined) {
+    const partName = index === 0 ? JSON.stringify(part) : `Part ${index + 1}`;
+    return `${partName} is not in the form KEY=VALUE.`;
+  }
+
+  const isKeySafeToQuote = maskPasswordInAddress(spec).includes(`${key}=`);
+  return isKeySafeToQuote ? `The key ${key} is unknown.` : `Part ${index + 1} has an unknown key.`;
 }
 
 function suggestBigipKey(unknownKey: string): string {
