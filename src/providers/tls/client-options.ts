@@ -32,9 +32,11 @@ export function buildTlsOptions(
   { skipsVerification = false } = {},
 ): TlsOptions {
   const ca = skipsVerification ? undefined : (material.ca ?? loadDefaultCas());
+  // As in Go, an intermediate CA or the server's own certificate can be trusted without its root.
+  // Without a list of CAs, this option would make Node.js 20 forget `NODE_EXTRA_CA_CERTS`.
+  const allowPartialTrustChain = ca !== undefined;
   return {
-    // As in Go, an intermediate CA or the server's own certificate can be trusted without its root.
-    secureContext: createSecureContext({ ...material, ca, allowPartialTrustChain: true }),
+    secureContext: createSecureContext({ ...material, ca, allowPartialTrustChain }),
     // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: !skipsVerification,
   };
@@ -54,8 +56,13 @@ export function readSystemCas(): string | undefined {
   return readFirstReadableFile([process.env['SSL_CERT_FILE'], ...SYSTEM_CA_BUNDLES]);
 }
 
-/** Adds the system's CAs, which Node.js and Bun ignore, to their own. Returns undefined if there is nothing to add. */
+/** Lists the CAs of Node.js or Bun together with the system's, which both ignore by default. Undefined leaves the choice to them. */
 function loadDefaultCas(): string[] | undefined {
+  // With these settings, Node.js reads stores that a list would hide, such as `SSL_CERT_DIR` or the macOS keychain.
+  const { NODE_OPTIONS = '', NODE_USE_SYSTEM_CA } = process.env;
+  if (/--use-(openssl|system)-ca/.test(NODE_OPTIONS) || NODE_USE_SYSTEM_CA === '1')
+    return undefined;
+
   const systemCas = readSystemCas();
   if (systemCas === undefined) return undefined;
   const extraCas = readFirstReadableFile([process.env['NODE_EXTRA_CA_CERTS']]);
