@@ -83,6 +83,7 @@ describe('a network config in etcd that only --confirm would replace', () => {
     for (const command of ['diff', 'doctor']) {
       const { stdout } = await site.run([command, '-o', 'json']);
       expect(stdout).toContain('Set Type: ipsec, PSK: ');
+      expect(stdout).toContain('Replace ******** with the value in etcd.');
       expect(stdout).not.toContain(secret);
     }
   });

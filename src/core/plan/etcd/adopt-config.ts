@@ -2,6 +2,7 @@
 // nodes, `diff` and `doctor` also offer to edit the site file.
 
 import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
+import { SECRET_MASK } from '../../../util/redact.ts';
 import { ALL_BACKEND_KEYS } from '../../flannel/backends.ts';
 import { type FieldChange, maskConfigField } from '../../flannel/compare-config.ts';
 import { CONFIG_FIELDS } from '../../flannel/config-fields.ts';
@@ -39,9 +40,12 @@ export function addSiteEditToRisks(
       KNOWN_FIELDS.includes(field) && !(keepsSiteRange && /Subnet(Min|Max)$/.test(field)),
   );
 
+  const maskedFields = copiedFields.map(maskSecret);
+  const hasSecret = maskedFields.some(({ before }) => before === SECRET_MASK);
   const siteEdit = [
     'If the config in etcd is correct, keep it instead.',
-    suggestNetworkEdit(copiedFields.map(maskSecret), config, site),
+    suggestNetworkEdit(maskedFields, config, site),
+    ...(hasSecret ? [`Replace ${SECRET_MASK} with the value in etcd.`] : []),
     ...listBigipEdits(site, config),
     ...(exposedBigip && !keepsSiteRange ? [describeRangeConflict(exposedBigip.name)] : []),
   ].join(' ');
