@@ -1,5 +1,7 @@
 /** Translates low-level connection errors into messages and fixes, for etcd, BIG-IPs and the Kubernetes API server. */
 
+import { escapeUnprintable } from '../printable.ts';
+
 const NETWORK_FAILURE_KINDS = [
   'unreachable',
   'closed',
@@ -74,7 +76,8 @@ const MAX_QUOTE_LENGTH = 200;
 
 /** Quotes the text of a server or library on one line. */
 export function quoteErrorText(text: string): string {
-  return `"${text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTE_LENGTH)}"`;
+  const line = text.replace(/\s+/g, ' ').trim().slice(0, MAX_QUOTE_LENGTH);
+  return `"${escapeUnprintable(line)}"`;
 }
 
 /** Describes a connection error whose cause is not recognized. It quotes the error, because reports and logs show no stack trace. */
