@@ -28,6 +28,7 @@ it.each([
       readAssignmentsByCni: () => slowRead,
       listServicePods: failToReadPods,
       sampleServicePods: failToReadPods,
+      listServices: async () => [],
     } as unknown as KubernetesClient);
 
     await expect(read(provider)).rejects.toBe(error);
