@@ -4,6 +4,7 @@
 import type { ErrorObject } from 'ajv';
 import { SITE_KEYS } from '../../generated/site-keys.ts';
 import { validateSite } from '../../generated/site-validator.js';
+import { maskPasswordInAddress } from '../../util/redact.ts';
 import { didYouMean, findClosestWord } from '../../util/suggest.ts';
 import {
   findLastEntry,
@@ -147,7 +148,7 @@ function reportUnknownKey(key: string, parentPath: string, root: SourceNode): Fi
     ? "Set fingerprint to the SHA-256 fingerprint of the BIG-IP's certificate, or pass --insecure."
     : (didYouMean(key, knownKeys) ?? `Use one of these keys: ${knownKeys.join(', ')}.`);
 
-  const message = `Unknown key ${JSON.stringify(key)} in ${describeLocation(parentPath, root)}.`;
+  const message = `Unknown key ${JSON.stringify(maskPasswordInAddress(key))} in ${describeLocation(parentPath, root)}.`;
   const span = findLastEntry(followPointer(root, parentPath).node, key)?.keySpan;
   return {
     ...fileError('unknown-key', `${parentPath}${formatPointerSegment(key)}`, message, fix),

@@ -367,7 +367,7 @@ describe('without the EndpointSlices', () => {
     const changes = {
       members: [web(POD_11), web(POD_12)],
       nodes: NODE_12_LOST,
-      serviceSlices: toReading(serviceSlices),
+      serviceSlices: createFailedReading(serviceSlices),
     };
     expect(judge(changes)).toMatchObject({
       problem: 'node-not-ready',

@@ -219,7 +219,7 @@ function reportConfigDrift(
     ...formatExpectedAndFound(fields),
     ...fix,
     ...(fix.remediation && {
-      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Restart any flanneld that started with the wrong config.`,
+      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Whichever config you keep, restart each flanneld that started with the other one.`,
     }),
   });
 }
