@@ -1,6 +1,7 @@
 import type { Argv } from 'yargs';
 import { COMPLETION_FLAG } from '../commands/completion.ts';
 import { COMMAND_LOADERS, loadCommandsToParse } from '../commands/index.ts';
+import type { Advice } from '../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
 import { expandHomeInFlags } from '../io/files/home-folder.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
@@ -9,11 +10,7 @@ import { PROGRAM } from '../util/project.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError } from './report-error.ts';
-import {
-  buildCommandArguments,
-  formatAdviceWithFlags,
-  formatSuggestedCommand,
-} from './suggested-command.ts';
+import { buildCommandArguments, formatAdviceWithFlags } from './suggested-command.ts';
 import {
   createUnknownCommandError,
   GENERAL_HELP_HINT,
@@ -22,15 +19,24 @@ import {
 
 /** Runs the CLI and returns its exit code. This function never throws or exits the process. */
 export async function main(argv: readonly string[], runtime: Runtime): Promise<ExitCode> {
-  try {
-    return await runCommandLine(argv, runtime);
-  } catch (error) {
-    return reportError(error, argv, runtime);
-  }
+  return runCommandLine(argv, runtime, (error, failedRuntime) =>
+    reportError(error, argv, failedRuntime),
+  );
 }
 
-async function runCommandLine(argv: readonly string[], runtime: Runtime): Promise<ExitCode> {
-  const invocation = await parseCommandLine(argv, runtime);
+type ErrorReporter = (error: unknown, runtime: Runtime) => Promise<ExitCode>;
+
+async function runCommandLine(
+  argv: readonly string[],
+  runtime: Runtime,
+  report: ErrorReporter,
+): Promise<ExitCode> {
+  let invocation: Invocation | GeneratedText;
+  try {
+    invocation = await parseCommandLine(argv, runtime);
+  } catch (error) {
+    return report(error, runtime);
+  }
   if ('printed' in invocation) {
     const { printed } = invocation;
     if (argv.length === 0) runtime.stderr.write(`${printed}\n`);
@@ -43,13 +49,18 @@ async function runCommandLine(argv: readonly string[], runtime: Runtime): Promis
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
-  const exitCode = await command.run(flags as never, {
-    runtime: { ...runtime, formatAdvice: (advice) => formatAdviceWithFlags(advice, flags) },
-    formatCommand: (words, overrides) => formatSuggestedCommand(words, { ...flags, ...overrides }),
-    runCommand: (name, overrides) =>
-      runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime),
-  });
-  return next && exitCode === EXIT.done ? runCommandLine(next, runtime) : exitCode;
+  const formatAdvice = (advice: Advice) => formatAdviceWithFlags(advice, flags);
+  const commandRuntime = { ...runtime, formatAdvice };
+  try {
+    const exitCode = await command.run(flags as never, {
+      runtime: commandRuntime,
+      runCommand: (name, overrides) =>
+        runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime, report),
+    });
+    return next && exitCode === EXIT.done ? runCommandLine(next, runtime, report) : exitCode;
+  } catch (error) {
+    return report(error, commandRuntime);
+  }
 }
 
 /** A command with its validated flags, ready to run. */

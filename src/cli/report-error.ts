@@ -20,7 +20,7 @@ export async function reportError(
 
   if (usesJsonLog(argv)) {
     const { createWatchLogger } = await import('../commands/watch/log.ts');
-    const log = createWatchLogger(runtime.stderr, 'json', runtime.clock);
+    const log = createWatchLogger(runtime.stderr, 'json', runtime.clock, runtime.formatAdvice);
     log('error', error.message, { fix: error.fix, exitCode: error.exit, stack });
   } else {
     writeLine(runtime.stderr, formatError(error, runtime));
@@ -48,10 +48,12 @@ function usesJsonLog(argv: readonly string[]): boolean {
  * Formats an error for the terminal. The suggested fix may span several lines. Indented lines of the fix hold commands or
  * YAML, so they are not wrapped.
  */
-function formatError({ message, fix }: CliError, { stderr, env }: Runtime): string {
+function formatError({ message, fix }: CliError, { stderr, env, formatAdvice }: Runtime): string {
   const style = detectStyle(stderr, env);
-  const [firstFixLine, ...otherFixLines] = fix?.split('\n') ?? [];
-  const summary = escapeUnprintable(formatErrorWithFix({ message, fix: firstFixLine }));
+  const [firstFixLine, ...otherFixLines] = fix === undefined ? [] : formatAdvice(fix).split('\n');
+  const summary = escapeUnprintable(
+    formatAdvice(formatErrorWithFix({ message, fix: firstFixLine })),
+  );
   const details = otherFixLines
     .map(escapeUnprintable)
     .map((line) => (line.startsWith('  ') ? line : wrapLine(line, style, 2)));

@@ -2,24 +2,10 @@ import { Parser } from 'yargs/helpers';
 import { TARGET_FLAGS_BY_COMMAND } from '../commands/target-flags.ts';
 import { type Advice, renderAdvice } from '../core/model/advice.ts';
 import { ownValue } from '../util/json-object.ts';
-import { PROGRAM } from '../util/project.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 
 /** The length of the longest command name, `node service install`. */
 const MAX_COMMAND_WORDS = 3;
-
-/**
- * Formats a command for the user to run next. Flags of the current run such as `--file` and
- * `--kubeconfig` are appended, if the help of the suggested command lists them.
- *
- * @param words the suggested command without the program name, such as `apply --prune`
- */
-export function formatSuggestedCommand(
-  words: string,
-  flags: Readonly<Record<string, unknown>>,
-): string {
-  return [PROGRAM, words, ...formatRepeatedFlags(words, flags)].join(' ');
-}
 
 /** Renders advice. Flags of the current run such as `--file` and `--kubeconfig` are appended to each command whose help lists them. */
 export function formatAdviceWithFlags(

@@ -2,6 +2,7 @@ import { isIPv6 } from 'node:net';
 import type { Options } from 'yargs';
 import { Parser } from 'yargs/helpers';
 import { COMMAND_LOADERS } from '../commands/index.ts';
+import { nameCommand } from '../core/model/advice.ts';
 import type { CliError } from '../core/model/errors.ts';
 import { usageError } from '../core/model/errors.ts';
 import {
@@ -73,7 +74,7 @@ function rejectFlagsOfAdd(flags: Readonly<Record<string, unknown>>): void {
   if (name === undefined) return;
   throw usageError(
     `Unknown option --${Parser.decamelize(name)}. apply takes its BIG-IPs from a site file.`,
-    `To add a BIG-IP without a site file, run \`${PROGRAM} add\` with these flags.`,
+    `To add a BIG-IP without a site file, run ${nameCommand('add')} with these flags.`,
   );
 }
 

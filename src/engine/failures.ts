@@ -1,6 +1,7 @@
 // Builds the errors that end a run: rejected plans, providers that could not be read, failed
 // writes, and writes that did not take effect.
 
+import { type Advice, advise, citeCommand, joinDistinctAdvice } from '../core/model/advice.ts';
 import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import { isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
@@ -24,14 +25,16 @@ import type { WriteOutcome } from './write.ts';
 /** The maximum number of reasons or objects that one error message lists. The printed plan has the complete list. */
 const MAX_LISTED_ITEMS = 5;
 
-const COMPARE_AGAIN_FIX = 'Run `flannel-bigip diff` to see the current state.';
+const COMPARE_AGAIN_FIX = advise`Run ${citeCommand('diff')} to see the current state.`;
 
 /** The reason why nothing may be written to a provider. */
 interface Rejection {
   /** The provider's name. */
   readonly place: string;
   readonly why: string;
-  readonly fix?: string | undefined;
+  readonly fix?: Advice | undefined;
+  /** True if the reason is a finding, which the printed plan shows. */
+  readonly isInPlan?: true;
 }
 
 /** Lists what prevents writing a plan: blocking findings, and changes to read-only providers. */
@@ -45,7 +48,12 @@ export function listReasonsNotToWrite(
     const shared = getRuleTraits(error.rule).concernsHaPair
       ? errors.find(({ rule }) => rule === error.rule)
       : undefined;
-    return { place: error.place ?? '', why: (shared ?? error).message, fix: error.fix?.toString() };
+    return {
+      place: error.place ?? '',
+      why: (shared ?? error).message,
+      fix: error.fix,
+      isInPlan: true,
+    };
   });
 
   for (const providerName of new Set(changes.map(({ place }) => place))) {
@@ -76,11 +84,8 @@ export function combineRejectionsAndReadError(
   });
 }
 
-/** Joins the distinct fixes. If a fix has several lines, the next one starts on a new line. */
-function joinFixes(fixes: readonly (string | undefined)[]): string | undefined {
-  const distinctFixes = [...new Set(fixes.flatMap((fix) => fix ?? []))];
-  const separator = distinctFixes.some((fix) => fix.includes('\n')) ? '\n' : ' ';
-  return distinctFixes.join(separator) || undefined;
+function joinFixes(fixes: readonly (Advice | undefined)[]): Advice | undefined {
+  return joinDistinctAdvice(fixes.filter((fix) => fix !== undefined)) || undefined;
 }
 
 /** Returns an error if drift will remain even after the plan is applied, or null otherwise. */
@@ -245,7 +250,7 @@ export async function verifyWrites(
 ): Promise<CliError | null> {
   const { written } = result;
   const objects = written.map(getWrittenName);
-  const verificationError = (detail: string, fix: string, cause?: CliError) =>
+  const verificationError = (detail: string, fix: Advice, cause?: CliError) =>
     new CliError(
       `All changes were written (${truncatedList(objects, MAX_LISTED_ITEMS)}), but verification failed. ${detail}${formatBackupHint(result)}`,
       { fix, cause },

@@ -24,7 +24,7 @@ export function buildUnappliablePlanError(
   readError: CliError | null,
   isPlanVisible: boolean,
 ): CliError | null {
-  const reasons = isPlanVisible ? replaceReasonsShownInPlan(rejections, plan) : rejections;
+  const reasons = isPlanVisible ? replaceReasonsShownInPlan(rejections) : rejections;
   const error = combineRejectionsAndReadError(reasons, readError);
   if (error !== null) return error;
 
@@ -34,12 +34,11 @@ export function buildUnappliablePlanError(
 }
 
 /** Replaces the reasons that the printed plan already shows with one "see the plan above" for each provider. */
-function replaceReasonsShownInPlan(rejections: Rejections, { findings }: Plan): Rejections {
-  const shownMessages = new Set(findings.map(({ message }) => message));
-  const shownRejections = rejections.filter(({ why }) => shownMessages.has(why));
+function replaceReasonsShownInPlan(rejections: Rejections): Rejections {
+  const shownRejections = rejections.filter(({ isInPlan }) => isInPlan);
   const providerNames = new Set(shownRejections.map(({ place }) => place));
   return [
-    ...rejections.filter(({ why }) => !shownMessages.has(why)),
+    ...rejections.filter(({ isInPlan }) => !isInPlan),
     ...[...providerNames].map((place) => ({ place, why: PLAN_REFERENCE })),
   ];
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { renderAdviceIn } from '../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -29,7 +30,7 @@ import { printToleratedErrors } from '../io/output/plan/tolerated-errors.ts';
 import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
 import { reportDeclined } from '../io/output/terminal/ask.ts';
-import { detectStyle } from '../io/output/terminal/style.ts';
+import { detectAdviceStyle } from '../io/output/terminal/style.ts';
 import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../util/printable.ts';
 import { pluralize } from '../util/wording.ts';
@@ -79,9 +80,13 @@ export async function showPlan(
   if (output !== 'table') {
     const outcome = chooseDiffOutcome(plan, readError);
     const report = { outcome, site: job.siteName, observed, plan, written: [], backups: [] };
-    await writeDocument(runtime.stdout, output, runReportToJson(report, unchanged));
+    await writeDocument(
+      runtime.stdout,
+      output,
+      renderAdviceIn(runReportToJson(report, unchanged), runtime.formatAdvice),
+    );
   } else if (hasSuccessfulRead(observed)) {
-    const style = detectStyle(runtime.stdout, runtime.env);
+    const style = detectAdviceStyle(runtime.stdout, runtime);
     writeLine(
       runtime.stdout,
       formatPlan(plan, observed, buildPlanTextOptions(job, observed, plan), style),
@@ -129,7 +134,11 @@ export async function executeJob(
   } finally {
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
-      await writeDocument(runtime.stdout, 'json', runReportToJson(report, options.unchanged));
+      await writeDocument(
+        runtime.stdout,
+        'json',
+        renderAdviceIn(runReportToJson(report, options.unchanged), runtime.formatAdvice),
+      );
     }
   }
   if (exitCode !== EXIT.done || report.outcome === 'declined') return exitCode;
@@ -268,7 +277,7 @@ class JobRun {
       showsReadErrors: hasChanges && !options.dryRun,
     };
     for (const stream of streams) {
-      const style = detectStyle(stream, runtime.env);
+      const style = detectAdviceStyle(stream, runtime);
       writeLine(stream, formatPlan(report.plan, report.observed, textOptions, style));
     }
     if (willPrompt) writeLine(runtime.stderr, '');

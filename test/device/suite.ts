@@ -66,11 +66,11 @@ export async function runDeviceSuite(runtime: SuiteRuntime): Promise<ExitCode> {
 
 /** The CLI's advice for connection errors refers to a site file, which the suite's user does not have. */
 function explainStartError(error: CliError): string {
-  const explanation = formatErrorWithFix(error);
+  const explanation = String(formatErrorWithFix(error));
   if (!explanation.includes('site file')) return explanation;
   const isTlsError = !(error instanceof DeviceError) || error.kind.startsWith('tls');
   const fix = isTlsError ? 'Check or set BIGIP_CA or BIGIP_FINGERPRINT.' : 'Check BIGIP_URL.';
-  return formatErrorWithFix({ message: error.message, fix });
+  return String(formatErrorWithFix({ message: error.message, fix }));
 }
 
 function announceSimulator(runtime: SuiteRuntime): void {

@@ -19,7 +19,7 @@ import { detectStyle } from '../../src/io/output/terminal/style.ts';
 import { buildEtcdOnlyState, listEtcdLeases } from '../unit/snapshots.ts';
 
 /** Without colour: every control character in the output comes from outside. */
-const STYLE = detectStyle({}, { LANG: 'C.UTF-8' });
+const STYLE = { ...detectStyle({}, { LANG: 'C.UTF-8' }), formatAdvice: String };
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what must not be printed
 const RAW = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/;
@@ -58,7 +58,7 @@ export function printList(live: DecodedSnapshot, site: Site | null): void {
   );
   expectPrintable(formatJson(leaseListToJson(leases), 2));
   expectPrintable(formatYaml(leaseListToJson(leases)));
-  expectPrintable(formatListChangesAsJsonLines(diffLeaseListings(null, { keys, leases })));
+  expectPrintable(formatListChangesAsJsonLines(diffLeaseListings(null, { keys, leases }), String));
 }
 
 /** A plan in all of its forms. */

@@ -105,7 +105,7 @@ it.each([
   ['migrate --cutover', cutoverToJson({ ...CUTOVER, nodes: [NODE] })],
   [
     'list --watch',
-    formatListChangesAsJsonLines(diffLeaseListings(null, LISTED))
+    formatListChangesAsJsonLines(diffLeaseListings(null, LISTED), String)
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line)),

@@ -1,5 +1,6 @@
 import { isNodeLease } from '../../core/flannel/lease.ts';
 import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
+import { advise, citeCommand, joinAdvice } from '../../core/model/advice.ts';
 import { type CliError, usageError } from '../../core/model/errors.ts';
 import { formatListItemLines } from '../../core/site/snippets.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
@@ -86,7 +87,7 @@ export const addCommand = defineCommand({
       'Also create the network config of a new cluster',
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     if (flags.subnet !== undefined && flags.bigipSubnet !== undefined) {
       throw usageError(
         '--bigip-subnet cannot be used with a subnet argument.',
@@ -121,7 +122,7 @@ export const addCommand = defineCommand({
     const access = { ...NO_PROVIDERS, etcd: openForWriting(etcd), nodes };
     return withProviders(access, runtime, async (providers) => {
       const request = completeRequest ?? (await completeAtTerminal(given, etcd, providers));
-      const context = createJobContext(flags, { runtime, formatCommand });
+      const context = createJobContext(flags, runtime);
       return addBigip(request, providers, context);
     });
   },
@@ -150,10 +151,13 @@ function createSiteFileError(siteFile: string, given: PartialAddRequest): CliErr
   const entryLines = formatListItemLines(entry).map((line) => `  ${line}`);
   return usageError(
     `This folder has the site file ${siteFile}, so its next apply would undo what add writes.`,
-    [
-      'Run `flannel-bigip init` to add the BIG-IP to that file, or add this entry under bigips:',
-      ...entryLines,
-      'Then run `flannel-bigip validate --fix` and `flannel-bigip apply`.',
-    ].join('\n'),
+    joinAdvice(
+      [
+        advise`Run ${citeCommand('init')} to add the BIG-IP to that file, or add this entry under bigips:`,
+        ...entryLines,
+        advise`Then run ${citeCommand('validate', '--fix')} and ${citeCommand('apply')}.`,
+      ],
+      '\n',
+    ),
   );
 }

@@ -21,7 +21,7 @@ export function addBigip(
   providers: ProviderSet,
   context: JobContext,
 ): Promise<ExitCode> {
-  const { runtime, options, formatCommand, formatRollback, qualifyAdvice } = context;
+  const { runtime, options, formatRollback } = context;
   /** The site of the latest plan. Null if that plan was refused. */
   let added: AddedSite | null = null;
 
@@ -37,7 +37,7 @@ export function addBigip(
       if (observed.etcd.state !== 'read') return EMPTY_PLAN;
       const etcd = observed.etcd.value;
       const draft = draftAddedSite(request, etcd, getKnownNodes(observed.nodes));
-      if ('rule' in draft) return qualifyAdvice({ ...EMPTY_PLAN, findings: [draft] });
+      if ('rule' in draft) return { ...EMPTY_PLAN, findings: [draft] };
 
       added = draft;
       const applyRequest = {
@@ -48,12 +48,12 @@ export function addBigip(
         force: false,
       };
       const plan = createApplyJob(applyRequest, providers.access, context).plan(observed);
-      return qualifyAdvice(adaptPlan(plan, draft, etcd));
+      return adaptPlan(plan, draft, etcd);
     },
     async finish() {
       if (added !== null && !options.dryRun && options.output === 'table') {
         const hasAnnotatedNodes = providers.access.nodes.provider !== undefined;
-        printRemainingSteps(added, hasAnnotatedNodes, formatCommand, runtime);
+        printRemainingSteps(added, hasAnnotatedNodes, runtime);
       }
       return EXIT.done;
     },

@@ -22,11 +22,7 @@ import { requireSupportedCluster, withProviders } from '../../engine/providers.t
 import { executeJob } from '../../engine/run.ts';
 import { listRecordedBigips } from '../../engine/saved-plans/value-ids.ts';
 import type { SitePlanDocument } from '../../generated/documents.ts';
-import {
-  type CommandContext,
-  defineCommand,
-  type ParsedFlags,
-} from '../../io/command-line/define-command.ts';
+import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import {
   ADOPT_OPTION_TYPE,
   ADVANCED,
@@ -112,9 +108,9 @@ export const applyCommand = defineCommand({
       'Apply exactly the changes that diff --save plan.json saved',
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     if (flags.plan !== undefined) {
-      return runSavedPlan(flags.plan, flags, { runtime, formatCommand });
+      return runSavedPlan(flags.plan, flags, runtime);
     }
 
     const planOptions = buildApplyOptions(flags);
@@ -136,7 +132,7 @@ export const applyCommand = defineCommand({
     return applySite(
       request,
       requireSupportedCluster(access, site.cni),
-      createJobContext(flags, { runtime, formatCommand }),
+      createJobContext(flags, runtime),
     );
   },
 });
@@ -169,7 +165,7 @@ const PLANNING_FLAGS = [
 async function runSavedPlan(
   file: string,
   flags: ParsedFlags<typeof OPTIONS>,
-  { runtime, formatCommand }: CommandContext,
+  runtime: Runtime,
 ): Promise<ExitCode> {
   const conflictingFlag = PLANNING_FLAGS.find(
     (name) => flags[name] !== undefined && flags[name] !== false,
@@ -186,8 +182,7 @@ async function runSavedPlan(
   if (savedPlan.kind === 'SitePlan') {
     const canReadBigips = loaded !== null && hasBigipCredentials(flags, runtime);
     if (canReadBigips || !changesOnlyEtcd(savedPlan)) {
-      const context = { runtime, formatCommand };
-      return runSitePlan(savedPlan, loaded ?? throwMissingSiteFile(runtime), flags, context);
+      return runSitePlan(savedPlan, loaded ?? throwMissingSiteFile(runtime), flags, runtime);
     }
     const reason = loaded === null ? 'there is no site file' : NO_CREDENTIALS_REASON;
     warnAboutUncheckedBigips(savedPlan, reason, runtime);
@@ -196,12 +191,7 @@ async function runSavedPlan(
   const { applyEtcdPlan } = await import('./saved-plans/apply-etcd-plan.ts');
   const access = await resolveEtcdAccess(flags, loaded, runtime);
   const site = loaded?.site ?? null;
-  return applyEtcdPlan(
-    savedPlan,
-    site,
-    access,
-    createJobContext(flags, { runtime, formatCommand }),
-  );
+  return applyEtcdPlan(savedPlan, site, access, createJobContext(flags, runtime));
 }
 
 function warnAboutUncheckedBigips(
@@ -222,7 +212,7 @@ async function runSitePlan(
   savedPlan: SitePlanDocument,
   loaded: LoadedSite,
   flags: ParsedFlags<typeof OPTIONS>,
-  { runtime, formatCommand }: CommandContext,
+  runtime: Runtime,
 ): Promise<ExitCode> {
   const { createJobRestrictionToSavedPlan } = await import('./saved-plans/site-plan-job.ts');
   const { site } = loaded;
@@ -238,6 +228,6 @@ async function runSitePlan(
   return applySite(
     request,
     requireSupportedCluster(access, site.cni),
-    createJobContext(flags, { runtime, formatCommand }),
+    createJobContext(flags, runtime),
   );
 }

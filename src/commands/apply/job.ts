@@ -12,7 +12,7 @@ import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
-import { printNextStep, shouldShowNextStep } from '../../io/output/next-step.ts';
+import { printNextStep } from '../../io/output/next-step.ts';
 import {
   chooseStepAfterApply,
   printSiteRenameReminder,
@@ -46,7 +46,7 @@ export async function applySite(
 export function createApplyJob(
   { site, only, planOptions, entries, force }: ApplyRequest,
   access: ProviderAccess,
-  { runtime, options, formatCommand, formatRollback, qualifyAdvice }: JobContext,
+  { runtime, options, formatRollback }: JobContext,
 ): Job {
   const changedBigips = new Set<string | null>();
   const bigipsWithNewTunnel = new Set<string>();
@@ -63,7 +63,7 @@ export function createApplyJob(
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
       const fullPlan = planApply(site, observed, only, planOptions);
       const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
-      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+      return discountNodesWithoutReturnPath(plan, site, observed);
     },
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
@@ -73,7 +73,7 @@ export function createApplyJob(
       const leaseProviderName = getLeaseProviderName(site);
       const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
       if (leasesToUpdate.length > 0 && !only(leaseProviderName)) {
-        warnAboutStaleMacs(leasesToUpdate, leaseProviderName, formatCommand, runtime);
+        warnAboutStaleMacs(leasesToUpdate, leaseProviderName, runtime);
         return EXIT.found;
       }
       if (options.dryRun) return EXIT.done;
@@ -81,9 +81,10 @@ export function createApplyJob(
       if (planOptions.adopt && changedBigips.size > 0) {
         printSiteRenameReminder(planOptions.adopt, runtime);
       }
-      if (shouldShowNextStep(runtime, options.output)) {
-        const [words, reason] = chooseStepAfterApply(site, changedBigips);
-        printNextStep(runtime, options.output, formatCommand(words), reason);
+      // A site file that came from standard input is not available to the next command.
+      if (options.file !== '-') {
+        const [command, reason] = chooseStepAfterApply(site, changedBigips);
+        printNextStep(runtime, options.output, command, reason);
       }
       return EXIT.done;
     },

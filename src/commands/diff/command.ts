@@ -4,7 +4,6 @@ import { DEFAULT_APPLY_OPTIONS } from '../../core/plan/options.ts';
 import { requireConnectableTarget } from '../../engine/connect/bigips.ts';
 import { prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
 import { openSiteProviders, parseProviderFilter } from '../../engine/connect/providers.ts';
-import { createAdviceFlagAppender } from '../../engine/connect/qualify-advice.ts';
 import { loadSite } from '../../engine/connect/site-file.ts';
 import {
   type ProviderSet,
@@ -69,7 +68,7 @@ export const diffCommand = defineCommand({
       'Compare the site file with an etcd dump',
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     await validateSaveFlag(flags, runtime);
 
     const needsSiteFile = flags.tmsh || flags.save !== undefined;
@@ -85,11 +84,10 @@ export const diffCommand = defineCommand({
     const only = parseProviderFilter(flags.only ?? defaultScope, site.bigips);
     const { prune = false, disableConfigsync = false, adopt = null } = flags;
     const planOptions = { ...DEFAULT_APPLY_OPTIONS, prune, disableConfigsync, adopt };
-    const qualifyAdvice = createAdviceFlagAppender(flags, { formatCommand });
 
     if (flags.tmsh || flags.fromNothing) {
       const { runTmshDiff } = await import('./tmsh.ts');
-      return runTmshDiff(flags, loaded, only, planOptions, qualifyAdvice, runtime);
+      return runTmshDiff(flags, loaded, only, planOptions, runtime);
     }
 
     requireConnectableTarget(site, only);
@@ -98,8 +96,6 @@ export const diffCommand = defineCommand({
     return diffSite(request, requireSupportedCluster(access, site.cni), {
       runtime,
       options: flags,
-      formatCommand,
-      qualifyAdvice,
     });
   },
 });

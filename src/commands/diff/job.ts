@@ -23,7 +23,7 @@ interface DiffRequest {
 export function diffSite(
   { site, only, planOptions, flags }: DiffRequest,
   access: ProviderAccess,
-  { runtime, options, formatCommand, qualifyAdvice }: Omit<JobContext, 'formatRollback'>,
+  { runtime, options }: Omit<JobContext, 'formatRollback'>,
 ): Promise<ExitCode> {
   const { save } = flags;
   const job = {
@@ -32,7 +32,7 @@ export function diffSite(
     coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),
     plan(observed) {
       const plan = warnOfReplacedConfig(planApply(site, observed, only, planOptions));
-      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+      return discountNodesWithoutReturnPath(plan, site, observed);
     },
   } as const satisfies Job;
 
@@ -45,7 +45,7 @@ export function diffSite(
       await savePlan(plan, { site, observed, flags: savedFlags }, save, runtime);
     }
     if (shouldShowNextStep(runtime, options.output)) {
-      printApplySuggestion(plan, flags, formatCommand, runtime);
+      printApplySuggestion(plan, flags, runtime);
     }
     return code;
   });

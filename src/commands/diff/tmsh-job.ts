@@ -1,4 +1,5 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { renderAdviceIn } from '../../core/model/advice.ts';
 import type { DeviceState } from '../../core/model/bigip/device-state.ts';
 import { filterDeviceChanges, isInSync, type Plan } from '../../core/model/change.ts';
 import { type CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
@@ -49,7 +50,6 @@ interface TmshDiffRequest {
   /** Selects the BIG-IPs to compare. */
   readonly only: ProviderFilter;
   readonly planOptions: ApplyOptions;
-  readonly qualifyAdvice: (plan: Plan) => Plan;
   readonly output: 'table' | 'json' | 'yaml';
   readonly fromNothing: boolean;
 }
@@ -94,7 +94,7 @@ export async function parseBigipsFromTmshOutput(
 /** Plans the changes to BIG-IPs, and prints them as tmsh commands or as a report. */
 export async function showTmshDiff(
   { site, offlineBigips, devices, listing, listCommand }: ListedBigips,
-  { only, planOptions, qualifyAdvice, output, fromNothing }: TmshDiffRequest,
+  { only, planOptions, output, fromNothing }: TmshDiffRequest,
   providers: ProviderSet,
   runtime: Runtime,
 ): Promise<ExitCode> {
@@ -145,12 +145,7 @@ export async function showTmshDiff(
 
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
-  const exitCode = writeTmshScript(
-    observed,
-    qualifyAdvice({ ...plan, findings: tmshFindings }),
-    notes,
-    runtime,
-  );
+  const exitCode = writeTmshScript(observed, { ...plan, findings: tmshFindings }, notes, runtime);
   return fromNothing ? EXIT.done : exitCode;
 }
 
@@ -198,12 +193,12 @@ async function writePlanReport(
   observed: ObservedState,
   plan: Plan,
   access: ProviderAccess,
-  { stdout }: Runtime,
+  { stdout, formatAdvice }: Runtime,
 ): Promise<ExitCode> {
   const readError = findLeaseReadError(observed) ?? summarizeReadFailures(observed, access);
   const outcome = chooseDiffOutcome(plan, readError);
   const report = { outcome, site: name, observed, plan, written: [], backups: [] } as const;
-  await writeDocument(stdout, format, runReportToJson(report));
+  await writeDocument(stdout, format, renderAdviceIn(runReportToJson(report), formatAdvice));
   if (readError !== null) throw readError;
   return isInSync(plan) ? EXIT.done : EXIT.found;
 }

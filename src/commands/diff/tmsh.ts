@@ -1,4 +1,3 @@
-import type { Plan } from '../../core/model/change.ts';
 import { type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { type ConnectionFlags, openSiteProviders } from '../../engine/connect/providers.ts';
@@ -25,7 +24,6 @@ export async function runTmshDiff(
   loaded: LoadedSite,
   only: ProviderFilter,
   planOptions: ApplyOptions,
-  qualifyAdvice: (plan: Plan) => Plan,
   runtime: Runtime,
 ): Promise<ExitCode> {
   const bigips = loaded.site.bigips;
@@ -52,7 +50,6 @@ export async function runTmshDiff(
   const request = {
     only: isSelectedBigip,
     planOptions,
-    qualifyAdvice,
     output: flags.output,
     fromNothing,
   };

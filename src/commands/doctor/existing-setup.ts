@@ -191,7 +191,9 @@ function describeHowSiteWasDerived(
   return {
     bigipFlags,
     initFlags,
-    ...(unroutable && { unroutable: { message: unroutable.message, fix: unroutable.fix } }),
+    ...(unroutable && {
+      unroutable: { message: unroutable.message, fix: unroutable.fix?.toString() },
+    }),
   };
 }
 

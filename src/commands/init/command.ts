@@ -20,7 +20,6 @@ export const initCommand = defineCommand({
   run: (flags, context) =>
     runWizard(flags, {
       runtime: context.runtime,
-      formatCommand: context.formatCommand,
       runApply: (overrides) => context.runCommand('apply', overrides),
       optionNames: Object.keys(INIT_OPTIONS),
       providers: WIZARD_PROVIDERS,

@@ -57,7 +57,7 @@ export const listLeasesCommand = defineCommand({
       'List the leases in etcd without a site file',
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     if (flags.watch && (flags.ttl || !['table', 'json'].includes(flags.output))) {
       throw usageError(
         '--watch cannot be used with --ttl, and supports only -o table and -o json.',
@@ -104,7 +104,7 @@ export const listLeasesCommand = defineCommand({
           readNodes,
         );
       }
-      const view = { output, withTtls: readOptions.readTtls, formatCommand };
+      const view = { output, withTtls: readOptions.readTtls };
       return showLeases(leaseProvider, loaded, view, providers, readNodes);
     });
   },

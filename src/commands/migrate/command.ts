@@ -80,7 +80,12 @@ export const migrateCommand = defineCommand({
       return retireEtcdStore(flags.retire, siteName, access, flags, runtime);
     }
     if (flags.cutover) return showCutover(direction, access, flags.output, context);
-    return copyKeysBetweenStores(direction, siteName, access, createJobContext(flags, context));
+    return copyKeysBetweenStores(
+      direction,
+      siteName,
+      access,
+      createJobContext(flags, context.runtime),
+    );
   },
 });
 

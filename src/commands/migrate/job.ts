@@ -19,7 +19,7 @@ import { executeJob, type RunOptions } from '../../engine/run.ts';
 import { withEtcd } from '../../engine/with-etcd.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
 import { type Runtime, writeLine } from '../../io/output/runtime.ts';
-import { detectStyle } from '../../io/output/terminal/style.ts';
+import { detectAdviceStyle } from '../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../io/output/terminal/write-wrapped.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
 import { MigrationRecord } from './files/migration-record.ts';
@@ -40,7 +40,7 @@ export async function copyKeysBetweenStores(
   direction: MigrationDirection,
   siteName: string | null,
   access: EtcdProviderOptions,
-  { options, runtime, qualifyAdvice }: JobContext,
+  { options, runtime }: JobContext,
 ): Promise<ExitCode> {
   const { to } = direction;
   let record: MigrationRecord | undefined;
@@ -60,7 +60,7 @@ export async function copyKeysBetweenStores(
         targetTtls: ttls,
         written: record.read(),
       });
-      return qualifyAdvice(latestPlan);
+      return latestPlan;
     },
     onChangeWritten({ change, revision = '' }) {
       record?.add(getNameInMigrationRecord(change as EtcdChange), revision);
@@ -129,7 +129,7 @@ export async function showCutover(
   direction: MigrationDirection,
   access: EtcdProviderOptions,
   format: 'table' | 'json',
-  { runtime, formatCommand }: Pick<JobContext, 'runtime' | 'formatCommand'>,
+  { runtime }: Pick<JobContext, 'runtime'>,
 ): Promise<ExitCode> {
   const etcd = await withEtcd({ ...access, api: direction.to }, runtime, async (providers) =>
     unwrapReadResult((await providers.read()).etcd),
@@ -143,10 +143,7 @@ export async function showCutover(
   if (format === 'json') {
     await writeDocument(runtime.stdout, 'json', cutoverToJson(cutover));
   } else {
-    writeLine(
-      runtime.stdout,
-      formatCutover(cutover, formatCommand, detectStyle(runtime.stdout, runtime.env)),
-    );
+    writeLine(runtime.stdout, formatCutover(cutover, detectAdviceStyle(runtime.stdout, runtime)));
   }
   return EXIT.done;
 }

@@ -73,7 +73,7 @@ export const removeCommand = defineCommand({
       "Remove flannel's annotations from all Nodes when CIS no longer needs them",
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     const { what: targets } = flags;
     const loaded = await loadOptionalSite(flags, runtime);
 
@@ -117,7 +117,7 @@ export const removeCommand = defineCommand({
     const { force = false, ignoreNotFound = false } = flags;
     const siteFile = loaded?.file ?? null;
     const request = { targets, namedBigips, site, siteFile, only, force, ignoreNotFound };
-    const context = createJobContext(flags, { runtime, formatCommand });
+    const context = createJobContext(flags, runtime);
     return removeBigipsAndLeases(request, access, context);
   },
 });

@@ -1,4 +1,5 @@
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
+import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import type { Change } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -35,7 +36,7 @@ interface RemoveRequest {
 export async function removeBigipsAndLeases(
   { targets, namedBigips, site, siteFile, only, force, ignoreNotFound }: RemoveRequest,
   access: ProviderAccess,
-  { runtime, options, formatRollback, qualifyAdvice }: JobContext,
+  { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   let allowsMissingTargets = ignoreNotFound;
   const removals: Change[] = [];
@@ -56,7 +57,7 @@ export async function removeBigipsAndLeases(
       // The job plans again after the removal, when the targets are expected to be missing.
       allowsMissingTargets = true;
       const plan = planRemoval(targets, observed, site, only, force);
-      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+      return discountNodesWithoutReturnPath(plan, site, observed);
     },
     async finish() {
       if (!options.dryRun && options.output === 'table') {
@@ -77,8 +78,8 @@ function listRemovalProviders(bigips: readonly BigIp[], site: Site | null): stri
 }
 
 /** Explains how to delete the objects of a BIG-IP that is no longer in the site file. */
-export function suggestRedeclaringBigip(address = 'https://BIGIP-ADDRESS'): string {
-  return `To remove the BIG-IP's remaining objects, add it back to the site file with \`flannel-bigip init --bigip ${address}\`, then run this command again.`;
+export function suggestRedeclaringBigip(address = 'https://BIGIP-ADDRESS'): Advice {
+  return advise`To remove the BIG-IP's remaining objects, add it back to the site file with ${citeCommand('init', '--bigip', address)}, then run this command again.`;
 }
 
 /** Returns the management address in the newest backup of the first BIG-IP in `names` that has a backup, or undefined. */
@@ -109,6 +110,6 @@ function rejectMissingTargets(
     // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
     fix: address
       ? `The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
-      : `Run \`flannel-bigip list\` to see all leases. To remove a BIG-IP by name, the name must be in the site file.${nodeNote}`,
+      : advise`Run ${citeCommand('list')} to see all leases. To remove a BIG-IP by name, the name must be in the site file.${nodeNote}`,
   });
 }

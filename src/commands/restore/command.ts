@@ -67,9 +67,9 @@ export const restoreCommand = defineCommand({
     ],
     ['flannel-bigip restore before-upgrade.json --dry-run', 'Preview the changes'],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     const names = [flags.backup, ...(flags.more ?? [])];
-    const context = createJobContext(flags, { runtime, formatCommand });
+    const context = createJobContext(flags, runtime);
     const backups = await readBackupsToRestore(names, flags.backupDir, context);
     const { includeNodes = false, otherCluster = false, save = false } = flags;
     const request = { ...backups, includeNodes, otherCluster, save };

@@ -20,7 +20,7 @@ export function restoreBackups(
   request: RestoreRequest & Pick<SaveOptions, 'save'>,
   site: Site | null,
   access: ProviderAccess,
-  { runtime, options, formatRollback, qualifyAdvice }: JobContext,
+  { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
   const job: Job = {
@@ -36,7 +36,7 @@ export function restoreBackups(
         : null,
     plan(observed) {
       const plan = planRestore({ ...request, trackedBigips }, site, observed);
-      return qualifyAdvice(discountNodesWithoutReturnPath(plan, site, observed));
+      return discountNodesWithoutReturnPath(plan, site, observed);
     },
   };
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { RestoreRequest } from '../../core/plan/restore.ts';
@@ -64,7 +65,7 @@ function locateBackupFile(file: string, folder: string | undefined, { cwd, env }
 function readBackupsOfRuns(
   runIds: readonly string[],
   backupDir: string | undefined,
-  { runtime, formatCommand }: JobContext,
+  { runtime }: JobContext,
 ): Backup[] {
   const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
   const getRunId = ({ backup }: StoredBackup) => backup?.origin?.run ?? '';
@@ -74,7 +75,7 @@ function readBackupsOfRuns(
   if (unknownId !== undefined) {
     throw new CliError(`${unknownId} is neither a file nor a run with a backup in ${folder}.`, {
       exit: EXIT.invalid,
-      fix: 'Run `flannel-bigip backup list` to see all runs. If the run used --backup-dir, pass the same folder.',
+      fix: advise`Run ${citeCommand('backup list')} to see all runs. If the run used --backup-dir, pass the same folder.`,
     });
   }
 
@@ -92,6 +93,6 @@ function readBackupsOfRuns(
       : 'is from an earlier release, which did not record all of its changes';
   throw new CliError(`Run ${getRunId(unrecorded)} ${cause}. Nothing was changed.`, {
     exit: EXIT.invalid,
-    fix: `Restore its files instead. That deletes no lease, and a backup of etcd also undoes later changes to its keys:\n  ${formatCommand(`restore ${files.join(' ')}`)}`,
+    fix: advise`Restore its files instead. That deletes no lease, and a backup of etcd also undoes later changes to its keys:${onOwnLine(citeCommand('restore', ...files))}`,
   });
 }

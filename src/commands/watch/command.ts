@@ -18,7 +18,7 @@ import {
 import { canPrompt } from '../../io/output/runtime.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { createCredentialChangeCheck, createSiteFileCheck } from './file-changes.ts';
-import { createWarningStream, withConnectionFlagsInCommands } from './status/service-log.ts';
+import { createWarningStream } from './status/service-log.ts';
 
 const DEFAULT_INTERVAL = '1m';
 const MIN_INTERVAL_MS = 5_000;
@@ -85,7 +85,7 @@ export const watchCommand = defineCommand({
       'Reconcile only the Node annotations (a read-only etcd user is sufficient)',
     ],
   ],
-  async run(flags, { runtime, formatCommand }) {
+  async run(flags, { runtime }) {
     if (flags.file === '-') {
       throw usageError(
         '`watch` cannot read the site file from standard input.',
@@ -105,10 +105,7 @@ export const watchCommand = defineCommand({
       ]);
 
     const logFormat = flags.logFormat === 'json' ? 'json' : 'text';
-    const log = withConnectionFlagsInCommands(
-      createWatchLogger(runtime.stderr, logFormat, runtime.clock),
-      formatCommand,
-    );
+    const log = createWatchLogger(runtime.stderr, logFormat, runtime.clock, runtime.formatAdvice);
     const { stderr, forgetWarnings } = createWarningStream(log);
     const serviceRuntime = { ...runtime, stderr };
 

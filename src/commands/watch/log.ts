@@ -1,5 +1,5 @@
 import type { Writable } from 'node:stream';
-import type { Advice } from '../../core/model/advice.ts';
+import { type Advice, type AdviceFormatter, renderAdviceIn } from '../../core/model/advice.ts';
 import type { SkippedTarget } from '../../core/model/coverage.ts';
 import type { ActiveCondition } from '../../core/model/watch-status.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -16,8 +16,11 @@ export function createWatchLogger(
   stream: Writable,
   format: 'json' | 'text',
   clock: Clock,
+  formatAdvice: AdviceFormatter,
 ): WatchLogger {
-  return (level, message, fields = {}) => {
+  return (level, advice, adviceFields = {}) => {
+    const message = formatAdvice(advice);
+    const fields = renderAdviceIn(adviceFields, formatAdvice) as Fields;
     const time = clock.now().toISOString();
     const line =
       format === 'json'
@@ -58,15 +61,13 @@ export interface Condition extends Pick<ActiveCondition, 'about' | 'isHarmless' 
 }
 
 /** Joins the parts of a condition into sentences for the status page and `/readyz`. */
-function renderCondition({
-  message,
-  reason,
-  fix,
-  ...rest
-}: Condition): Omit<ActiveCondition, 'since'> {
-  const brief = reason === undefined ? `${message}.` : `${message}. ${reason}`;
-  const fullMessage = fix === undefined ? brief : `${brief} ${fix}`;
-  return { ...rest, message: fullMessage, brief, fix: fix?.toString() };
+function renderCondition(
+  { message, reason, fix, ...rest }: Condition,
+  formatAdvice: AdviceFormatter,
+): Omit<ActiveCondition, 'since'> {
+  const brief = reason === undefined ? `${message}.` : `${message}. ${formatAdvice(reason)}`;
+  const fullMessage = fix === undefined ? brief : `${brief} ${formatAdvice(fix)}`;
+  return { ...rest, message: fullMessage, brief, fix: fix && formatAdvice(fix) };
 }
 
 /** The source of a set of conditions (ongoing problems): a reconciler, or a name such as `site file`. */
@@ -86,6 +87,7 @@ export class ConditionTracker {
   constructor(
     readonly write: WatchLogger,
     readonly clock: Clock,
+    private readonly formatAdvice: AdviceFormatter,
   ) {}
 
   /** Logs a problem or a change. Afterwards, "In sync" is logged again as soon as it is true. */
@@ -118,7 +120,7 @@ export class ConditionTracker {
   update(reporter: Reporter, conditions: readonly Condition[]): void {
     const previous = this.#byReporter.get(reporter) ?? [];
     const current = conditions.map(({ level = 'error', logFields, ...condition }) => {
-      const rendered = renderCondition(condition);
+      const rendered = renderCondition(condition, this.formatAdvice);
       const unchanged = previous.find(
         ({ about, message }) => about === rendered.about && message === rendered.message,
       );

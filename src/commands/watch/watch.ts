@@ -62,7 +62,7 @@ export async function watchSite(
   signal: AbortSignal,
 ): Promise<void> {
   const { listen, page, pause, diagnoser: _, ...settings } = options;
-  const conditions = new ConditionTracker(log, runtime.clock);
+  const conditions = new ConditionTracker(log, runtime.clock, runtime.formatAdvice);
   const service: WatchService = {
     ...settings,
     runtime,

@@ -2,6 +2,7 @@
  * Decides between an error and a warning for a cluster that seems unsupported. Conclusive evidence is an error. Weaker evidence is
  * a warning, because a working cluster can still have the annotations or resources of a former CNI plugin.
  */
+
 import { advise } from '../model/advice.ts';
 import { CliError, UnsupportedClusterError } from '../model/errors.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
@@ -59,6 +60,6 @@ function adviseHowToGetPodIps({ isNodeList, pods }: CniEvidence): string {
 /** Appends the warning "This cluster may use ..." and its fix to an error, because an unsupported CNI plugin may be the cause. */
 export function addClusterWarning(error: CliError, warning: Finding): CliError {
   const warningFix = warning.fix ?? '';
-  const fix = error.advice === undefined ? warningFix : advise`${error.advice}\n${warningFix}`;
+  const fix = error.fix === undefined ? warningFix : advise`${error.fix}\n${warningFix}`;
   return new CliError(`${error.message} ${warning.message}`, { exit: error.exit, fix });
 }

@@ -8,6 +8,7 @@
 import { pluralize } from '../../util/wording.ts';
 import { CNI_DRIVERS, CNI_NAMES, FALLBACK_CNI } from '../cni/registry.ts';
 import { detectAnnotationWriter } from '../flannel/annotations.ts';
+import { type Advice, joinDistinctAdvice } from '../model/advice.ts';
 import { CliError } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
 import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
@@ -191,16 +192,13 @@ export function explainUnidentifiedCni(evidence: CniEvidence, location: string):
 function createUnidentifiedCniError(
   nodes: readonly KubeNode[],
   message: string,
-  fixes: readonly string[],
+  fixes: readonly Advice[],
 ): CliError {
   const hint = describePlatformDefaultCni(nodes);
-  if (hint === null) return new CliError(message, { fix: joinFixes(fixes) });
-  return new CliError(`${message} ${hint.message}`, { fix: joinFixes([hint.fix, ...fixes]) });
-}
-
-/** Joins fixes with spaces, or with line breaks if one of them has commands on their own lines. */
-function joinFixes(fixes: readonly string[]): string {
-  return fixes.join(fixes.some((fix) => fix.includes('\n')) ? '\n' : ' ');
+  if (hint === null) return new CliError(message, { fix: joinDistinctAdvice(fixes) });
+  return new CliError(`${message} ${hint.message}`, {
+    fix: joinDistinctAdvice([hint.fix, ...fixes]),
+  });
 }
 
 type PodIpVerdict =

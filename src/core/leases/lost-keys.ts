@@ -5,7 +5,7 @@ import { type Advice, advise, citeCommand } from '../model/advice.ts';
 const RESTORE_COMMAND = citeCommand('restore', 'BACKUP', '--include-nodes', '--other-cluster');
 
 /** The fix for an etcd that no longer has flannel's network config. A flanneld that is restarted before that waits for the config. */
-export const RESTORE_LOST_KEYS = advise`If etcd has lost its keys, as the v2 store does when a snapshot is restored, run ${RESTORE_COMMAND} before you restart any flanneld. \`flannel-bigip backup list\` shows the backups.`;
+export const RESTORE_LOST_KEYS = advise`If etcd has lost its keys, as the v2 store does when a snapshot is restored, run ${RESTORE_COMMAND} before you restart any flanneld. ${citeCommand('backup list')} shows the backups.`;
 
 /** The last line of the advice for an etcd without any flannel keys. It is short, because such an etcd is usually new. */
 export const RESTORE_EMPTY_ETCD = advise`If etcd has lost its keys, run ${RESTORE_COMMAND} before you restart any flanneld.`;

@@ -32,6 +32,8 @@ export interface AdvisedCommand {
 
 export type Advice = string | StructuredAdvice;
 
+export type AdviceFormatter = (advice: Advice) => string;
+
 /** Marks advice that asks for an edit of the site file. It prints nothing. */
 const SITE_EDIT = Symbol('site edit');
 
@@ -69,9 +71,21 @@ export function joinAdvice(items: readonly (Advice | AdvicePart)[], separator = 
   return isPlainText ? parts.join('') : new StructuredAdvice(parts);
 }
 
+/** Joins the distinct pieces of advice. If a piece has several lines, each piece starts on a new line. */
+export function joinDistinctAdvice(pieces: readonly Advice[]): Advice {
+  const piecesByText = new Map(pieces.map((piece) => [renderAdvice(piece), piece]));
+  const hasSeveralLines = [...piecesByText.keys()].some((text) => text.includes('\n'));
+  return joinAdvice([...piecesByText.values()], hasSeveralLines ? '\n' : ' ');
+}
+
 /** Creates a flannel-bigip command to recommend in advice. It is printed in backticks, as `flannel-bigip NAME ARGS`. */
 export function citeCommand(name: CommandName, ...args: string[]): AdvisedCommand {
   return { name, args };
+}
+
+/** Returns the name of a command in backticks, for text that mentions the command without asking the user to run it. */
+export function nameCommand(name: CommandName): string {
+  return `\`${PROGRAM} ${name}\``;
 }
 
 /** Returns advice that consists of the command without backticks, for a list of commands or a field. */
@@ -124,17 +138,17 @@ export function renderAdvice(
   return typeof advice === 'string' ? advice : advice.parts.map(renderPart).join('');
 }
 
+/** Returns a copy of a JSON document in which all advice is rendered as text. */
+export function renderAdviceIn(document: unknown, formatAdvice: AdviceFormatter): unknown {
+  // `JSON.stringify` passes the result of `toJSON` as the value, so the advice is taken from the parent.
+  function renderProperty(this: Record<string, unknown>, key: string, value: unknown): unknown {
+    const original = this[key];
+    return original instanceof StructuredAdvice ? formatAdvice(original) : value;
+  }
+  return JSON.parse(JSON.stringify(document, renderProperty));
+}
+
 /** Returns whether a line of rendered advice is a command or manifest line. Those are indented, and must never be wrapped. */
 export function isVerbatimLine(line: string): boolean {
   return line.startsWith('  ');
-}
-
-/** Turns a command name such as `apply` into a full command line, with the user's flags such as `--file`. */
-export type CommandQualifier = (name: string) => string;
-
-/** Renders advice with a `formatCommand` function. */
-export function renderQualifiedAdvice(advice: Advice, qualify: CommandQualifier): string {
-  return renderAdvice(
-    mapCommands(advice, ({ name, args }) => `\`${[qualify(name), ...args].join(' ')}\``),
-  );
 }

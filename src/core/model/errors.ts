@@ -1,5 +1,5 @@
 import { withFullStop } from '../../util/wording.ts';
-import type { Advice } from './advice.ts';
+import { type Advice, advise } from './advice.ts';
 
 /** The exit codes of flannel-bigip. docs/reference.md documents them. */
 export const EXIT = {
@@ -24,18 +24,13 @@ export interface CliErrorOptions {
 /** An expected failure, which is shown to the user without a stack trace. Any other thrown error is a bug. */
 export class CliError extends Error {
   readonly exit: ExitCode;
-  readonly advice: Advice | undefined;
+  readonly fix: Advice | undefined;
 
   constructor(message: string, { exit = EXIT.failed, fix, cause }: CliErrorOptions = {}) {
     super(message, { cause });
     this.name = new.target.name;
     this.exit = exit;
-    this.advice = fix;
-  }
-
-  /** The advice, rendered as plain text. */
-  get fix(): string | undefined {
-    return this.advice?.toString();
+    this.fix = fix;
   }
 }
 
@@ -43,9 +38,9 @@ export class CliError extends Error {
 export class UnsupportedClusterError extends CliError {}
 
 /** Joins an error's message and its fix. The result has several lines if the fix has commands on lines of their own. */
-export function formatErrorWithFix({ message, fix }: Pick<CliError, 'message' | 'fix'>): string {
+export function formatErrorWithFix({ message, fix }: Pick<CliError, 'message' | 'fix'>): Advice {
   if (fix === undefined) return message;
-  return `${withFullStop(message)} ${fix}`;
+  return advise`${withFullStop(message)} ${fix}`;
 }
 
 /** Node.js has no name for EDQUOT, and reports its number on Linux instead. */
@@ -57,7 +52,7 @@ const FULL_DISK_CODES: readonly unknown[] = ['ENOSPC', 'EDQUOT', 'Unknown system
  *
  * @param fix the advice for any cause other than a full disk
  */
-export function fileAccessError(message: string, cause: unknown, fix?: string): CliError {
+export function fileAccessError(message: string, cause: unknown, fix?: Advice): CliError {
   const origin = cause instanceof CliError ? (cause.cause ?? cause) : cause;
   const { code, message: reason } = origin as NodeJS.ErrnoException;
   if (FULL_DISK_CODES.includes(code)) {
@@ -68,6 +63,6 @@ export function fileAccessError(message: string, cause: unknown, fix?: string): 
 }
 
 /** Creates the error for an invalid command line, which exits with status 64. */
-export function usageError(message: string, fix?: string): CliError {
+export function usageError(message: string, fix?: Advice): CliError {
   return new CliError(message, { exit: EXIT.usage, fix });
 }

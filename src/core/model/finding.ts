@@ -5,7 +5,7 @@
 
 import type { Span } from '../../util/syntax/ast.ts';
 import type { FlanneldRestartScope } from '../flannel/unreadable-entry.ts';
-import { type Advice, type CommandQualifier, renderQualifiedAdvice } from './advice.ts';
+import { type Advice, renderAdvice } from './advice.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
 import { getRuleTraits, type RuleId } from './rule-traits.ts';
@@ -69,31 +69,17 @@ export function liveWarning(...args: Parameters<typeof liveError>): Finding {
   return { ...liveError(...args), severity: 'warning' };
 }
 
-/** Renders the fix of each finding in a plan as text. `qualify` adds the user's flags, such as `--file`, to each flannel-bigip command. */
-export function renderPlanAdvice<P extends { readonly findings: readonly Finding[] }>(
-  plan: P,
-  qualify: CommandQualifier,
-): P {
-  const findings = plan.findings.map((finding) =>
-    finding.fix === undefined
-      ? finding
-      : { ...finding, fix: renderQualifiedAdvice(finding.fix, qualify) },
-  );
-  return { ...plan, findings };
-}
-
 /** Returns the finding with its fix as a string. Commands in the fix do not get this run's connection flags, such as --file. */
 export function renderFindingFix(
   finding: Finding,
 ): Omit<Finding, 'fix'> & { readonly fix?: string } {
   const { fix, ...rest } = finding;
   // Spreading `finding` keeps the position of `fix` among the keys.
-  return fix === undefined ? rest : { ...finding, fix: fix.toString() };
+  return fix === undefined ? rest : { ...finding, fix: renderAdvice(fix) };
 }
 
 /** A finding about a value in a site file or network config file. */
 export interface FileFinding extends Finding {
-  readonly fix?: string;
   /** The JSON pointer (RFC 6901) to the value. An empty string refers to the whole document. */
   readonly path: string;
   /** The value's position in the source text. */
@@ -116,7 +102,7 @@ export interface FileFinding extends Finding {
  *
  * @param path the JSON pointer to the value
  */
-export function fileError(rule: RuleId, path: string, message: string, fix?: string): FileFinding {
+export function fileError(rule: RuleId, path: string, message: string, fix?: Advice): FileFinding {
   return { rule, severity: 'error', path, message, ...(fix ? { fix } : {}) };
 }
 

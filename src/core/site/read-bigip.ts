@@ -12,6 +12,7 @@ import { parseMac } from '../../util/net/mac.ts';
 import { formatPointerSegment, type SourceNode, toPlainValue } from '../../util/syntax/ast.ts';
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
+import { advise, citeCommand } from '../model/advice.ts';
 import { type FileFinding, fileError, fileWarning } from '../model/finding.ts';
 import { defaultTunnelSelfIP, UNALLOCATED_SUBNET } from './allocated-subnet.ts';
 import { readManagementSection } from './read-management.ts';
@@ -121,7 +122,7 @@ export class BigipEntryReader {
     for (const key of VXLAN_ONLY_KEYS) {
       if (entry[key] === undefined) continue;
       const message = `${key} applies only to mode vxlan, but ${name} uses mode static-routes.`;
-      const fix = `Remove ${key}. To delete the old tunnel from the BIG-IP, run \`flannel-bigip apply --prune\`.`;
+      const fix = advise`Remove ${key}. To delete the old tunnel from the BIG-IP, run ${citeCommand('apply', '--prune')}.`;
       this.findings.push(fileError('key-of-other-mode', `${path}/${key}`, message, fix));
     }
 

@@ -1,4 +1,5 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import { resolveDeviceNames } from '../../core/site/route-domain.ts';
@@ -20,7 +21,6 @@ import { escapeUnprintable } from '../../io/output/terminal/style.ts';
 import type { DeviceAccess } from '../../providers/bigip/connection.ts';
 import { type BigipAccess, BigipProvider } from '../../providers/bigip/provider.ts';
 import { didYouMean } from '../../util/suggest.ts';
-import { withFullStop } from '../../util/wording.ts';
 import { EXCLUDED_PROVIDER, openForWriting, type ProviderSlot } from '../providers.ts';
 import { SharedCredentials } from './shared-credentials.ts';
 import type { LoadedSite } from './site-file.ts';
@@ -211,7 +211,10 @@ export function requireBigipCredentials(flags: BigipFlags, runtime: Runtime): vo
 export function requireValidBigipNames(
   requestedNames: readonly string[],
   validNames: readonly string[],
-  { kind = '', otherwise = formatBigipNamesHint(validNames) } = {},
+  {
+    kind = '',
+    otherwise = formatBigipNamesHint(validNames),
+  }: { readonly kind?: string; readonly otherwise?: Advice } = {},
 ): void {
   const unknownName = requestedNames.find((word) => !validNames.includes(word));
   if (unknownName === undefined) return;
@@ -228,8 +231,7 @@ function formatBigipNamesHint(names: readonly string[]): string {
 }
 
 /** Completes the sentence "Alternatively, ..." in the error for a BIG-IP that has no management URL. */
-export const USE_TMSH_DIFF =
-  'run `flannel-bigip diff --tmsh`, which does not connect to the BIG-IP.';
+export const USE_TMSH_DIFF = advise`run ${citeCommand('diff', '--tmsh')}, which does not connect to the BIG-IP.`;
 
 /**
  * Throws if `--only` names only BIG-IPs in VXLAN mode that have no management URL, because the command would then have
@@ -252,12 +254,10 @@ export function requireConnectableTarget({ bigips }: Site, only: ProviderFilter)
  *
  * @param alternative what the user can do instead; it completes the sentence "Alternatively, ..."
  */
-export function createNoManagementUrlError(name: string, alternative: string): CliError {
-  // A multi-line `alternative` ends with a command to paste, so it gets no full stop.
-  const ending = alternative.includes('\n') ? alternative : withFullStop(alternative);
+export function createNoManagementUrlError(name: string, alternative: Advice): CliError {
   return new CliError(`The site file has no management URL for ${name}.`, {
     exit: EXIT.invalid,
-    fix: `Set management.url for ${name}. Alternatively, ${ending}`,
+    fix: advise`Set management.url for ${name}. Alternatively, ${alternative}`,
   });
 }
 

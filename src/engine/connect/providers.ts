@@ -1,5 +1,6 @@
 import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import { type CliError, formatErrorWithFix, usageError } from '../../core/model/errors.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import {
@@ -165,11 +166,14 @@ export async function openSiteProviders(
   return { etcd, nodes, host, bigips, getLeaseSource };
 }
 
-function warnAboutUnusableKubeconfig(nodes: ProviderAccess['nodes'], { stderr }: Runtime): void {
+function warnAboutUnusableKubeconfig(
+  nodes: ProviderAccess['nodes'],
+  { stderr, formatAdvice }: Runtime,
+): void {
   const error = getUnusableKubeconfig({ nodes })?.error;
   if (error === undefined) return;
-  const warning = `warning: Skipping the Node annotations. ${formatErrorWithFix(error)}`;
-  writeLine(stderr, escapeUnprintableLines(warning));
+  const warning = advise`warning: Skipping the Node annotations. ${formatErrorWithFix(error)}`;
+  writeLine(stderr, escapeUnprintableLines(formatAdvice(warning)));
 }
 
 /**
@@ -246,7 +250,7 @@ function createUnknownOnlyValueError(word: string, knownNames: readonly string[]
   if (word === 'host') {
     return usageError(
       '--only host is not supported, because this command does not change the local host.',
-      'Run `flannel-bigip node repair` on the node.',
+      advise`Run ${citeCommand('node repair')} on the node.`,
     );
   }
 

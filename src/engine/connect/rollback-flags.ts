@@ -4,8 +4,8 @@
 import { statSync } from 'node:fs';
 import path from 'node:path';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
+import { advise, citeCommand, type FlagOverrides, onOwnLine } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
-import type { CommandContext } from '../../io/command-line/define-command.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
@@ -14,9 +14,6 @@ import { getKubernetesProvider, type ProviderAccess } from '../providers.ts';
 import { resolveEtcdConnection } from './etcd-connection.ts';
 import { type KubernetesFlags, openNodesForAnnotations } from './nodes.ts';
 import { type LoadedSite, loadOptionalSiteDraft, type SiteFlags } from './site-file.ts';
-
-/** Values that replace those of the current run, keyed in camelCase. Undefined omits a flag. */
-type FlagOverrides = Record<string, string | undefined>;
 
 export type RollbackFlags = SiteFlags &
   KubernetesFlags & { readonly backupDir?: string | undefined };
@@ -41,14 +38,15 @@ const DECLARABLE_FLAGS = [
 export async function formatRollbackWithFlags(
   rollback: Rollback,
   flags: RollbackFlags,
-  { runtime, formatCommand }: CommandContext,
+  runtime: Runtime,
 ): Promise<string> {
-  const words = ['restore', ...rollback.runIds];
+  const args = [...rollback.runIds];
   if (flags.backupDir !== undefined)
-    words.push(formatShellOption('backup-dir', path.resolve(runtime.cwd, flags.backupDir)));
+    args.push(formatShellOption('backup-dir', path.resolve(runtime.cwd, flags.backupDir)));
   const overrides = await chooseRepeatedFlags(rollback, flags, runtime);
 
-  const instruction = `To roll back, run:\n  ${formatCommand(words.join(' '), overrides)}`;
+  const command = { ...citeCommand('restore', ...args), overrides };
+  const instruction = runtime.formatAdvice(advise`To roll back, run:${onOwnLine(command)}`);
   if (overrides['file'] !== SITE_FILE_PLACEHOLDER) return instruction;
   return `${instruction}\nReplace ${SITE_FILE_PLACEHOLDER} with the path of the site file, which this run read from a pipe.`;
 }
@@ -67,7 +65,7 @@ async function chooseRepeatedFlags(
 
   const isDefaultFile =
     file !== undefined && path.normalize(file) === findDefaultSiteFile(runtime.cwd);
-  const overrides: FlagOverrides = isDefaultFile ? { file: undefined } : {};
+  const overrides: Record<string, undefined> = isDefaultFile ? { file: undefined } : {};
   const passedFlags = DECLARABLE_FLAGS.filter((name) => flags[name]);
   try {
     const loaded = passedFlags.length > 0 ? await loadOptionalSiteDraft(flags, runtime) : null;

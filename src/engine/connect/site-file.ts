@@ -1,5 +1,12 @@
 import path from 'node:path';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  joinAdvice,
+  nameCommand,
+} from '../../core/model/advice.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { FileFinding } from '../../core/model/finding.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -8,7 +15,7 @@ import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import { formatFileFinding } from '../../io/output/file-findings.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { detectStyle } from '../../io/output/terminal/style.ts';
+import { detectAdviceStyle } from '../../io/output/terminal/style.ts';
 import { type EtcdFlags, isEtcdSettingOverridden } from './etcd-connection.ts';
 
 /** The `--file` flag, and the flags that override settings in the site file. */
@@ -113,11 +120,12 @@ export async function loadOptionalSiteDraft(
 
 export function throwMissingSiteFile(
   { cwd }: Runtime,
-  alternatives: readonly string[] = [],
+  alternatives: readonly Advice[] = [],
 ): never {
   throw new CliError(`No site file was found in ${cwd}.`, {
     exit: EXIT.invalid,
-    fix: ['Pass --file, or run `flannel-bigip init` to create a site file.', ...alternatives].join(
+    fix: joinAdvice(
+      [advise`Pass --file, or run ${citeCommand('init')} to create a site file.`, ...alternatives],
       '\n',
     ),
   });
@@ -143,7 +151,7 @@ async function readSiteFile(flags: SiteFlags, runtime: Runtime): Promise<Checked
  * @throws CliError (exit 3) if the file is invalid or is not a site file
  */
 function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime): Site {
-  const style = detectStyle(runtime.stderr, runtime.env);
+  const style = detectAdviceStyle(runtime.stderr, runtime);
   for (const finding of checked.findings) {
     runtime.stderr.write(`${formatFileFinding(file, finding, checked.lines, style)}\n`);
   }
@@ -152,7 +160,7 @@ function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime):
     const content = checked.kind === 'manifest' ? 'a manifest' : 'a flannel network config';
     throw new CliError(`${file} is not a site file. It is ${content}.`, {
       exit: EXIT.invalid,
-      fix: 'Run `flannel-bigip init` to create a site file, which contains the network config and the BIG-IPs.',
+      fix: advise`Run ${citeCommand('init')} to create a site file, which contains the network config and the BIG-IPs.`,
     });
   }
   if (checked.site !== null) return checked.site;
@@ -223,6 +231,6 @@ export async function parseBundledSiteDraft(
   if (draft !== null) return { site: draft, findings };
   throw new CliError(`The site file in ${archive} is invalid.`, {
     exit: EXIT.invalid,
-    fix: 'Use an archive that was created by `flannel-bigip doctor bundle` in this or an earlier release.',
+    fix: `Use an archive that was created by ${nameCommand('doctor bundle')} in this or an earlier release.`,
   });
 }

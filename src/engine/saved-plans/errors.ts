@@ -1,7 +1,8 @@
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { truncatedList } from '../../util/wording.ts';
 
-const NEW_PLAN_FIX = 'Create a new plan with `flannel-bigip diff --save FILE`.';
+const NEW_PLAN_FIX = advise`Create a new plan with ${citeCommand('diff', '--save', 'FILE')}.`;
 
 /** The maximum number of values or changes that an error about a stale plan lists. */
 const MAX_LISTED_DIFFERENCES = 5;

@@ -3,6 +3,7 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { configKey, isKeyInFolder, subnetsFolder } from '../../core/flannel/snapshot.ts';
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import { validatePlan } from '../../generated/plan-validator.js';
@@ -49,7 +50,7 @@ export function parseSavedPlan(text: string, file: string): PlanDocument {
   const invalidPlanError = (reason: string) =>
     new CliError(`${file} is not a valid saved plan: ${reason}.`, {
       exit: EXIT.invalid,
-      fix: 'Create a plan with `flannel-bigip diff --save FILE`.',
+      fix: advise`Create a plan with ${citeCommand('diff', '--save', 'FILE')}.`,
     });
   const document = upgradeLegacyPlan(parseStoredJson(text, file, invalidPlanError));
   if (!validatePlan(document)) throw invalidPlanError(describeSchemaError(validatePlan.errors));

@@ -1,5 +1,6 @@
 // The format of saved plans that change BIG-IPs or Nodes, or depend on a BIG-IP.
 
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import type { Change, Plan } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { isBlocking, renderFindingFix } from '../../core/model/finding.ts';
@@ -70,7 +71,7 @@ function requireNoPendingMacOrSubnet(changes: readonly Change[]): void {
     throw new CliError(
       `Cannot save the plan because it needs the MAC address of a tunnel that does not exist yet on ${names.join(', ')}.`,
       {
-        fix: `Run \`flannel-bigip apply --only ${names.join(',')}\` first, then save the plan again.`,
+        fix: advise`Run ${citeCommand('apply', '--only', names.join(','))} first, then save the plan again.`,
       },
     );
   }
@@ -80,7 +81,7 @@ function requireNoPendingMacOrSubnet(changes: readonly Change[]): void {
     throw new CliError(
       `Cannot save the plan because it needs the podCIDR of ${awaitingSubnet.place}, which Kubernetes has not allocated yet.`,
       {
-        fix: 'Set `subnet` for the BIG-IP in the site file. Alternatively, run `flannel-bigip apply` without a saved plan, so that Kubernetes allocates the subnet.',
+        fix: advise`Set \`subnet\` for the BIG-IP in the site file. Alternatively, run ${citeCommand('apply')} without a saved plan, so that Kubernetes allocates the subnet.`,
       },
     );
   }

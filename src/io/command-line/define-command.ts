@@ -1,4 +1,5 @@
 import type { InferredOptionTypes, Options } from 'yargs';
+import type { FlagOverrides } from '../../core/model/advice.ts';
 import { type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 
@@ -14,29 +15,16 @@ export type ParsedFlags<O extends OptionTable> = {
 
 export interface CommandContext {
   readonly runtime: Runtime;
-  /**
-   * Turns words such as `apply --prune` into a full command line for the user to run.
-   * The result repeats flags of the current run, such as `--file`.
-   *
-   * @param overrides values that replace those of the current run, keyed in camelCase
-   */
-  readonly formatCommand: (
-    words: string,
-    overrides?: Readonly<Record<string, string | undefined>>,
-  ) => string;
 }
 
 /** The context that the CLI passes to the command that the user has invoked. */
 export interface InvocationContext extends CommandContext {
   /**
-   * Runs another command in this process, with the flags that `formatCommand` would repeat.
+   * Runs another command in this process, with the flags that a suggested command would repeat.
    *
    * @param overrides values that replace those of the current run, keyed in camelCase
    */
-  readonly runCommand: (
-    name: string,
-    overrides: Readonly<Record<string, string | undefined>>,
-  ) => Promise<ExitCode>;
+  readonly runCommand: (name: string, overrides: FlagOverrides) => Promise<ExitCode>;
 }
 
 /** The definition of a command, which drives parsing, `--help` and the generated documentation. */

@@ -10,6 +10,7 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import type { Backup, RecordedOrigin, RollbackRecord } from '../../core/model/backup.ts';
 import type { ResourceKind } from '../../core/model/bigip/kinds.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
@@ -148,7 +149,7 @@ interface LegacyNodeBackup {
 function invalidBackupError(file: string, reason: string): CliError {
   return new CliError(`${file} is not a valid backup: ${reason}.`, {
     exit: EXIT.invalid,
-    fix: 'Run `flannel-bigip backup list` to see all backups.',
+    fix: advise`Run ${citeCommand('backup list')} to see all backups.`,
   });
 }
 

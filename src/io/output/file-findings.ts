@@ -2,7 +2,7 @@ import { SECRET_BACKEND_KEYS } from '../../core/flannel/backends.ts';
 import { type Advice, isVerbatimLine } from '../../core/model/advice.ts';
 import type { FileFinding } from '../../core/model/finding.ts';
 import type { LineIndex } from '../../util/syntax/ast.ts';
-import { escapeUnprintable, type Style } from './terminal/style.ts';
+import { type AdviceStyle, escapeUnprintable, type Style } from './terminal/style.ts';
 import {
   chooseEllipsis,
   displayWidth,
@@ -40,7 +40,7 @@ export function formatFileFinding(
   file: string | null,
   finding: FileFinding,
   lines: LineIndex | null,
-  style: Style,
+  style: AdviceStyle,
 ): string {
   const { colour } = style;
   const { severity, message, rule, span } = finding;
@@ -62,11 +62,11 @@ export function formatFileFinding(
 export function formatFixLines(
   { fix }: { readonly fix?: Advice | undefined },
   indent: number,
-  style: Style,
+  style: AdviceStyle,
 ): string[] {
   if (fix === undefined) return [];
-  return fix
-    .toString()
+  return style
+    .formatAdvice(fix)
     .split('\n')
     .map((line) => {
       const text = ' '.repeat(indent) + escapeUnprintable(line);

@@ -1,3 +1,4 @@
+import { type AdvisedCommand, asCommandLine } from '../../core/model/advice.ts';
 import { type Runtime, writeLine } from './runtime.ts';
 import { escapeUnprintable } from './terminal/style.ts';
 
@@ -14,13 +15,12 @@ export function shouldShowNextStep({ stdout }: Runtime, outputFormat: string): b
 export function printNextStep(
   runtime: Runtime,
   outputFormat: string,
-  step: string,
+  step: string | AdvisedCommand,
   explanation = '',
 ): void {
   if (!shouldShowNextStep(runtime, outputFormat)) return;
-  // A site file that came from standard input is not available to the next command.
-  if (/ --file -( |$)/.test(step)) return;
 
+  const text = typeof step === 'string' ? step : runtime.formatAdvice(asCommandLine(step));
   const comment = explanation === '' ? '' : `   # ${explanation}`;
-  writeLine(runtime.stdout, `\n${escapeUnprintable(`Next: ${step}`)}${comment}`);
+  writeLine(runtime.stdout, `\n${escapeUnprintable(`Next: ${text}`)}${comment}`);
 }

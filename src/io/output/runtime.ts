@@ -1,5 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
-import type { Advice } from '../../core/model/advice.ts';
+import type { AdviceFormatter } from '../../core/model/advice.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import type { Clock } from '../../util/clock.ts';
 
@@ -32,7 +32,7 @@ export interface Runtime {
   onHangUp(listener: () => void): void;
   readonly clock: Clock;
   /** Renders advice for printing. Its commands repeat the flags of the current run that select the site and its connections. */
-  readonly formatAdvice: (advice: Advice) => string;
+  readonly formatAdvice: AdviceFormatter;
   /** Replaces the network connections to etcd, Kubernetes and the BIG-IPs in tests. If absent, real connections are used. */
   readonly transport?: Transport;
 }

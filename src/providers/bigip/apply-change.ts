@@ -1,3 +1,4 @@
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import {
   type Attributes,
   omitTagLikeText,
@@ -354,7 +355,7 @@ function conflictError(
     'conflict',
     `${path} on the BIG-IP at ${host} was not overwritten, because another client ${verb} it after it was read.`,
     {
-      fix: 'Run `flannel-bigip diff` to review the current state, then run the same command again.',
+      fix: advise`Run ${citeCommand('diff')} to review the current state, then run the same command again.`,
     },
   );
 }

@@ -1,3 +1,4 @@
+import { joinAdvice } from '../../core/model/advice.ts';
 import type { Clock } from '../../util/clock.ts';
 import { DeviceError } from './errors.ts';
 import type { RequestOutcome } from './reply.ts';
@@ -83,10 +84,10 @@ export class LoginHistory {
     const concurrentRejection = this.findEarlierRejection(loginKey);
     if (concurrentRejection !== null) return { kind: 'failed', error: concurrentRejection };
 
-    const { kind, message, fix } = outcome.error;
+    const { kind, message, fix = '' } = outcome.error;
     const { delayMs, notice } = this.chooseRetryPolicy(loginKey);
     const sentences = this.isService ? [fix, RELOAD_ADVICE, notice] : [fix, notice];
-    const error = new DeviceError(kind, message, { fix: sentences.join(' ') });
+    const error = new DeviceError(kind, message, { fix: joinAdvice(sentences, ' ') });
     this.#rejections.set(loginKey, { error, retryAt: this.clock.monotonicMs() + delayMs });
     return { kind: 'failed', error };
   }

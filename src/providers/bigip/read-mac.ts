@@ -59,7 +59,7 @@ export async function checkMacIsReadable(
     return {};
   } catch (error) {
     if (!isDeviceRejection(error)) throw error;
-    const { message, advice: fix = '' } = error;
+    const { message, fix = '' } = error;
     return { noMac: { message, fix } };
   }
 }

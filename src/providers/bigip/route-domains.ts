@@ -1,3 +1,4 @@
+import { advise, citeCommand } from '../../core/model/advice.ts';
 import type { Attributes } from '../../core/model/bigip/attributes.ts';
 import type { DeviceState } from '../../core/model/bigip/device-state.ts';
 import type { Named, RouteDomain } from '../../core/model/bigip/objects.ts';
@@ -75,6 +76,6 @@ async function readRouteDomain(
 function missingRouteDomainError({ host }: DeviceClient, path: string, id: number): DeviceError {
   const message = `The BIG-IP at ${host} has no route domain ${path} with the ID ${id}.`;
   return new DeviceError('refused', message, {
-    fix: 'Run `flannel-bigip diff` to review the current state, then run the same command again.',
+    fix: advise`Run ${citeCommand('diff')} to review the current state, then run the same command again.`,
   });
 }

@@ -4,6 +4,7 @@
  */
 
 import type { StoredKey } from '../../core/flannel/snapshot.ts';
+import { nameCommand } from '../../core/model/advice.ts';
 import { extractCommandOutput } from '../../util/pasted-text.ts';
 
 /** The keys parsed from an etcd dump or a backup. */
@@ -41,7 +42,7 @@ export const DUMP_WITHOUT_KEYS: DumpRejection = {
 
 export const DUMP_OF_KUBERNETES_OBJECTS: DumpRejection = {
   reason: 'contains Kubernetes objects instead of etcd keys',
-  fix: 'If flannel stores its leases in Kubernetes, pass the output of `kubectl get nodes -o json` with --node-list. To check a ConfigMap, use `flannel-bigip validate`.',
+  fix: `If flannel stores its leases in Kubernetes, pass the output of \`kubectl get nodes -o json\` with --node-list. To check a ConfigMap, use ${nameCommand('validate')}.`,
 };
 
 export const TRUNCATED_DUMP: DumpRejection = {

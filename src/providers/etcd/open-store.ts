@@ -181,7 +181,7 @@ function explainOnlyV3Responded(v2Error: StoreError, { endpoints }: EtcdConnecti
       ]
     : [
         `etcd responded to the v3 API, but its v2 store cannot be read. ${v2Error.message}`,
-        `${v2Error.fix ?? ''} ${useV3Fix}`.trim(),
+        v2Error.fix ? advise`${v2Error.fix} ${useV3Fix}` : useV3Fix,
       ];
   return new StoreError(v2Error.failure, message, { cause: v2Error, fix });
 }

@@ -49,7 +49,7 @@ export function explainDefaultKubeconfig(
   if (!isDefault || !(error instanceof CliError) || error instanceof MissingSiteContextError)
     return error;
   const message = `${error.message} The default kubeconfig is used because the site file sets kubernetes.context without kubernetes.kubeconfig.`;
-  return new CliError(message, { exit: error.exit, fix: error.advice, cause: error });
+  return new CliError(message, { exit: error.exit, fix: error.fix, cause: error });
 }
 
 function unknownContextError(context: string, names: readonly string[]): CliError {

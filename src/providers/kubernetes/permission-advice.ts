@@ -1,5 +1,7 @@
 // Says which chart or manifest grants a permission that the API server has denied. That depends on how the account was created. A permission
 // is usually missing because the image is newer than the manifests, so the accounts of earlier releases must be recognized too.
+
+import { nameCommand } from '../../core/model/advice.ts';
 import { capitalizeSentence } from '../../util/wording.ts';
 
 /** A verb and a resource as in an RBAC rule. The resource may end with its API group, as in `ciliumnodes.cilium.io`. */
@@ -65,7 +67,7 @@ export function suggestPermissionFix(permission: Permission, origin: AccountOrig
   const fix = `${capitalizeSentence(adviseHowToGrant(permission, origin))}.`;
   const mayBeKubelet = origin === 'unknown' && ['get', 'patch'].includes(permission.verb);
   return mayBeKubelet
-    ? `${fix} A kubelet's credentials work only for its own Node, with \`flannel-bigip node annotate\`.`
+    ? `${fix} A kubelet's credentials work only for its own Node, with ${nameCommand('node annotate')}.`
     : fix;
 }
 

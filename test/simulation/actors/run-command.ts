@@ -6,7 +6,6 @@ import type { Runtime } from '../../../src/io/output/runtime.ts';
 const parsedCommandLines = new Map<string, ReturnType<typeof parseCommandLine>>();
 
 /** Advice then names commands without the flags of this run. */
-const formatCommand = (words: string) => `flannel-bigip ${words}`;
 
 const rejectNestedCommand = () => Promise.reject(new Error('Only init runs another command.'));
 
@@ -19,6 +18,6 @@ export async function runCommand(argv: readonly string[], runtime: Runtime): Pro
   const invocation = await parsed;
   if (!('command' in invocation)) throw new Error(`${key} is not a command.`);
   return invocation.command
-    .run(invocation.flags as never, { runtime, formatCommand, runCommand: rejectNestedCommand })
+    .run(invocation.flags as never, { runtime, runCommand: rejectNestedCommand })
     .catch((error: unknown) => reportError(error, argv, runtime));
 }

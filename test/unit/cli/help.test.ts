@@ -1,8 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Parser } from 'yargs/helpers';
 import { parseCommandLine } from '../../../src/cli/main.ts';
-import { formatSuggestedCommand } from '../../../src/cli/suggested-command.ts';
+import { formatAdviceWithFlags } from '../../../src/cli/suggested-command.ts';
 import { COMMAND_LOADERS, loadCommands } from '../../../src/commands/index.ts';
+import { asCommandLine, type CommandName, citeCommand } from '../../../src/core/model/advice.ts';
 import { type Command, getCommandName } from '../../../src/io/command-line/define-command.ts';
 import { CONNECTION_OPTIONS, SITE_FILE_OPTION } from '../../../src/io/command-line/options.ts';
 import type { Runtime } from '../../../src/io/output/runtime.ts';
@@ -143,3 +144,7 @@ it('repeats exactly the site and connection flags that the help of a suggested c
 
   for (const command of await loadCommands()) checkCommand(command, []);
 });
+
+function formatSuggestedCommand(name: string, flags: Readonly<Record<string, unknown>>): string {
+  return formatAdviceWithFlags(asCommandLine(citeCommand(name as CommandName)), flags);
+}

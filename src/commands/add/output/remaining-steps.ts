@@ -1,4 +1,5 @@
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
+import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
@@ -13,8 +14,7 @@ import type { AddedSite } from '../pure/added-site.ts';
 export function printRemainingSteps(
   added: AddedSite,
   hasAnnotatedNodes: boolean,
-  formatCommand: (words: string) => string,
-  { stdout, env }: Runtime,
+  { stdout, env, formatAdvice }: Runtime,
 ): void {
   const annotationStep =
     'If you use F5 Container Ingress Services (CIS), run add again with --kubeconfig. CIS needs annotations on the Nodes.';
@@ -23,8 +23,9 @@ export function printRemainingSteps(
     '',
     'Remaining steps:',
     ...steps.map((step) => `- ${step}`),
-    '- To use diff, doctor and watch, create a site file:',
-    `  ${formatCommand('init --from-live')}`,
+    formatAdvice(
+      advise`- To use diff, doctor and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`,
+    ),
   ];
   writeWrapped(stdout, lines.join('\n'), env);
 }

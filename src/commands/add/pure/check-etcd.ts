@@ -6,7 +6,7 @@ import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-confi
 import { configKey, formatEtcdPrefix } from '../../../core/flannel/snapshot.ts';
 import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
 import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
-import { advise, citeCommand } from '../../../core/model/advice.ts';
+import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
@@ -40,7 +40,7 @@ function checkFlannelUsesEtcd(
       'leases-in-kubernetes',
       `flannel runs with --kube-subnet-mgr, so it would ignore a lease in etcd. ${evidence}, and no node has a lease in etcd.`,
       // The command does not repeat etcd's flags, because they would make `init` use etcd.
-      "Create a site file for kubectl's current cluster, with the BIG-IP's management address:\n  flannel-bigip init --bigip https://BIGIP-ADDRESS,mode=vxlan",
+      advise`Create a site file for kubectl's current cluster, with the BIG-IP's management address:${onOwnLine(citeCommand('init', '--bigip', 'https://BIGIP-ADDRESS,mode=vxlan'))}`,
     );
   }
 

@@ -1,21 +1,25 @@
+import {
+  type AdvisedCommand,
+  advise,
+  citeCommand,
+  nameCommand,
+} from '../../../core/model/advice.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 
-/**
- * Warns that the leases of these BIG-IPs still contain the MAC address of their previous tunnel.
- *
- * @param buildCommand expands a subcommand to a full command line
- */
+/** Warns that the leases of these BIG-IPs still contain the MAC address of their previous tunnel. */
 export function warnAboutStaleMacs(
   bigipNames: readonly string[],
   leaseProvider: string,
-  buildCommand: (subcommand: string) => string,
-  { stderr }: Runtime,
+  { stderr, formatAdvice }: Runtime,
 ): void {
   const message = `warning: The tunnel on ${bigipNames.join(' and ')} has a new MAC address, but nodes still send to the old one.`;
-  const command = buildCommand(`apply --only ${[leaseProvider, ...bigipNames].join(',')}`);
-  writeLine(stderr, escapeUnprintable(`${message} Run \`${command}\` to update the nodes.`));
+  const command = citeCommand('apply', '--only', [leaseProvider, ...bigipNames].join(','));
+  writeLine(
+    stderr,
+    escapeUnprintable(formatAdvice(advise`${message} Run ${command} to update the nodes.`)),
+  );
 }
 
 /**
@@ -23,19 +27,19 @@ export function warnAboutStaleMacs(
  * would recreate the objects under the former name.
  */
 export function printSiteRenameReminder(formerName: string, { stderr }: Runtime): void {
-  const reminder = `If \`flannel-bigip watch\` is running, also change the site name ${formerName} in its copy of the site file: /etc/flannel-bigip/site.yaml, or the ConfigMap of its Deployment.`;
+  const reminder = `If ${nameCommand('watch')} is running, also change the site name ${formerName} in its copy of the site file: /etc/flannel-bigip/site.yaml, or the ConfigMap of its Deployment.`;
   writeLine(stderr, escapeUnprintable(reminder));
 }
 
 /**
- * Chooses the subcommand to suggest after `apply` has written changes.
+ * Chooses the command to suggest after `apply` has written changes.
  *
  * @param changedBigips the names of the BIG-IPs that the changes affect; null stands for any other change
  */
 export function chooseStepAfterApply(
   { bigips }: Site,
   changedBigips: ReadonlySet<string | null>,
-): [subcommand: string, purpose: string] {
+): [command: AdvisedCommand, purpose: string] {
   // A BIG-IP without `management.url` must be configured manually. In VXLAN mode, a change of its lease suggests that it needs a new tunnel.
   // With static routes, any change may require new routes.
   const bigipsWithManualSteps = bigips
@@ -45,6 +49,9 @@ export function chooseStepAfterApply(
     )
     .map(({ name }) => name);
   return bigipsWithManualSteps.length === 0
-    ? ['doctor', 'verify connectivity']
-    : ['diff --tmsh', `print the remaining commands for ${bigipsWithManualSteps.join(', ')}`];
+    ? [citeCommand('doctor'), 'verify connectivity']
+    : [
+        citeCommand('diff', '--tmsh'),
+        `print the remaining commands for ${bigipsWithManualSteps.join(', ')}`,
+      ];
 }

@@ -1,3 +1,4 @@
+import { citeCommand } from '../../../core/model/advice.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { isBlocking } from '../../../core/model/finding.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
@@ -6,6 +7,7 @@ import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts'
 
 /** The flags of `diff` that determine the matching `apply` command. */
 export interface DiffFlags {
+  readonly file?: string | undefined;
   readonly save: string | undefined;
   readonly only: string | undefined;
   readonly prune: boolean | undefined;
@@ -13,42 +15,37 @@ export interface DiffFlags {
   readonly adopt: string | undefined;
 }
 
-/**
- * Prints the `apply` command for a plan, if there is something to apply.
- *
- * @param formatCommand expands a subcommand to a full command line
- */
-export function printApplySuggestion(
-  plan: Plan,
-  flags: DiffFlags,
-  formatCommand: (subcommand: string) => string,
-  runtime: Runtime,
-): void {
-  const subcommand = buildApplySubcommand(plan, flags);
-  if (subcommand === null) return;
+/** Prints the `apply` command for a plan, if there is something to apply. */
+export function printApplySuggestion(plan: Plan, flags: DiffFlags, runtime: Runtime): void {
+  const args = buildApplyArguments(plan, flags);
+  // A site file that came from standard input is not available to the next command.
+  if (args === null || flags.file === '-') return;
 
   // A mistyped etcd prefix looks like a new network, so ask the user to check the prefix.
   const isNewNetwork = plan.findings.some(({ rule }) => rule === 'new-network');
   const caution = isNewNetwork
     ? 'check --prefix first: etcd has no keys there, so this creates a new network'
     : '';
-  printNextStep(runtime, 'table', formatCommand(subcommand), caution);
+  printNextStep(runtime, 'table', citeCommand('apply', ...args), caution);
 }
 
-/** Builds the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */
-function buildApplySubcommand({ changes, findings, risks }: Plan, flags: DiffFlags): string | null {
+/** Builds the arguments of the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */
+function buildApplyArguments(
+  { changes, findings, risks }: Plan,
+  flags: DiffFlags,
+): string[] | null {
   if (findings.some(isBlocking) || changes.length === 0) return null;
   const { save, only, prune, disableConfigsync, adopt } = flags;
   // Never suggest `--adopt` for a plan with risks, because the routes that it takes over may belong to another cluster.
   if (adopt !== undefined && risks.length > 0) return null;
-  if (save !== undefined) return ['apply', formatShellOption('plan', save)].join(' ');
+  if (save !== undefined) return [formatShellOption('plan', save)];
 
-  const words = ['apply'];
-  if (only !== undefined) words.push(formatShellOption('only', only));
-  if (prune) words.push('--prune');
-  if (adopt !== undefined) words.push(formatAdoptFlag(adopt));
-  if (disableConfigsync) words.push('--disable-configsync');
-  return words.join(' ');
+  const args: string[] = [];
+  if (only !== undefined) args.push(formatShellOption('only', only));
+  if (prune) args.push('--prune');
+  if (adopt !== undefined) args.push(formatAdoptFlag(adopt));
+  if (disableConfigsync) args.push('--disable-configsync');
+  return args;
 }
 
 function formatAdoptFlag(formerName: string): string {

@@ -1,3 +1,4 @@
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -30,8 +31,10 @@ export function writeTmshScript(
   observed: ObservedState,
   plan: Plan,
   notesByBigip: ReadonlyMap<string, readonly string[]>,
-  { stdout }: Runtime,
+  { stdout, formatAdvice }: Runtime,
 ): ExitCode {
+  const formatFindingWithFix = ({ message, fix }: Finding) =>
+    formatAdvice(formatErrorWithFix({ message, fix }));
   const bigipResults = [...observed.bigips].filter(([, { state }]) => state !== 'skipped');
   const nodeFindings = plan.findings.filter(({ place }) => place === 'nodes');
   const hasNodeErrors = nodeFindings.some(({ severity }) => severity === 'error');
@@ -87,10 +90,6 @@ function explainTemporaryRoutes(changes: readonly Change[]): string[] {
   ];
 }
 
-function formatFindingWithFix({ message, fix }: Finding): string {
-  return formatErrorWithFix({ message, fix: fix?.toString() });
-}
-
 function toComments(texts: readonly string[]): string[] {
   return texts.flatMap((text) => text.split('\n')).map((line) => `# ${line}`);
 }
@@ -119,13 +118,13 @@ export function suggestDetectedObjectNames(
  */
 export function warnThatTmshCannotAdoptOnHaPairs(
   { bigips }: ObservedState,
-  { stderr }: Runtime,
+  { stderr, formatAdvice }: Runtime,
 ): void {
   const pairedBigips = [...bigips]
     .filter(([, result]) => result.state === 'read' && result.value.device.peers.length > 0)
     .map(([name]) => name);
   if (pairedBigips.length === 0) return;
 
-  const warning = `warning: --tmsh does not adopt or rename routes on ${pairedBigips.join(', ')}. Both units of an HA pair must change together. Run \`flannel-bigip apply\` with the same --adopt option instead. That command needs management access.`;
-  writeLine(stderr, escapeUnprintable(warning));
+  const warning = advise`warning: --tmsh does not adopt or rename routes on ${pairedBigips.join(', ')}. Both units of an HA pair must change together. Run ${citeCommand('apply')} with the same --adopt option instead. That command needs management access.`;
+  writeLine(stderr, escapeUnprintable(formatAdvice(warning)));
 }

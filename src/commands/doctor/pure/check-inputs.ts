@@ -77,7 +77,7 @@ function requireRead<Value>(
 
   const prefix = subjects.map((subject) => `${subject}: `).join('');
   if (result.state === 'failed') {
-    const { message, advice } = result.why;
+    const { message, fix: advice } = result.why;
     const problem = {
       message: `${prefix}${message}`,
       subjects,

@@ -1,4 +1,9 @@
-import { renderFindingFix } from '../../../core/model/finding.ts';
+import {
+  type Advice,
+  asCommandLine,
+  citeCommand,
+  renderAdvice,
+} from '../../../core/model/advice.ts';
 import { checkPublicIpsNearNodes } from '../../../core/plan/bigip/routes/off-link-nodes.ts';
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
 import { checkHybridOverlayNodes } from '../../../core/plan/nodes/hybrid-overlay.ts';
@@ -9,7 +14,6 @@ import { printNextStep } from '../../../io/output/next-step.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
-import { PROGRAM } from '../../../util/project.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import type { NewSite } from '../pure/new-site.ts';
 import { correctRangeAdvice } from '../pure/range-advice.ts';
@@ -33,7 +37,8 @@ export function reviewNewSiteFile(
   fileName = displayName,
 ) {
   const { findings, lines, site } = checkDocument(text, fileName);
-  const style = detectStyle(stderr, env);
+  const formatAdvice = (advice: Advice) => formatAdviceForNewFile(advice, displayName);
+  const style = { ...detectStyle(stderr, env), formatAdvice };
   const draftSite = site ?? validateDraft(draft).draft;
   const messages = findings
     .map((finding) => (draftSite ? correctRangeAdvice(finding, draftSite, etcdLeases) : finding))
@@ -48,12 +53,10 @@ export function reviewNewSiteFile(
       ...checkAzureRouteTable(site, observed),
     ];
     for (const finding of connectivityFindings) {
-      messages.push(
-        formatFileFinding(null, { ...renderFindingFix(finding), path: '' }, null, style),
-      );
+      messages.push(formatFileFinding(null, { ...finding, path: '' }, null, style));
     }
     for (const warning of warnings) {
-      messages.push(wrapLine(escapeUnprintable(`warning: ${warning}`), style, 2));
+      messages.push(wrapLine(escapeUnprintable(`warning: ${formatAdvice(warning)}`), style, 2));
     }
   }
   return { isValid: site !== null, text: messages.map((message) => `${message}\n`).join('') };
@@ -62,10 +65,15 @@ export function reviewNewSiteFile(
 /**
  * Suggests running `diff` on a site file that was just written.
  *
- * @param subcommand pass `diff --tmsh` if a plain `diff` cannot detect what is missing on the BIG-IP
+ * @param args pass `--tmsh` if a plain `diff` cannot detect what is missing on the BIG-IP
  */
-export function suggestDiff(file: string, runtime: Runtime, subcommand = 'diff'): void {
-  const fileFlag = file === DEFAULT_SITE_FILE_NAME ? '' : ` ${formatShellOption('file', file)}`;
-  const command = `${PROGRAM} ${subcommand}${fileFlag}`;
+export function suggestDiff(file: string, runtime: Runtime, args: readonly string[] = []): void {
+  const command = formatAdviceForNewFile(asCommandLine(citeCommand('diff', ...args)), file);
   printNextStep(runtime, 'table', command, 'preview the changes');
+}
+
+/** The new file holds the connections, which the user may have corrected at a prompt. Commands therefore repeat no flag but `--file`. */
+function formatAdviceForNewFile(advice: Advice, file: string): string {
+  const flags = file === DEFAULT_SITE_FILE_NAME ? [] : [formatShellOption('file', file)];
+  return renderAdvice(advice, () => flags);
 }

@@ -1,6 +1,7 @@
 import { isEquivalentConfig } from '../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
+import type { Advice } from '../../../core/model/advice.ts';
 import type { ObservedBigip, ObservedState, ReadResult } from '../../../core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import { assessConfigRisks } from '../../../core/plan/etcd/risks.ts';
@@ -24,7 +25,7 @@ export interface NewSite {
   /** flannel's leases. Empty if etcd was not read. */
   readonly etcdLeases: readonly Lease[];
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
-  readonly warnings: readonly string[];
+  readonly warnings: readonly Advice[];
   /** One line for each allocation range that the file creates or changes. */
   readonly rangeChanges: readonly string[];
 }

@@ -4,6 +4,7 @@
 import type { NetworkConfig } from '../../../core/flannel/network-config.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { checkNodeConflictsWithBigips } from '../../../core/leases/rules.ts';
+import { renderAdvice } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { CniName } from '../../../core/model/kube-node.ts';
 import { BigipEntryReader } from '../../../core/site/read-bigip.ts';
@@ -114,7 +115,7 @@ export function findDraftErrorAt(draft: SiteDraft, ...pointers: readonly string[
 }
 
 export function formatFindingWithFix({ message, fix }: Pick<Finding, 'message' | 'fix'>): string {
-  return fix === undefined ? message : `${message} ${fix}`;
+  return fix === undefined ? message : `${message} ${renderAdvice(fix)}`;
 }
 
 /**

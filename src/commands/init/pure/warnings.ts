@@ -3,6 +3,7 @@ import {
   listFullRanges,
   suggestMoreSubnets,
 } from '../../../core/leases/free-subnets.ts';
+import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import { isCisRoute } from '../../../core/model/bigip/objects.ts';
 import { managesNetworkConfig, selectsCluster } from '../../../core/site/site.ts';
 import type { Answers, InitFacts } from './answers.ts';
@@ -21,8 +22,7 @@ const UNMANAGED_ANNOTATIONS_WARNING =
 const ASSUMED_PORT_WARNING =
   "Assuming that flannel uses VXLAN port 8472, because its ConfigMap could not be read. The tunnel carries no traffic if the port differs (Talos uses 4789). Check Backend.Port in flannel's net-conf.json, then pass --port or set network.Backend.Port in the site file.";
 
-const UNMANAGED_RANGE_WARNING =
-  'etcd.manageConfig is false, so `flannel-bigip apply` will not write the new allocation range to etcd. The BIG-IP gets no lease while the range in etcd includes its subnet. Change SubnetMin or SubnetMax in etcd, or set etcd.manageConfig: true in the site file.';
+const UNMANAGED_RANGE_WARNING = advise`etcd.manageConfig is false, so ${citeCommand('apply')} will not write the new allocation range to etcd. The BIG-IP gets no lease while the range in etcd includes its subnet. Change SubnetMin or SubnetMax in etcd, or set etcd.manageConfig: true in the site file.`;
 
 /** Lists warnings about a new site file that is valid, but may not do what the user expects. */
 export function listNewSiteWarnings(
@@ -30,7 +30,7 @@ export function listNewSiteWarnings(
   answers: Answers,
   facts: InitFacts,
   flags: InitOptions,
-): readonly string[] {
+): readonly Advice[] {
   const tunnelBigips = draft.bigips.filter(({ mode }) => mode !== 'static-routes');
   const needsAnnotations = facts.cluster === null && tunnelBigips.some(({ cis }) => cis !== false);
   const hasKubeconfig = selectsCluster(draft.annotatedCluster);
@@ -75,7 +75,7 @@ function listFullRangeWarnings(draft: SiteDraft, { etcdState }: InitFacts): read
 }
 
 /** Returns a warning if CIS already maintains the routes to the nodes, because `apply` would take those routes over. */
-function listCisRouteWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly string[] {
+function listCisRouteWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly Advice[] {
   const devices = bigips.flatMap(({ name, mode, management }) => {
     const device = facts.bigipsByUrl.get(management?.url ?? '')?.device;
     return mode === 'static-routes' && device ? [{ name, device }] : [];
@@ -86,6 +86,6 @@ function listCisRouteWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly
   if (names.length === 0) return [];
 
   return [
-    `CIS already maintains the routes to this cluster's pods on ${names.join(', ')}. If you run \`flannel-bigip apply\`, it takes these routes over, and \`flannel-bigip watch\` must then run so that new nodes get routes. To leave the routes to CIS, run only \`flannel-bigip doctor\`.`,
+    advise`CIS already maintains the routes to this cluster's pods on ${names.join(', ')}. If you run ${citeCommand('apply')}, it takes these routes over, and ${citeCommand('watch')} must then run so that new nodes get routes. To leave the routes to CIS, run only ${citeCommand('doctor')}.`,
   ];
 }

@@ -3,10 +3,11 @@
 // alone, because the variable may point to a different cluster.
 
 import path from 'node:path';
+import { advise } from '../../../core/model/advice.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import type { Answers } from '../pure/answers.ts';
 import type { InitOptions } from '../pure/options.ts';
 import type { KubernetesDocument } from '../pure/site-draft.ts';
@@ -50,7 +51,9 @@ export class AnnotatedClusterResolver {
   /** Returns the error from loading a kubeconfig that was entered at the prompt, or null if it loads. */
   async validateKubeconfig(enteredPath: string): Promise<string | null> {
     const loaded = enteredPath === '' ? null : await this.loadKubeconfig(enteredPath);
-    return loaded instanceof CliError ? formatErrorWithFix(loaded) : null;
+    return loaded instanceof CliError
+      ? this.runtime.formatAdvice(formatErrorWithFix(loaded))
+      : null;
   }
 
   private getEnteredPath(answers: Answers): string | undefined {
@@ -65,8 +68,8 @@ export class AnnotatedClusterResolver {
       return (await providers.openCluster({ ...flags, kubeconfig }, runtime)?.read()) ?? [];
     } catch (error) {
       if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
-      const warning = `warning: Cannot check whether the leases without TTL belong to Nodes. ${formatErrorWithFix(error)}`;
-      writeWrapped(runtime.stderr, warning, runtime.env);
+      const warning = advise`warning: Cannot check whether the leases without TTL belong to Nodes. ${formatErrorWithFix(error)}`;
+      writeAdvice(runtime.stderr, warning, runtime);
       return [];
     }
   }
@@ -81,8 +84,8 @@ export class AnnotatedClusterResolver {
     }
 
     // Only warn, because the site file may be meant for another host on which the kubeconfig exists.
-    const { stderr, env, cwd } = this.runtime;
-    writeWrapped(stderr, `warning: ${formatErrorWithFix(loaded)}`, env);
+    const { stderr, cwd } = this.runtime;
+    writeAdvice(stderr, advise`warning: ${formatErrorWithFix(loaded)}`, this.runtime);
     if (enteredPath === undefined) return undefined;
     const files = enteredPath
       .split(path.delimiter)

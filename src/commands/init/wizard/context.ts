@@ -13,8 +13,6 @@ export interface WizardContext {
   /** The long names of all flags of `init`. */
   readonly optionNames: readonly string[];
   readonly providers: WizardProviders;
-  /** Formats a suggested command line, repeating this run's connection flags. */
-  readonly formatCommand: (commandArguments: string) => string;
   /** Runs `apply` with this run's connection flags, except for those in `overrides`. */
   readonly runApply: (
     overrides: Pick<InitOptions, 'file' | 'endpoints' | 'nodeList'>,

@@ -1,3 +1,4 @@
+import { asCommandLine, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { writeLine } from '../../../io/output/runtime.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
@@ -18,7 +19,7 @@ export async function runResumableInterview(
   interview: Interview,
   flags: InitOptions,
   existingCount: number,
-  { runtime, formatCommand, optionNames }: WizardContext,
+  { runtime, optionNames }: WizardContext,
 ): Promise<Answers> {
   try {
     return await interview.run();
@@ -26,9 +27,8 @@ export async function runResumableInterview(
     const isInterrupted = error instanceof CliError && error.exit === EXIT.interrupted;
     const { promptedAnswers } = interview;
     if (isInterrupted && promptedAnswers.size > 0) {
-      const command = formatCommand(
-        formatResumeArguments(promptedAnswers, flags, existingCount, optionNames),
-      );
+      const args = formatResumeArguments(promptedAnswers, flags, existingCount, optionNames);
+      const command = runtime.formatAdvice(asCommandLine(citeCommand('init', ...args)));
       writeLine(
         runtime.stderr,
         `To resume with the values entered so far, run:\n  ${escapeUnprintable(command)}`,
@@ -43,7 +43,7 @@ function formatResumeArguments(
   flags: InitOptions,
   existingCount: number,
   optionNames: readonly string[],
-): string {
+): string[] {
   // In flags, index 0 is the first new BIG-IP. In prompts, it is the first BIG-IP in the site file.
   const answers = convertFlagsToAnswers(flags);
   for (const [id, value] of promptedAnswers)
@@ -58,7 +58,7 @@ function formatResumeArguments(
     .map(([id, value]) => formatShellOption(id, value));
   if (answers.get('cis') === 'no') siteFlags.push('--without-cis');
   if (answers.get('bigips.0') === 'none') siteFlags.push('--without-bigip');
-  return ['init', ...siteFlags, ...formatBigipFlags(answers)].join(' ');
+  return [...siteFlags, ...formatBigipFlags(answers)];
 }
 
 function convertRangesToFlags(answers: Map<string, string>): void {

@@ -92,7 +92,7 @@ export class EtcdQuestions {
       }
       return null;
     } catch (error) {
-      if (error instanceof CliError) return formatErrorWithFix(error);
+      if (error instanceof CliError) return this.runtime.formatAdvice(formatErrorWithFix(error));
       throw error;
     }
   }

@@ -1,3 +1,4 @@
+import { advise, citeCommand, renderAdviceIn } from '../../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode, formatErrorWithFix } from '../../../core/model/errors.ts';
 import { checkDocument } from '../../../core/validate/document.ts';
 import { replaceFileIfUnchanged } from '../../../io/files/replace-file.ts';
@@ -8,8 +9,12 @@ import { formatUnifiedDiff } from '../../../io/output/formats/unified-diff.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { askConfirmation, reportDeclined } from '../../../io/output/terminal/ask.ts';
-import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import {
+  detectAdviceStyle,
+  detectStyle,
+  escapeUnprintable,
+} from '../../../io/output/terminal/style.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { fillResultsToJson } from '../output/fill.ts';
 import { applyFieldUpdates } from '../pure/fill.ts';
@@ -71,7 +76,7 @@ export async function fillSiteFile(
   writeLine(stream, escapeUnprintable(`Wrote ${file}`));
   await reportOutcome(hasFailures ? 'partial' : 'applied', results, flags, runtime);
   validateWrittenFile(newText, file, runtime);
-  const nextCommand = `flannel-bigip diff ${formatShellOption('file', file)}`;
+  const nextCommand = citeCommand('diff', formatShellOption('file', file));
   printNextStep(runtime, flags.output, nextCommand, 'preview the changes');
   return exitCode;
 }
@@ -92,21 +97,30 @@ async function reportOutcome(
   outcome: string,
   results: readonly BigipFillResult[],
   { file, output }: FillOptions,
-  { stdout, stderr, env }: Runtime,
+  runtime: Runtime,
 ): Promise<void> {
   for (const { name, error } of results) {
     if (error === null) continue;
     const message = escapeUnprintable(`${name}: ${error.message}`);
-    writeWrapped(stderr, `error: ${formatErrorWithFix({ message, fix: error.fix })}`, env);
+    writeAdvice(
+      runtime.stderr,
+      advise`error: ${formatErrorWithFix({ message, fix: error.fix })}`,
+      runtime,
+    );
   }
   if (output === 'json')
-    await writeDocument(stdout, 'json', fillResultsToJson(outcome, file, results));
+    await writeDocument(
+      runtime.stdout,
+      'json',
+      renderAdviceIn(fillResultsToJson(outcome, file, results), runtime.formatAdvice),
+    );
 }
 
 /** Prints the findings for the updated site file, and throws if the file is still invalid. */
-function validateWrittenFile(text: string, file: string, { stderr, env }: Runtime): void {
+function validateWrittenFile(text: string, file: string, runtime: Runtime): void {
+  const { stderr } = runtime;
   const { site, findings, lines } = checkDocument(text, file);
-  const style = detectStyle(stderr, env);
+  const style = detectAdviceStyle(stderr, runtime);
   for (const finding of findings) writeLine(stderr, formatFileFinding(file, finding, lines, style));
   if (site === null) {
     throw new CliError(`${file} was updated, but it is still invalid.`, { exit: EXIT.invalid });

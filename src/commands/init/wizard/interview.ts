@@ -181,7 +181,8 @@ export class Interview {
   }
 
   private async obtainAnswer(question: Question): Promise<AnsweredQuestion> {
-    if (question.warning !== undefined) this.print(`warning: ${question.warning}`);
+    if (question.warning !== undefined)
+      this.print(`warning: ${this.runtime.formatAdvice(question.warning)}`);
     const flagValue = await this.getValidatedFlagValue(question);
     if (flagValue !== undefined) return { question, value: flagValue, source: 'flag' };
     if (!this.isInteractive) {

@@ -20,7 +20,7 @@ export async function continueWithNewSite(
     bigips.length > 0 &&
     bigips.every(({ mode, management }) => mode === 'static-routes' && !management?.url);
   if (isManualSetup || flags.yes || !canPrompt(runtime)) {
-    suggestDiff(file, runtime, isManualSetup ? 'diff --tmsh' : 'diff');
+    suggestDiff(file, runtime, isManualSetup ? ['--tmsh'] : []);
     return EXIT.done;
   }
 

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { advise } from '../../../core/model/advice.ts';
 import { CliError, formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
@@ -11,7 +12,7 @@ import { readTextInput, VERBATIM_CONFIG_FILE } from '../../../io/files/text-file
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice } from '../../../io/output/terminal/ask.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { resolveKubeconfigList } from '../../../providers/kubernetes/kubeconfig-paths.ts';
 import { convertSiteDocumentToDraft } from '../pure/add-bigips.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
@@ -156,8 +157,8 @@ async function readPodSubnetsOrWarn(
   providers: WizardProviders,
 ): Promise<ObservedState | null> {
   const warn = (error: CliError) => {
-    const text = `warning: The new BIG-IP cannot be checked for conflicts with running nodes. ${formatErrorWithFix(error)}`;
-    writeWrapped(runtime.stderr, text, runtime.env);
+    const text = advise`warning: The new BIG-IP cannot be checked for conflicts with running nodes. ${formatErrorWithFix(error)}`;
+    writeAdvice(runtime.stderr, text, runtime);
   };
 
   try {

@@ -1,3 +1,4 @@
+import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../../../core/model/errors.ts';
 import { parseFingerprint, parseManagementUrl } from '../../../core/site/read-management.ts';
 import { DEFAULT_DEVICE_NAMES } from '../../../core/site/site.ts';
@@ -8,7 +9,7 @@ import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askText, promptForPassword } from '../../../io/output/terminal/ask.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { DeviceAccess } from '../../../providers/bigip/connection.ts';
 import { DeviceError, type DeviceErrorKind } from '../../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../../providers/bigip/provider.ts';
@@ -39,8 +40,7 @@ const CREDENTIAL_FAILURES: readonly DeviceErrorKind[] = ['refused-login', 'role'
  * Warns that F5 Declarative Onboarding may delete the site's objects. Only `diff` can list those
  * objects, because the site file does not exist yet.
  */
-const ONBOARDING_WARNING =
-  'warning: F5 Declarative Onboarding is installed on this BIG-IP. Each declaration deletes the routes and tunnels that it does not list, unless they are in a separate folder. Run `flannel-bigip diff` to see how to protect them.';
+const ONBOARDING_WARNING = advise`warning: F5 Declarative Onboarding is installed on this BIG-IP. Each declaration deletes the routes and tunnels that it does not list, unless they are in a separate folder. Run ${citeCommand('diff')} to see how to protect them.`;
 
 /** Reads each BIG-IP whose management address has been entered, so that `init` can suggest its values. */
 export class BigipDiscovery {
@@ -233,7 +233,7 @@ export class BigipDiscovery {
       const describeWait = () => `Waiting for ${describeProvider(provider)}`;
       const { device } = await showWhileWaiting(this.runtime, describeWait, provider.read());
       if (device.hasOnboarding) {
-        writeWrapped(this.runtime.stderr, ONBOARDING_WARNING, this.runtime.env);
+        writeAdvice(this.runtime.stderr, ONBOARDING_WARNING, this.runtime);
       }
       return extractDeviceDetails(device);
     } finally {
@@ -241,8 +241,8 @@ export class BigipDiscovery {
     }
   }
 
-  private warnUnreadable(cause: string): void {
-    const text = `warning: Cannot detect the addresses of this BIG-IP. ${cause}`;
-    writeWrapped(this.runtime.stderr, text, this.runtime.env);
+  private warnUnreadable(cause: Advice): void {
+    const text = advise`warning: Cannot detect the addresses of this BIG-IP. ${cause}`;
+    writeAdvice(this.runtime.stderr, text, this.runtime);
   }
 }

@@ -14,13 +14,14 @@ import {
   explainUnidentifiedCni,
 } from '../../../core/leases/detect-cni.ts';
 import { findUnsupportedCluster } from '../../../core/leases/unsupported-clusters.ts';
+import { type Advice, advise } from '../../../core/model/advice.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { createReading, explainFailedReading, NOT_REQUESTED } from '../../../core/model/reading.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { canPrompt, type Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askText } from '../../../io/output/terminal/ask.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import type { KubernetesClient } from '../../../providers/kubernetes/client.ts';
 import { NodeListProvider } from '../../../providers/kubernetes/node-list.ts';
 import { buildNodeListCommand } from '../../../providers/kubernetes/pod-subnets.ts';
@@ -278,7 +279,7 @@ export class ClusterReader {
     const hint = 'To use another cluster, pass --kubeconfig, or --endpoints if flannel uses etcd.';
     return new CliError(`Cannot use kubectl's current cluster. ${message}`, {
       exit,
-      fix: fix === undefined ? hint : `${fix} ${hint}`,
+      fix: fix === undefined ? hint : advise`${fix} ${hint}`,
     });
   }
 
@@ -404,11 +405,11 @@ export class ClusterReader {
         `Could not confirm the CNI plugin, because pod IPs were not read: ${withFullStop(whyUnread)}`,
       );
     }
-    if (warning) this.print(`warning: ${warning.message}\n${warning.fix}`);
+    if (warning) this.print(advise`warning: ${warning.message}\n${warning.fix ?? ''}`);
   }
 
-  private print(text: string): void {
-    if (!this.isQuiet) writeWrapped(this.runtime.stderr, text, this.runtime.env);
+  private print(text: Advice): void {
+    if (!this.isQuiet) writeAdvice(this.runtime.stderr, text, this.runtime);
   }
 }
 

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../../core/model/state.ts';
@@ -12,7 +13,7 @@ import { checkDocument } from '../../../core/validate/document.ts';
 import { readTextInput } from '../../../io/files/text-file.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
-import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { detectAdviceStyle } from '../../../io/output/terminal/style.ts';
 import { InvalidListingError } from '../../../providers/bigip/tmsh/object.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { findStringValue, type SourceNode, toPlainValue } from '../../../util/syntax/ast.ts';
@@ -110,7 +111,7 @@ function parseBigipEntriesToFill(
   const nodes = parseBigipEntries(text, file);
   if (nodes !== null && errors.length === 0) return nodes;
 
-  const style = detectStyle(runtime.stderr, runtime.env);
+  const style = detectAdviceStyle(runtime.stderr, runtime);
   for (const error of errors)
     writeLine(runtime.stderr, formatFileFinding(file, error, lines, style));
   throw new CliError(`${file} is invalid. Nothing was changed.`, { exit: EXIT.invalid });
@@ -197,7 +198,7 @@ function assertTunnelExists(device: DeviceState, entry: BigipEntry): void {
   if (device.tunnel !== null) return;
   const { partition, tunnel } = readEntryManagement(entry).names;
   throw new CliError(`The tunnel /${partition}/${tunnel} does not exist yet.`, {
-    fix: 'Run `flannel-bigip apply` to create it. If the tunnel has another name, set management.tunnel in the site file.',
+    fix: advise`Run ${citeCommand('apply')} to create it. If the tunnel has another name, set management.tunnel in the site file.`,
   });
 }
 
@@ -211,7 +212,7 @@ async function readFromTmshFile(
   if (entry === undefined || entries.length > 1) {
     throw usageError(
       '--tmsh-output applies to a single BIG-IP, but several are selected.',
-      `Name the BIG-IP, as in \`flannel-bigip init fill ${entry?.name} ${formatShellOption('tmsh-output', tmshFile)}\`.`,
+      advise`Name the BIG-IP, as in ${citeCommand('init fill', entry?.name ?? 'NAME', formatShellOption('tmsh-output', tmshFile))}.`,
     );
   }
 

@@ -101,7 +101,7 @@ export async function watchLeases(
     if (changes.length > 0) {
       writeLine(
         runtime.stdout,
-        isJson ? formatListChangesAsJsonLines(changes) : formatRows(changes),
+        isJson ? formatListChangesAsJsonLines(changes, runtime.formatAdvice) : formatRows(changes),
       );
     }
   }

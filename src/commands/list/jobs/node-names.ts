@@ -1,9 +1,10 @@
+import { advise } from '../../../core/model/advice.ts';
 import { CliError, EXIT, formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
-import { escapeUnprintable } from '../../../util/printable.ts';
+import { escapeUnprintableLines } from '../../../util/printable.ts';
 
 export type NodeReader = () => Promise<readonly KubeNode[]>;
 
@@ -26,8 +27,8 @@ export function createOptionalNodeReader(
     } catch (error) {
       if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
       hasFailed = true;
-      const warning = `warning: Cannot look up the node names. ${formatErrorWithFix(error)}`;
-      writeLine(runtime.stderr, warning.split('\n').map(escapeUnprintable).join('\n'));
+      const warning = advise`warning: Cannot look up the node names. ${formatErrorWithFix(error)}`;
+      writeLine(runtime.stderr, escapeUnprintableLines(runtime.formatAdvice(warning)));
     }
     return nodes;
   };

@@ -1,3 +1,4 @@
+import { type AdviceFormatter, renderAdviceIn } from '../../../core/model/advice.ts';
 import { formatJson } from '../../../io/output/formats/json-yaml.ts';
 import type { Style } from '../../../io/output/terminal/style.ts';
 import { formatTableRows } from '../../../io/output/terminal/table.ts';
@@ -20,11 +21,17 @@ const INITIAL_COLUMN_WIDTHS: Readonly<Record<string, number>> = {
 const MIN_WIDTH_FOR_ALL_COLUMNS = 130;
 
 /** Formats changes to leases and to the network config as JSON Lines, with one object for each change. */
-export function formatListChangesAsJsonLines(changes: readonly ListChange[]): string {
+export function formatListChangesAsJsonLines(
+  changes: readonly ListChange[],
+  formatAdvice: AdviceFormatter,
+): string {
   const lines = changes.map((change) =>
     change.event === 'config'
       ? formatJson({ event: change.event, config: change.config })
-      : formatJson({ event: change.event, lease: listedLeaseToJson(change.lease) }),
+      : formatJson({
+          event: change.event,
+          lease: renderAdviceIn(listedLeaseToJson(change.lease), formatAdvice),
+        }),
   );
   return lines.join('\n');
 }

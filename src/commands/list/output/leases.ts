@@ -1,5 +1,5 @@
 import { formatFindingLines } from '../../../io/output/plan/plan-text.ts';
-import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { type AdviceStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import { formatSecondsAsDuration, pluralize } from '../../../util/wording.ts';
@@ -116,7 +116,7 @@ function formatBoolean(value: boolean | null, falseText: string): string {
 export function formatLeaseList(
   leases: readonly RoutedLease[],
   options: { readonly wide: boolean; readonly ttl: boolean; readonly emptyMessage: string },
-  style: Style,
+  style: AdviceStyle,
 ): string {
   const { wide, emptyMessage } = options;
   if (leases.length === 0) return wrapLine(escapeUnprintable(emptyMessage), style, 2);
@@ -170,7 +170,7 @@ export function listedLeaseToJson(lease: RoutedLease): unknown {
       severity,
       message,
       key: object ?? null,
-      fix: fix?.toString() ?? null,
+      fix: fix ?? null,
     })),
   };
 }

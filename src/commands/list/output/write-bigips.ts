@@ -1,3 +1,4 @@
+import { renderAdviceIn } from '../../../core/model/advice.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { describeReadError, mergeReadFailures } from '../../../io/output/plan/read-errors.ts';
@@ -10,13 +11,13 @@ import { type BigipListEntry, bigipListToJson, formatBigipList } from './bigips.
 export async function printBigipList(
   bigips: readonly BigipListEntry[],
   format: 'table' | 'json' | 'yaml',
-  { stdout, stderr, env }: Runtime,
+  { stdout, stderr, env, formatAdvice }: Runtime,
 ): Promise<void> {
   if (format === 'table') {
     const text = formatBigipList(bigips, detectStyle(stdout, env));
     if (text !== '') writeLine(stdout, text);
   } else {
-    await writeDocument(stdout, format, bigipListToJson(bigips));
+    await writeDocument(stdout, format, renderAdviceIn(bigipListToJson(bigips), formatAdvice));
   }
 
   const failures = bigips.flatMap((bigip) =>
@@ -25,6 +26,6 @@ export async function printBigipList(
   for (const readError of mergeReadFailures(failures)) {
     const message = escapeUnprintable(describeReadError(readError));
     const text = formatErrorWithFix({ message, fix: readError.error.fix });
-    writeLine(stderr, `error: ${escapeUnprintableLines(text)}`);
+    writeLine(stderr, `error: ${escapeUnprintableLines(formatAdvice(text))}`);
   }
 }

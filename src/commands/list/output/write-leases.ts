@@ -1,18 +1,14 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import {
-  advise,
-  type CommandQualifier,
-  renderQualifiedAdvice,
-} from '../../../core/model/advice.ts';
+import { advise, citeCommand, renderAdviceIn } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
 import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { describeReadError, mergeReadFailures } from '../../../io/output/plan/read-errors.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
-import { detectStyle } from '../../../io/output/terminal/style.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { detectAdviceStyle } from '../../../io/output/terminal/style.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { type ListedLease, listLeases } from '../pure/lease-list.ts';
 import type { RoutedLease } from '../pure/node-routes.ts';
@@ -22,7 +18,6 @@ import { formatLeaseList, leaseListToJson } from './leases.ts';
 export interface LeaseListView {
   readonly output: 'table' | 'wide' | 'map' | 'json' | 'yaml';
   readonly withTtls: boolean;
-  readonly formatCommand: CommandQualifier;
 }
 
 interface LeaseListOptions extends LeaseListView {
@@ -35,20 +30,21 @@ interface LeaseListOptions extends LeaseListView {
 export async function printLeaseList(
   observed: ObservedState,
   site: Site | null,
-  { output, withTtls, formatCommand, location, nodesForNames }: LeaseListOptions,
-  { stdout, stderr, env }: Runtime,
+  { output, withTtls, location, nodesForNames }: LeaseListOptions,
+  runtime: Runtime,
 ): Promise<void> {
+  const { stdout, stderr, formatAdvice } = runtime;
   const { keys: etcdKeys, leases: rows } = listLeases(observed, site, nodesForNames);
   const leases = await addStaticRouteStates(rows, observed, site);
   for (const warning of explainUnknownRoutes(observed))
     writeLine(stderr, escapeUnprintable(warning));
 
   if (output === 'json' || output === 'yaml') {
-    await writeDocument(stdout, output, leaseListToJson(leases));
+    await writeDocument(stdout, output, renderAdviceIn(leaseListToJson(leases), formatAdvice));
     return;
   }
 
-  const style = detectStyle(stdout, env);
+  const style = detectAdviceStyle(stdout, runtime);
   if (output === 'map') {
     const maps = formatAddressMaps(observed, site, style);
     if (maps !== null) {
@@ -69,9 +65,9 @@ export async function printLeaseList(
 
   // The advice is printed only on a terminal, because scripts count the lines of the output.
   if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
-    const start = formatCommand(site === null ? 'add' : 'apply');
-    const advice = advise`To start a new network, run \`${start}\`. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
-    writeWrapped(stdout, `\n${renderQualifiedAdvice(advice, formatCommand)}`, env);
+    const start = citeCommand(site === null ? 'add' : 'apply');
+    const advice = advise`\nTo start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
+    writeAdvice(stdout, advice, runtime);
   }
 }
 

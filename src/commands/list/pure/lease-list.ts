@@ -10,6 +10,7 @@ import type { DecodedSnapshot, StoredLease } from '../../../core/flannel/snapsho
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { checkLeases } from '../../../core/leases/rules.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../../core/model/finding.ts';
 import type { CniName, KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd, ObservedState } from '../../../core/model/state.ts';
@@ -177,7 +178,7 @@ function checkListedLease(lease: Lease, bigipName: string | null, cni?: CniName)
 
   if (bigipName === null || !isNodeLease(lease)) return [];
   const message = `The lease of ${bigipName} has a TTL and will expire, because a BIG-IP does not renew its lease.`;
-  const fix = 'Run `flannel-bigip apply` to remove the TTL.';
+  const fix = advise`Run ${citeCommand('apply')} to remove the TTL.`;
   // All flannel versions delete the route to a subnet when its lease expires.
   return [liveWarning('lease-expires', object, message, fix)];
 }

@@ -1,5 +1,6 @@
+import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import type { CutoverNode, CutoverStatus } from '../../../core/plan/etcd/migrate.ts';
-import type { Style } from '../../../io/output/terminal/style.ts';
+import type { AdviceStyle } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
 import { wrapAfterLabel } from '../../../io/output/terminal/width.ts';
 import { formatSecondsAsDuration } from '../../../util/wording.ts';
@@ -20,14 +21,8 @@ const HEADER = ['PUBLIC IP', 'SUBNET', 'TTL', 'STATE'];
 /**
  * Formats the output of `migrate --cutover`: the progress of each node, and the steps for moving
  * flannel from one etcd API to the other.
- *
- * @param buildCommand expands a subcommand to a full command line for the same etcd
  */
-export function formatCutover(
-  cutover: CutoverStatus,
-  buildCommand: (subcommand: string) => string,
-  style: Style,
-): string {
+export function formatCutover(cutover: CutoverStatus, style: AdviceStyle): string {
   const { from, nodes } = cutover;
   const rows = nodes.map(({ publicIP, subnet, ttl, state }) => [
     publicIP ?? '-',
@@ -41,28 +36,30 @@ export function formatCutover(
       : formatTable(HEADER, rows, style, { keys: ['PUBLIC IP', 'SUBNET'] });
 
   const progress = `${countUpgradedNodes(nodes)} of ${nodes.length} nodes have been migrated.`;
-  const steps = listCutoverSteps(cutover, buildCommand).map((step, index) =>
-    wrapAfterLabel(`${index + 1}. `, step, style),
+  const steps = listCutoverSteps(cutover).map((step, index) =>
+    wrapAfterLabel(`${index + 1}. `, style.formatAdvice(step), style),
   );
   return [nodeTable, '', progress, '', ...steps].join('\n');
 }
 
-function listCutoverSteps(
-  { from, to, isPrepared, shortest: shortestTtl }: CutoverStatus,
-  buildCommand: (subcommand: string) => string,
-): string[] {
-  const migrateCommand = buildCommand(`migrate --from ${from} --to ${to}`);
+function listCutoverSteps({
+  from,
+  to,
+  isPrepared,
+  shortest: shortestTtl,
+}: CutoverStatus): Advice[] {
+  const migrateCommand = citeCommand('migrate', '--from', from, '--to', to);
   const deadline =
     shortestTtl === null
       ? 'All nodes have been migrated.'
       : `The first copied lease expires in ${formatSecondsAsDuration(shortestTtl)}.`;
   return [
     `Do not add nodes until the migration is complete. flanneld on ${from} and flanneld on ${to} cannot see each other's leases, and may allocate the same subnet.`,
-    `Run \`${migrateCommand}\` ${isPrepared ? '' : 'now, and '}again before each batch. The command copies renewed leases and skips migrated nodes.`,
+    advise`Run ${migrateCommand} ${isPrepared ? '' : 'now, and '}again before each batch. The command copies renewed leases and skips migrated nodes.`,
     `Upgrade flanneld (${FLANNEL_RELEASES_BY_API[from]} -> ${FLANNEL_RELEASES_BY_API[to]}) in batches, starting with the node that has the shortest TTL. ${deadline} A copied lease expires together with its original, after at most 24 hours.`,
-    `After each batch, run \`${buildCommand(`list --etcd-api ${to}`)}\` and check that each node has the same subnet as before.`,
-    `When every node has been migrated, set \`etcd.api: ${to}\` in the site file, and run \`${buildCommand('diff')}\`.`,
-    `A day later, when all node leases in the ${from} store have expired, run \`${buildCommand(`migrate --retire ${from}`)}\`.`,
+    advise`After each batch, run ${citeCommand('list', '--etcd-api', to)} and check that each node has the same subnet as before.`,
+    advise`When every node has been migrated, set \`etcd.api: ${to}\` in the site file, and run ${citeCommand('diff')}.`,
+    advise`A day later, when all node leases in the ${from} store have expired, run ${citeCommand('migrate', '--retire', from)}.`,
   ];
 }
 

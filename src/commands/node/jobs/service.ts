@@ -1,3 +1,4 @@
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import {
   BOOT_UNIT_NAMES,
@@ -61,7 +62,9 @@ export async function installUnits(
   if (settings.pin) {
     writeLine(
       runtime.stdout,
-      'Run `flannel-bigip node pin-mac` now, while flanneld is running, to save the current MAC address.',
+      runtime.formatAdvice(
+        advise`Run ${citeCommand('node pin-mac')} now, while flanneld is running, to save the current MAC address.`,
+      ),
     );
   }
   return EXIT.done;
@@ -130,6 +133,6 @@ function listInstalledUnits(folder: string): string[] {
 export function requireSystemd(): void {
   if (isSystemdHost()) return;
   throw new CliError('This host does not use systemd. Nothing was changed.', {
-    fix: 'Run `flannel-bigip node service print` to see the commands to set up in your init system.',
+    fix: advise`Run ${citeCommand('node service print')} to see the commands to set up in your init system.`,
   });
 }

@@ -1,10 +1,11 @@
 import path from 'node:path';
+import { advise, nameCommand } from '../../../core/model/advice.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { SystemdUnit, SystemdUnitSettings } from '../../../core/plan/host/systemd-units.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 
 /** A row of `node service status`. The property names are released JSON fields. */
@@ -49,7 +50,7 @@ export function writeUnitSummary(
     `Units to install in ${folder}:`,
     ...units.map(({ name, purpose }) => `  ${name.padEnd(nameWidth)}  ${purpose}`),
     ...(settings.annotate ? describeConnections(settings) : []),
-    'To see the unit files, run `flannel-bigip node service print` with the same flags.',
+    `To see the unit files, run ${nameCommand('node service print')} with the same flags.`,
   ];
   writeLine(stdout, lines.map(escapeUnprintable).join('\n'));
 }
@@ -72,6 +73,6 @@ export interface UnitProblem {
 /** Warns about each reason why a systemd unit would fail at boot. */
 export function writeUnitProblems(problems: readonly UnitProblem[], runtime: Runtime): void {
   for (const problem of problems) {
-    writeWrapped(runtime.stderr, `warning: ${formatErrorWithFix(problem)}`, runtime.env);
+    writeAdvice(runtime.stderr, advise`warning: ${formatErrorWithFix(problem)}`, runtime);
   }
 }

@@ -1,12 +1,14 @@
+import { mapCommands } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
-import { detectStyle } from '../../../io/output/terminal/style.ts';
+import { detectAdviceStyle, detectStyle } from '../../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { Subnet } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
 import { chooseStepAfterValidation, formatRuleFlags, type RuleFlags } from '../output/next-step.ts';
 import { isFreeOfErrors } from '../output/report.ts';
@@ -40,7 +42,12 @@ export async function reportValidation(
       : finding;
   const validation = {
     ...checked,
-    files: checked.files.map((file) => ({ ...file, findings: file.findings.map(applyStrictMode) })),
+    files: checked.files.map((file) => ({
+      ...file,
+      findings: file.findings.map((finding) =>
+        addFileToCommands(applyStrictMode(finding), file.file),
+      ),
+    })),
     notices: [
       ...checkValidateArguments(checked, reserved, ignore).map(applyStrictMode),
       // The warning that `--bigip-subnet` has no effect is not made an error, because earlier releases accepted the flag with `--strict`.
@@ -50,7 +57,7 @@ export async function reportValidation(
 
   const report = await REPORT_FORMATTERS[options.output](
     validation,
-    detectStyle(runtime.stdout, runtime.env),
+    detectAdviceStyle(runtime.stdout, runtime),
   );
   runtime.stdout.write(report);
   // These formats are usually redirected to a file, so the CI log gets a summary on stderr.
@@ -74,6 +81,16 @@ export async function reportValidation(
 
   const results = [...validation.files, { findings: validation.notices }];
   return results.every(isFreeOfErrors) ? EXIT.done : EXIT.invalid;
+}
+
+/** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
+function addFileToCommands<F extends FileFinding>(finding: F, file: string): F {
+  if (finding.fix === undefined || file === '-') return finding;
+  const fix = mapCommands(finding.fix, (command) => ({
+    ...command,
+    args: [...command.args, formatShellOption('file', file)],
+  }));
+  return { ...finding, fix };
 }
 
 const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {

@@ -1,5 +1,5 @@
 import type { FileFinding } from '../../../core/model/finding.ts';
-import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
+import { type AdviceStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import {
   findFindingRegion,
   formatPrintableMessageWithFix,
@@ -10,7 +10,7 @@ import {
 import { formatValidationSummary } from './text.ts';
 
 /** Formats the results of `validate` as GitHub Actions workflow commands, which GitHub shows as annotations. */
-export function formatGithubReport(validation: ValidationResult, style: Style): string {
+export function formatGithubReport(validation: ValidationResult, style: AdviceStyle): string {
   const { files, notices } = validation;
   const fileFindings = files.flatMap((file) => file.findings.map((finding) => ({ finding, file })));
   const sortedFindings = sortErrorsFirst(fileFindings, ({ finding }) => finding.severity);

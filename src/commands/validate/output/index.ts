@@ -1,11 +1,14 @@
-import type { Style } from '../../../io/output/terminal/style.ts';
+import type { AdviceStyle } from '../../../io/output/terminal/style.ts';
 import { formatGithubReport } from './github.ts';
 import { formatJsonReport } from './json.ts';
 import { formatJunitReport } from './junit.ts';
 import type { ValidationResult } from './report.ts';
 import { formatTextReport } from './text.ts';
 
-type ReportFormatter = (validation: ValidationResult, style: Style) => string | Promise<string>;
+type ReportFormatter = (
+  validation: ValidationResult,
+  style: AdviceStyle,
+) => string | Promise<string>;
 
 /** Maps each output format of `validate` to its formatter. */
 export const REPORT_FORMATTERS = {

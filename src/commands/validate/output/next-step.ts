@@ -1,4 +1,4 @@
-import { PROGRAM } from '../../../util/project.ts';
+import { type AdvisedCommand, citeCommand } from '../../../core/model/advice.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import type { ValidatedFile } from './report.ts';
 
@@ -32,7 +32,7 @@ export function formatRuleFlags({
 export function chooseStepAfterValidation(
   files: readonly ValidatedFile[],
   ruleArguments: readonly string[],
-): [command: string, purpose: string] | null {
+): [command: AdvisedCommand, purpose: string] | null {
   const [file] = files;
   if (file === undefined || files.length > 1 || file.file === '-') return null;
 
@@ -40,11 +40,11 @@ export function chooseStepAfterValidation(
   // A leading dash would make the file name look like a flag.
   const fileArgument = quoteShellWord(file.file.replace(/^-/, './-'));
   if (errors.length > 0 && errors.every(({ edits }) => edits !== undefined)) {
-    const command = [`${PROGRAM} validate --fix ${fileArgument}`, ...ruleArguments].join(' ');
+    const command = citeCommand('validate', '--fix', fileArgument, ...ruleArguments);
     return [command, 'fix the file and show the changes'];
   }
   if (errors.length === 0 && file.kind === 'site') {
-    return [`${PROGRAM} diff --file ${fileArgument}`, 'preview the changes'];
+    return [citeCommand('diff', '--file', fileArgument), 'preview the changes'];
   }
   return null;
 }

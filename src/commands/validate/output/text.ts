@@ -1,5 +1,5 @@
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
-import type { Style } from '../../../io/output/terminal/style.ts';
+import type { AdviceStyle, Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import { MAX_CONFIG_MIB } from '../../../util/syntax/ast.ts';
 import { pluralize } from '../../../util/wording.ts';
@@ -7,7 +7,7 @@ import { describeOmittedChecks } from './omitted-checks.ts';
 import { summarizeValidation, type ValidationResult } from './report.ts';
 
 /** Formats the text output of `validate`: each finding with its source line, followed by a summary. */
-export function formatTextReport(validation: ValidationResult, style: Style): string {
+export function formatTextReport(validation: ValidationResult, style: AdviceStyle): string {
   const { files, notices } = validation;
   return [
     ...files.flatMap(({ file, findings, lines }) =>

@@ -3,6 +3,7 @@ import {
   findUnsupportedCluster,
   hasEnoughPodIpsToIdentifyCni,
 } from '../../../core/leases/unsupported-clusters.ts';
+import { advise } from '../../../core/model/advice.ts';
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
 import { needsClusterSupportCheck, readClusterEvidence } from '../../../engine/cluster-support.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
@@ -107,7 +108,7 @@ function describeUnsupportedCluster(verdict: UnsupportedClusterVerdict): Conditi
     about,
     message: 'This cluster may be unsupported',
     reason: `${message} watch still writes routes.`,
-    fix: `${fix} To repeat this check, send SIGHUP to watch.`,
+    fix: advise`${fix ?? ''} To repeat this check, send SIGHUP to watch.`,
     level: 'warn',
     isHarmless: true,
   };

@@ -1,20 +1,5 @@
 import { Writable } from 'node:stream';
-import { renderQualifiedAdvice } from '../../../core/model/advice.ts';
 import type { WatchLogger } from '../log.ts';
-
-/** Wraps a logger so that the commands in its messages and fields repeat the connection flags of this run. */
-export function withConnectionFlagsInCommands(
-  log: WatchLogger,
-  formatCommand: (args: string) => string,
-): WatchLogger {
-  return (level, message, fields = {}) => {
-    const renderedFields = Object.entries(fields).map(([name, value]) => [
-      name,
-      typeof value === 'object' ? renderQualifiedAdvice(value, formatCommand) : value,
-    ]);
-    log(level, renderQualifiedAdvice(message, formatCommand), Object.fromEntries(renderedFields));
-  };
-}
 
 /**
  * Creates a replacement for standard error that logs each distinct message once as a warning, until

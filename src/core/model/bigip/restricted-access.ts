@@ -1,3 +1,5 @@
+import type { Advice } from '../advice.ts';
+
 /**
  * An account may be denied single requests, or see only some partitions. A BIG-IP is still read without the parts listed here. All
  * other requests return objects that forward packets or identify the device, so nothing can be concluded without them.
@@ -23,7 +25,7 @@ export interface UnreadPart {
   readonly part: OptionalPart;
   /** A sentence that names the request. */
   readonly reason: string;
-  readonly fix?: string;
+  readonly fix?: Advice;
 }
 
 /** The partitions that an account is known to see. */

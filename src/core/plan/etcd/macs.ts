@@ -16,7 +16,7 @@ import {
   formatReservationKey,
   type ReservationDocument,
 } from '../../leases/bigip-lease.ts';
-import type { Advice } from '../../model/advice.ts';
+import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import {
   type Change,
@@ -119,7 +119,7 @@ function reportUnknownMac(bigip: TunnelBigIp, { bigips, etcd }: ObservedState): 
     : `Cannot write the lease of ${name}. The lease needs the tunnel's MAC, which was not read from the BIG-IP.`;
   const fix = wasRead
     ? 'Check the tunnel on the BIG-IP.'
-    : 'Run `flannel-bigip apply` with access to the BIG-IP.';
+    : advise`Run ${citeCommand('apply')} with access to the BIG-IP.`;
   const key = `${prefix}/subnets/${formatReservationKey(bigip)}`;
   // The tunnel must exist before the lease, which needs its MAC. F5's guide for CIS with flannel uses the same order.
   return { ...liveError('tunnel-missing', key, message, fix), place: name };
@@ -145,7 +145,7 @@ export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
   const declaredMac =
     change.kind === 'node' ? MAC_FROM_DEVICE : getPlannedReservation(change).BackendData.VtepMAC;
   if (declaredMac !== MAC_FROM_DEVICE && declaredMac !== mac) {
-    const fix = `${suggestSiteEdit({ vtepMAC: MAC_FROM_DEVICE }, bigipName ?? providerName)} Then run \`flannel-bigip apply\` again.`;
+    const fix = advise`${suggestSiteEdit({ vtepMAC: MAC_FROM_DEVICE }, bigipName ?? providerName)} Then run ${citeCommand('apply')} again.`;
     // Nodes send VXLAN packets to the MAC in the lease, so that MAC must be the tunnel's real one.
     return reject(
       'tunnel-mac',

@@ -4,6 +4,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type { HostState } from '../../model/host.ts';
@@ -72,14 +73,14 @@ function requireRepairableNode(
   store: DecodedSnapshot,
   bigips: readonly BigIp[],
 ): HostNode {
-  const createError = (reason: string, fix: string) =>
+  const createError = (reason: string, fix: Advice) =>
     new CliError(`Cannot repair this node. ${reason} Nothing was changed.`, { fix });
 
   const { config, leases } = store;
   if (config === null) {
     const reason =
       describeConfigLimit(store.snapshot) ?? "flannel's network config is missing or invalid.";
-    throw createError(reason, 'Run `flannel-bigip doctor` to find the cause.');
+    throw createError(reason, advise`Run ${citeCommand('doctor')} to find the cause.`);
   }
 
   const node = identifyHostNode(host, leases, config, bigips);
@@ -90,7 +91,7 @@ function requireRepairableNode(
   }
   if (!device.isUp || device.vxlan.vni !== config.vxlan.vni) {
     const reason = `${deviceName} is down, or its VNI differs from the network config.`;
-    throw createError(reason, 'Run `flannel-bigip doctor` to see how to fix the device.');
+    throw createError(reason, advise`Run ${citeCommand('doctor')} to see how to fix the device.`);
   }
 
   const { local } = device.vxlan;

@@ -47,7 +47,7 @@ export function reportSharedTunnelMac(
 /** Creates the error for a BIG-IP whose Node cannot be written because its tunnel's MAC is unknown. */
 export function reportUnknownTunnelMac({ name }: TunnelBigIp): Finding {
   const message = `Cannot write the placeholder Node for ${name}. The Node needs the tunnel's MAC, which was not read from the BIG-IP.`;
-  const fix = 'Run `flannel-bigip apply` with access to the BIG-IP.';
+  const fix = advise`Run ${citeCommand('apply')} with access to the BIG-IP.`;
   return liveError('tunnel-missing', name, message, fix);
 }
 

@@ -197,7 +197,7 @@ export function planLeftoverBigipNodes(
     changes: pruned.map(({ bigip, node }) => buildNodeDeletion(node, bigip.name)),
     findings: retained.map(({ bigip, node: { name } }) => {
       const message = `The placeholder Node ${name} is left over from VXLAN mode, which ${bigip.name} no longer uses.`;
-      const fix = advise`When \`flannel-bigip diff\` reports no changes, run ${citeCommand('apply', '--prune')} to delete the Node.`;
+      const fix = advise`When ${citeCommand('diff')} reports no changes, run ${citeCommand('apply', '--prune')} to delete the Node.`;
       return { ...liveWarning('other-mode-left', name, message, fix), place: 'nodes' };
     }),
   };

@@ -7,6 +7,7 @@ import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
@@ -186,7 +187,7 @@ function reportSharedMac(group: DuplicateGroup): Finding {
   const last = group.at(-1) ?? group[0];
   const fix =
     suggestDeletingStaleNode(group) ??
-    `Run \`flannel-bigip node pin-mac --force --mac ${deriveUniqueMac(last.lease)}\` on ${last.node.name}. Then restart its flanneld immediately, so that the other nodes learn the new MAC.`;
+    advise`Run ${citeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(last.lease))} on ${last.node.name}. Then restart its flanneld immediately, so that the other nodes learn the new MAC.`;
   const nodes = group.map((match) => match.lease.name);
   return { ...liveError('vtep-mac-shared', node.name, message, fix), nodes };
 }

@@ -11,6 +11,7 @@ import { addressToString } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList, withFullStop } from '../../../util/wording.ts';
 import { CNI_DRIVERS } from '../../cni/registry.ts';
+import { type Advice, advise, citeCommand, joinAdvice } from '../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -54,7 +55,7 @@ export interface ReturnPathFailure {
   /** The instructions. If there are `commands`, the last sentence says what they do. */
   readonly advice: string;
   /** Sentences to show after the commands, such as what to substitute for a placeholder. */
-  readonly notes?: readonly string[];
+  readonly notes?: readonly Advice[];
   /** Shell lines to paste as one block. They still work if they are all indented. */
   readonly commands: readonly string[];
   /** The traffic that running `commands` interrupts, in complete sentences, or the string 'nothing'. */
@@ -201,16 +202,19 @@ export function checkOvnReturnPath(site: Site, observed: ObservedState): Finding
 }
 
 /** Formats a fix as the instructions, the commands, their impact and the notes, each on separate lines. */
-function formatFix({ advice, commands, interrupts, notes = [] }: ReturnPathFailure): string {
-  if (commands.length === 0) return [advice, ...notes].join(' ');
+function formatFix({ advice, commands, interrupts, notes = [] }: ReturnPathFailure): Advice {
+  if (commands.length === 0) return joinAdvice([advice, ...notes], ' ');
 
   const impact = `Impact of the fix: ${interrupts.charAt(0).toLowerCase()}${interrupts.slice(1)}`;
-  return [
-    advice.replace(/\.$/, ':'),
-    ...commands.map((line) => `  ${line}`),
-    ...(interrupts === 'nothing' ? [] : [impact]),
-    ...notes,
-  ].join('\n');
+  return joinAdvice(
+    [
+      advice.replace(/\.$/, ':'),
+      ...commands.map((line) => `  ${line}`),
+      ...(interrupts === 'nothing' ? [] : [impact]),
+      ...notes,
+    ],
+    '\n',
+  );
 }
 
 /**
@@ -389,7 +393,7 @@ function reportMissingFloatingIp(
     advice: 'Create a floating self IP.',
     notes: [
       suggestion.advice,
-      'Pods also need an external gateway policy, which `flannel-bigip diff` prints after the self IP exists.',
+      advise`Pods also need an external gateway policy, which ${citeCommand('diff')} prints after the self IP exists.`,
     ],
     commands: [suggestion.line],
     interrupts: 'nothing',

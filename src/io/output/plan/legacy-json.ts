@@ -114,7 +114,7 @@ function buildNodesReport(result: SuccessfulRead<readonly KubeNode[]>, input: Le
     problems: findings.map(({ rule, severity, message, fix, object = null }) => {
       const isNode = object !== null && nodeNames.has(object);
       const subject = isNode ? { node: object, key: null } : { node: null, key: object };
-      return { rule, severity, message, fix: fix?.toString(), ...subject };
+      return { rule, severity, message, fix, ...subject };
     }),
   };
 }
@@ -185,7 +185,7 @@ function buildBigipReport(
         severity,
         message,
         effect: null,
-        fix: fix?.toString() ?? null,
+        fix: fix ?? null,
         object: object ?? null,
       }),
     ),

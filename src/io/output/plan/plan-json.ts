@@ -55,7 +55,7 @@ export function runReportToJson(
       place: place ?? null,
       object: object ?? null,
       message,
-      fix: fix?.toString() ?? null,
+      fix: fix ?? null,
       ...buildLegacyFindingFields(object),
     })),
     dangers: listRiskMessages(plan.risks),

@@ -17,7 +17,7 @@ import { groupBy } from '../../../util/group-by.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { capitalizeSentence, truncatedList, withFullStop } from '../../../util/wording.ts';
 import { formatFixLines } from '../file-findings.ts';
-import { escapeUnprintable, type Style } from '../terminal/style.ts';
+import { type AdviceStyle, escapeUnprintable } from '../terminal/style.ts';
 import { wrapLine } from '../terminal/width.ts';
 import { formatProviderChanges } from './change-groups.ts';
 import { formatChangeLines } from './change-lines.ts';
@@ -64,7 +64,7 @@ export function formatPlan(
   plan: Plan,
   observed: ObservedState,
   options: PlanTextOptions,
-  style: Style,
+  style: AdviceStyle,
 ): string {
   const changes = computeNetChanges(plan.changes.map(replacePlaceholdersForDisplay));
   const sections = [
@@ -145,7 +145,7 @@ function formatProviderTitle(providerName: string, observed: ObservedState): str
   return [providerName, ...addresses].join(', ');
 }
 
-function buildReadErrorSections(observed: ObservedState, style: Style): ProviderSection[] {
+function buildReadErrorSections(observed: ObservedState, style: AdviceStyle): ProviderSection[] {
   const formatLine = (text: string) =>
     wrapLine(`  ${style.colour.red('x not read:')} ${escapeUnprintable(text)}`, style, 4);
 
@@ -162,7 +162,7 @@ function buildReadErrorSections(observed: ObservedState, style: Style): Provider
 function buildChangeSections(
   changes: readonly NetChange[],
   { etcd }: ObservedState,
-  style: Style,
+  style: AdviceStyle,
 ): ProviderSection[] {
   const etcdPrefix = etcd.state === 'read' ? `${etcd.value.keys.snapshot.prefix}/` : '';
   const formatChange = (change: Change) => formatChangeLines(change, etcdPrefix, style);
@@ -231,7 +231,7 @@ function describeUnexplainedNodes(unexplained: ReachabilityCount['unexplained'])
  */
 export function formatFindingLines(
   findings: readonly Finding[],
-  style: Style,
+  style: AdviceStyle,
   bigipsToName: ReadonlySet<string> = new Set(),
 ): string[] {
   const groups = groupBy(findings, ({ rule, severity, fix }) => `${severity} ${rule} ${fix}`);
@@ -265,7 +265,7 @@ export function formatFindingLines(
 function formatFinding(
   { severity, message, rule }: Finding,
   bigipNames: readonly string[],
-  style: Style,
+  style: AdviceStyle,
 ): string {
   const { colour } = style;
   const marker = severity === 'error' ? colour.red('x error:') : colour.yellow('! warning:');
@@ -276,7 +276,7 @@ function formatFinding(
   return wrapLine(`  ${marker} ${escapeUnprintable(text)} ${colour.dim(`[${rule}]`)}`, style, 4);
 }
 
-function formatRisk(risk: string, { confirmation }: PlanTextOptions, style: Style): string {
+function formatRisk(risk: string, { confirmation }: PlanTextOptions, style: AdviceStyle): string {
   const text = escapeUnprintable(
     `${formatRiskSentence(risk)} Requires ${formatShellOption('confirm', confirmation)}.`,
   );

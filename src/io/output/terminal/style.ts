@@ -1,4 +1,5 @@
 import { Chalk } from 'chalk';
+import type { Runtime } from '../runtime.ts';
 
 export {
   escapeUnprintable,
@@ -17,6 +18,16 @@ export interface Style {
   readonly width: number | null;
   /** True if the locale supports non-ASCII characters. */
   readonly unicode: boolean;
+}
+
+/** The style for output that contains advice. */
+export type AdviceStyle = Style & Pick<Runtime, 'formatAdvice'>;
+
+export function detectAdviceStyle(
+  stream: StyleSource,
+  { env, formatAdvice }: Runtime,
+): AdviceStyle {
+  return { ...detectStyle(stream, env), formatAdvice };
 }
 
 /** The properties of an output stream that determine its `Style`. */

@@ -1,6 +1,6 @@
 import type { Writable } from 'node:stream';
-import { isVerbatimLine } from '../../../core/model/advice.ts';
-import { writeLine } from '../runtime.ts';
+import { type Advice, isVerbatimLine } from '../../../core/model/advice.ts';
+import { type Runtime, writeLine } from '../runtime.ts';
 import { detectStyle, escapeUnprintable, type StyleSource } from './style.ts';
 import { wrapLine } from './width.ts';
 
@@ -16,4 +16,13 @@ export function writeWrapped(
     stream,
     lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n'),
   );
+}
+
+/** Like `writeWrapped`, for text that may recommend commands. */
+export function writeAdvice(
+  stream: Writable & StyleSource,
+  advice: Advice,
+  runtime: Runtime,
+): void {
+  writeWrapped(stream, runtime.formatAdvice(advice), runtime.env);
 }

@@ -1,4 +1,5 @@
 import { configKey, type Snapshot, subnetsFolder } from '../../../core/flannel/snapshot.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
 import type { EtcdConnection } from '../connection.ts';
@@ -178,7 +179,7 @@ export class V2Store implements KeyStore {
       if (this.clock.monotonicMs() > deadline) {
         const message = `Timed out while deleting ${change.key}. The key was set to expire after one second, but it still exists.`;
         throw new StoreError('timeout', message, {
-          fix: 'Run `flannel-bigip list` to check whether the key is gone.',
+          fix: advise`Run ${citeCommand('list')} to check whether the key is gone.`,
         });
       }
       await this.clock.sleep(100);

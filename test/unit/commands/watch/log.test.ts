@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
+import { formatAdviceWithFlags } from '../../../../src/cli/suggested-command.ts';
 import { ConditionTracker, createWatchLogger } from '../../../../src/commands/watch/log.ts';
-import { withConnectionFlagsInCommands } from '../../../../src/commands/watch/status/service-log.ts';
-import { advise, citeCommand } from '../../../../src/core/model/advice.ts';
+import { type Advice, advise, citeCommand } from '../../../../src/core/model/advice.ts';
 import { FakeClock } from '../../../support/fake-clock.ts';
 
 const TIME = '2026-03-01T08:35:19.000Z';
@@ -10,11 +10,9 @@ const TIME = '2026-03-01T08:35:19.000Z';
 function logCondition(format: 'text' | 'json'): string {
   const stream = new PassThrough({ encoding: 'utf8' });
   const clock = new FakeClock(new Date(TIME));
-  const log = withConnectionFlagsInCommands(
-    createWatchLogger(stream, format, clock),
-    (name) => `flannel-bigip ${name} --file s.yaml`,
-  );
-  new ConditionTracker(log, clock).update('reporter', [
+  const formatAdvice = (advice: Advice) => formatAdviceWithFlags(advice, { file: 's.yaml' });
+  const log = createWatchLogger(stream, format, clock, formatAdvice);
+  new ConditionTracker(log, clock, formatAdvice).update('reporter', [
     {
       about: 'routes',
       message: 'Failed to reconcile the routes',

@@ -8,10 +8,14 @@ const ROUTES = { about: 'routes', message: 'A route is missing' };
 function createTracker() {
   const logged: string[] = [];
   let time = 0;
-  const tracker = new ConditionTracker((_level, message) => logged.push(message.toString()), {
-    ...systemClock,
-    now: () => new Date(time++),
-  });
+  const tracker = new ConditionTracker(
+    (_level, message) => logged.push(message.toString()),
+    {
+      ...systemClock,
+      now: () => new Date(time++),
+    },
+    String,
+  );
   return { tracker, logged };
 }
 

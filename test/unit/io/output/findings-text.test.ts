@@ -3,7 +3,7 @@ import stringWidth from 'fast-string-width';
 import { describe, expect, it } from 'vitest';
 import type { FileFinding } from '../../../../src/core/model/finding.ts';
 import { formatFileFinding } from '../../../../src/io/output/file-findings.ts';
-import type { Style } from '../../../../src/io/output/terminal/style.ts';
+import type { AdviceStyle } from '../../../../src/io/output/terminal/style.ts';
 import { LineIndex } from '../../../../src/util/syntax/ast.ts';
 import { COLOURED, NASTY, PLAIN, SHOWN } from './plain.ts';
 
@@ -58,7 +58,7 @@ describe('the text of a finding', () => {
   });
 
   describe('has the caret below the value', () => {
-    const shown = (line: string, value: string, style: Style) => {
+    const shown = (line: string, value: string, style: AdviceStyle) => {
       const start = line.indexOf(value);
       const testFinding = finding({ span: { start, end: start + value.length } });
       return formatFileFinding('s.yaml', testFinding, new LineIndex(line), style)

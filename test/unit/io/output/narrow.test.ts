@@ -86,7 +86,7 @@ describe('on a narrow terminal', () => {
       isPrepared: true,
       shortest: null,
     } as const;
-    const lines = formatCutover(plan, (words) => `flannel-bigip ${words}`, on(60)).split('\n');
+    const lines = formatCutover(plan, on(60)).split('\n');
     expect(lines.slice(lines.findIndex((line) => line.startsWith('4.')))).toEqual([
       '4. After each batch, run `flannel-bigip list --etcd-api v3`',
       '   and check that each node has the same subnet as before.',

@@ -184,7 +184,12 @@ function encodeReadResult<T, Encoded>(
   if (result.state !== 'failed') return { state: 'skipped', why: result.why };
 
   const { message, fix } = result.why;
-  return { state: 'failed', at: result.at, why: message, ...(fix === undefined ? {} : { fix }) };
+  return {
+    state: 'failed',
+    at: result.at,
+    why: message,
+    ...(fix === undefined ? {} : { fix: fix.toString() }),
+  };
 }
 
 /** Lists the Node labels that a bundle must keep: the label of AKS, and those in `ignoreNodes` or in a node selector of CIS. */

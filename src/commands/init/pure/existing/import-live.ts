@@ -7,6 +7,7 @@ import { ipv4Subnet, isNodeLease } from '../../../../core/flannel/lease.ts';
 import { formatLeaseKey } from '../../../../core/flannel/lease-key.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../../core/flannel/snapshot.ts';
 import { checkLeases } from '../../../../core/leases/rules.ts';
+import { nameCommand } from '../../../../core/model/advice.ts';
 import type { BigipDocument } from '../../../../generated/documents.ts';
 import {
   addressToString,
@@ -134,8 +135,7 @@ export function buildImportNotes(draft: SiteDraft, etcdState: DecodedSnapshot | 
   if (etcdState === null) return { network: [], bigips: [] };
   const { refused: rejected } = importReservations({ ...draft, bigips: [] }, etcdState);
   const reasons = rejected.map(({ name, reason }) => `${name}: ${reason}`);
-  const heading =
-    'These reservations in etcd could not be imported. `flannel-bigip diff` reports them.';
+  const heading = `These reservations in etcd could not be imported. ${nameCommand('diff')} reports them.`;
   return {
     network: importNetworkConfig(etcdState)?.notes ?? [],
     bigips: reasons.length > 0 ? [heading, ...reasons] : [],

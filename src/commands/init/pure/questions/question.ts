@@ -1,3 +1,5 @@
+import type { Advice } from '../../../../core/model/advice.ts';
+
 /** One prompt of `init`. Settings without a prompt are set with a flag or by editing the site file. */
 export interface Question {
   readonly id: string;
@@ -28,7 +30,7 @@ export interface Question {
   /** An explanation that is shown above the prompt. */
   readonly note?: string | undefined;
   /** A warning that is shown even if the prompt is skipped. */
-  readonly warning?: string;
+  readonly warning?: Advice;
   /** Preformatted text that is printed above the prompt without wrapping. */
   readonly preview?: string;
 }

@@ -15,6 +15,7 @@ import type { Lease } from '../../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { collectLeftoverNames } from '../../../leases/leftover-nodes.ts';
 import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
+import { advise, citeCommand, joinAdvice } from '../../../model/advice.ts';
 import type { Finding } from '../../../model/finding.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { suggestGatewayEdit, suggestSiteEdit } from '../../../site/snippets.ts';
@@ -94,7 +95,7 @@ export class GatewayFinder {
     return {
       severity: currentGateway === null ? 'error' : 'warning',
       ...result,
-      fix: [edit, addressHint, ...(result.fix === undefined ? [] : [result.fix])].join(' '),
+      fix: joinAdvice([edit, addressHint, ...(result.fix === undefined ? [] : [result.fix])], ' '),
       object,
     };
   }
@@ -128,8 +129,7 @@ export class GatewayFinder {
       : this.selectAddressesClosestToPublicIP(lease, family, preferred);
     if (candidates.length > 1 && !knowsConnectedNetworks) {
       const message = `Node ${object} has several IPs (${truncatedList(candidates.map(addressToString))}). The self IPs of ${this.bigip.name} are unknown, so the gateway cannot be chosen.`;
-      const fix =
-        'Alternatively, run `tmsh list net self` and `tmsh list net route` on the BIG-IP, and pipe the output into `flannel-bigip diff --tmsh`.';
+      const fix = advise`Alternatively, run \`tmsh list net self\` and \`tmsh list net route\` on the BIG-IP, and pipe the output into ${citeCommand('diff', '--tmsh')}.`;
       // A BIG-IP rejects a route whose gateway is not directly connected (error 01070330).
       return { rule: 'gateway-unreachable', message, fix };
     }

@@ -15,6 +15,7 @@ import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
+import { advise } from '../../../model/advice.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -73,7 +74,7 @@ export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkN
     return createOffLinkNodeFindings(input, reachableNodes).map((finding) => ({
       ...finding,
       message: `${finding.message} ${path} already carries the traffic to these pods.`,
-      fix: `No action is needed while that route works. The following steps apply only if you want a route for each node. ${finding.fix}`,
+      fix: advise`No action is needed while that route works. The following steps apply only if you want a route for each node. ${finding.fix ?? ''}`,
     }));
   });
 }
@@ -84,7 +85,7 @@ function appendIgnoreNodesHint(finding: Finding, { site, leases }: OffLinkInput)
   if (!storesSubnetsInKubernetes(site) || !hasOtherNodes) return finding;
   const hint =
     'If no pool needs the pods on these nodes, exclude the nodes with a label selector in kubernetes.ignoreNodes.';
-  return { ...finding, fix: `${finding.fix} ${hint}` };
+  return { ...finding, fix: advise`${finding.fix ?? ''} ${hint}` };
 }
 
 function createOffLinkNodeFindings(

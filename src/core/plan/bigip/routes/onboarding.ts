@@ -48,7 +48,7 @@ export function checkDeclarativeOnboarding(
 function adviseOnOnboarding(bigip: BigIp, existingTunnel: DeviceState['tunnel'], site: Site) {
   if (!usesPartitionThatOnboardingClears(bigip))
     return canRunWatch(site)
-      ? 'Run `flannel-bigip watch` as a service, so that deleted routes are recreated automatically.'
+      ? advise`Run ${citeCommand('watch')} as a service, so that deleted routes are recreated automatically.`
       : advise`Run ${citeCommand('apply')} after each run of Declarative Onboarding.`;
   if (bigip.mode === 'vxlan' && existingTunnel) {
     return advise`Run ${citeCommand('apply')} after each run of Declarative Onboarding. On a new BIG-IP, protect the tunnel by creating it in a separate folder (management.partition).`;

@@ -213,9 +213,9 @@ export function checkConflictingRoute(
   if (isFromCis) {
     const takeover = `CIS maintains the route to ${network} (${existing.path}).${mismatch} flannel-bigip takes over its traffic with more-specific routes.`;
     const upkeep = canRunWatch(site)
-      ? 'Keep `flannel-bigip watch` running'
-      : 'Run `flannel-bigip apply` with a current node list whenever nodes change';
-    const fix = `${upkeep}, because updates that CIS makes to its own route will no longer have any effect. ${DISABLE_CIS_ROUTES_FIX}`;
+      ? advise`Keep ${citeCommand('watch')} running`
+      : advise`Run ${citeCommand('apply')} with a current node list whenever nodes change`;
+    const fix = advise`${upkeep}, because updates that CIS makes to its own route will no longer have any effect. ${DISABLE_CIS_ROUTES_FIX}`;
     // A BIG-IP rejects a route to a network that already has a route or self IP (errors 01070734 and 01070666).
     const finding = liveWarning('network-taken', existing.path, takeover, fix);
     return [{ ...finding, byHand: toManualSteps(buildDeleteSteps('route', [existing])) }];

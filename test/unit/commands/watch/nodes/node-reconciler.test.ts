@@ -41,7 +41,7 @@ function start() {
     metrics,
     watched: { site },
     ledger: new Ledger(site, clock),
-    service: { metrics, conditions: new ConditionTracker(vi.fn(), clock) },
+    service: { metrics, conditions: new ConditionTracker(vi.fn(), clock, String) },
     observed: {
       etcd: readLeases(NUMBERS),
       nodes: NOT_READ,

@@ -78,7 +78,7 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
   const skipped = { provider: null, skipped: '' };
   const nodes = hasKubernetes ? { provider: kubernetes, role: 'read' } : skipped;
   const watched = { site, access: { etcd: skipped, nodes, bigips: new Map() } };
-  const conditions = new ConditionTracker(() => undefined, clock);
+  const conditions = new ConditionTracker(() => undefined, clock, String);
   const service = { runtime: { clock }, conditions, metrics: createWatchMetrics() };
   const controller = new AbortController();
   const session = new WatchSession(watched as never, {} as never, service as never, controller);

@@ -129,7 +129,7 @@ describe.each([4, 6] as const)('the suggested IPv%i allocation range', (family) 
         const text = siteText(range, subnets);
         const free = freeBlocks(range, subnets);
         const findings = rangeFindings(text).filter(({ rule }) => rule === 'range-includes-bigip');
-        const fixes = [...new Set(findings.map(({ fix }) => fix ?? ''))];
+        const fixes = [...new Set(findings.map(({ fix }) => String(fix ?? '')))];
         if (free.every(Boolean)) {
           expect(fixes).toEqual([]);
         } else if (free.some(Boolean)) {
