@@ -1,9 +1,10 @@
-// Rejects advice in src/core/plan that tells the user in prose to delete something. A manual change of a BIG-IP belongs in the
-// finding's `byHand`, so that the planner simulates it before recommending it.
+// Rejects literal flannel-bigip commands in src, and advice in src/core/plan that tells the user in prose to delete something. A manual
+// change of a BIG-IP belongs in the finding's `byHand`, so that the planner simulates it before recommending it.
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';
 import { root } from '../lib/root.mjs';
+import { findLiteralCommands } from './literal-commands.mjs';
 
 const PLAN_FOLDER = path.join(root, 'src/core/plan');
 
@@ -82,10 +83,13 @@ function listAdvice(file) {
   return advice;
 }
 
-const files = readdirSync(PLAN_FOLDER, { recursive: true, encoding: 'utf8' })
-  .filter((name) => name.endsWith('.ts'))
-  .map((name) => path.join(PLAN_FOLDER, name));
-const destructiveAdvice = files.flatMap((file) =>
+function listSourceFiles(folder) {
+  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.ts'))
+    .map((name) => path.join(folder, name));
+}
+
+const destructiveAdvice = listSourceFiles(PLAN_FOLDER).flatMap((file) =>
   listAdvice(file)
     .filter((text) => DESTRUCTIVE_WORD.test(text.replace(SAFE_PHRASES, '')))
     .map((text) => ({ file: path.relative(root, file), text })),
@@ -105,5 +109,18 @@ if (violations.length + unusedExemptions.length > 0) {
   console.error(
     'Move these steps into `byHand`, or update the exemptions in scripts/lint/advice-check.mjs.',
   );
-  process.exit(1);
+  process.exitCode = 1;
+}
+
+const literalCommands = listSourceFiles(path.join(root, 'src'))
+  .filter((file) => !file.startsWith(path.join(root, 'src/generated')))
+  .flatMap((file) =>
+    findLiteralCommands(readFileSync(file, 'utf8')).map(
+      (text) => `${path.relative(root, file)}: ${text}`,
+    ),
+  );
+if (literalCommands.length > 0) {
+  console.error(literalCommands.join('\n'));
+  console.error("Write these commands with `citeCommand`, so that they get the user's flags.");
+  process.exitCode = 1;
 }

@@ -44,7 +44,7 @@ describe.each([
 
   it('are removed by the command that diff prints, with the options that it was given', async () => {
     const { stdout } = await program('diff');
-    const [, words = ''] = /Run `flannel-bigip (remove .* bigip)` to delete/.exec(stdout) ?? [];
+    const [, words = ''] = /Run `flannel-bigip (remove bigip --.*?)` to delete/.exec(stdout) ?? [];
     const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     expect(await runBuiltCli([...words.split(' '), '--confirm', 'site-a'], { cwd })).toEndWith(0);
     expect(Object.keys(await client.all())).toEqual(

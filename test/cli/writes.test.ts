@@ -84,8 +84,9 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
 
     expect(results.map((result) => result.code).sort()).toEqual([0, 1]);
     const loser = results.find((result) => result.code === 1);
+    const loserFlags = connectionArgs(proxies[results[0]?.code === 1 ? 0 : 1]?.endpoint ?? '');
     expect(loser?.stderr).toBe(
-      `error: ${ETCD_PREFIX}/config was not overwritten, because another client changed it after it was read. Nothing was changed. Run \`flannel-bigip diff\` to review the current state, then run the same command again.\n`,
+      `error: ${ETCD_PREFIX}/config was not overwritten, because another client changed it after it was read. Nothing was changed. Run \`flannel-bigip diff ${loserFlags.join(' ')}\` to review the current state, then run the same command again.\n`,
     );
     const winner = results[0]?.code === 0 ? LEASE_VALUE : LEASE_VALUE.replace('db:2e', 'db:77');
     expect(await client.all()).toEqual({
@@ -181,7 +182,7 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
 
     expect(result).toEndWith(1, {
       stderr:
-        /^error: All changes were written \(\S+\/config, \S+\/10\.244\.100\.0-24, \S+\), but verification failed\. .*\. The previous values are backed up in \S+\.json\. Run `flannel-bigip diff` to see the current state\.\n$/,
+        /^error: All changes were written \(\S+\/config, \S+\/10\.244\.100\.0-24, \S+\), but verification failed\. .*\. The previous values are backed up in \S+\.json\. Run `flannel-bigip diff --endpoints [^`]+` to see the current state\.\n$/,
     });
     expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
   });

@@ -83,9 +83,9 @@ export function citeCommand(name: CommandName, ...args: string[]): AdvisedComman
   return { name, args };
 }
 
-/** Returns the name of a command in backticks, for text that mentions the command without asking the user to run it. */
-export function nameCommand(name: CommandName): string {
-  return `\`${PROGRAM} ${name}\``;
+/** Returns a command in backticks without the user's flags, for text that only mentions it, or if those flags do not apply to it. */
+export function nameCommand(name: CommandName, ...args: string[]): string {
+  return renderAdvice(joinAdvice([citeCommand(name, ...args)]));
 }
 
 /** Returns advice that consists of the command without backticks, for a list of commands or a field. */

@@ -1,4 +1,5 @@
 import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast.ts';
+import { advise, asCommandLine, citeCommand, renderAdvice } from '../model/advice.ts';
 import { compareFindings, type FileFinding, fileError } from '../model/finding.ts';
 import { applyTextEdits } from '../site/text-edits.ts';
 import { hasNetworkConfigKey, hasWellKnownFileName, isIntendedAsConfig } from './detect.ts';
@@ -47,7 +48,9 @@ const MAX_FIX_ROUNDS = 10;
 
 const TEMPLATE_ERROR = createNoConfigError(
   'The network config in this file has template placeholders instead of values.',
-  'Validate the rendered output, for example with `helm template . | flannel-bigip validate -`.',
+  renderAdvice(
+    advise`Validate the rendered output, for example with \`helm template . | ${asCommandLine(citeCommand('validate', '-'))}\`.`,
+  ),
 );
 
 const NO_CONFIG_MAP_ERROR = createNoConfigError(

@@ -8,6 +8,7 @@ import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { nameCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { oversizedJsonError, rejectOversizedJson } from '../../../io/files/stored-json.ts';
 import { decodeFileText, FileTooLargeError, NotTextError } from '../../../io/files/text-file.ts';
@@ -40,7 +41,7 @@ export async function readReadingsText(file: string, cwd: string): Promise<strin
   const source = await openBundle(file, cwd).catch((cause: Error) => {
     if (cause instanceof CliError) throw cause;
     throw new CliError(`Cannot read ${file} (${cause.message}).`, {
-      fix: 'Pass a file that was created by `flannel-bigip doctor bundle`.',
+      fix: `Pass a file that was created by ${nameCommand('doctor bundle')}.`,
       cause,
     });
   });
@@ -64,7 +65,7 @@ export async function readReadingsText(file: string, cwd: string): Promise<strin
 export function invalidBundleError(file: string, reason: string, cause?: unknown): CliError {
   return new CliError(`${file} is not a valid support bundle: ${reason}.`, {
     exit: EXIT.invalid,
-    fix: 'Pass a file that was created by `flannel-bigip doctor bundle`, or the readings.json inside it.',
+    fix: `Pass a file that was created by ${nameCommand('doctor bundle')}, or the readings.json inside it.`,
     cause,
   });
 }

@@ -11,6 +11,7 @@ import {
   formatPlan,
   formatPlanHeading,
 } from '../../../../src/io/output/plan/plan-text.ts';
+import { rendered } from '../../rendered.ts';
 import {
   BIGIP_KEY,
   buildEtcdOnlyState,
@@ -288,7 +289,7 @@ describe('the JSON of a plan', () => {
     };
     const plan = planSite(site, buildSnapshot({ leases: [lease, undeclared, node(9)] }));
     const at = 'etcd v3 at https://10.1.10.151:2379';
-    expect(jsonOf(plan)).toMatchObject({
+    expect(rendered(jsonOf(plan))).toMatchObject({
       outcome: 'differs',
       site: 'site-a',
       places: [{ name: 'etcd', at, error: null }],

@@ -1,3 +1,4 @@
+import { nameCommand } from '../../../../core/model/advice.ts';
 import { pluralize } from '../../../../util/wording.ts';
 import type { Diagnosis } from '../../pure/diagnose.ts';
 import {
@@ -49,7 +50,7 @@ export function renderPoolTables(diagnosis: Diagnosis): PoolTables {
 
 function renderOtherPools(rows: readonly PoolTableRow[]): Markup | null {
   if (rows.length === 0) return null;
-  const omittedNote = `Showing ${MAX_OTHER_ROWS} of ${rows.length} pools. \`flannel-bigip doctor -o json\` lists all pools.`;
+  const omittedNote = `Showing ${MAX_OTHER_ROWS} of ${rows.length} pools. ${nameCommand('doctor', '-o json')} lists all pools.`;
   return plainElement(
     'div',
     rows.length > MAX_OTHER_ROWS ? renderNote(omittedNote) : null,

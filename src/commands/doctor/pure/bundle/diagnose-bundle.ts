@@ -1,4 +1,4 @@
-import type { Advice } from '../../../../core/model/advice.ts';
+import { type Advice, nameCommand } from '../../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../../core/model/errors.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Observations } from '../check.ts';
@@ -38,7 +38,7 @@ export function diagnoseSupportBundle(
   } catch (cause) {
     throw new CliError(`${archivePath} is not a valid support bundle: the content is corrupt.`, {
       exit: EXIT.invalid,
-      fix: 'Pass an unmodified file that was created by `flannel-bigip doctor bundle`.',
+      fix: `Pass an unmodified file that was created by ${nameCommand('doctor bundle')}.`,
       cause,
     });
   }

@@ -193,7 +193,9 @@ describe('the list of leases', () => {
       fix: 'Run `flannel-bigip apply` to remove the TTL.',
       object: `${PREFIX}/subnets/${BIGIP_KEY}`,
     };
-    expect(bigipRows).toMatchObject([{ kind: 'bigip', name: 'bigip-1', problems: [expires] }]);
+    expect(rendered(bigipRows)).toMatchObject([
+      { kind: 'bigip', name: 'bigip-1', problems: [expires] },
+    ]);
   });
 
   it('prefers a separately read TTL to the TTL in the snapshot', () => {

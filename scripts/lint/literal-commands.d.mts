@@ -1,0 +1,1 @@
+export function findLiteralCommands(sourceText: string): string[];
