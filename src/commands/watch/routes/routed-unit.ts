@@ -54,7 +54,7 @@ export class RoutedUnit {
   /** The standby peers on which the last write failed. This BIG-IP was then skipped, because standby units are written first. */
   #failedStandbys: readonly string[] = [];
   /** Describes the FDB records that CIS has yet to write, or is null if there are none. */
-  #waitingForCisMessage: string | null = null;
+  #nodesWaitingForCis: readonly string[] = [];
   /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
   #hasRival = false;
 
@@ -174,9 +174,10 @@ export class RoutedUnit {
     const finding = findings.find(
       ({ rule, place }) => rule === 'next-hop-waits' && place === this.name,
     );
-    const message = finding?.message ?? null;
-    if (message !== null && message !== this.#waitingForCisMessage) this.poller.pollSoon();
-    this.#waitingForCisMessage = message;
+    const waitingNodes = finding?.nodes ?? [];
+    const haveNodesChanged = waitingNodes.join() !== this.#nodesWaitingForCis.join();
+    if (waitingNodes.length > 0 && haveNodesChanged) this.poller.pollSoon();
+    this.#nodesWaitingForCis = waitingNodes;
   }
 
   /** Logs each stale route once, and returns the full list as a condition for the status page and `/readyz`. */

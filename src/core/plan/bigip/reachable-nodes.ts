@@ -97,7 +97,9 @@ function findUnexplainedUnreachableNodes(
 ): ReachabilityCount['unexplained'] {
   if (findings.some(isBlocking)) return undefined;
 
-  const explainedNames = new Set(findings.flatMap(({ nodes = [] }) => nodes));
+  // The warning about the wait for CIS speaks only of routes, and does not say that the nodes are unreachable.
+  const explanations = findings.filter(({ rule }) => rule !== 'next-hop-waits');
+  const explainedNames = new Set(explanations.flatMap(({ nodes = [] }) => nodes));
   const unreachedNames = new Set(
     tracesBefore.filter((trace) => !isReached(trace)).map(({ lease }) => lease.name),
   );

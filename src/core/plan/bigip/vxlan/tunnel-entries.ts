@@ -177,7 +177,7 @@ function planNextHopsAndRoutes(task: TunnelTask, vteps: readonly NodeVtep[]) {
     const nextHop = nextHopByNetwork.get(network ?? '');
     if (nextHop !== undefined) macByNextHop.set(nextHop, mac);
   }
-  const pendingEndpoints = vteps.filter((vtep) => !isReady(vtep)).map(({ endpoint }) => endpoint);
+  const pendingVteps = vteps.filter((vtep) => !isReady(vtep));
 
   return {
     nextHopByNetwork,
@@ -185,7 +185,7 @@ function planNextHopsAndRoutes(task: TunnelTask, vteps: readonly NodeVtep[]) {
     routes: compareTunnelRoutes(task, vteps, nextHopByNetwork, macByNextHop),
     findings: [
       ...findings,
-      ...(pendingEndpoints.length > 0 ? [createWaitingForCisWarning(bigip, pendingEndpoints)] : []),
+      ...(pendingVteps.length > 0 ? [createWaitingForCisWarning(bigip, pendingVteps)] : []),
     ],
   };
 }
@@ -282,11 +282,13 @@ function createNoLeasesError(tunnelPath: string, site: Site): Finding {
   return liveError('fdb-no-leases', tunnelPath, message, fix);
 }
 
-function createWaitingForCisWarning({ name }: TunnelBigIp, endpoints: readonly string[]): Finding {
+function createWaitingForCisWarning({ name }: TunnelBigIp, vteps: readonly NodeVtep[]): Finding {
+  const endpoints = vteps.map(({ endpoint }) => endpoint);
   const message = `CIS has not written an FDB record for ${truncatedList(endpoints)} on ${name} yet. Routes to the pods on these nodes will be created once CIS has written the record.`;
   const fix = advise`If this warning persists, run ${citeCommand('doctor')}.`;
   // CIS writes one FDB record per node (true of CIS 1.4 to 2.20), so the wait normally ends by itself.
-  return liveWarning('next-hop-waits', undefined, message, fix);
+  const warning = liveWarning('next-hop-waits', undefined, message, fix);
+  return { ...warning, nodes: vteps.map(({ lease }) => lease.name) };
 }
 
 /**
