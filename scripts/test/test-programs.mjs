@@ -4,10 +4,12 @@ import path from 'node:path';
 
 /** The folders whose tests run the program against servers. */
 const END_TO_END = [
+  'add',
   'bigip',
   'change-control',
   'cis',
   'cli',
+  'connections',
   'deploy',
   'device',
   'docs',
@@ -45,6 +47,7 @@ const PROGRAMS = [
   ['sysctl', 'procps', 'lab'],
   ['haproxy', 'haproxy', 'lab/probe'],
   ['jq', 'jq', 'lab'],
+  ['openssl', 'openssl', 'connections'],
   ['man', 'man-db', 'release/'],
   ['rpmbuild', 'rpm', 'release/'],
   ['pre-commit', 'pre-commit', 'release/'],

@@ -7,7 +7,7 @@ import { runInProcess } from '../support/cli/in-process.ts';
 import { callsIn, readings } from './command-lines.ts';
 import { pages, readPage, type Section, spansOf } from './markdown.ts';
 
-/** Commands and flags in the docs that belong to node, flanneld, CIS or an npm script. */
+/** Commands and flags in the docs that belong to node, etcd, flanneld, CIS or an npm script. */
 const OTHER_PROGRAM_WORDS = [
   'node -e 0',
   '--agent',
@@ -27,6 +27,7 @@ const OTHER_PROGRAM_WORDS = [
   '--kube-subnet-mgr',
   '--kubeconfig-file',
   '--list',
+  '--listen-client-http-urls',
   '--local-cluster-name',
   '--net-config-path',
   '--node-cidr-mask-size',
@@ -36,6 +37,8 @@ const OTHER_PROGRAM_WORDS = [
   '--reuse-values',
   '--snapshot-count',
   '--static-routing-mode',
+  '--use-openssl-ca',
+  '--use-system-ca',
 ];
 
 /** A command and those behind its word. */
