@@ -1,6 +1,7 @@
 // Two clusters can have the same pod subnets, pod IPs and ports. The site file's `clusterId` tells them apart. It identifies the system
 // that stores the leases: etcd by its cluster ID, and Kubernetes by the UID of the Service `default/kubernetes`.
 
+import { advise, renderAdvice } from '../model/advice.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
@@ -32,7 +33,7 @@ function isSameClusterId(declaredId: string, observedId: string): boolean {
 
 /** Completes the message of a risk that holds only because the cluster's ID differs from the site file. */
 export function describeOtherClusterId(observedId: string): string {
-  return `The cluster's ID differs from clusterId in the site file. If this is the right cluster, accept its ID. ${suggestClusterIdEdit(observedId)}`;
+  return `The cluster's ID differs from clusterId in the site file. If this is the right cluster, accept its ID. ${renderAdvice(suggestClusterIdEdit(observedId))}`;
 }
 
 /** A mismatch is only a warning, because restoring etcd or rebuilding a cluster also changes the ID. */
@@ -52,7 +53,7 @@ export function checkClusterId(site: Site, observed: ClusterIdSources): Finding[
   const { etcd } = observed;
   const hasConfigInEtcd = etcd.state === 'read' && etcd.value.keys.config !== null;
   const restartNote = hasConfigInEtcd ? ` ${RESTART_AFTER_RESTORE}` : '';
-  const fix = `Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}${restartNote}`;
+  const fix = advise`Check ${settings}. If ${harmlessCause}, accept the new ID. ${suggestClusterIdEdit(observedId)}${restartNote}`;
   const warning = liveWarning('cluster-id-differs', undefined, message, fix);
   return [{ ...warning, place: getLeaseProviderName(site) }];
 }

@@ -5,7 +5,7 @@ import { addressToString } from '../../util/net/address.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
-import { advise, citeCommand } from '../model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../model/advice.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import { filterNodeLeases, isBigipLease } from './bigip-lease.ts';
@@ -28,7 +28,9 @@ export function checkNodesUseSameEtcdStore(
       : `${otherNodeCount} running nodes have their leases`;
   const releases = api === 'v2' ? 'flannel v0.17 and earlier' : 'flannel v0.18 and later';
   const message = `${subject} in etcd's ${api} store. Such nodes run ${releases}, which cannot read a network config in the ${store.snapshot.api} store.`;
-  const fix = `To configure these nodes, pass --etcd-api ${api}, or set etcd.api: ${api} in the site file.`;
+  const fix = asSiteEdit(
+    `To configure these nodes, pass --etcd-api ${api}, or set etcd.api: ${api} in the site file.`,
+  );
   // A flannel release reads only one store: v2 in `subnet/etcdv2`, or v3 in `subnet/etcd`.
   return [liveWarning('other-store-in-use', undefined, message, fix)];
 }

@@ -21,7 +21,7 @@ import {
   RESTART_SCOPE_TEXT,
 } from '../flannel/unreadable-entry.ts';
 import { isOversizedLeaseVni } from '../flannel/windows-vni.ts';
-import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../model/finding.ts';
 import { checkNodeAddresses } from '../site/rules/node-address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
@@ -284,7 +284,7 @@ function checkConflictsWithNodeLease(
       toError(
         'public-ip-of-node',
         message,
-        "Set publicIP to the BIG-IP's own underlay self IP in the site file.",
+        asSiteEdit("Set publicIP to the BIG-IP's own underlay self IP in the site file."),
       ),
     );
   }
@@ -295,7 +295,7 @@ function checkConflictsWithNodeLease(
       toError(
         'vtep-mac-of-node',
         message,
-        "Set the VTEP MAC in the site file to the MAC of the BIG-IP's tunnel.",
+        asSiteEdit("Set the VTEP MAC in the site file to the MAC of the BIG-IP's tunnel."),
       ),
     );
   }

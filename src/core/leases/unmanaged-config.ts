@@ -12,6 +12,7 @@ import {
 import { describeConfigLimit } from '../flannel/exceeded-limits.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, formatEtcdPrefix } from '../flannel/snapshot.ts';
+import { advise, asSiteEdit } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
@@ -26,8 +27,9 @@ const NODE_ONLY_FIELDS = [
   'EnableNFTables',
 ];
 
-const MANAGE_CONFIG_ADVICE =
-  'Alternatively, set etcd.manageConfig: true in the site file, so that flannel-bigip writes the config.';
+const MANAGE_CONFIG_ADVICE = asSiteEdit(
+  'Alternatively, set etcd.manageConfig: true in the site file, so that flannel-bigip writes the config.',
+);
 
 /** Returns whether a changed field of the network config affects the site's BIG-IPs. `Backend` matters only in VXLAN mode. */
 export function affectsBigips({ field }: FieldChange, site: Site): boolean {
@@ -72,7 +74,9 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
 
     const message = `etcd has no valid network config under ${formatEtcdPrefix(prefix)}, and flannel-bigip does not create one because etcd.manageConfig is false.`;
     const fix = addRestoreAdviceForV2(
-      'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.',
+      asSiteEdit(
+        'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.',
+      ),
       store.snapshot,
     );
     return [liveError('network-differs', key, message, fix)];
@@ -81,14 +85,14 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
   const exposedBigip = findBigipInAllocationRange(site, store.config);
   if (exposedBigip) {
     const message = `flannel could allocate the subnet of ${exposedBigip.name} to a node, because the allocation range in etcd includes that subnet.`;
-    const fix = `Exclude the subnet with SubnetMin and SubnetMax in etcd. ${MANAGE_CONFIG_ADVICE}`;
+    const fix = advise`Exclude the subnet with SubnetMin and SubnetMax in etcd. ${MANAGE_CONFIG_ADVICE}`;
     return [liveError('network-differs', key, message, fix)];
   }
 
   const fields = listConflictingFields(site, stored.value, store.config);
   if (fields.length === 0) return [];
   const message = `The network config in etcd differs from the site file in ${fields.join(', ')}.`;
-  const fix = `Copy the values from etcd to the site file. ${MANAGE_CONFIG_ADVICE}`;
+  const fix = advise`Copy the values from etcd to the site file. ${MANAGE_CONFIG_ADVICE}`;
   const createFinding = vxlanBigips(site).length > 0 ? liveError : liveWarning;
   return [createFinding('network-differs', key, message, fix)];
 }

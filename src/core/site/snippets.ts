@@ -15,7 +15,7 @@ import { escapeUnprintableLines } from '../../util/printable.ts';
 import { capitalizeSentence } from '../../util/wording.ts';
 import type { FieldChange } from '../flannel/compare-config.ts';
 import { isVxlan, type NetworkConfig } from '../flannel/network-config.ts';
-import { type Advice, advise, citeCommand } from '../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand } from '../model/advice.ts';
 import { parseRouteDomain } from '../model/bigip/addresses.ts';
 import { defaultTunnelSelfIP } from './allocated-subnet.ts';
 import { VXLAN_ONLY_KEYS } from './read-bigip.ts';
@@ -64,8 +64,8 @@ function formatInlinePairs(values: object): string {
 }
 
 /** Joins edits such as "set cis: false for bigip-1" into one imperative sentence. */
-function formatEditInstruction(...edits: readonly string[]): string {
-  return capitalizeSentence(`${edits.join(', and ')} in the site file.`);
+function formatEditInstruction(...edits: readonly string[]): Advice {
+  return asSiteEdit(capitalizeSentence(`${edits.join(', and ')} in the site file.`));
 }
 
 /**
@@ -74,7 +74,7 @@ function formatEditInstruction(...edits: readonly string[]): string {
  *
  * @param section a mapping such as `network.Backend`, or the name of a BIG-IP
  */
-export function suggestSiteEdit(values: object, section: string): string {
+export function suggestSiteEdit(values: object, section: string): Advice {
   const isMapping = /^(network|kubernetes)(\.|$)/.test(section);
   return formatEditInstruction(
     `set ${formatInlinePairs(values)} ${isMapping ? 'under' : 'for'} ${section}`,
@@ -82,13 +82,13 @@ export function suggestSiteEdit(values: object, section: string): string {
 }
 
 /** Returns a sentence that tells the user to add pools to `ignorePools` in the site file. */
-export function suggestIgnorePoolsEdit(pools: readonly string[], site: Site): string {
+export function suggestIgnorePoolsEdit(pools: readonly string[], site: Site): Advice {
   const ignorePools = [...(site.ignorePools ?? []), ...pools];
   return formatEditInstruction(`set ${formatInlinePairs({ ignorePools })}`);
 }
 
 /** Returns a sentence that tells the user to set `clusterId` in the site file. */
-export function suggestClusterIdEdit(clusterId: string): string {
+export function suggestClusterIdEdit(clusterId: string): Advice {
   return formatEditInstruction(`set ${formatInlinePairs({ clusterId })}`);
 }
 
@@ -96,7 +96,7 @@ function suggestBigipSectionEdit(
   values: object,
   section: 'gateways' | 'management',
   { name }: BigipDocument,
-): string {
+): Advice {
   return formatEditInstruction(`set ${formatInlinePairs(values)} under ${section} for ${name}`);
 }
 
@@ -109,7 +109,7 @@ function suggestBigipSectionEdit(
 export function suggestStaticRoutesEdit(
   entries: readonly BigipDocument[],
   isDualStack = false,
-): string {
+): Advice {
   return formatEditInstruction(
     ...entries.map((entry) => describeSwitchToStaticRoutes(entry, isDualStack)),
   );
@@ -146,7 +146,7 @@ export function suggestNetworkEdit(
   fields: readonly FieldChange[],
   config: NetworkConfig,
   site: Site,
-): string {
+): Advice {
   const fieldsBySection = groupBy(fields, ({ field }) =>
     field.startsWith('Backend.') ? 'network.Backend' : 'network',
   );
@@ -172,14 +172,14 @@ export function suggestNetworkEdit(
  * Returns a sentence that tells the user to set `subnetManager: kubernetes`. It also says to switch dual-stack BIG-IPs to static
  * routes, because dual-stack tunnels are unsupported with that setting.
  */
-export function suggestSubnetManagerEdit(bigips: readonly BigIp[]): string {
+export function suggestSubnetManagerEdit(bigips: readonly BigIp[]): Advice {
   const dualStack = bigips.filter((bigip) => bigip.mode === 'vxlan' && bigip.ipv6 !== null);
   const replacements = dualStack.map(({ entry }) => describeSwitchToStaticRoutes(entry));
   return formatEditInstruction('set subnetManager: kubernetes', ...replacements);
 }
 
 /** Returns a sentence that tells the user to change the CNI plugin in the site file, along with the keys that depend on it. */
-export function suggestCniEdit(cni: string, site: Site): string {
+export function suggestCniEdit(cni: string, site: Site): Advice {
   if (cni !== 'flannel') {
     const verb = site.cni === 'flannel' ? 'replace subnetManager with' : 'set';
     return formatEditInstruction(`${verb} cni: ${cni}`, ...describeSwitchesFromVxlan(site));
@@ -198,7 +198,7 @@ export function suggestCniEdit(cni: string, site: Site): string {
 }
 
 /** Returns a sentence that tells the user to set `vtepMAC` to `device`, or to `mac` if the BIG-IP has no management URL. */
-export function suggestVtepMacEdit({ entry, management }: TunnelBigIp, mac: string): string {
+export function suggestVtepMacEdit({ entry, management }: TunnelBigIp, mac: string): Advice {
   return suggestSiteEdit({ vtepMAC: management ? MAC_FROM_DEVICE : mac }, entry.name);
 }
 
@@ -206,22 +206,22 @@ export function suggestVtepMacEdit({ entry, management }: TunnelBigIp, mac: stri
 export function suggestSelfIpEdit(
   { entry, ipv4 }: TunnelBigIp,
   selfIP = addressToString(defaultTunnelSelfIP(ipv4.subnet)),
-): string {
+): Advice {
   return suggestSiteEdit({ selfIP }, entry.name);
 }
 
 /** Returns a sentence that tells the user to set a pod subnet's next hop under `gateways`. The IP is a placeholder. */
-export function suggestGatewayEdit({ entry }: RoutedBigIp, subnet: string): string {
+export function suggestGatewayEdit({ entry }: RoutedBigIp, subnet: string): Advice {
   return suggestBigipSectionEdit({ [subnet]: 'NODE-IP' }, 'gateways', entry);
 }
 
 /** Returns a sentence that tells the user to set `routeDomain` to the route domain of an address such as `10.1.10.245%2`. */
-export function suggestRouteDomainEdit({ entry }: BigIp, address: string): string {
+export function suggestRouteDomainEdit({ entry }: BigIp, address: string): Advice {
   return suggestBigipSectionEdit({ routeDomain: parseRouteDomain(address) }, 'management', entry);
 }
 
 /** Returns a sentence that tells the user to set `management.partition` for a BIG-IP. */
-export function suggestPartitionEdit({ entry }: BigIp, partition: string): string {
+export function suggestPartitionEdit({ entry }: BigIp, partition: string): Advice {
   return suggestBigipSectionEdit({ partition }, 'management', entry);
 }
 

@@ -2,7 +2,7 @@ import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../../core/leases/from-nodes.ts';
 import { listNodeIps } from '../../../core/leases/node-addresses.ts';
-import { advise, asSiteEdit } from '../../../core/model/advice.ts';
+import { advise } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
@@ -124,7 +124,7 @@ export function reportAddressMismatch(
     : `No flannel lease matches the Node IP of ${truncatedList(names)}. The leases without a Node have these IPs: ${truncatedList(addresses)}.`;
   const advice = isLeaseShared
     ? "Start flanneld with --iface set to the interface that has the Node's IP. On Vagrant, the first interface has the same IP on every machine."
-    : advise`${asSiteEdit(suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes'))} Verify the addresses with \`ip addr\` on each node.`;
+    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.`;
   const details = { rule: 'node-without-lease', message, subjects: names, advice } as const;
   if (needsAnnotations || isLeaseShared) {
     const leaseNames = leasesInOtherNetwork.map(({ name }) => name);
@@ -163,7 +163,7 @@ export function reportChangedNodeAddresses(
   for (const { node, lease, publicIP } of changedAddresses) {
     const { name, internalIPs } = node;
     const difference = `${name} has the IP ${internalIPs.join(' and ')}, but its flannel lease still has ${publicIP}.`;
-    const siteEdit = asSiteEdit(suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes'));
+    const siteEdit = suggestSiteEdit({ [name]: publicIP }, 'kubernetes.nodes');
     if (hasHealthyPodMember(trafficByBigip, lease.name)) {
       report.warn('nodes-lease', {
         message: `${difference} The node probably has both IPs, because monitors show that its pods are reachable.`,

@@ -9,6 +9,7 @@ import { CONFIG_FIELDS } from '../../flannel/config-fields.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipInAllocationRange } from '../../leases/unmanaged-config.ts';
+import { asSiteEdit, renderAdvice } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -44,7 +45,7 @@ export function addSiteEditToRisks(
   const hasSecret = maskedFields.some(({ before }) => before === SECRET_MASK);
   const siteEdit = [
     'If the config in etcd is correct, keep it instead.',
-    suggestNetworkEdit(maskedFields, config, site),
+    renderAdvice(suggestNetworkEdit(maskedFields, config, site)),
     ...(hasSecret ? [`Replace ${SECRET_MASK} with the value in etcd.`] : []),
     ...listBigipEdits(site, config),
     ...(exposedBigip && !keepsSiteRange ? [describeRangeConflict(exposedBigip.name)] : []),
@@ -55,11 +56,16 @@ export function addSiteEditToRisks(
 /** Adds a warning that shows the edit of the site file, if the plan replaces the network config at a risk. */
 export function warnOfReplacedConfig(plan: Plan): Plan {
   const risk = plan.risks.find(({ place, siteEdit }) => place === 'etcd' && siteEdit);
-  if (risk === undefined) return plan;
+  if (risk?.siteEdit === undefined) return plan;
 
   const message =
     'The network config in etcd differs from the site file, so this plan replaces it.';
-  const warning = liveWarning('network-differs', risk.objects[0], message, risk.siteEdit);
+  const warning = liveWarning(
+    'network-differs',
+    risk.objects[0],
+    message,
+    asSiteEdit(risk.siteEdit),
+  );
   return { ...plan, findings: [...plan.findings, { ...warning, place: 'etcd' }] };
 }
 

@@ -12,7 +12,7 @@ import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
-import { type Advice, advise, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
@@ -94,7 +94,12 @@ export function checkBigipNodeAllowed(
 
   if (nodes.some((node) => node.name === name && node !== bigipNode)) {
     const message = `Cannot create a placeholder Node for the BIG-IP ${name}, because a real Node with a kubelet already has this name. That Node is left unchanged.`;
-    return toError('node-name-taken', message, 'Rename the BIG-IP in the site file.', name);
+    return toError(
+      'node-name-taken',
+      message,
+      asSiteEdit('Rename the BIG-IP in the site file.'),
+      name,
+    );
   }
 
   const cloudId = listProviderIds(nodes).find((id) =>
@@ -114,8 +119,9 @@ export function checkBigipNodeAllowed(
   const mustDeleteNode =
     isAutoAllocated || (currentSubnet && sameSubnet(currentSubnet, ipv4.subnet));
   const adviseNewSubnet = (removeFlags: readonly string[], nextSteps: Advice) => {
-    const omitSubnet =
-      'Remove the subnet key from the site file, so that Kubernetes allocates a free subnet.';
+    const omitSubnet = asSiteEdit(
+      'Remove the subnet key from the site file, so that Kubernetes allocates a free subnet.',
+    );
     if (!mustDeleteNode) return omitSubnet;
     const removeCommand = citeCommand('remove', name, ...removeFlags);
     if (isAutoAllocated) return advise`Run ${removeCommand}. ${nextSteps}`;
@@ -192,8 +198,9 @@ export function warnIfClusterCidrUnreadable(
 
   const subnet = formatSubnet(ipv4.subnet);
   const message = `Cannot verify that subnet ${subnet} of ${name} is inside the cluster CIDR, because this account cannot read --cluster-cidr. If the subnet is outside, kube-controller-manager cannot restart.`;
-  const fix =
-    'Compare the subnet with --cluster-cidr first. Alternatively, remove the subnet key from the site file, so that Kubernetes allocates a free subnet. In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.';
+  const fix = asSiteEdit(
+    'Compare the subnet with --cluster-cidr first. Alternatively, remove the subnet key from the site file, so that Kubernetes allocates a free subnet. In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.',
+  );
   return [liveWarning('outside-cluster-cidr', name, message, fix)];
 }
 

@@ -4,7 +4,7 @@
 import { formatSubnet, type Subnet, subnetContains } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
-import { type Advice, advise, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
@@ -29,7 +29,9 @@ export function checkAllocatedSubnet(
   const source = bigipNode ? `the podCIDR of Node ${bigipNode.name}` : "the tunnel's self IP";
   const message = `${violation.message} ${name} has this subnet from ${source}.`;
   const fix = areAllMachinesOutside(range.network, nodes)
-    ? `The nodes are outside ${formatSubnet(range.network)} too. Set network.Network in the site file to the cluster CIDR.`
+    ? asSiteEdit(
+        `The nodes are outside ${formatSubnet(range.network)} too. Set network.Network in the site file to the cluster CIDR.`,
+      )
     : adviseReplacingSubnet(name, bigipNode);
   return { ...liveError(violation.rule, bigipNode?.name ?? name, message, fix), leavesOut: true };
 }
@@ -40,7 +42,7 @@ function areAllMachinesOutside(network: Subnet, nodes: readonly KubeNode[]): boo
 }
 
 function adviseReplacingSubnet(name: string, bigipNode: KubeNode | undefined): Advice {
-  const withNewSubnet = `Set subnet and selfIP for ${name} in the site file.`;
+  const withNewSubnet = asSiteEdit(`Set subnet and selfIP for ${name} in the site file.`);
   if (bigipNode === undefined) return withNewSubnet;
   return advise`A podCIDR cannot be changed, so the Node must be recreated. Run \`kubectl delete node ${quoteShellWord(bigipNode.name)}\`, and then ${citeCommand('apply')}. If the tunnel has a self IP in a free subnet of the pod network, the new Node gets that subnet. Pods cannot reach ${name} between the two commands.`;
 }

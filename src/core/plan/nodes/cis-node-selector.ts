@@ -119,7 +119,7 @@ export function addIgnoreNodesAdvice(plan: Plan, input: SelectorInput): Plan {
   const { nodeNames, ignoreNodes } = exclusion;
   const leftOutNames = new Set(nodeNames);
   const cisSelectors = listCisNodeSelectors(input.cisCalls).join(' and ');
-  const offer = `CIS ignores ${truncatedList(nodeNames)}, because it runs with --node-label-selector ${cisSelectors}. ${suggestSiteEdit({ ignoreNodes }, 'kubernetes')}`;
+  const offer = advise`CIS ignores ${truncatedList(nodeNames)}, because it runs with --node-label-selector ${cisSelectors}. ${suggestSiteEdit({ ignoreNodes }, 'kubernetes')}`;
   const findings = plan.findings.map((finding) => {
     const { rule, nodes = [], fix = '' } = finding;
     if (rule !== 'gateway-unreachable' || !nodes.some((name) => leftOutNames.has(name))) {

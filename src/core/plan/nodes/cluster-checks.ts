@@ -20,7 +20,7 @@ import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { buildLeasesFromNodes, isMachineNode } from '../../leases/from-nodes.ts';
 import { isRoutableSubnet, usesPodCidr } from '../../leases/leases.ts';
 import { findOmittedNodes } from '../../leases/node-coverage.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
 import type { CniName, KubeNode } from '../../model/kube-node.ts';
 import type { Pod } from '../../model/pod.ts';
@@ -85,7 +85,7 @@ export function checkTunnelMatchesCluster(
   { network }: Site,
   { flannelConfig }: ObservedState,
 ): Finding | null {
-  const toError = (message: string, fix: string): Finding => ({
+  const toError = (message: string, fix: Advice): Finding => ({
     ...liveError('network-differs', name, message, fix),
     about: name,
     leavesOut: true,
@@ -155,8 +155,9 @@ function checkConfigMapNetwork({ network }: Site, configText: string | null): Fi
     if (!clusterNetwork || !siteNetwork || sameSubnet(clusterNetwork, siteNetwork)) return [];
 
     const message = `flannel's ConfigMap uses the pod network ${formatSubnet(clusterNetwork)}, but the site file specifies ${formatSubnet(siteNetwork)}.`;
-    const fix =
-      'Set the same pod network in the site file and the ConfigMap. flanneld reads its ConfigMap only at startup.';
+    const fix = asSiteEdit(
+      'Set the same pod network in the site file and the ConfigMap. flanneld reads its ConfigMap only at startup.',
+    );
     return [liveWarning('network-differs', undefined, message, fix)];
   });
 }
@@ -214,8 +215,12 @@ function checkSubnetsInPodNetwork(leases: readonly Lease[], site: Site): Finding
     const configKey = family === 4 ? 'Network' : 'IPv6Network';
     const fix =
       site.cni === 'flannel'
-        ? `Set network.${configKey} in the site file to the cluster CIDR. Check ${configKey} in flannel's net-conf.json too, because flanneld cannot start on a node whose subnet is outside that network.`
-        : "List all of the cluster's pod networks in the site file, for example network: [10.48.0.0/16, 10.99.0.0/16].";
+        ? asSiteEdit(
+            `Set network.${configKey} in the site file to the cluster CIDR. Check ${configKey} in flannel's net-conf.json too, because flanneld cannot start on a node whose subnet is outside that network.`,
+          )
+        : asSiteEdit(
+            "List all of the cluster's pod networks in the site file, for example network: [10.48.0.0/16, 10.99.0.0/16].",
+          );
     // flanneld rejects a Node whose podCIDR is outside its network, with the error "doesn't contain PodCIDR".
     return [
       {

@@ -1,6 +1,7 @@
 import { truncatedList } from '../../../util/wording.ts';
 import { CNI_DRIVERS } from '../../cni/registry.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
+import { advise } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
@@ -26,8 +27,8 @@ export function checkHybridOverlayNodes(site: Site, { nodes }: ObservedState): F
   const message = `${skippedNodes} Pods on the hybrid overlay are outside the cluster's pod network, so they get no routes.`;
   const exclusion = site.kubernetes.ignoreNodes
     ? ''
-    : ` ${suggestSiteEdit({ ignoreNodes: 'kubernetes.io/os=windows' }, 'kubernetes')} The Nodes are then ignored, and this warning disappears.`;
-  const fix = `Use NodePort Services for Windows pods that need traffic from the BIG-IP.${exclusion}`;
+    : advise` ${suggestSiteEdit({ ignoreNodes: 'kubernetes.io/os=windows' }, 'kubernetes')} The Nodes are then ignored, and this warning disappears.`;
+  const fix = advise`Use NodePort Services for Windows pods that need traffic from the BIG-IP.${exclusion}`;
   // The hybrid overlay rule is derived from OVN-Kubernetes, and was not tested on OpenShift.
   return [liveWarning('node-on-hybrid-overlay', names[0], message, fix)];
 }

@@ -2,7 +2,7 @@
 
 import { addressToString } from '../../../util/net/address.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { isFloating } from '../../model/bigip/objects.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
@@ -45,7 +45,7 @@ export function guardNodeCorrection(
   const siteEdit =
     likelyAddress === undefined
       ? undefined
-      : `If ${likelyAddress} is correct, keep that address instead. ${suggestSiteEdit({ publicIP: likelyAddress }, name)}`;
+      : advise`If ${likelyAddress} is correct, keep that address instead. ${suggestSiteEdit({ publicIP: likelyAddress }, name)}`;
 
   if (isObservedByWatch(observed)) {
     const fix = advise`Run ${citeCommand('diff')} to review the correction, which only \`apply\` makes.`;
@@ -57,7 +57,7 @@ export function guardNodeCorrection(
     id: 'bigip-node-readdressed',
     place: 'nodes',
     objects: [node.name],
-    siteEdit,
+    siteEdit: siteEdit && renderAdvice(siteEdit),
     message: `Node ${node.name} gets the public IP ${siteAddress} from the site file. If that is the wrong address for the tunnel, pods can no longer reach ${name}.`,
   };
   return {

@@ -4,6 +4,7 @@ import { isVxlan } from '../../flannel/network-config.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { advise } from '../../model/advice.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
@@ -22,7 +23,7 @@ export function checkNodesRunVxlan(
   if (backends.size === 0 || backends.has('vxlan')) return null;
 
   const message = `The nodes do not send traffic to the VXLAN tunnel of ${name}, because their flannel backend is ${[...backends].join(' and ')}.`;
-  const fix = `${suggestStaticRoutesEdit([entry])} Alternatively, if flannel's network config was changed to vxlan on purpose, restart flanneld on every node first.`;
+  const fix = advise`${suggestStaticRoutesEdit([entry])} Alternatively, if flannel's network config was changed to vxlan on purpose, restart flanneld on every node first.`;
   return { ...liveError('network-differs', name, message, fix), about: name, leavesOut: true };
 }
 

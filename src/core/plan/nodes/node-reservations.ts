@@ -7,6 +7,7 @@ import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, findBigipForLease } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { asSiteEdit } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { omitCustomSlices } from '../../model/pod.ts';
@@ -66,7 +67,9 @@ export function checkBigipsAreNotNodes(
     const bigip = findBigipForLease(lease, bigips);
     if (bigip === undefined) return [];
     const message = `The site file declares lease ${lease.name} (${formatLeasePublicIP(lease)}) as the BIG-IP ${bigip.name}, but the lease belongs to Node ${nodeName}.`;
-    const fix = `Remove ${bigip.name} from the site file, and keep the Node's subnet in the allocation range.`;
+    const fix = asSiteEdit(
+      `Remove ${bigip.name} from the site file, and keep the Node's subnet in the allocation range.`,
+    );
     return [liveWarning('public-ip-of-node', lease.object, message, fix)];
   });
 }

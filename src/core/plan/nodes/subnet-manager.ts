@@ -1,6 +1,7 @@
 import { detectAnnotationWriter } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
+import { advise } from '../../model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -34,13 +35,13 @@ export function checkForKubeSubnetManager(
   const etcdStatus = leases === null ? 'etcd was not read' : 'no node has a lease in etcd';
   if (writers.has('flanneld')) {
     const message = `flannel stores its leases in Kubernetes in this cluster (--kube-subnet-mgr). The Nodes have flanneld's annotations, and ${etcdStatus}.`;
-    const fix = `${suggestSubnetManagerEdit(bigips)} Until the site file is updated, etcd and the Nodes are left unchanged, because a change could make nodes unreachable. If flannel does use etcd, check --endpoints and --prefix.`;
+    const fix = advise`${suggestSubnetManagerEdit(bigips)} Until the site file is updated, etcd and the Nodes are left unchanged, because a change could make nodes unreachable. If flannel does use etcd, check --endpoints and --prefix.`;
     return liveError(rule, undefined, message, fix);
   }
 
   if (!writers.has('unknown')) return null;
   const message = `The Nodes have flannel annotations, and ${etcdStatus}. flannel-bigip may have written the annotations, or flannel may store its leases in Kubernetes.`;
-  const fix = `Check whether flanneld runs with --kube-subnet-mgr. Only if it does, leave etcd and the Nodes unchanged, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
+  const fix = advise`Check whether flanneld runs with --kube-subnet-mgr. Only if it does, leave etcd and the Nodes unchanged, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
   return liveWarning(rule, undefined, message, fix);
 }
 

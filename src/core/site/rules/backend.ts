@@ -19,6 +19,7 @@ import {
 } from '../../flannel/flannel-release.ts';
 import { decodeStruct, type FieldEntry, getEffectiveValue } from '../../flannel/go-decode.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
+import { advise, asSiteEdit } from '../../model/advice.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
 import { suggestStaticRoutesEdit } from '../snippets.ts';
 import { warnIfUnsupportedKeyIsSet } from './keys.ts';
@@ -184,8 +185,8 @@ export function checkBackendIsVxlan(
   const staticRoutesFix =
     vxlanEntries.length > 0
       ? suggestStaticRoutesEdit(vxlanEntries)
-      : 'Set mode: static-routes for the BIG-IP in the site file.';
-  const fix = `${staticRoutesFix} For a new cluster, you can use Backend: { Type: vxlan } instead.`;
+      : asSiteEdit('Set mode: static-routes for the BIG-IP in the site file.');
+  const fix = advise`${staticRoutesFix} For a new cluster, you can use Backend: { Type: vxlan } instead.`;
 
   const createFinding = withBigip ? fileError : fileWarning;
   // Without a backend type, flannel's `ParseConfig` uses `udp`. F5's tunnel setup for flannel works only with `vxlan`.

@@ -1,3 +1,4 @@
+import { asSiteEdit } from '../../model/advice.ts';
 import { type FileFinding, fileError } from '../../model/finding.ts';
 import type { LocatedTunnelBigip, TunnelBigIp } from '../site.ts';
 
@@ -26,6 +27,8 @@ function checkTunnelName({ names: { tunnel } }: TunnelBigIp, path: string): File
   if (!isReservedTunnelName(tunnel)) return [];
   const message = `The tunnel name ${tunnel} starts with "k8s". CIS deletes objects with such names.`;
   const tunnelPath = `${path}/management/tunnel`;
-  const fix = `Choose another tunnel name. To keep an existing tunnel, add ${RESERVED_NAME_IGNORE_YAML} to the site file.`;
+  const fix = asSiteEdit(
+    `Choose another tunnel name. To keep an existing tunnel, add ${RESERVED_NAME_IGNORE_YAML} to the site file.`,
+  );
   return [fileError('tunnel-name-reserved', tunnelPath, message, fix)];
 }

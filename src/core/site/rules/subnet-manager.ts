@@ -1,6 +1,7 @@
 import type { SiteDocument } from '../../../generated/documents.ts';
 import { formatPointerSegment, type SourceNode } from '../../../util/syntax/ast.ts';
 import { foldKey } from '../../flannel/go-decode.ts';
+import { asSiteEdit } from '../../model/advice.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
 import { suggestStaticRoutesEdit } from '../snippets.ts';
 
@@ -50,7 +51,12 @@ export function checkSettingsMatchSubnetManager(
 }
 
 function createIgnoredKeyWarning(path: string, message: string): FileFinding {
-  return fileWarning('key-unread', path, message, 'Remove the ignored setting from the site file.');
+  return fileWarning(
+    'key-unread',
+    path,
+    message,
+    asSiteEdit('Remove the ignored setting from the site file.'),
+  );
 }
 
 /** Rejects `subnetManager` and VXLAN mode, which do not work with any CNI plugin except flannel. */

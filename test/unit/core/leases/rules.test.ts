@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StoreApi } from '../../../../src/core/flannel/snapshot.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
+import { renderFindingFix } from '../../../../src/core/model/finding.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import type { Site } from '../../../../src/core/site/site.ts';
 import { LIVE_RULES } from '../../../../src/generated/rule-ids.ts';
@@ -326,7 +327,9 @@ describe("creating a network in one of etcd's two stores", () => {
   ] as const)(
     'warns when writing to %s while nodes use %s',
     (api, otherStore, leases, nodes, readers) => {
-      expect(listFindings({ api, config: null }, { api: otherStore, leases })).toEqual([
+      expect(
+        listFindings({ api, config: null }, { api: otherStore, leases }).map(renderFindingFix),
+      ).toEqual([
         {
           rule: 'other-store-in-use',
           severity: 'warning',

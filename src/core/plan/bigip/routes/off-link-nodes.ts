@@ -15,7 +15,7 @@ import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
-import { advise } from '../../../model/advice.ts';
+import { type Advice, advise, asSiteEdit, joinDistinctAdvice } from '../../../model/advice.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -112,7 +112,7 @@ function createOffLinkNodeFindings(
       (selfIp) => !isUsable(selfIp) && isInNodeNetwork(selfIp),
     );
     const fix = inOtherDomain
-      ? `The self IP ${inOtherDomain.path} (${inOtherDomain.address}) is in another route domain. ${suggestRouteDomainEdit(bigip, inOtherDomain.address)}`
+      ? advise`The self IP ${inOtherDomain.path} (${inOtherDomain.address}) is in another route domain. ${suggestRouteDomainEdit(bigip, inOtherDomain.address)}`
       : adviseOnOffLinkNodes(
           group.map(({ lease }) => lease),
           examples,
@@ -176,7 +176,7 @@ function adviseOnOffLinkNodes(
   bigip: RoutedBigIp,
   selfIps: readonly Named<SelfIp>[],
   site: Site,
-): string {
+): Advice {
   const bigipAddresses =
     selfIps.length > 0
       ? selfIps.map(({ address }) => address)
@@ -187,7 +187,7 @@ function adviseOnOffLinkNodes(
   const networks = truncatedList(
     examples.map((address) => formatSubnet(guessNodeNetwork(address))),
   );
-  return `${secondaryInterfaceAdvice}\nAlternatively, create a self IP in ${networks} on ${bigip.name}, and use it as publicIP. The nodes' IP forwarding settings can then stay as they are.`;
+  return advise`${secondaryInterfaceAdvice}\nAlternatively, create a self IP in ${networks} on ${bigip.name}, and use it as publicIP. The nodes' IP forwarding settings can then stay as they are.`;
 }
 
 /**
@@ -200,17 +200,17 @@ function adviseOnSelfIps(
   bigip: RoutedBigIp,
   selfIps: readonly Named<SelfIp>[],
   { cni }: Site,
-): string {
+): Advice {
   const { name } = bigip;
   // A floating self IP belongs to both units of an HA pair, so non-floating ones are suggested first.
   const candidates = selfIps.toSorted((a, b) => Number(isFloating(a)) - Number(isFloating(b)));
-  const examplesByCorrection = groupBy(examples, (address) =>
+  const suggestions = examples.map((address) =>
     suggestSelfIpCorrection(address, bigip, candidates),
   );
-  const corrections = [...examplesByCorrection.keys()].filter((correction) => correction !== null);
-  const unconnected = examplesByCorrection.get(null) ?? [];
+  const corrections = suggestions.filter((correction) => correction !== null);
+  const unconnected = examples.filter((_, index) => suggestions[index] === null);
   const [firstUnconnected] = unconnected;
-  if (firstUnconnected === undefined) return corrections.join(' ');
+  if (firstUnconnected === undefined) return joinDistinctAdvice(corrections);
 
   const networks = truncatedList(
     unconnected.map((address) => formatSubnet(guessNodeNetwork(address))),
@@ -224,15 +224,17 @@ function adviseOnSelfIps(
   const siteFileKey = cni === 'flannel' ? `gateways of ${name}` : 'kubernetes.nodes';
   const alternative =
     CNI_DRIVERS[cni].fixedNextHopReason ??
-    `Alternatively, if the nodes have other IPs in a network of the BIG-IP, list those IPs under ${siteFileKey} in the site file.`;
-  return [
+    asSiteEdit(
+      `Alternatively, if the nodes have other IPs in a network of the BIG-IP, list those IPs under ${siteFileKey} in the site file.`,
+    );
+  return joinDistinctAdvice([
     ...corrections,
     creation,
     ...(isConfigured
       ? []
       : [suggestEdit('SELF-IP'), 'Replace SELF-IP with the address of that self IP.']),
     alternative,
-  ].join(' ');
+  ]);
 }
 
 /**
@@ -243,7 +245,7 @@ function suggestSelfIpCorrection(
   nodeAddress: Address,
   bigip: RoutedBigIp,
   selfIps: readonly Named<SelfIp>[],
-): string | null {
+): Advice | null {
   const nodeNetwork = guessNodeNetwork(nodeAddress);
   const { publicIP, isConfigured, suggestEdit } = lookUpPublicIPOfFamily(
     nodeAddress,
@@ -257,7 +259,7 @@ function suggestSelfIpCorrection(
     isAddressInSubnet(addressToString(nodeAddress), parseBigipSubnet(address)),
   );
   if (covering) {
-    return `If the nodes are on the same VLAN as the self IP ${covering.path} (${covering.address}), use that self IP. ${suggestEdit(stripRouteDomainAndMask(covering.address))}`;
+    return advise`If the nodes are on the same VLAN as the self IP ${covering.path} (${covering.address}), use that self IP. ${suggestEdit(stripRouteDomainAndMask(covering.address))}`;
   }
   if (!isConfigured && isAddressInSubnet(publicIP, nodeNetwork)) {
     return `Create the self IP ${appendRouteDomain(publicIP, resolveDeviceNames(bigip).routeDomain)} on the VLAN of the nodes.`;
@@ -267,8 +269,8 @@ function suggestSelfIpCorrection(
   if (tooNarrow === undefined) return null;
   const followUp = isConfigured
     ? ''
-    : ` ${suggestEdit(stripRouteDomainAndMask(tooNarrow.address))}`;
-  return `Change the netmask of the self IP ${tooNarrow.path} (${tooNarrow.address}) to that of the node network.${followUp}`;
+    : advise` ${suggestEdit(stripRouteDomainAndMask(tooNarrow.address))}`;
+  return advise`Change the netmask of the self IP ${tooNarrow.path} (${tooNarrow.address}) to that of the node network.${followUp}`;
 }
 
 /**

@@ -65,7 +65,7 @@ export function createNodesWithoutFlannelWarning(
   const nodeNames = truncatedList(leases.map(({ object }) => object));
   const [likelyCni = FALLBACK_CNI] = leases.flatMap((lease) => lease.network ?? []);
   const message = `${name} gets no new route to the pods on ${nodeNames}, because flannel's Node annotations are missing. Either flanneld has not started there yet, or the cluster uses another CNI plugin.`;
-  const fix = `Check the flannel pods on these nodes. If only these nodes run without flannel, add one of their labels to kubernetes.ignoreNodes. If the cluster does not use flannel, tell flannel-bigip which CNI plugin it uses. ${suggestCniEdit(likelyCni, site)}`;
+  const fix = advise`Check the flannel pods on these nodes. If only these nodes run without flannel, add one of their labels to kubernetes.ignoreNodes. If the cluster does not use flannel, tell flannel-bigip which CNI plugin it uses. ${suggestCniEdit(likelyCni, site)}`;
   // flanneld annotates its Node at startup, so a Node without annotations has not run it yet (source: flannel's `subnet/kube`).
   return liveWarning('node-without-flannel', leases[0]?.object ?? '', message, fix);
 }

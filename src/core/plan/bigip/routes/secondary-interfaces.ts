@@ -1,5 +1,6 @@
 import { CNI_DRIVERS } from '../../../cni/registry.ts';
 import type { Lease } from '../../../flannel/lease.ts';
+import { type Advice, asSiteEdit } from '../../../model/advice.ts';
 import { isAddressInSubnet, parseBigipSubnet } from '../../../model/bigip/addresses.ts';
 import type { Site } from '../../../site/site.ts';
 import { formatNodeAddressLines } from '../../../site/snippets.ts';
@@ -15,7 +16,7 @@ export function suggestSecondaryInterfaces(
   leases: readonly Lease[],
   selfIps: readonly string[],
   { cni }: Site,
-): string | null {
+): Advice | null {
   const { secondaryInterfaces } = CNI_DRIVERS[cni];
   const nodes = leases.map((lease) => ({
     name: lease.object,
@@ -26,7 +27,7 @@ export function suggestSecondaryInterfaces(
   // One of several addresses can be a virtual IP that moves between nodes, so the user has to choose.
   const entries = nodes.map(({ name, addresses }) => [name, addresses.join(' or ')]);
   const isAmbiguous = nodes.some(({ addresses }) => addresses.length > 1);
-  return [
+  const lines = [
     "The nodes have a second interface in the BIG-IP's network. To use it, list its IPs under kubernetes.nodes in the site file:",
     ...formatNodeAddressLines(Object.fromEntries(entries)).map((line) => `  ${line}`),
     ...(isAmbiguous
@@ -35,7 +36,8 @@ export function suggestSecondaryInterfaces(
         ]
       : []),
     secondaryInterfaces.prerequisite,
-  ].join('\n');
+  ];
+  return asSiteEdit(lines.join('\n'));
 }
 
 /** Lists a node's secondary IPs whose network contains a self IP. A virtual IP with a /32 prefix never matches. */

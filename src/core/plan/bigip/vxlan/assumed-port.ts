@@ -7,6 +7,7 @@ import { BACKEND_KEYS, DEFAULT_VXLAN_PORT } from '../../../flannel/backends.ts';
 import { decodeConfig } from '../../../flannel/config-fields.ts';
 import { decodeStruct } from '../../../flannel/go-decode.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
+import { asSiteEdit } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { getReadValue } from '../../../model/reading.ts';
 import type { ObservedState } from '../../../model/state.ts';
@@ -38,7 +39,7 @@ export function checkAssumedPort(
   const place = ['nodes', ...vxlanBigips(site).map(({ name }) => name)].find(only);
   if (isWatching || place === undefined || !isPortAssumed(site, observed)) return [];
   // flannel's Node annotations do not include the port, and Talos uses 4789 instead of the default.
-  return [{ ...liveWarning('vxlan-port-assumed', undefined, PROBLEM, FIX), place }];
+  return [{ ...liveWarning('vxlan-port-assumed', undefined, PROBLEM, asSiteEdit(FIX)), place }];
 }
 
 /** Returns whether a tunnel gets the default UDP port only because the site file sets none and flannel's ConfigMap was not read. */

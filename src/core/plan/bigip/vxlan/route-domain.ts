@@ -1,6 +1,7 @@
 // A tunnel can have a self IP in a route domain only if it is in that route domain's VLAN list. This file plans adding and removing
 // the tunnel. The BIG-IP maintains the list of route domain 0 itself.
 
+import { asSiteEdit } from '../../../model/advice.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import { buildVlanEntryPath, splitVlanEntryPath } from '../../../model/bigip/route-domain-vlans.ts';
@@ -74,7 +75,9 @@ function checkRouteDomainExists(
   // Route domain 0 always exists, so a list without it is incomplete.
   if (knownIds.includes(0)) {
     const message = `The BIG-IP lists no route domain with the ID ${id}.`;
-    const fix = 'Create the route domain, or correct management.routeDomain in the site file.';
+    const fix = asSiteEdit(
+      'Create the route domain, or correct management.routeDomain in the site file.',
+    );
     // A tunnel joins a route domain through the domain's VLAN list (F5's reference for `net route-domain`).
     return [liveError('route-domain-vlans', undefined, message, fix)];
   }

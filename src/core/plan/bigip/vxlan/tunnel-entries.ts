@@ -11,7 +11,7 @@ import {
 import { truncatedList } from '../../../../util/wording.ts';
 import { ipv4Subnet, type Lease } from '../../../flannel/lease.ts';
 import { isRoutableSubnet, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
-import { advise, citeCommand } from '../../../model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../../../model/advice.ts';
 import {
   appendRouteDomain,
   isAddressInSubnet,
@@ -477,8 +477,9 @@ function checkForCisFdbAndArpEntries(
     ...(arpEntries.length > 0 ? [`ARP entries created by CIS (${arpEntries.length})`] : []),
   ].join(' and ');
   const message = `The tunnel ${tunnelPath} has ${summary}. Its FDB is left unchanged, because CIS would revert every change.`;
-  const fix =
-    'If CIS is still running, set cis: true in the site file. Otherwise, add a description to any FDB record that another system needs, so that it is not mistaken for a leftover of CIS. Then run these commands on the BIG-IP:';
+  const fix = asSiteEdit(
+    'If CIS is still running, set cis: true in the site file. Otherwise, add a description to any FDB record that another system needs, so that it is not mistaken for a leftover of CIS. Then run these commands on the BIG-IP:',
+  );
 
   const nodeMacs = new Set(vteps.map(({ mac }) => mac));
   const mayBeNeeded = (mac: string) => nodeMacs.has(mac) || !knowsAllNodes;

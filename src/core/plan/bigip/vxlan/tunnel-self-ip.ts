@@ -2,6 +2,7 @@
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
 import { subnetContains } from '../../../../util/net/address.ts';
+import { advise, asSiteEdit } from '../../../model/advice.ts';
 import {
   parseBigipSubnet,
   stripMask,
@@ -96,7 +97,9 @@ function createSelfIpConflictError(
   tunnel: Named<Tunnel>,
 ): Finding {
   const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
-  const fix = `Choose a different selfIP in the site file. Alternatively, delete the existing self IP if nothing uses ${conflict.vlan}.`;
+  const fix = asSiteEdit(
+    `Choose a different selfIP in the site file. Alternatively, delete the existing self IP if nothing uses ${conflict.vlan}.`,
+  );
   // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
   return liveError('self-ip-elsewhere', conflict.path, message, fix);
 }
@@ -129,7 +132,7 @@ function reportDifferentSelfIp(
 ): Finding {
   const address = stripRouteDomainAndMask(workingSelfIp.address);
   const message = `The tunnel already has the self IP ${workingSelfIp.path} (${workingSelfIp.address}), but the site file declares ${stripRouteDomainAndMask(desired.address)}, which would be added as a second self IP.`;
-  const fix = `Unless you want to change the address, keep the existing self IP. ${suggestSelfIpEdit(bigip, address)}`;
+  const fix = advise`Unless you want to change the address, keep the existing self IP. ${suggestSelfIpEdit(bigip, address)}`;
   return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
 }
 

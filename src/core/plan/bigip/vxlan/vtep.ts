@@ -1,5 +1,5 @@
 import { capitalizeSentence, pluralize } from '../../../../util/wording.ts';
-import { advise, citeCommand } from '../../../model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../../../model/advice.ts';
 import {
   parseRouteDomain,
   stripMask,
@@ -189,7 +189,7 @@ function checkSharedProfile(
 
   const paths = sharingTunnels.map(({ path }) => path).join(', ');
   const message = `The tunnel ${tunnel.path} needs different settings in the profile ${profile.path}, but that profile is also used by ${paths}.`;
-  const fix = 'Set management.profile to a different profile name in the site file.';
+  const fix = asSiteEdit('Set management.profile to a different profile name in the site file.');
   // A profile's settings apply to every tunnel that uses the profile (F5's reference for `net tunnels vxlan`).
   return [liveError('profile-shared', profile.path, message, fix)];
 }
@@ -209,9 +209,11 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
       : 'delete the existing tunnel first.';
   const namesForReuse = deriveNamesFromTunnel(conflict);
   const fix = namesForReuse
-    ? addReservedNameAdvice(
-        `To reuse the existing tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`,
-        namesForReuse.tunnel,
+    ? asSiteEdit(
+        addReservedNameAdvice(
+          `To reuse the existing tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`,
+          namesForReuse.tunnel,
+        ),
       )
     : `${describeUnmanageableTunnel(conflict)} ${capitalizeSentence(removalAdvice)}`;
   // A BIG-IP rejects a second tunnel with the same key and local address (CIS issue 804).
@@ -228,8 +230,10 @@ function checkLocalAddress({ bigip, tunnel }: DesiredDevice, device: DeviceState
   );
   const message = `The tunnel's local address ${tunnel.localAddress} is not a self IP of this BIG-IP, so VXLAN packets from nodes do not arrive.`;
   const fix = inOtherDomain
-    ? `The self IP ${inOtherDomain.path} has this address in another route domain. ${suggestRouteDomainEdit(bigip, inOtherDomain.address)}`
-    : 'Create the self IP on the VLAN of the nodes, or correct publicIP in the site file.';
+    ? advise`The self IP ${inOtherDomain.path} has this address in another route domain. ${suggestRouteDomainEdit(bigip, inOtherDomain.address)}`
+    : asSiteEdit(
+        'Create the self IP on the VLAN of the nodes, or correct publicIP in the site file.',
+      );
   // A tunnel's local address must be a self IP (F5's reference for `net tunnels tunnel`).
   return [liveWarning('local-address-no-self-ip', tunnel.localAddress, message, fix)];
 }

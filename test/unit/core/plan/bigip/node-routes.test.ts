@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { buildLeasesFromNodes } from '../../../../../src/core/leases/from-nodes.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { checkPublicIpsNearNodes } from '../../../../../src/core/plan/bigip/routes/off-link-nodes.ts';
@@ -255,7 +256,9 @@ it.each([
       buildNode(n, n, { ips: [`${net}.${n}`], publicIP: `${net}.${n}` }),
     );
     const selfIps = UNCONFIGURED_DEVICE.selfIps.map((selfIp) => ({ ...selfIp, address }));
-    expect(plan(nodes, { ...UNCONFIGURED_DEVICE, selfIps }).findings).toMatchObject([
+    expect(
+      plan(nodes, { ...UNCONFIGURED_DEVICE, selfIps }).findings.map(renderFindingFix),
+    ).toMatchObject([
       { rule: 'gateway-unreachable', severity: 'error', fix: expect.stringContaining(fix) },
     ]);
   },
@@ -270,7 +273,7 @@ it('reports all node networks without a self IP in one finding', () => {
   for (const extraYaml of ['', 'kubernetes: { nodes: { node-1: 10.1.20.1 } }\n']) {
     const { routes, findings } = plan([...TWO, ...far], UNCONFIGURED_DEVICE, extraYaml);
     expect(routes).toEqual(BOTH);
-    expect(findings).toMatchObject([
+    expect(findings.map(renderFindingFix)).toMatchObject([
       {
         message: expect.stringMatching(/network of 10.1.[23]0.\d, .* pods on node-/),
         fix: expect.stringMatching(

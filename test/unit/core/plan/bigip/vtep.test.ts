@@ -5,6 +5,7 @@ import {
   type DeviceState,
   listTunnelSelfIps,
 } from '../../../../../src/core/model/bigip/device-state.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import { planVtepRemoval } from '../../../../../src/core/plan/bigip/removal-plan.ts';
 import { checkDeclarativeOnboarding } from '../../../../../src/core/plan/bigip/routes/onboarding.ts';
 import { planVtep } from '../../../../../src/core/plan/bigip/vxlan/vtep.ts';
@@ -112,7 +113,7 @@ describe('the plan for a VXLAN tunnel', () => {
 
   it('warns before it recreates a tunnel whose working self IP is not in the site file', () => {
     const desired = { ...DESIRED, selfIp: null, tunnel: { ...DESIRED.tunnel, key: 2 } };
-    expect(planVtep(desired, IN_SYNC_DEVICE).findings).toMatchObject([
+    expect(planVtep(desired, IN_SYNC_DEVICE).findings.map(renderFindingFix)).toMatchObject([
       {
         rule: 'self-ip-undeclared',
         severity: 'warning',

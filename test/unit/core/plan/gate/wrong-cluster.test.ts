@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import { createFailedReading, createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
@@ -144,7 +145,7 @@ describe('clusterId', () => {
     const routes = [siteRoute(11), siteRoute(12, 22), siteRoute(13, 23)];
     const { risks, findings } = plan({ routes }, otherId);
     expect(risks).toEqual([]);
-    expect(findings[0]).toMatchObject({
+    expect(findings.map(renderFindingFix)[0]).toMatchObject({
       rule: 'cluster-id-differs',
       severity: 'warning',
       fix: expect.stringContaining('Set clusterId: "1234" in the site file.'),

@@ -3,6 +3,7 @@ import {
   BACKEND_DATA,
   buildFlannelAnnotations,
 } from '../../../../../src/core/flannel/annotations.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import { createReading } from '../../../../../src/core/model/reading.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
@@ -176,7 +177,7 @@ describe('the placeholder Node of a BIG-IP', () => {
       {},
       { Network: '10.42.0.0/16', Backend: { Type: 'vxlan' } },
     );
-    expect(fixes).toEqual([expect.stringContaining('Set network.Network')]);
+    expect(fixes.map(String)).toEqual([expect.stringContaining('Set network.Network')]);
   });
 
   it('is recreated if it has no podCIDR, because flanneld misses one that is added later', () => {
@@ -374,7 +375,7 @@ describe('in a network with a VNI near 65536', () => {
 
   it.each([1, 34_464])("a site file with VNI %i is told the ConfigMap's whole VNI", (vni) => {
     const { findings } = planWithVni(vni, [buildMachineWithVni(34_464)], { configMapVni: 100_000 });
-    expect(findings).toMatchObject([
+    expect(findings.map(renderFindingFix)).toMatchObject([
       { rule: 'network-differs', fix: expect.stringContaining('100000') },
     ]);
   });

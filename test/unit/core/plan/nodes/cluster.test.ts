@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import { createReading } from '../../../../../src/core/model/reading.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
@@ -189,9 +190,9 @@ it.each([
       bigips: new Map(),
     };
     const { findings } = planApply(site, observed, () => true);
-    expect(findings.filter(({ rule }) => rule === 'network-differs')).toEqual([
-      expect.objectContaining({ severity, place: 'nodes', fix: expect.stringContaining(fix) }),
-    ]);
+    expect(findings.filter(({ rule }) => rule === 'network-differs').map(renderFindingFix)).toEqual(
+      [expect.objectContaining({ severity, place: 'nodes', fix: expect.stringContaining(fix) })],
+    );
   },
 );
 

@@ -21,7 +21,7 @@ import {
   affectsBigips,
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -187,7 +187,7 @@ function reportConfigDrift(
     report.problem('etcd-config', {
       message: `The nodes use flannel's ${currentBackend} backend, but the site file specifies a different backend.`,
       ...formatExpectedAndFound(fields),
-      advice: siteEdit,
+      advice: asSiteEdit(siteEdit),
       impact: MAY_BREAK_ALL_PATHS,
     });
     return;

@@ -72,6 +72,30 @@ describe('advice', () => {
     );
   });
 
+  it.each([
+    ['says', 'asks for an edit of one', '10.9.9.9/1', /Set publicIP: 10.9.9.9/, true],
+    ['does not say', 'changes only the BIG-IP', '10.1.10.245/30', /^Change the netmask/, false],
+  ])('%s how to create a site file if the fix %s', (_, __, address, expectedFix, hasHint) => {
+    const { fix, text } = diagnoseApplications({
+      device: {
+        members: members(WEB_PODS, 'down'),
+        routes: [],
+        selfIps: [
+          {
+            path: '/Common/internal',
+            address,
+            vlan: '/Common/internal',
+            allowService: 'none',
+            trafficGroup: '',
+          },
+        ],
+      },
+    });
+    expect(String(fix)).toMatch(expectedFix);
+    expect(String(fix)).not.toContain('apply');
+    expect(text.includes('Some of the advice needs a site file')).toBe(hasHint);
+  });
+
   it('does not suggest watch for a site that reads a node list', () => {
     const site = buildClusterSite();
     const observations = observeApplications({
