@@ -162,8 +162,8 @@ describe('a failed or ambiguous match', () => {
     const sameIP = match([kubeNode(21), moved], [lease(21)]);
     const twin = lease(22, { BackendData: { VtepMAC: macOf(21) } });
     const sameMac = match([kubeNode(21), kubeNode(22, { isReady })], [lease(21), twin]);
-    expect(sameIP.fixes[0]).toContain(ofIP);
-    expect(sameMac.fixes[0]).toContain(ofMac);
+    expect(String(sameIP.fixes[0])).toContain(ofIP);
+    expect(String(sameMac.fixes[0])).toContain(ofMac);
   });
 
   it('is an error when the addresses of a Node lead to two leases', () => {

@@ -238,7 +238,7 @@ describe('reports', () => {
     expect(findings).toEqual([
       expect.objectContaining({ severity, message: expect.stringMatching(message) }),
     ]);
-    expect(findings[0]?.fix).toContain(fix);
+    expect(String(findings[0]?.fix)).toContain(fix);
   });
 });
 
