@@ -10,7 +10,8 @@ const MASKS = [
   [/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, 'ISO-TIME'],
   [/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d UTC/g, 'DATE TIME UTC'],
 
-  // The random ID of a run is in its backups and in `backup list`, where the process ID also sets the width of a column.
+  // The random ID of a run is in its backups, its rollback command and `backup list`, where the process ID also sets the width of a column.
+  [/(?<=flannel-bigip restore(?: [\da-f]{8})* )[\da-f]{8}\b/g, 'RUN-ID'],
   [/("run": ")[\da-f]{8}"/g, '$1RUN-ID"'],
   [/^(ISO-TIME {2}.* )[\da-f]{8}$/gm, '$1RUN-ID'],
   [/^(CREATED .* FILE) +/gm, '$1  '],
