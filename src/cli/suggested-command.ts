@@ -2,6 +2,7 @@ import { Parser } from 'yargs/helpers';
 import { TARGET_FLAGS_BY_COMMAND } from '../commands/target-flags.ts';
 import { type Advice, renderAdvice } from '../core/model/advice.ts';
 import { ownValue } from '../util/json-object.ts';
+import { maskPasswordInAddress } from '../util/redact.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 
 /** The length of the longest command name, `node service install`. */
@@ -48,7 +49,11 @@ function listRepeatedFlags(words: string, flags: Readonly<Record<string, unknown
  */
 export function stripPasswordFromFlag(flag: string, value: string): string {
   if (flag === 'user') return value.replace(/:.*/s, '');
-  return value.replace(/\/\/[^/,]*@/g, '//');
+  const stripped = value.replace(/\/\/[^/,]*@/g, '//');
+  // An endpoint may have no scheme, and its password may contain a slash or a comma.
+  const mayHavePassword =
+    flag === 'endpoints' && !value.startsWith('file:') && stripped.includes('@');
+  return mayHavePassword ? maskPasswordInAddress(value) : stripped;
 }
 
 /** Lists the flags of the most specific command or subcommand that the words select, such as `node repair`. */

@@ -38,7 +38,9 @@ describe("Kubernetes's own etcd", () => {
 
   it('is refused if its flannel DaemonSet has --kube-subnet-mgr', async () => {
     await v3.fill(daemonSet('--kube-subnet-mgr'));
-    expect(await add()).toEndWith(1, { stdout: [DAEMON_SET_KEY, 'flannel-bigip init --bigip'] });
+    // etcd's flags would make `init` use etcd.
+    const init = 'flannel-bigip init --bigip https://BIGIP-ADDRESS,mode=vxlan\n';
+    expect(await add()).toEndWith(1, { stdout: [DAEMON_SET_KEY, init] });
     expect(await v3.all()).toEqual(daemonSet('--kube-subnet-mgr'));
   });
 

@@ -363,7 +363,8 @@ it('remove suggests how to restore the entry of a BIG-IP that is no longer in th
   const { site } = await applied(units);
   const file = `${site.folder}/flannel-bigip.yaml`;
   writeFileSync(file, readFileSync(file, 'utf8').replace(/ {2}- name: bigip-2[\s\S]*/, ''));
-  expect(await site.run(['remove', 'bigip-2', '--yes'])).toEndWith(1, {
-    stderr: [`add it back to the site file with \`flannel-bigip init --bigip ${units[1]?.url}\``],
+  const init = `flannel-bigip init --bigip ${units[1]?.url} --file ${file}`;
+  expect(await site.run(['remove', 'bigip-2', '--yes', '--file', file])).toEndWith(1, {
+    stderr: [`add it back to the site file with \`${init}\``],
   });
 });

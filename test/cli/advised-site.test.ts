@@ -129,3 +129,29 @@ it('validate points the commands in a fix at the validated file', async () => {
 
   expect(screen).toContain('`flannel-bigip apply --prune --file prod.yaml`');
 });
+
+it('does not point init at a file that is not a site file', async () => {
+  const cwd = temporaryFolder({ 'net-conf.json': CONFIG_VALUE });
+
+  const { screen } = await runWithPromptsInProcess(['diff', '-f', 'net-conf.json'], cwd, [], {
+    columns: 400,
+  });
+
+  expect(screen).toContain('Run `flannel-bigip init` to create a site file');
+});
+
+it.each([
+  'http://root:hunter2@127.0.0.1:1',
+  'root:hunter2@127.0.0.1:1',
+  'http://root:hunter2/x@127.0.0.1:1',
+  'http://root:hunter2,x@127.0.0.1:1',
+  'http://root:hunter2@hunter2/x@127.0.0.1:1',
+])('does not repeat the password in --endpoints %s', async (endpoints) => {
+  const cwd = temporaryFolder({ 'plan.json': 'x' });
+  const args = ['apply', '--plan', 'plan.json', '--endpoints', endpoints];
+
+  const { screen } = await runWithPromptsInProcess(args, cwd, [], { columns: 400 });
+
+  expect(screen).toContain('flannel-bigip diff --save FILE --endpoints');
+  expect(screen).not.toContain('hunter2');
+});

@@ -201,7 +201,7 @@ function parseEndpoint(flagValue: string): ManagementEndpoint {
   const { management: url, ca, fingerprint } = Object.fromEntries(parseBigipOption(flagValue));
   const { management, findings } = readManagementSection({ url, ca, fingerprint }, '');
   const [finding] = findings;
-  if (finding) throw usageError(`Invalid --bigip. ${finding.message}`, finding.fix?.toString());
+  if (finding) throw usageError(`Invalid --bigip. ${finding.message}`, finding.fix);
   if (management !== null) return management;
   throw usageError(
     `--bigip ${flagValue} has no management URL.`,

@@ -109,7 +109,7 @@ function rejectMissingTargets(
   throw new CliError(`No lease was found for ${missing.join(', ')}. Nothing was changed.`, {
     // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
     fix: address
-      ? `The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
+      ? advise`The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
       : advise`Run ${citeCommand('list')} to see all leases. To remove a BIG-IP by name, the name must be in the site file.${nodeNote}`,
   });
 }

@@ -158,9 +158,10 @@ function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime):
 
   if (checked.kind === 'network-config' || checked.kind === 'manifest') {
     const content = checked.kind === 'manifest' ? 'a manifest' : 'a flannel network config';
+    const init = { ...citeCommand('init'), overrides: { file: undefined } };
     throw new CliError(`${file} is not a site file. It is ${content}.`, {
       exit: EXIT.invalid,
-      fix: advise`Run ${citeCommand('init')} to create a site file, which contains the network config and the BIG-IPs.`,
+      fix: advise`Run ${init} to create a site file, which contains the network config and the BIG-IPs.`,
     });
   }
   if (checked.site !== null) return checked.site;

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
+import { listCommands } from '../../../../../src/core/model/advice.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../src/core/model/bigip/objects.ts';
 import type { ExternalGateway } from '../../../../../src/core/model/pod.ts';
@@ -263,4 +265,23 @@ it('warns before removing a BIG-IP that may be an external gateway', () => {
       message: expect.stringContaining('Namespaces that use bigip-1 as their external gateway'),
     }),
   );
+});
+
+it("keeps the command in a fix as data in doctor, so that it gets the user's flags", () => {
+  const units = new Map([
+    ['bigip-1', unitAt(SELF_IP, SERVING, [])],
+    ['bigip-2', unitAt(PEER_IP, SERVING, [])],
+  ]);
+  const observed = {
+    ...{ ...NO_OPTIONAL_READINGS, etcd: NOT_READ, host: NOT_READ, nodes: read([NODE]) },
+    ...{ bigips: units, pods: createReading(PODS), waysOut: createReading(buildGateways()) },
+  };
+
+  const { checks } = diagnose({
+    ...{ site: PAIR, observed, findings: [], pings: new Map() },
+    ...{ takenAt: '2026-01-02T03:04:05.000Z', cisVersion: '2.16.1', cisCalls: [] },
+  });
+
+  const { advice = '' } = checks.find(({ rule }) => rule === 'no-way-back') ?? {};
+  expect(listCommands(advice)).toMatchObject([{ name: 'diff' }]);
 });

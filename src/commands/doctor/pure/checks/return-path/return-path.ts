@@ -4,6 +4,7 @@
  * check runs before the ping and pool checks, so that they can name it as their cause.
  */
 
+import { joinAdvice } from '../../../../../core/model/advice.ts';
 import {
   isAddressInSubnet,
   stripRouteDomainAndMask,
@@ -66,7 +67,7 @@ function reportFailure(failure: ReturnPathFailure, context: CheckContext): void 
     rule: failure.rule ?? 'no-way-back',
     message,
     subjects: bigipNames,
-    advice: remainingAdvice.join(' ') || undefined,
+    advice: joinAdvice(remainingAdvice, ' ') || undefined,
     remediation,
   } as const;
 
