@@ -102,8 +102,11 @@ function listBigipsSkippedWithoutCredentials(site: Site): readonly BigIp[] {
     : vxlanBigips(site).filter(({ management }) => management);
 }
 
-/** For each run of the CLI, the credentials that BIG-IPs have accepted, by management URL. They are kept only in memory. */
-const acceptedCredentials = new WeakMap<Runtime, Map<string, BigipCredentials>>();
+/**
+ * The credentials that BIG-IPs have accepted, by management URL. They are kept only in memory. The outer key is the run's stdin stream,
+ * because each command of a run has its own runtime.
+ */
+const acceptedCredentials = new WeakMap<Runtime['stdin'], Map<string, BigipCredentials>>();
 
 /** Lets a later command of the same run log in to a BIG-IP without prompting again, as when `init` continues with `apply`. */
 export function rememberBigipCredentials(
@@ -111,8 +114,8 @@ export function rememberBigipCredentials(
   url: string,
   credentials: BigipCredentials,
 ): void {
-  const credentialsByUrl = acceptedCredentials.get(runtime) ?? new Map();
-  acceptedCredentials.set(runtime, credentialsByUrl.set(url, credentials));
+  const credentialsByUrl = acceptedCredentials.get(runtime.stdin) ?? new Map();
+  acceptedCredentials.set(runtime.stdin, credentialsByUrl.set(url, credentials));
 }
 
 type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac' | 'needsTunnel'> & {
@@ -163,7 +166,7 @@ export function createBigipProviderFactory(
         clock: runtime.clock,
         async getCredentials() {
           credentials =
-            acceptedCredentials.get(runtime)?.get(url) ?? (await sharedCredentials.get());
+            acceptedCredentials.get(runtime.stdin)?.get(url) ?? (await sharedCredentials.get());
           return { ...server, ...credentials };
         },
         async getCredentialsAfterRejection(error) {
