@@ -35,7 +35,7 @@ async function problem(etcd: Etcd, prefix: string): Promise<unknown> {
     'auto',
   ).catch((error: unknown) => error);
   if (!(thrown instanceof CliError)) throw thrown;
-  return { message: thrown.message, exit: thrown.exit, fix: thrown.fix };
+  return { message: thrown.message, exit: thrown.exit, fix: String(thrown.fix) };
 }
 
 describe('auto, where etcd offers both stores', () => {

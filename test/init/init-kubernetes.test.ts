@@ -148,6 +148,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
       stdin: process.stdin,
       stderr: process.stderr,
       clock: systemClock,
+      formatAdvice: String,
     };
     const readWithEtcd = (live: DecodedSnapshot | null) =>
       new ClusterReader(
@@ -176,6 +177,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         stdin: process.stdin,
         stderr: process.stderr,
         clock: systemClock,
+        formatAdvice: String,
       };
       const read = async () => null;
       const reader = new ClusterReader(
@@ -210,6 +212,7 @@ describe('init when flannel stores its leases in Kubernetes', () => {
         stdin: process.stdin,
         stderr: process.stderr,
         clock: systemClock,
+        formatAdvice: String,
       } as unknown as Runtime;
       const read = async () => live;
       return new ClusterReader(options, site.folder, null, read, world, WIZARD_PROVIDERS).find();

@@ -77,8 +77,8 @@ it('keeps a ticket number through apply and restore, and removes its route', asy
   const { stdout, stderr } = await site.run(['apply', '--yes']);
   expectRouteVia('10.1.10.161');
 
-  const [, backup = ''] = /restore (\S+\.json)/.exec(`${stdout}${stderr}`) ?? [];
-  expect(await site.run(['restore', backup, ...CONFIRM])).toEndWith(0);
+  const [, run = ''] = /flannel-bigip restore (\S+)/.exec(`${stdout}${stderr}`) ?? [];
+  expect(await site.run(['restore', run, ...CONFIRM])).toEndWith(0);
   expectRouteVia('10.1.10.151');
 
   expect(await site.run(['remove', 'bigip-1', ...CONFIRM])).toEndWith(0);

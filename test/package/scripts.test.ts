@@ -42,8 +42,7 @@ describe('npm run demo', () => {
 
     it('writes a lease, then repairs a broken route, and then creates a tunnel', () => {
       expect(output.split('\n').filter((line) => line.startsWith('$ '))).toEqual([
-        '$ flannel-bigip validate --fix',
-        '$ flannel-bigip apply --yes',
+        '$ flannel-bigip add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e --yes',
         '$ flannel-bigip list',
         '$ flannel-bigip doctor --bigip https://HOST,ca=ca.pem --kubeconfig config',
         '$ flannel-bigip doctor trace http://HOST/ --probe --bigip https://HOST,ca=ca.pem --kubeconfig config | grep Request',

@@ -10,7 +10,7 @@ import { FakeClock } from '../../support/fake-clock.ts';
 /** Returns what is printed for an error. With `columns`, standard error is a terminal. */
 async function printError(error: unknown, argv = ['apply'], columns?: number): Promise<string> {
   const stderr = Object.assign(new PassThrough(), { isTTY: columns !== undefined, columns });
-  const runtime = { stderr, env: { NO_COLOR: '1' }, clock: new FakeClock() };
+  const runtime = { stderr, env: { NO_COLOR: '1' }, clock: new FakeClock(), formatAdvice: String };
   await reportError(error, argv, runtime as unknown as Runtime);
   return String(stderr.read());
 }

@@ -97,7 +97,7 @@ describe.each([
 
       expect(JSON.stringify(changes)).not.toContain('10.244.23.');
       expect(taken).toMatchObject([{ severity: 'error', object: route.path }]);
-      expect(taken[0]?.fix).not.toContain('--adopt');
+      expect(String(taken[0]?.fix)).not.toContain('--adopt');
     },
   );
 });
@@ -139,7 +139,7 @@ describe('manually created routes whose gateways are not nodes of this cluster',
   it('are reported without the advice to adopt them', () => {
     const { taken, risks } = plan({ routes: [foreign] }, null);
     expect(taken[0]?.fix).toContain('another cluster');
-    expect(taken[0]?.fix).not.toContain('--adopt');
+    expect(String(taken[0]?.fix)).not.toContain('--adopt');
     expect(risks).toEqual([]);
   });
 

@@ -129,7 +129,7 @@ it("explains that OVN-Kubernetes accepts traffic only on br-ex if the BIG-IP is 
   expect(finding?.fix).toMatch(
     /a self IP in 10.7.7.0\/24 on bigip-1\. .*only on br-ex.*ipForwarding/,
   );
-  expect(finding?.fix).not.toContain('kubernetes.nodes');
+  expect(String(finding?.fix)).not.toContain('kubernetes.nodes');
 });
 
 const NAMESPACES = ['shop', 'web'];

@@ -181,7 +181,7 @@ describe('pods that fail their monitors but reply to pings', () => {
     const advice = findFirstFailure(checks)?.advice;
     expect(firstNodeState).toBe('verified');
     expect(advice).toMatch(/1\. A network policy.*\n2\. The pods do not answer the monitor/);
-    expect(advice).not.toContain('ip_forward');
+    expect(String(advice)).not.toContain('ip_forward');
   });
 
   it('still count against their node if the same monitor passes on other nodes', () => {
