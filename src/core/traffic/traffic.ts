@@ -13,7 +13,8 @@ import type { BigipPingResults } from '../model/state.ts';
 import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { hasAnsweredMonitor, isMarkedDown, provesPath } from './member-state.ts';
+import { indexHttpStatuses } from './http-status.ts';
+import { formatMemberKey, hasAnsweredMonitor, isMarkedDown, provesPath } from './member-state.ts';
 import { type AddressPath, evaluateAddressPaths } from './paths/address-paths.ts';
 import { EvidenceScale } from './paths/evidence.ts';
 import { findIndirectPaths } from './paths/indirect-paths.ts';
@@ -160,6 +161,20 @@ export class Traffic {
     return this.#getNodesWithPodUp().has(node);
   }
 
+  /** Returns whether a pod on the node answers a monitor, if only with an HTTP status that fails it. */
+  hasRespondingPodOn(node: string): boolean {
+    const members = this.nodes.get(node)?.members ?? [];
+    return this.hasPodUpOn(node) || members.some((member) => this.findHttpStatus(member) !== null);
+  }
+
+  /** Returns the HTTP status with which a member fails its monitor. Null if there is none, or if the answer cannot come from the pod. */
+  findHttpStatus(member: Member): number | null {
+    const status = this.#getHttpStatuses().get(formatMemberKey(member));
+    if (status === undefined) return null;
+    const path = this.findPath(toCanonicalIP(member.address));
+    return path?.routeDoubt || path?.cause === 'no-path' ? null : status;
+  }
+
   /**
    * Traces packets to the pod subnets of all address families, on the BIG-IP as it is or as a plan would leave it.
    *
@@ -272,6 +287,8 @@ export class Traffic {
     );
   });
 
+  readonly #getHttpStatuses = once(() => indexHttpStatuses(this.options.pings?.downReasons));
+
   readonly #getAnyEvidence = once(() => this.collectEvidence(this.device.members));
 
   readonly #getClusterEvidence = once(() => {
@@ -299,6 +316,7 @@ export class Traffic {
       cluster,
       members.filter(({ kind }) => kind === 'pod'),
       options.pings,
+      this.#getHttpStatuses(),
     );
     return { bigip, device, cluster, scale, members, options };
   });

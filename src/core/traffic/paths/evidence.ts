@@ -11,6 +11,7 @@ import type { BigipPingResults } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import {
+  formatMemberKey,
   hasAnsweredMonitor,
   haveSeveralAddresses,
   isMarkedDown,
@@ -71,11 +72,15 @@ export class EvidenceScale {
   /** The Services and pools of which some pod replies to pings. No network policy blocks pings to their other pods. */
   readonly #pingableGroups: ReadonlySet<string>;
 
-  /** @param podMembers the members whose monitors count, in all pools */
+  /**
+   * @param podMembers the members whose monitors count, in all pools
+   * @param httpStatuses the statuses with which members fail their monitors, by member key
+   */
   constructor(
     readonly cluster: ClusterView,
     podMembers: readonly Member[],
     pings: BigipPingResults | undefined,
+    private readonly httpStatuses: ReadonlyMap<string, number>,
   ) {
     this.#answers = pings?.answers ?? {};
     this.#membersWithClients = new Set(pings?.activeMembers);
@@ -121,6 +126,9 @@ export class EvidenceScale {
     const { proof, monitor, unansweredPing } = evidence;
     if (proof === 'pings' && routeDoubt === 'unknown-host')
       return { ...evidence, proof: null, caveat: 'unknown-responder' };
+    // An HTTP status outweighs silent neighbours and unanswered pings, but not a wrong route: the monitor may test another address.
+    if (monitor !== 'up' && routeDoubt === null && this.hasPodSentHttpStatus(members))
+      return { proof: proof ?? 'monitors', monitor: null, members: [], unansweredPing: null };
     if (monitor === 'down' && this.arePodsAtFault(evidence.members))
       return { ...evidence, monitor: null, members: [] };
 
@@ -129,6 +137,15 @@ export class EvidenceScale {
     return !hasOtherEvidence && members.some(provesPath)
       ? { ...evidence, proof: 'monitors', caveat: 'udp-monitor' }
       : evidence;
+  }
+
+  private hasPodSentHttpStatus(members: readonly Member[]): boolean {
+    return (
+      this.httpStatuses.size > 0 &&
+      members.some(
+        (member) => member.kind === 'pod' && this.httpStatuses.has(formatMemberKey(member)),
+      )
+    );
   }
 
   /**

@@ -127,7 +127,7 @@ export function adviseOnSilence(silence: Silence): Advice {
   const causes = listLikelyCauses(silence);
   const introduction = [
     ...(services.length > 0 ? [`This affects ${truncatedList(services)}.`] : []),
-    ...(doNeighboursRespond ? ['Other pods on the same nodes are up.'] : []),
+    ...(doNeighboursRespond ? ['Other pods on the same nodes respond.'] : []),
     ...(silence.doPodsAnswerPings ? ['The pods reply to pings.'] : []),
     'Check these possible causes in order:',
   ];

@@ -14,6 +14,7 @@ import {
 } from '../../../../../core/traffic/pools/member-service.ts';
 import type { Member, Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
+import { groupBy } from '../../../../../util/group-by.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import { adviseOnSilence, type Silence } from '../../causes/silence-causes.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -36,6 +37,60 @@ export function suggestFixForDownMembers(
   traffic: Traffic,
   context: CheckContext,
 ): Advice {
+  const answeringMembers = selectMembersExplainedByStatus(members, traffic);
+  const otherMembers = members.filter((member) => !answeringMembers.has(member));
+  const membersByStatus = groupBy([...answeringMembers], (member) =>
+    traffic.findHttpStatus(member),
+  );
+
+  const paragraphs = [...membersByStatus].flatMap(([status, group]) =>
+    status === null ? [] : adviseOnHttpStatus(status, group),
+  );
+  if (paragraphs.length > 0 && otherMembers.length > 0)
+    paragraphs.push(
+      `These members may be down for another reason: ${formatAddresses(otherMembers)}.`,
+    );
+  return joinAdvice([...paragraphs, ...adviseOnOtherReasons(otherMembers, traffic, context)], '\n');
+}
+
+/** An outdated or wrong member needs its own fix, whatever it answers. */
+function selectMembersExplainedByStatus(
+  members: readonly Member[],
+  traffic: Traffic,
+): ReadonlySet<Member> {
+  const membersByPool = groupBy(
+    members.filter((member) => traffic.findHttpStatus(member) !== null),
+    ({ pool }) => pool,
+  );
+  const isCurrent = (member: Member, pool: Pool) =>
+    !['stale', 'not-ready'].includes(member.endpoint) && !hasWrongPort(member, pool, traffic);
+  return new Set(
+    traffic.clusterPools
+      .filter(
+        (pool) =>
+          membersByPool.has(pool.path) && describeMissingPodNodes([pool], traffic).length === 0,
+      )
+      .flatMap(
+        (pool) => membersByPool.get(pool.path)?.filter((member) => isCurrent(member, pool)) ?? [],
+      ),
+  );
+}
+
+/** A monitor can have a destination of its own, so the advice does not claim that the members themselves answer. */
+function adviseOnHttpStatus(status: number, members: readonly Member[]): string {
+  const observation = `The monitor of ${formatAddresses(members)} gets HTTP status ${status}, so the monitored address and port answer.`;
+  if (status >= 500)
+    return `${observation} The application reports an error. Check its logs, and the services that it depends on.`;
+  if (status >= 400)
+    return `${observation} The application rejects the monitor's request. Check the monitor's send string for a wrong path or a missing Host header.`;
+  return `${observation} Check that the monitor's receive string matches the response.`;
+}
+
+function adviseOnOtherReasons(
+  members: readonly Member[],
+  traffic: Traffic,
+  context: CheckContext,
+): Advice[] {
   const reasons = findDownReasons(members, traffic);
   const nodeMonitorReasons = reasons.filter(({ cause }) => cause === 'node-monitor');
   const downAddresses = new Set(nodeMonitorReasons.map(({ address }) => address));
@@ -44,12 +99,11 @@ export function suggestFixForDownMembers(
     ({ cause, text }) => cause === 'member-monitor' && !text.startsWith(GENERIC_REASON),
   );
 
-  const paragraphs = [
+  return [
     ...adviseOnNodeMonitor(nodeMonitorReasons),
     ...(monitorReason ? [`The BIG-IP gives this reason: "${monitorReason.text}"`] : []),
     ...(otherMembers.length > 0 ? adviseOnFailedMonitors(otherMembers, traffic, context) : []),
   ];
-  return joinAdvice(paragraphs, '\n');
 }
 
 function adviseOnNodeMonitor(reasons: readonly DownReason[]): string[] {
@@ -165,7 +219,9 @@ function describeSilence(members: readonly Member[], traffic: Traffic): Silence 
   const replies = ips.flatMap((ip) => traffic.options.pings?.answers[ip] ?? []);
   return {
     traffic,
-    doNeighboursRespond: members.every(({ node }) => node !== null && traffic.hasPodUpOn(node)),
+    doNeighboursRespond: members.every(
+      ({ node }) => node !== null && traffic.hasRespondingPodOn(node),
+    ),
     areMonitorsDown: true,
     doPodsAnswerPings: replies.length > 0 && replies.every(Boolean),
     services: [...new Set(services)],

@@ -116,10 +116,13 @@ function needsResult({ problem, loss, members }: Application, traffic: Traffic):
 function classifyDownPool(
   { pool, members: services }: Application,
   traffic: Traffic,
-): 'unplaced' | 'beside-working-pods' | 'no-path' | 'silent' {
+): 'answering' | 'unplaced' | 'beside-working-pods' | 'no-path' | 'silent' {
   const members = pool.clusterMembers.filter(isMarkedDown);
+  // No network fault explains a member that fails its monitor with an HTTP status.
+  if (members.some((member) => traffic.findHttpStatus(member) !== null)) return 'answering';
   if (members.some(({ kind, node }) => kind !== 'pod' || node === null)) return 'unplaced';
-  if (members.some(({ node }) => traffic.hasPodUpOn(node ?? ''))) return 'beside-working-pods';
+  if (members.some(({ node }) => traffic.hasRespondingPodOn(node ?? '')))
+    return 'beside-working-pods';
   return services.every(({ problem }) => problem === 'no-path') ? 'no-path' : 'silent';
 }
 
@@ -151,7 +154,9 @@ function reportDownPools(
     impact: BREAKS_APPLICATIONS,
     causedBy: [
       ...suspectStoppedCis(applications, traffic),
-      ...(kind === 'unplaced' ? [] : [packetLossOn(bigipName, nodes, causeIds)]),
+      ...(kind === 'unplaced' || kind === 'answering'
+        ? []
+        : [packetLossOn(bigipName, nodes, causeIds)]),
     ],
   });
 }
@@ -173,8 +178,10 @@ function reportProblem(
       .map(({ member }) => member)
       .filter((member) => isSelectable(member) || !HARMLESS_IF_DOWN.includes(problem)),
   );
+  const isSilentPod = (member: Member) =>
+    member.kind === 'pod' && member.node !== null && traffic.findHttpStatus(member) === null;
   const pathFailure =
-    members.length > 0 && members.every(({ kind, node }) => kind === 'pod' && node !== null)
+    members.length > 0 && members.every(isSilentPod)
       ? [packetLossOn(bigipName, listNodes(members))]
       : [];
   // A pod that is not ready is selected for a moment during every rollout.
