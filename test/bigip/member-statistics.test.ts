@@ -58,6 +58,20 @@ describe('members that get client packets and do not reply', () => {
     });
   });
 
+  it('are marked if they have replied in the past, and get no new connection', async () => {
+    const { bigip, sample } = await createSetup();
+    putPool(bigip, WEB, [
+      { address: POD, port: 80, connections: 3, traffic: 'resets' },
+      { address: POD, port: 81, connections: 3, traffic: 'unanswered' },
+      { address: POD, port: 82, connections: 0, traffic: 'resets' },
+    ]);
+    expect((await sample())?.oneWayMembers).toEqual([
+      { pool: WEB, address: POD, port: 80, hasOnlyOldConnections: true },
+      { pool: WEB, address: POD, port: 81 },
+      { pool: WEB, address: POD, port: 82 },
+    ]);
+  });
+
   it('include a member with few clients, once several packets have never had a reply', async () => {
     const { bigip, sample } = await createSetup();
     putPool(bigip, WEB, [{ address: POD, port: 80, traffic: 'unanswered', packetsPerRead: 2 }]);

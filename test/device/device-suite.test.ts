@@ -77,6 +77,7 @@ describe('without the opt-in', () => {
       'member-counter-direction',
       'reset-counts-as-reply',
       'unanswered-with-automap',
+      'unanswered-counts-as-connection',
       'accepts-before-member',
       'no-probes-through-management',
       'fqdn-template',

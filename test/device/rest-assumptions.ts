@@ -36,6 +36,7 @@ const MEMBER_STATS_FIELDS = [
   'status.statusReason',
   'serverside.pktsIn',
   'serverside.pktsOut',
+  'serverside.totConns',
 ];
 
 const POD_ROUTE = nameObject('net/route', 'pods');
@@ -256,6 +257,11 @@ export const MANUAL_ASSUMPTIONS: readonly Assumption[] = [
   manualAssumption(
     'unanswered-with-automap',
     'Client packets that get no reply increase only `serverside.pktsIn`, with SNAT automap as without it',
+    'It needs client traffic.',
+  ),
+  manualAssumption(
+    'unanswered-counts-as-connection',
+    'A connection attempt that gets no reply increases `serverside.totConns`',
     'It needs client traffic.',
   ),
   {

@@ -166,6 +166,68 @@ describe('client packets that get no answer', () => {
     },
   );
 
+  describe.each(['automap', 'none'] as const)('with the SNAT setting %s', (snat) => {
+    async function createPool(counters: object) {
+      const scene = await createShop();
+      publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UP, counters));
+      putVirtualServer(scene.device, `${WEB_POOL}_vs`, { pool: WEB_POOL, ipProtocol: 'tcp', snat });
+      return scene;
+    }
+
+    it('are a warning with both readings if no client connects', async () => {
+      const scene = await createPool({ connections: 9, traffic: 'resets' });
+      const readings = 'Either requests fail, or the packets belong to connections that have ended';
+      await expectReport(scene, [], 0, ['gets none back', readings], ['Traffic is lost']);
+      await expectReport(scene, TRACE, 0, [], ['loses']);
+    });
+
+    it.each([
+      ['clients connect', UNANSWERED],
+      ['the members have never replied', { connections: 0, traffic: 'resets' }],
+    ])('are a loss if %s', async (_, counters) => {
+      await expectReport(await createPool(counters), [], 2, ['all requests to shop/web fail']);
+    });
+  });
+
+  it.each([
+    ['standby', 0],
+    ['active', 2],
+  ])('give a unit that is %s the status %i', async (failoverState, code) => {
+    const scene = await createShop({ units: [{ failoverState }] });
+    publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UP, UNANSWERED));
+    const { code: actualCode, text } = await scene.run();
+    expect([actualCode, text.includes('gets none back')], text).toEqual([code, code === 2]);
+  });
+
+  describe('behind a virtual server with direct server return', () => {
+    async function createPool(otherServer?: Parameters<typeof putVirtualServer>[2]) {
+      const scene = await createShop();
+      publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UP, { traffic: 'unanswered' }));
+      const common = { pool: WEB_POOL, ipProtocol: 'tcp' };
+      const direct = { ...common, snat: 'none', translateAddress: 'disabled' } as const;
+      putVirtualServer(scene.device, `${WEB_POOL}_vs`, direct);
+      if (otherServer) {
+        const fields = { ...common, destination: '192.0.2.82:80', ...otherServer };
+        putVirtualServer(scene.device, `${WEB_POOL}_other`, fields);
+      }
+      return scene;
+    }
+
+    it.each([
+      ['alone', undefined],
+      ['beside a disabled one that translates addresses', { isDisabled: true }],
+    ])('are normal if it is %s', async (_, otherServer) => {
+      const scene = await createPool(otherServer);
+      await expectReport(scene, [], 0, ['Traffic is verified'], ['gets none back', 'Enable SNAT']);
+      await expectReport(scene, TRACE, 0, [], ['gets none back', 'Enable SNAT']);
+    });
+
+    it('are a warning beside an idle one that translates addresses', async () => {
+      const scene = await createPool({ translateAddress: 'enabled' });
+      await expectReport(scene, [], 0, ['whose replies bypass the BIG-IP'], ['Enable SNAT']);
+    });
+  });
+
   it('are ignored if a further sample does not confirm them', async () => {
     const scene = await createShop();
     publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UNANSWERED, { busyReads: 2 }));

@@ -36,7 +36,7 @@ const REQUIRED_FEATURES = [
   ),
   ...['only-common', 'no-pools', 'no-virtual-servers'].map((access) => `access ${access}`),
   ...['paths bgp', 'iRule', 'failing application: named', 'failing application: denied read named'],
-  ...['ICMP monitor', 'problem one-way'],
+  ...['ICMP monitor', 'problem one-way', 'idle resets'],
   ...['no failure', 'only at risk', 'exit 0', 'exit 2', 'loss all', 'loss some'],
 ];
 
@@ -161,6 +161,7 @@ function listFeatures(recipe: Recipe, world: World, diagnosis: Diagnosis): strin
     ...world.applications.map(({ sharedWith }) => `shared with ${sharedWith}`),
     ...world.applications.flatMap(({ isSelectedByIrule }) => (isSelectedByIrule ? 'iRule' : [])),
     ...world.applications.flatMap(({ hasIcmpMonitor }) => (hasIcmpMonitor ? 'ICMP monitor' : [])),
+    ...(recipe.setup.hasIdleResets && !recipe.setup.hasClients ? ['idle resets'] : []),
     `verdict ${traffic}`,
     `exit ${isHealthy(diagnosis.checks) ? 0 : 2}`,
     ...(atRisk && traffic !== 'lost' ? ['only at risk'] : []),

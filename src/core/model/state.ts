@@ -234,6 +234,12 @@ export interface UnsavedRun {
 
 export type MemberKey = Pick<PoolMember, 'pool' | 'address' | 'port'>;
 
+/** A member that was sent client packets, and sent none back. */
+export interface OneWayMember extends MemberKey {
+  /** Present if the member has replied in the past, and got no new connection. Absent in support bundles up to 0.9. */
+  readonly hasOnlyOldConnections?: true;
+}
+
 export interface DownReason extends MemberKey {
   /** `node-monitor`: the monitor of the member's LTM node has marked the whole address as down. */
   readonly cause: 'node-monitor' | 'member-monitor';
@@ -251,10 +257,10 @@ export interface BigipPingResults {
    */
   readonly activeMembers?: readonly string[];
   /**
-   * The members to which the BIG-IP sent client packets while `doctor` ran, without receiving any from them. Absent if there are none,
-   * and in support bundles up to 0.6.
+   * The members to which an active unit sent client packets while `doctor` ran, without receiving any from them. Absent if there are
+   * none, and in support bundles up to 0.6.
    */
-  readonly oneWayMembers?: readonly MemberKey[];
+  readonly oneWayMembers?: readonly OneWayMember[];
   /** The pools in which some member sent packets to clients while `doctor` ran. Absent if there are none, and in support bundles up to 0.7. */
   readonly replyingPools?: readonly string[];
   /** The BIG-IP's own explanations for a sample of the members that are down. Absent in support bundles up to 0.6. */

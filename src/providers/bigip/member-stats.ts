@@ -5,7 +5,7 @@
  */
 
 import { getPartition } from '../../core/model/bigip/full-paths.ts';
-import type { DownReason, MemberKey } from '../../core/model/state.ts';
+import type { DownReason, MemberKey, OneWayMember } from '../../core/model/state.ts';
 import type { DeviceClient } from './client.ts';
 import { DeviceError } from './errors.ts';
 import { parseRestAddress } from './objects.ts';
@@ -33,8 +33,7 @@ export interface PoolsToSample {
 export interface MemberStatistics {
   /** The members that exchanged client packets in both directions. */
   readonly activeMembers: readonly MemberKey[];
-  /** The members that were sent client packets, and sent none back. */
-  readonly oneWayMembers: readonly MemberKey[];
+  readonly oneWayMembers: readonly OneWayMember[];
   /** The pools in which some member sent packets to clients. */
   readonly replyingPools: readonly string[];
   readonly downReasons: readonly DownReason[];
@@ -54,6 +53,7 @@ interface MemberSample {
   readonly member: MemberKey;
   readonly packetsToMember: number;
   readonly packetsFromMember: number;
+  readonly totalConnections: number;
   readonly downReason: DownReason | null;
 }
 
@@ -99,9 +99,14 @@ export async function readMemberStatistics(
     ...countNewPackets(firstSamples.get(url) ?? last, last),
   }));
   const replying = increases.filter(({ replies }) => replies > 0);
+  const oneWayMembers = suspects
+    .filter(isConfirmed)
+    .map(([url, second]) =>
+      describeOneWayMember(firstSamples.get(url) ?? second, lastSamples.get(url) ?? second),
+    );
   return {
     activeMembers: replying.filter(({ packets }) => packets > 0).map(({ member }) => member),
-    oneWayMembers: suspects.filter(isConfirmed).map(([, { member }]) => member),
+    oneWayMembers,
     replyingPools: [...new Set(replying.map(({ member }) => member.pool))],
     downReasons,
     ...(denial && { denial }),
@@ -131,6 +136,14 @@ function hasUnansweredPackets(before: MemberSample, after: MemberSample): boolea
   // If the member has never replied, its earlier packets count too. That reveals the problem in a pool with few clients.
   const unansweredPackets = after.packetsFromMember === 0 ? after.packetsToMember : packets;
   return unansweredPackets >= MIN_UNANSWERED_PACKETS;
+}
+
+function describeOneWayMember(first: MemberSample, last: MemberSample): OneWayMember {
+  const hasEverReplied = last.packetsFromMember > 0;
+  const hasNewConnections = last.totalConnections > first.totalConnections;
+  return hasEverReplied && !hasNewConnections
+    ? { ...last.member, hasOnlyOldConnections: true }
+    : last.member;
 }
 
 /** Reads the statistics of pool members, keyed by their URL. Stops at the first pool that cannot be read. */
@@ -164,6 +177,7 @@ function parseMemberSample(fields: StatsFields, pool: string, defaultDomain: num
     // The directions are the member's. F5-BIGIP-LOCAL-MIB defines `ltmPoolMemberStatServerPktsIn` as the packets that it receives.
     packetsToMember: Number(fields['serverside.pktsIn']?.value ?? 0),
     packetsFromMember: Number(fields['serverside.pktsOut']?.value ?? 0),
+    totalConnections: Number(fields['serverside.totConns']?.value ?? 0),
     downReason: parseDownReason(fields, member),
   };
 }

@@ -127,6 +127,7 @@ function parseVirtualServer(
     ...(protocol === '' ? {} : { protocol }),
     ...(policies.length > 0 ? { policies } : {}),
     ...(body['disabled'] === true ? { isDisabled: true as const } : {}),
+    ...(body['translateAddress'] === 'disabled' ? { keepsDestination: true as const } : {}),
     ...(virtualAddress?.isDisabled ? ({ isDisabled: true, isAddressDisabled: true } as const) : {}),
   };
 }

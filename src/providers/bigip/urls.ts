@@ -17,7 +17,7 @@ export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
 export const ICMP_MONITORS_URL = `${TM_URL}/ltm/monitor/gateway-icmp?$select=fullPath`;
 export const UDP_MONITORS_URL = `${TM_URL}/ltm/monitor/udp?$select=fullPath,recv`;
 export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
-export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation`;
+export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation,translateAddress`;
 /** Lists the LTM policies of each virtual server. `$select` keeps the other subcollection, the profiles, out of the reply. */
 export const ATTACHED_POLICIES_URL = `${TM_URL}/ltm/virtual?expandSubcollections=true&$select=fullPath,policiesReference/items/fullPath`;
 const DATA_GROUPS_URL = `${TM_URL}/ltm/data-group/internal`;

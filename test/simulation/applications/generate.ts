@@ -45,7 +45,7 @@ const mostly = fc.constantFrom(true, true, true, true, false);
 const rarely = mostly.map((value) => !value);
 
 const anySetup = fc
-  .record<Setup>({
+  .record<Omit<Setup, 'hasIdleResets'>>({
     paths: fc.constantFrom(
       'site-routes',
       'cis-routes',
@@ -70,6 +70,7 @@ const anySetup = fc
   .map(
     (setup): Setup => ({
       ...setup,
+      hasIdleResets: false,
       // CIS routes to the subnets in Kubernetes, so it cannot maintain a cluster whose leases are in etcd.
       leases: setup.paths === 'cis-routes' ? 'kubernetes' : setup.leases,
       hasSiteFile:
@@ -124,7 +125,11 @@ export function generateRecipe(seed: number): Recipe {
   // The seeds take turns at the kinds of fault, so that a short run meets them all.
   const kind = FAULTS[seed % (FAULTS.length + HEALTHY_SITES_PER_ROUND)];
   const [firstFault, ...otherFaults] = recipe.faults;
-  return { ...recipe, faults: firstFault && kind ? [{ ...firstFault, kind }, ...otherFaults] : [] };
+  return {
+    ...recipe,
+    setup: { ...recipe.setup, hasIdleResets: seed % 3 === 0 },
+    faults: firstFault && kind ? [{ ...firstFault, kind }, ...otherFaults] : [],
+  };
 }
 
 export function buildWorld({ setup, nodeCount, unitCount, applications, faults }: Recipe): World {

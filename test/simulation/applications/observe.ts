@@ -96,13 +96,19 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
           pool: application.pool,
           ...readCounters(world, unit, application),
         }));
-      const listMembers = (kind: 'replying' | 'unanswered') =>
+      const listMembers = (kind: 'replying' | 'unanswered' | 'reset') =>
         pools.flatMap(({ pool, [kind]: members }) =>
           members.map(({ address, port }) => ({ pool, address, port })),
         );
       return {
         activeMembers: listMembers('replying'),
-        oneWayMembers: listMembers('unanswered'),
+        oneWayMembers: [
+          ...listMembers('unanswered'),
+          ...listMembers('reset').map((member) => ({
+            ...member,
+            hasOnlyOldConnections: true as const,
+          })),
+        ],
         replyingPools: pools.filter(({ hasAnyReply }) => hasAnyReply).map(({ pool }) => pool),
         downReasons: [],
       };

@@ -93,6 +93,7 @@ export function readCounters(world: World, unit: Unit, application: WorldApplica
   return {
     replying,
     unanswered: members.filter((member) => !replying.includes(member)),
+    reset: world.setup.hasIdleResets && !hasClients ? selectMembers(world, unit, application) : [],
     hasAnyReply: replying.length > 0 || (hasClients && application.sharedWith === 'other-cluster'),
   };
 }

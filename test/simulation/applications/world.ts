@@ -35,6 +35,8 @@ export interface Setup {
   readonly canPing: boolean;
   /** True if clients send requests while `doctor` reads the members' counters. */
   readonly hasClients: boolean;
+  /** True if the units count resets of idle connections towards the members that get no requests. */
+  readonly hasIdleResets: boolean;
 }
 
 /** Node N has the address 10.1.10.N and the pod subnet 10.244.N.0/24. */

@@ -79,10 +79,12 @@ export function generateSetup(seed: number): Setup {
   if (setup === undefined) throw new Error(`Seed ${seed} generated no setup.`);
   // CIS routes to the subnets in Kubernetes, so it cannot maintain a cluster whose leases are in etcd.
   const { start, leases, members, hasIcmpMonitors, hasClients } = setup.site;
+  const hasIdleResets = seed % 3 === 0;
   const site: SiteOptions = {
     ...setup.site,
+    hasIdleResets,
     hasIcmpMonitors: hasIcmpMonitors === true && members === 'monitored',
-    poolSelection: hasClients ? 'default-pool' : undefined,
+    poolSelection: hasClients || hasIdleResets ? 'default-pool' : undefined,
   };
   return {
     ...setup,

@@ -13,6 +13,8 @@ export interface SiteOptions {
   readonly hasIcmpMonitors?: boolean;
   /** Whether clients use the pods through the active unit, so that its counters grow. */
   readonly hasClients?: boolean;
+  /** True if the units count resets of idle connections towards the pods that get no requests. */
+  readonly hasIdleResets?: boolean;
   /** Which pods are pool members. By default, all are. */
   readonly pooledPods?: 'all' | 'ipv4' | 'one';
   /** Whether a controller removes the members of a node that has left. Otherwise, they stay in the pool. */

@@ -73,7 +73,7 @@ export class LocalTraffic {
 
   /** Copies the members and their states into the simulator. That is slow, so it is done only before the pools are read. */
   updatePools(entries: Entries, isActive: boolean): void {
-    const { hasClients, hasIcmpMonitors } = this.options;
+    const { hasClients, hasIcmpMonitors, hasIdleResets } = this.options;
     if (!this.#arePoolsOutdated && !hasClients) return;
     this.#arePoolsOutdated = false;
     for (const { name, port, routeDomain, listMembers } of this.#pools) {
@@ -81,6 +81,7 @@ export class LocalTraffic {
         address: addRouteDomain(address, routeDomain),
         port,
         state,
+        ...(hasIdleResets && name === 'web' && { connections: 9, traffic: 'resets' }),
         ...(hasClients &&
           isActive &&
           name === 'web' &&

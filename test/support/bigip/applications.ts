@@ -15,8 +15,11 @@ interface TestMember {
   readonly isNodeDown?: boolean;
   /** The number of connections that the member served in the past. */
   readonly connections?: number;
-  /** Makes the counters increase with every read: in both directions, or only towards the member. */
-  readonly traffic?: 'both' | 'unanswered';
+  /**
+   * Makes the counters increase with every read. With `both`, clients connect and get replies. With `unanswered`, they get none. With
+   * `resets`, nobody connects, and the BIG-IP resets idle connections.
+   */
+  readonly traffic?: 'both' | 'unanswered' | 'resets';
   readonly packetsPerRead?: number;
   /** The counters stop increasing after this many reads. */
   readonly busyReads?: number;
@@ -30,6 +33,7 @@ interface TestVirtualServer {
   readonly policies?: readonly string[];
   readonly rules?: readonly string[];
   readonly snat?: 'automap' | 'none';
+  readonly translateAddress?: 'enabled' | 'disabled';
   readonly isDisabled?: boolean;
 }
 

@@ -25,6 +25,7 @@ export function memberStats(name: string, pool: JsonFields, time: number): objec
       ? busyTime * Number(member['packetsPerRead'] ?? PACKETS_PER_READ)
       : 0;
     const newReplies = traffic === 'both' ? newPackets : 0;
+    const newConnections = traffic && traffic !== 'resets' ? busyTime : 0;
     const monitorStatus = isNodeDown ? 'address-down' : String(state);
     const stats = {
       addr: { description: address },
@@ -32,7 +33,7 @@ export function memberStats(name: string, pool: JsonFields, time: number): objec
       monitorStatus: { description: monitorStatus },
       'serverside.pktsIn': { value: 5 * Number(connections) + newPackets },
       'serverside.pktsOut': { value: 6 * Number(connections) + newReplies },
-      'serverside.totConns': { value: connections },
+      'serverside.totConns': { value: Number(connections) + newConnections },
       'status.statusReason': {
         description: downReason ?? REASON_BY_MONITOR_STATUS[monitorStatus] ?? '',
       },

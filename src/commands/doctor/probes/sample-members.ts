@@ -20,7 +20,10 @@ export async function sampleClusterMembers(
     .map(({ address }) => stripRouteDomainAndMask(address));
   const { clusterMembers, ownPools } = traffic;
   const ownPoolMembers = ownPools.flatMap(({ members }) => members);
-  const oneWayMembers = keepMembers(statistics.oneWayMembers, ownPoolMembers);
+  // A standby unit has no clients. It counts the packets that the active unit mirrors to it.
+  const oneWayMembers = traffic.isActive
+    ? keepMembers(statistics.oneWayMembers, ownPoolMembers)
+    : [];
   const downReasons = keepMembers(statistics.downReasons, clusterMembers.filter(isMarkedDown));
   const { replyingPools } = statistics;
   return {

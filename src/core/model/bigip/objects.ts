@@ -169,6 +169,8 @@ export interface VirtualServer {
   readonly isDisabled?: true;
   /** Present if the virtual address is disabled. */
   readonly isAddressDisabled?: true;
+  /** Present if the virtual server does not translate addresses, as for direct server return. Absent in support bundles up to 0.9. */
+  readonly keepsDestination?: true;
 }
 
 /** The traffic group of non-floating objects. */

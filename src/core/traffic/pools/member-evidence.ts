@@ -4,12 +4,12 @@
 //   A monitor that connects is up     The path works, and the port answers.
 //   A ping or an ICMP monitor passes  The path works.
 //   Counters grow in both directions  The path works. A reset is a reply too, so the port may be closed.
-//   Counters grow towards the member  Client packets get no answer, whatever monitors and pings from another address show.
+//   Counters grow towards the member  If clients try to connect, they get no answer, whatever monitors and pings show.
 
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { formatMemberKey, hasAnsweredMonitor, provesPort } from '../member-state.ts';
 import type { Traffic } from '../traffic.ts';
-import { usesSnat } from './pool-usage.ts';
+import { allowsDirectReturn, usesSnat } from './pool-usage.ts';
 import type { Member, Pool } from './pools.ts';
 import { toCanonicalIP } from './service-index.ts';
 
@@ -17,7 +17,7 @@ export interface MemberEvidence {
   readonly answersOnPort: boolean;
   /** Whether some host replies at the member's address, to a ping or to a monitor. Undefined if that was not tested. */
   readonly answersAtAddress: boolean | undefined;
-  /** `suspected`: client packets get no answer, but the member's monitor and the clients of another member do. */
+  /** `suspected`: packets get no answer, but they may not need one. */
   readonly clientLoss: 'certain' | 'suspected' | null;
 }
 
@@ -25,20 +25,26 @@ export function createEvidenceLookup(
   traffic: Traffic,
 ): (member: Member, pool: Pool) => MemberEvidence {
   const { pings } = traffic.options;
-  const oneWayMembers = new Set(pings?.oneWayMembers?.map(formatMemberKey));
-  const isOneWay = (member: Member) =>
-    oneWayMembers.size > 0 && oneWayMembers.has(formatMemberKey(member));
+  const oneWayByKey = new Map(
+    pings?.oneWayMembers?.map((member) => [formatMemberKey(member), member]),
+  );
+  const findOneWay = (member: Member) =>
+    oneWayByKey.size > 0 ? oneWayByKey.get(formatMemberKey(member)) : undefined;
 
   // Older support bundles may have only `activeMembers`, which lacks the ports.
   const hasReplyingMember = ({ path, members }: Pool) =>
     pings?.replyingPools?.includes(path) ??
     members.some(
       (member) =>
-        !isOneWay(member) && pings?.activeMembers?.includes(toCanonicalIP(member.address)),
+        !findOneWay(member) && pings?.activeMembers?.includes(toCanonicalIP(member.address)),
     );
 
   const findClientLoss = (member: Member, pool: Pool): MemberEvidence['clientLoss'] => {
-    if (!isOneWay(member) || !expectsReplies(member, pool, traffic)) return null;
+    const oneWay = findOneWay(member);
+    if (oneWay === undefined || !expectsReplies(member, pool, traffic)) return null;
+    // The counters do not tell requests from resets of idle connections, nor which virtual server a packet came through.
+    if (oneWay.hasOnlyOldConnections || pool.virtualServers.some(allowsDirectReturn))
+      return 'suspected';
     // Without SNAT, the return path differs from node to node, so another member proves nothing.
     const isContradicted = !usesSnat(pool, 'none') && provesPort(member) && hasReplyingMember(pool);
     return isContradicted ? 'suspected' : 'certain';
@@ -55,9 +61,10 @@ export function createEvidenceLookup(
 /** A UDP application, such as syslog, may never reply. The Service decides only if no virtual server names the protocol. */
 function expectsReplies({ port }: Member, pool: Pool, { cluster }: Traffic): boolean {
   const { path, service, virtualServers } = pool;
-  const protocols = virtualServers
-    .filter(({ isEnabled }) => isEnabled)
-    .map(({ protocol }) => protocol);
+  const enabledServers = virtualServers.filter(({ isEnabled }) => isEnabled);
+  if (enabledServers.length > 0 && enabledServers.every(allowsDirectReturn)) return false;
+
+  const protocols = enabledServers.map(({ protocol }) => protocol);
   if (protocols.includes('udp')) return false;
   if (protocols.length > 0 && protocols.every((protocol) => protocol === 'tcp')) return true;
 

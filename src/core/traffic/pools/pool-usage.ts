@@ -6,7 +6,8 @@ import type { VirtualServer } from '../../model/bigip/objects.ts';
 import { SNAT_RULE } from '../../model/bigip/objects.ts';
 
 /** A virtual server that sends its clients to a pool. */
-export interface PoolFrontend extends Pick<VirtualServer, 'destination' | 'protocol' | 'rules'> {
+export interface PoolFrontend
+  extends Pick<VirtualServer, 'destination' | 'protocol' | 'rules' | 'keepsDestination'> {
   readonly path: string;
   readonly isEnabled: boolean;
   readonly snat: 'automap' | 'pool' | 'none';
@@ -47,6 +48,7 @@ export class PoolUsage {
         path,
         ...(destination ? { destination } : {}),
         ...(protocol ? { protocol } : {}),
+        ...(server.keepsDestination && { keepsDestination: server.keepsDestination }),
         rules,
         isEnabled: !isDisabled,
         snat,
@@ -127,10 +129,17 @@ function isCustomRule(path: string): boolean {
   return path !== SNAT_RULE && !isCisRule(path) && !getObjectName(path).startsWith('_sys_');
 }
 
-/** Returns whether an enabled virtual server of a pool uses a kind of SNAT. */
+/** Returns whether an enabled virtual server of a pool translates addresses, and uses a kind of SNAT. */
 export function usesSnat(
   { virtualServers }: { readonly virtualServers: readonly PoolFrontend[] },
   kind: PoolFrontend['snat'],
 ): boolean {
-  return virtualServers.some(({ snat, isEnabled }) => isEnabled && snat === kind);
+  return virtualServers.some(
+    ({ snat, isEnabled, keepsDestination }) => isEnabled && !keepsDestination && snat === kind,
+  );
+}
+
+/** Returns whether a virtual server is enabled and keeps the destination address, so that replies may bypass the BIG-IP by design. */
+export function allowsDirectReturn({ isEnabled, keepsDestination }: PoolFrontend): boolean {
+  return isEnabled && keepsDestination === true;
 }

@@ -3,6 +3,7 @@
 
 import { type Advice, advise } from '../../../../../core/model/advice.ts';
 import type { Application } from '../../../../../core/traffic/applications.ts';
+import { allowsDirectReturn } from '../../../../../core/traffic/pools/pool-usage.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { suggestRealRequests } from '../../fixes/probe-command.ts';
@@ -36,8 +37,12 @@ export function describeOtherReadings(
     'Either the requests fail, or a process on the nodes listens on that port.',
   );
   addProbeReading(
-    ({ problem, loss }) => problem === 'one-way' && loss === null,
-    'Other members reply, so either some requests fail, or the packets belong to connections that have ended.',
+    (application) => mayNeedNoReply(application) && !hasDirectReturn(application),
+    'Either requests fail, or the packets belong to connections that have ended, as when the BIG-IP resets idle ones.',
+  );
+  addProbeReading(
+    (application) => mayNeedNoReply(application) && hasDirectReturn(application),
+    'Either requests fail, or the packets come through the virtual server that does not translate addresses, whose replies bypass the BIG-IP.',
   );
 
   const areServicesKnown = traffic.cluster.state.services.state === 'read';
@@ -50,4 +55,12 @@ export function describeOtherReadings(
     );
   }
   return paragraphs;
+}
+
+function mayNeedNoReply({ problem, loss }: Application): boolean {
+  return problem === 'one-way' && loss === null;
+}
+
+function hasDirectReturn({ pool }: Application): boolean {
+  return pool.virtualServers.some(allowsDirectReturn);
 }
