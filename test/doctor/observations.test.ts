@@ -151,7 +151,7 @@ describe('client packets that get no answer', () => {
   });
 
   it.each([
-    ['a TCP monitor', 0, '/Common/tcp', 'has members that do not reply to clients'],
+    ['a TCP monitor', 0, '/Common/tcp', 'has members that send no packets back'],
     ['an ICMP monitor', 2, '/Common/gateway_icmp', 'some requests to shop/web fail'],
   ])(
     'beside a sibling that replies, with %s that is up, give status %i',
@@ -177,7 +177,13 @@ describe('client packets that get no answer', () => {
     it('are a warning with both readings if no client connects', async () => {
       const scene = await createPool({ connections: 9, traffic: 'resets' });
       const readings = 'Either requests fail, or the packets belong to connections that have ended';
-      await expectReport(scene, [], 0, ['gets none back', readings], ['Traffic is lost']);
+      await expectReport(
+        scene,
+        [],
+        0,
+        ['Change nothing unless requests fail', readings],
+        ['Clients get no'],
+      );
       await expectReport(scene, TRACE, 0, [], ['loses']);
     });
 
@@ -192,7 +198,7 @@ describe('client packets that get no answer', () => {
   it.each([
     ['standby', 0],
     ['active', 2],
-  ])('give a unit that is %s the status %i', async (failoverState, code) => {
+  ] as const)('give a unit that is %s the status %i', async (failoverState, code) => {
     const scene = await createShop({ units: [{ failoverState }] });
     publish(scene.device, WEB_POOL, toMembers(WEB_PODS, UP, UNANSWERED));
     const { code: actualCode, text } = await scene.run();

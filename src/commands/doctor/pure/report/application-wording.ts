@@ -80,10 +80,12 @@ export function describePoolProblem(application: Application, traffic: Traffic):
         ? `The pods on ${nodes()} answer pings, but fail their monitors`
         : `Nothing responds on ${nodes()}`,
     obstructed: () => `The path to ${nodes()} is broken`,
-    'one-way': () =>
-      usesSnat(pool, 'none')
+    'one-way': () => {
+      if (application.loss === null) return `No packets return from ${nodes()}`;
+      return usesSnat(pool, 'none')
         ? 'Replies do not return, and there is no SNAT'
-        : `Clients get no replies from ${nodes()}`,
+        : `Clients get no replies from ${nodes()}`;
+    },
     misplaced: () => `${count(['is', 'are'])} in another route domain`,
     'monitor-down': () => `${count(['is', 'are'])} down on ${nodes()}`,
     stale: () => `${count(['has', 'have'])} no pod`,

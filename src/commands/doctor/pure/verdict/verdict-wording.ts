@@ -45,7 +45,7 @@ export const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
   'node-not-ready': 'has members on NotReady nodes',
   'closed-node-port': 'has members whose node port is closed',
   'unused-node-port': 'uses a node port that no Service has',
-  'one-way': 'has members that do not reply to clients',
+  'one-way': 'has members that send no packets back',
 };
 
 /** These checks report the monitors and pings that verify traffic. */

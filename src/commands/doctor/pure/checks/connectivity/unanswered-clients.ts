@@ -45,11 +45,12 @@ export function describeUnansweredClients(
   }
 
   const pools = applications.map(({ pool }) => pool);
+  const isLossProven = applications.some(({ loss }) => loss !== null);
+  const caution = isLossProven ? '' : 'Change nothing unless requests fail. ';
   if (pools.some((pool) => usesSnat(pool, 'none'))) {
     return {
       message: `${symptom} The virtual server has no SNAT, so the nodes must route the replies through the BIG-IP.`,
-      advice:
-        'Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.',
+      advice: `${caution}Enable SNAT automap on the virtual server, or in the CIS resource that declares it. To keep the client addresses, make the nodes route them through the BIG-IP.`,
     };
   }
 
@@ -57,7 +58,7 @@ export function describeUnansweredClients(
   const monitorNote = members.every(provesPort) ? ' The monitors of these members are up.' : '';
   return {
     message: `${symptom}${monitorNote} The packets come from ${source}.`,
-    advice: `A network policy or a firewall on ${truncatedList(listDistinctNodes(members, traffic))} may drop the packets. Allow their source address there, and check that the nodes route it back to the BIG-IP.`,
+    advice: `${caution}A network policy or a firewall on ${truncatedList(listDistinctNodes(members, traffic))} may drop the packets. Allow their source address there, and check that the nodes route it back to the BIG-IP.`,
   };
 }
 
