@@ -1,5 +1,6 @@
 /** Puts the problems of applications into words, for the table of pools, the checks and `doctor trace`. */
 
+import { stripRouteDomainAndMask } from '../../../../core/model/bigip/addresses.ts';
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
 import { isMarkedDown } from '../../../../core/traffic/member-state.ts';
 import { findCniTunnel } from '../../../../core/traffic/paths/untested-paths.ts';
@@ -68,17 +69,12 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const count = (verbs: readonly [singular: string, plural: string]) =>
     `${pluralize(affected.length, 'member')} ${verbs[affected.length === 1 ? 0 : 1]}`;
   const nodes = () => truncatedList(listDistinctNodes(affected, traffic), 3);
-  const answersPings = ({ node }: Member) =>
-    traffic.nodes.get(node ?? '')?.evidence.proof === 'pings';
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
   const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
 
   const descriptions: Record<PoolProblem, () => string> = {
     'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
-    'node-silent': () =>
-      affected.some(answersPings)
-        ? `The pods on ${nodes()} answer pings, but fail their monitors`
-        : `Nothing responds on ${nodes()}`,
+    'node-silent': () => describeSilentNodes(affected, traffic),
     obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () => {
       if (application.loss === null) return `No packets return from ${nodes()}`;
@@ -115,6 +111,36 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'no-endpoints': () => 'The Service has no endpoints',
   };
   return problem && descriptions[problem]();
+}
+
+/** Says who has answered pings on the nodes of silent members. The pinged pod of a node may belong to any Service. */
+function describeSilentNodes(members: readonly Member[], traffic: Traffic): string {
+  const { cluster, options } = traffic;
+  const answers = options.pings?.answers ?? {};
+  const formatNodes = (selected: readonly Member[]) =>
+    truncatedList(listDistinctNodes(selected, traffic), 3);
+  const nodes = formatNodes(members);
+
+  const replying = members.filter(({ address }) => answers[stripRouteDomainAndMask(address)]);
+  if (replying.length === members.length)
+    return `The pods on ${nodes} answer pings, but fail their monitors`;
+  if (replying.length > 0) {
+    const ips = [...new Set(replying.map(({ address }) => address))];
+    return `Members on ${nodes} fail, but ${truncatedList(ips, 3)} ${ips.length === 1 ? 'answers' : 'answer'} pings`;
+  }
+
+  const besideReplies = members.filter(
+    ({ node }) => traffic.nodes.get(node ?? '')?.evidence.proof === 'pings',
+  );
+  if (besideReplies.length === 0) return `Nothing responds on ${nodes}`;
+
+  const replyingNodes = new Set(besideReplies.map(({ node }) => node));
+  const services = Object.keys(answers)
+    .filter((ip) => answers[ip] && replyingNodes.has(cluster.findNodeByPodAddress(ip) ?? ''))
+    .flatMap((ip) => cluster.findPod(ip)?.service ?? []);
+  const responders =
+    services.length > 0 ? `pods of ${truncatedList([...new Set(services)], 3)}` : 'other addresses';
+  return `Members on ${nodes} fail, but ${responders} on ${formatNodes(besideReplies)} answer pings`;
 }
 
 function usesTunnel(traffic: Traffic): boolean {
