@@ -49,6 +49,7 @@ export const calico: CniDriver = {
 
   borrowsAddresses: true,
   allocatesOnFirstPod: true,
+  rejectsBigipTunnel: true,
   subnetConflictFixes: {
     buildFixForUnknownOwner: (subnet) =>
       `Check which node owns ${subnet} ${LIST_BLOCKS_STEP}\nThen delete the other node's BlockAffinity for this subnet.`,

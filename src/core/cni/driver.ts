@@ -44,6 +44,8 @@ export interface CniDriver {
   readonly allocatesOnFirstPod?: true;
   /** True if replies from pods are source-NATed to the node's IP, unless their namespace has the BIG-IP as its external gateway. */
   readonly needsReturnPath?: true;
+  /** True if the plugin has no way to make a BIG-IP a peer of its overlay, so that CIS never needs `--flannel-name`. */
+  readonly rejectsBigipTunnel?: true;
   /** Explains why only a node's primary IP can be the next hop to its pods. Absent if any IP of the node works. */
   readonly fixedNextHopReason?: string;
   /** Says what CIS needs to write routes for the plugin's own subnets. Absent if `--orchestration-cni` is enough. */

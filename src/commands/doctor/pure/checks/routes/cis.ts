@@ -1,14 +1,17 @@
 import { formatDeploymentName, usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../../core/cis/known-deployments.ts';
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
+import { CNI_DRIVERS, FALLBACK_CNI } from '../../../../../core/cni/registry.ts';
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
+import { inferCniFromNodes } from '../../../../../core/model/kube-node.ts';
 import type { TunnelBigIp } from '../../../../../core/site/site.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER, failureOf } from '../../findings.ts';
 import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
+import { arePoolsKnown } from '../../impact.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { findPathOwner } from '../../paths/path-owner.ts';
 
@@ -38,7 +41,8 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
   const usesCniTunnel = [...trafficByBigip.values()].some((traffic) =>
     findCniTunnel(traffic.paths, traffic),
   );
-  for (const observedDeployment of usesCniTunnel && context.isSiteDerived ? [] : deployments) {
+  const needsTunnelFlag = usesCniTunnel && context.isSiteDerived && !rejectsBigipTunnel(context);
+  for (const observedDeployment of needsTunnelFlag ? [] : deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis
       ? { ...observedDeployment, makesRoutes: false }
@@ -51,10 +55,7 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
     );
     const details = { subjects: [name], advice };
     if (tunnel !== null) {
-      report.warn('nodes-cis', {
-        message: `${label} still runs with --flannel-name, so it creates ARP entries for a tunnel. An ARP entry for a node's IP breaks the static route to that node.`,
-        ...details,
-      });
+      report.warn('nodes-cis', { message: describeTunnelFlag(label, context), ...details });
     } else if (doesCisAgentRequireTunnel(deployment)) {
       report.problem('nodes-cis', {
         message: `${label} runs with --agent=cccl. With that agent and no tunnel, CIS 2.13.1 and later stop updating pools.`,
@@ -71,6 +72,20 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
   }
 
   checkPoolMemberTypes(deployments, context);
+}
+
+function describeTunnelFlag(label: string, context: CheckContext): string {
+  return rejectsBigipTunnel(context)
+    ? `${label} runs with --flannel-name, but the cluster's CNI plugin does not support a tunnel to a BIG-IP. The BIG-IP needs routes to the pods instead.`
+    : `${label} still runs with --flannel-name, so it creates ARP entries for a tunnel. An ARP entry for a node's IP breaks the static route to that node.`;
+}
+
+/** The Nodes count too, because a plugin that uses their podCIDRs appears in the site as `pod-cidr`. */
+function rejectsBigipTunnel({ site, observed: { nodes } }: CheckContext): boolean {
+  const isUnnamed = site.cni === FALLBACK_CNI && nodes.state === 'read';
+  return (
+    CNI_DRIVERS[isUnnamed ? inferCniFromNodes(nodes.value) : site.cni].rejectsBigipTunnel === true
+  );
 }
 
 /**
@@ -99,7 +114,7 @@ export function checkCisTunnelFlag(
 
 /** Warns if no CIS Deployment puts pod IPs into pools. One such Deployment is enough, because others may serve NodePort Services on purpose. */
 function checkPoolMemberTypes(deployments: readonly CisDeployment[], context: CheckContext): void {
-  const { report, isSiteDerived } = context;
+  const { report, isSiteDerived, trafficByBigip, observed } = context;
   const nodePortDeployments = deployments.filter(usesNodesAsMembers);
   if (nodePortDeployments.length < deployments.length) {
     const exceptions = nodePortDeployments.map(
@@ -115,7 +130,15 @@ function checkPoolMemberTypes(deployments: readonly CisDeployment[], context: Ch
 
   // Without a site file, nothing says that the user wants routes to pods, so NodePort mode is not a problem.
   if (isSiteDerived && deployments.length > 0) {
-    report.pass('nodes-cis', 'CIS sends traffic to nodes instead of pods, so it needs no routes');
+    const mayHavePodMembers = [...trafficByBigip].some(
+      ([name, { needsPodPaths }]) => needsPodPaths || !arePoolsKnown(name, observed),
+    );
+    report.pass(
+      'nodes-cis',
+      mayHavePodMembers
+        ? 'CIS sends traffic to nodes instead of pods, but any pool that has pods as members needs routes to them'
+        : 'CIS sends traffic to nodes instead of pods, so it needs no routes to pods',
+    );
     return;
   }
   for (const deployment of nodePortDeployments) {

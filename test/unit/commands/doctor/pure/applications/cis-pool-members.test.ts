@@ -4,6 +4,7 @@ import { extractCisDeployments } from '../../../../../../src/providers/kubernete
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import { UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import { buildSite } from '../../../../snapshots.ts';
+import { diagnoseApplications, members, NODE_IPS, WEB_PODS } from '../application-site.ts';
 import { kubeNode, NOT_READ, read } from '../observations.ts';
 
 const site = buildSite({
@@ -61,3 +62,18 @@ it('names a NodePort CIS without a warning if another CIS needs the routes', () 
     { status: 'pass', message: expect.stringContaining('f5/cis-1 needs no routes') },
   ]);
 });
+
+it.each([
+  ['nodes', NODE_IPS, false],
+  ['pods', WEB_PODS, true],
+])(
+  'says that a NodePort CIS needs no routes only if none are missing (members: %s)',
+  (_, addresses, areRoutesMissing) => {
+    const { text } = diagnoseApplications({
+      cis: { poolMemberType: 'nodeport', makesRoutes: false },
+      device: { routes: [], members: members(addresses, areRoutesMissing ? 'down' : 'up') },
+    });
+    expect(text.includes('missing routes')).toBe(areRoutesMissing);
+    expect(text.includes('needs no routes')).toBe(!areRoutesMissing);
+  },
+);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import type { CniName } from '../../../../../../src/core/model/kube-node.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import {
   BIGIP_KEY,
@@ -9,8 +10,8 @@ import {
   RESERVATION,
   reservation,
 } from '../../../../snapshots.ts';
-import { diagnoseApplications, members, WEB_PODS } from '../application-site.ts';
-import { buildClusterSite } from '../node-cluster.ts';
+import { diagnoseApplications, members, NODES, WEB_PODS } from '../application-site.ts';
+import { buildClusterSite, flannelNode } from '../node-cluster.ts';
 import {
   ALL_ADDRESSES,
   BIGIP_MAC,
@@ -92,12 +93,13 @@ describe("a tunnel's MAC that the account cannot read", () => {
 });
 
 describe("another CNI plugin's tunnel", () => {
-  function diagnoseTunnel(poolMembers: ReturnType<typeof members>) {
+  function diagnoseTunnel(poolMembers: ReturnType<typeof members>, network?: CniName) {
     const path = '/Common/overlay';
     const [underlay] = UNCONFIGURED_DEVICE.selfIps;
     if (!underlay || !IN_SYNC_DEVICE.tunnel) throw new Error('The test device is incomplete.');
     return diagnoseApplications({
       site: buildClusterSite({ cni: 'pod-cidr' }),
+      nodes: NODES.map((n) => flannelNode(n, { network })),
       cis: { tunnel: 'overlay', makesRoutes: false },
       device: {
         members: poolMembers,
@@ -123,6 +125,16 @@ describe("another CNI plugin's tunnel", () => {
     const { traffic, problem, text } = diagnoseTunnel(members(WEB_PODS, 'up'));
     expect({ traffic, problem }).toEqual({ traffic: 'verified', problem: undefined });
     expect(text).toContain('pods see traffic from 10.1.6.34. ');
+  });
+
+  it('does not excuse --flannel-name on Calico', () => {
+    expect(diagnoseTunnel(members(WEB_PODS, 'up'), 'calico').text).toMatch(
+      /warn nodes-cis .* runs with --flannel-name, but the cluster's CNI plugin does not support/,
+    );
+  });
+
+  it.each(['cilium', 'ovn-kubernetes'] as const)('needs --flannel-name on %s', (network) => {
+    expect(diagnoseTunnel(members(WEB_PODS, 'up'), network).text).toMatch(/ok +nodes-cis/);
   });
 
   it('is not to be replaced because one node is silent', () => {
