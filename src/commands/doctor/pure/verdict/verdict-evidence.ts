@@ -3,9 +3,13 @@
 import { stripRouteDomainAndMask } from '../../../../core/model/bigip/addresses.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
-import { isMarkedDown, provesPath } from '../../../../core/traffic/member-state.ts';
+import {
+  isMarkedDown,
+  provesPath,
+  rulesOutClosedPort,
+} from '../../../../core/traffic/member-state.ts';
 import { hasOnlyDisabledVirtualServers } from '../../../../core/traffic/pools/member-service.ts';
-import type { Member } from '../../../../core/traffic/pools/pools.ts';
+import type { Member, Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Check } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
@@ -88,17 +92,23 @@ function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean 
   return !needsPodPaths && clusterMembers.some(provesPath);
 }
 
-export function countServingPools(
+export function countServingPools(units: readonly Traffic[], input: VerdictInput): number {
+  return new Set(listServingPools(units, input).map(({ path }) => path)).size;
+}
+
+export function listServingPools(
   units: readonly Traffic[],
   { applications }: VerdictInput,
-): number {
-  const pools = new Set(
-    units
-      .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
-      .filter(servesClientsFromCluster)
-      .map(({ pool }) => pool.path),
-  );
-  return pools.size;
+): Pool[] {
+  return units
+    .flatMap(({ bigip }) => applications.get(bigip.name) ?? [])
+    .filter(servesClientsFromCluster)
+    .map(({ pool }) => pool);
+}
+
+/** Pings, ICMP monitors and packet counters give the same results if nothing listens on a pool's port. */
+export function hasTestedPort({ members }: Pool): boolean {
+  return members.some(rulesOutClosedPort);
 }
 
 function servesClientsFromCluster({ pool, servingCount, problem }: Application): boolean {

@@ -16,6 +16,8 @@ import {
 import {
   countServingPools,
   hasEvidence,
+  hasTestedPort,
+  listServingPools,
   listUnpublishedResources,
   listUnreadBigips,
   listVerifiedNodes,
@@ -107,6 +109,14 @@ export function describeUdpEvidence(units: readonly Traffic[]): string[] {
   return [
     `The only evidence for ${truncatedList([...new Set(nodes)])} is a UDP monitor, which may stay up without any reply.`,
   ];
+}
+
+export function describeUntestedPorts(units: readonly Traffic[], input: VerdictInput): string[] {
+  const untestedPools = listServingPools(units, input).filter((pool) => !hasTestedPort(pool));
+  const paths = [...new Set(untestedPools.map(({ path }) => path))];
+  if (paths.length === 0) return [];
+  const ports = paths.length === 1 ? 'port of pool' : 'ports of pools';
+  return [`No monitor has tested the ${ports} ${truncatedList(paths)}.`];
 }
 
 export function describePossiblePools(units: readonly Traffic[]): string[] {

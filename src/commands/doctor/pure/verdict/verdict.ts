@@ -30,6 +30,7 @@ import {
   describeRisk,
   describeUdpEvidence,
   describeUnselectedEvidence,
+  describeUntestedPorts,
   describeVerification,
   listNames,
   pointToCauseOfLoss,
@@ -101,8 +102,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
 
   const sentences = [
     ...describeVerification(testedUnits, doubt, input),
-    ...(isVerified ? describeUdpEvidence(testedUnits) : []),
-    ...(isVerified ? describeUnselectedEvidence(input) : []),
+    ...(isVerified ? describeLimitsOfEvidence(testedUnits, input) : []),
     ...describeMissingPools(input),
     ...describePossiblePools(testedUnits),
     ...notServingNote,
@@ -118,6 +118,14 @@ function summarizeTraffic(input: VerdictInput): Verdict {
     unpublished: unpublished.length,
     message: sentences.join(' '),
   };
+}
+
+function describeLimitsOfEvidence(units: readonly Traffic[], input: VerdictInput): string[] {
+  return [
+    ...describeUdpEvidence(units),
+    ...describeUntestedPorts(units, input),
+    ...describeUnselectedEvidence(input),
+  ];
 }
 
 function checksOnlyCluster({ checks, trafficByBigip }: VerdictInput): boolean {
