@@ -1,5 +1,6 @@
 // Decides whether the target of a trace works, and says why.
 
+import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { describeLostMembers, describePoolProblem } from '../report/application-wording.ts';
@@ -139,9 +140,12 @@ function describeMissingPool(
   const { kind } = subject;
   const label = nameSubject(subject);
   const mayBeHidden = kind === 'service' && units.some(({ device }) => device.partitionAccess);
+  const hostPortPools = kind === 'service' ? units.flatMap(listUnmatchedNodePools) : [];
+  const finding =
+    hostPortPools.length > 0 ? `No pool could be matched to ${label}` : `${label} has no pool`;
   const summary = mayBeHidden
-    ? `${label} has no pool in the partitions that the account can see on ${listNames(units)}. Other partitions were not checked.`
-    : `${label} has no pool on ${listNames(units)}.`;
+    ? `${finding} in the partitions that the account can see on ${listNames(units)}. Other partitions were not checked.`
+    : `${finding} on ${listNames(units)}.`;
   const unserved =
     findUnpublishedRequest(requests) ?? requests.find(({ pools }) => pools.length === 0);
   if (unserved) {
@@ -153,11 +157,28 @@ function describeMissingPool(
   if (explanation !== '')
     return kind === 'service' ? `${label} has no pool to trace. ${explanation}` : explanation;
 
+  if (hostPortPools.length > 0) return `${summary} ${suggestTracingVirtualServers(hostPortPools)}`;
+
   const advice =
     kind === 'service'
       ? 'Check that an Ingress, Route, VirtualServer or AS3 declaration names the Service, and that CIS watches its namespace.'
       : 'If an iRule selects its pool, trace that pool instead.';
   return `${summary} ${advice}`;
+}
+
+/** Lists the pools of nodes that have no known Service. They may hold the host ports of any pods, which no EndpointSlice lists. */
+function listUnmatchedNodePools({ clusterPools }: Traffic): Pool[] {
+  return clusterPools.filter(
+    ({ service, isControlPlane, clusterMembers }) =>
+      service === null && !isControlPlane && clusterMembers.some(({ kind }) => kind === 'node'),
+  );
+}
+
+function suggestTracingVirtualServers(pools: readonly Pool[]): string {
+  const targets = pools.flatMap(({ path, virtualServers }) =>
+    virtualServers.length > 0 ? virtualServers.map((server) => server.path) : path,
+  );
+  return `If a pool has the pods' host ports, pass the name or address of its virtual server to doctor trace, such as ${truncatedList([...new Set(targets)])}. Otherwise, check that a resource for CIS names the Service.`;
 }
 
 function listNames(units: readonly Traffic[]): string {

@@ -257,6 +257,23 @@ describe('the verdict of doctor trace', () => {
     });
   });
 
+  it('suggests tracing the virtual server if a pool may have the host ports of a Service', () => {
+    const pool = '/Common/ingress';
+    const device = {
+      members: membersOf(pool, ['10.1.10.1'], { port: 8443 }),
+      automap: [virtualServer('ingress_vs', '10.2.1.7:443', pool)],
+    };
+    const { message } = trace('shop/db', device);
+    expect(message).toContain('No pool could be matched to Service shop/db on bigip-1.');
+    expect(message).toContain('to doctor trace, such as /k8s/Shared/ingress_vs.');
+    expect(trace('/k8s/Shared/ingress_vs', device).ok).toBe(true);
+  });
+
+  it("does not take the API server's pool for the host ports of a Service", () => {
+    const members = membersOf('/Common/apiserver', ['10.1.10.1'], { port: 6443 });
+    expect(trace('shop/db', { members }).message).toContain('Service shop/db has no pool');
+  });
+
   it("names a Service's empty pool outside the partition of CIS", () => {
     expect(trace('shop/db', { emptyPools: ['/k8s/Shared/db_pool'] })).toMatchObject({
       ok: false,
