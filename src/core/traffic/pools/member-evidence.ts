@@ -17,8 +17,11 @@ export interface MemberEvidence {
   readonly answersOnPort: boolean;
   /** Whether some host replies at the member's address, to a ping or to a monitor. Undefined if that was not tested. */
   readonly answersAtAddress: boolean | undefined;
-  /** `suspected`: packets get no answer, but they may not need one. */
-  readonly clientLoss: 'certain' | 'suspected' | null;
+  /**
+   * `suspected`: packets get no answer, but they may not need one. `contradicted`: client packets get no answer, but the member's
+   * monitor and the clients of another member do.
+   */
+  readonly clientLoss: 'certain' | 'suspected' | 'contradicted' | null;
 }
 
 export function createEvidenceLookup(
@@ -47,7 +50,7 @@ export function createEvidenceLookup(
       return 'suspected';
     // Without SNAT, the return path differs from node to node, so another member proves nothing.
     const isContradicted = !usesSnat(pool, 'none') && provesPort(member) && hasReplyingMember(pool);
-    return isContradicted ? 'suspected' : 'certain';
+    return isContradicted ? 'contradicted' : 'certain';
   };
 
   return (member, pool) => ({

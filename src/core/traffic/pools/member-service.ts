@@ -157,7 +157,8 @@ export class MemberEvaluator {
     if (isMarkedDown(member))
       return { ...notServing, problem: 'monitor-down', losesTraffic: false };
     if (clientLoss === 'certain') return { ...notServing, problem: 'one-way', losesTraffic: true };
-    return { member, problem: null, isServing: true, losesTraffic: false };
+    const problem = clientLoss === 'suspected' ? 'one-way' : null;
+    return { member, problem, isServing: true, losesTraffic: false };
   }
 
   /** Finds a problem of a reachable member that does not prove a loss. */
@@ -169,7 +170,7 @@ export class MemberEvaluator {
   }: ObservedMember): MemberProblem | null {
     if (hasWrongPort(member, pool, this.traffic)) return 'wrong-port';
     if (!isSelectable(member)) return this.explainDownMember(member);
-    if (clientLoss === 'suspected') return 'one-way';
+    if (clientLoss === 'suspected' || clientLoss === 'contradicted') return 'one-way';
     return !answersOnPort && hasUnusedNodePort(member, this.traffic) ? 'unused-node-port' : null;
   }
 

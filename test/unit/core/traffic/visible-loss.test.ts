@@ -170,6 +170,26 @@ it.each([
   },
 );
 
+it.each([
+  ['fail', 'clients connect', {}, []],
+  ['warn', 'no client connects', { hasOnlyOldConnections: true }, []],
+  [undefined, 'its monitor and another member contradict the counters', {}, [WEB_POOL]],
+] as const)(
+  'gives the status %s to a silent endpoint outside the cluster if %s',
+  (status, _, counters, replyingPools) => {
+    const outsideMembers = members(['10.9.0.2'], 'up');
+    const oneWayMembers = outsideMembers.map((member) => ({ ...member, ...counters }));
+    const slice = { service: 'shop/web', ports: ['http'], ready: WEB_PODS, notReady: [] };
+    const { problem, text } = diagnoseApplications({
+      device: { members: [...members(WEB_PODS, 'up'), ...outsideMembers] },
+      pings: { oneWayMembers, replyingPools },
+      observed: { serviceSlices: createReading([{ ...slice, withoutPod: ['10.9.0.2'] }]) },
+    });
+    expect(problem?.status, text).toBe(status);
+    expect(text.includes('gets none back')).toBe(status !== undefined);
+  },
+);
+
 describe('a member of lower priority', () => {
   const diagnoseWith = (address: string, monitored: 'up' | 'down', priorityGroup: number) =>
     diagnoseApplications({
