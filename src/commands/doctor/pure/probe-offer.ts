@@ -1,7 +1,7 @@
 import { type Advice, advise } from '../../../core/model/advice.ts';
 import { provesPath } from '../../../core/traffic/member-state.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { suggestRealRequests } from './fixes/probe-command.ts';
+import { acceptsTcp, suggestRealRequests } from './fixes/probe-command.ts';
 import { hasTestedPort } from './verdict/verdict-evidence.ts';
 
 /** Says that passed checks prove no client request, and offers to send some to the least tested pool. Returns null if no application could get one. */
@@ -14,10 +14,12 @@ export function offerProbe({
     ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
   );
   const serving = exposed.filter(({ servingCount }) => servingCount > 0);
+  const servingTcp = serving.filter(({ pool }) => pool.virtualServers.some(acceptsTcp));
   const leastTested =
     [
-      serving.filter(({ pool }) => !pool.members.some(provesPath)),
-      serving.filter(({ pool }) => !hasTestedPort(pool)),
+      servingTcp.filter(({ pool }) => !pool.members.some(provesPath)),
+      servingTcp.filter(({ pool }) => !hasTestedPort(pool)),
+      servingTcp,
     ].find((candidates) => candidates.length > 0) ?? serving;
   const example = leastTested.find(({ problem }) => problem !== null) ?? leastTested[0];
   if (traffic === undefined || example === undefined) return null;

@@ -1,4 +1,5 @@
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
+import type { PoolFrontend } from '../../../../core/traffic/pools/pool-usage.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import { parseDestination } from '../../../../core/traffic/requests/destination.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -18,7 +19,7 @@ export function suggestRealRequests(pool: Pool, { publications }: Traffic): Advi
 
   // Otherwise, only a URL makes `--probe` send requests instead of just connecting.
   const destinations = pool.virtualServers
-    .filter(({ isEnabled, protocol = 'tcp' }) => isEnabled && ['tcp', 'any'].includes(protocol))
+    .filter(acceptsTcp)
     .flatMap(({ destination = '' }) => parseDestination(destination) ?? []);
   for (const { ip, port = '' } of destinations) {
     const scheme = SCHEME_BY_PORT[port];
@@ -30,4 +31,9 @@ export function suggestRealRequests(pool: Pool, { publications }: Traffic): Advi
   if (destination === undefined) return advice;
   const url = `http://${formatUrlHost(destination.ip)}:${destination.port}/`;
   return advise`${advice} If it speaks HTTP, run:${citeProbe(url)}`;
+}
+
+/** `--probe` sends only TCP. */
+export function acceptsTcp({ isEnabled, protocol = 'tcp' }: PoolFrontend): boolean {
+  return isEnabled && ['tcp', 'any'].includes(protocol);
 }

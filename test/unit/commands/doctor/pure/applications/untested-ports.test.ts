@@ -14,7 +14,7 @@ const MONITORS = {
 type Monitor = keyof typeof MONITORS;
 
 /** The virtual server of shop/api is 192.0.2.1, and that of shop/web is 192.0.2.2. All pods answer pings. */
-function diagnoseMonitors(api: Monitor, web: Monitor) {
+function diagnoseMonitors(api: Monitor, web: Monitor, webProtocol = 'tcp') {
   return diagnoseApplications({
     services: [service('api', PODS.api), service('web', PODS.web)],
     device: {
@@ -28,6 +28,7 @@ function diagnoseMonitors(api: Monitor, web: Monitor) {
         rules: [],
         trafficGroup: '/Common/traffic-group-1',
         destination: `192.0.2.${index + 1}:80`,
+        protocol: pool === POOLS.web ? webProtocol : 'tcp',
       })),
     },
     pings: { answers: Object.fromEntries([...PODS.api, ...PODS.web].map((ip) => [ip, true])) },
@@ -53,4 +54,8 @@ it.each([
   ['http', 'http', '192.0.2.1'],
 ] as const)('with the monitors %s and %s, offers to probe %s', (api, web, address) => {
   expect(diagnoseMonitors(api, web).text).toContain(`trace http://${address}/ --probe`);
+});
+
+it('does not prefer an untested UDP pool, which gets no probe', () => {
+  expect(diagnoseMonitors('http', 'none', 'udp').text).toContain('trace http://192.0.2.1/ --probe');
 });
