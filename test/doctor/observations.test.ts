@@ -225,7 +225,8 @@ describe('client packets that get no answer', () => {
     ])('are normal if it is %s', async (_, otherServer) => {
       const scene = await createPool(otherServer);
       await expectReport(scene, [], 0, ['Traffic is verified'], ['gets none back', 'Enable SNAT']);
-      await expectReport(scene, TRACE, 0, [], ['gets none back', 'Enable SNAT']);
+      const condition = 'With address translation, the nodes must route replies';
+      await expectReport(scene, TRACE, 0, [condition], ['gets none back', 'Enable SNAT']);
     });
 
     it('are a warning beside an idle one that translates addresses', async () => {

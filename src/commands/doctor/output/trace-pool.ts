@@ -78,7 +78,7 @@ function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
     return {
       status: isOneWay ? 'fail' : 'skip',
       label: 'SNAT',
-      text: `${text}. The nodes must route replies to clients through the BIG-IP`,
+      text: `${text}. With address translation, the nodes must route replies to clients through the BIG-IP`,
     };
   });
 }
