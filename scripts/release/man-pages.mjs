@@ -11,7 +11,11 @@ const STANDALONE_VARIABLES = [
   [['BIGIP_USERNAME', 'BIGIP_PASSWORD'], 'BIG-IP credentials. Missing values are prompted for'],
   [
     ['SSL_CERT_FILE'],
-    'CA certificates for verifying BIG-IPs, unless the site file specifies a CA or fingerprint',
+    'CA certificates for verifying etcd, Kubernetes and BIG-IPs that have no CA file or fingerprint',
+  ],
+  [
+    ['NODE_EXTRA_CA_CERTS'],
+    'Further CA certificates for etcd and Kubernetes, if they have no CA file',
   ],
   [
     ['https_proxy', 'http_proxy', 'no_proxy'],
