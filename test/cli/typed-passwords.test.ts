@@ -80,7 +80,8 @@ describe('a password in the site file', () => {
     '    management: { url: "https://127.0.0.1:1", password: Hunt,er2x }',
   ])('is not repeated from the line %s', async (line) => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': `${DEFAULT_SITE_YAML}${line}\n` });
-    for (const args of [['diff'], ['validate'], ['validate', '-o', 'sarif']]) {
+    const reports = ['text', 'json', 'sarif'].map((format) => ['validate', '-o', format]);
+    for (const args of [['diff'], ...reports]) {
       await expectFailureWithoutPassword(args, folder);
     }
   });

@@ -148,10 +148,11 @@ function reportUnknownKey(key: string, parentPath: string, root: SourceNode): Fi
     ? "Set fingerprint to the SHA-256 fingerprint of the BIG-IP's certificate, or pass --insecure."
     : (didYouMean(key, knownKeys) ?? `Use one of these keys: ${knownKeys.join(', ')}.`);
 
-  const message = `Unknown key ${JSON.stringify(maskPasswordInAddress(key))} in ${describeLocation(parentPath, root)}.`;
+  const maskedKey = maskPasswordInAddress(key);
+  const message = `Unknown key ${JSON.stringify(maskedKey)} in ${describeLocation(parentPath, root)}.`;
   const span = findLastEntry(followPointer(root, parentPath).node, key)?.keySpan;
   return {
-    ...fileError('unknown-key', `${parentPath}${formatPointerSegment(key)}`, message, fix),
+    ...fileError('unknown-key', `${parentPath}${formatPointerSegment(maskedKey)}`, message, fix),
     intendedKey: findClosestWord(key, knownKeys),
     ...(span ? { span } : {}),
   };
