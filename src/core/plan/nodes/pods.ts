@@ -106,6 +106,6 @@ export function checkPodPlacement(
       'Restart any pods that were created before the pod network or the subnet of their node changed. They keep their old IPs until they are restarted.';
     return { ...liveWarning('network-differs', undefined, message, fix), nodes: strayNodes };
   }
-  const fix = advise`Check the CNI plugin in the site file, because ${site.cni} did not allocate these IPs. If you are unsure which plugin the cluster uses, ${citeCommand('init')} detects it and creates a new site file.`;
+  const fix = advise`Check the CNI plugin in the site file, because ${site.cni} did not allocate these IPs. If you are unsure which plugin the cluster uses, ${citeCommand('init', '--file', 'NEW-FILE')} detects it and creates a new site file.`;
   return liveError('network-differs', undefined, message, fix);
 }

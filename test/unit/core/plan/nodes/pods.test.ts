@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { formatAdviceWithFlags } from '../../../../../src/cli/suggested-command.ts';
 import type { CniName } from '../../../../../src/core/model/kube-node.ts';
 import type { Pod } from '../../../../../src/core/model/pod.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
@@ -82,6 +83,13 @@ describe('the IPs of pods behind Services', () => {
     expect(findings).toMatchObject([{ rule: 'network-differs', severity: 'error' }]);
     expect(findings[0]?.message).toContain('6 of 6 pods');
     expect(reach).toMatchObject({ nodes: 2, afterwards: 0 });
+  });
+
+  it('lead to an init command that does not name the existing site file, which init would refuse to replace', () => {
+    const pods = podsAt((node, n) => `10.244.2${node}.${n}`);
+    const { findings } = planned({ cni: 'pod-cidr', pods });
+    const fix = formatAdviceWithFlags(findings[0]?.fix ?? '', { file: 'a.yaml', context: 'prod' });
+    expect(fix).toContain('`flannel-bigip init --file NEW-FILE --context prod`');
   });
 
   it('show that IPs are not allocated per node', () => {
