@@ -1,8 +1,8 @@
 // A manually created Node may represent a BIG-IP although it has neither the BIG-IP's name nor its public IP. The tunnel's MAC
 // and subnet then identify it. That evidence is weaker than `findBigipNode`'s, so only `apply` may change such a Node.
 
-import { addressToString, sameSubnet } from '../../util/net/address.ts';
-import { BACKEND_DATA, PUBLIC_IP } from '../flannel/annotations.ts';
+import { sameSubnet } from '../../util/net/address.ts';
+import { BACKEND_DATA } from '../flannel/annotations.ts';
 import { parseBackendData } from '../flannel/lease.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
@@ -13,7 +13,7 @@ import {
   isUnallocatedSubnet,
   resolveAllocatedSubnets,
 } from '../site/allocated-subnet.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import type { Site, TunnelBigIp } from '../site/site.ts';
 import { isMachineNode } from './from-nodes.ts';
 
 type NodesAndBigips = Pick<ObservedState, 'nodes' | 'bigips'>;
@@ -46,17 +46,8 @@ export function findMisaddressedNode(
 }
 
 /** Works like `resolveAllocatedSubnets`, but also takes a BIG-IP's subnet from its misaddressed Node. */
-export function resolveBigipSubnets(site: Site, observed: NodesAndBigips): Site {
-  const { nodes, bigips } = observed;
-  if (nodes.state !== 'read') return site;
-
-  const correctedNodes = vxlanBigips(site).flatMap((bigip): KubeNode[] => {
-    const node = isUnallocatedSubnet(bigip.ipv4.subnet)
-      ? findMisaddressedNode(bigip, site, observed)
-      : undefined;
-    const annotations = { [PUBLIC_IP]: addressToString(bigip.ipv4.publicIP) };
-    return node ? [{ ...node, annotations }] : [];
-  });
-  const value = [...nodes.value, ...correctedNodes];
-  return resolveAllocatedSubnets(site, { bigips, nodes: { ...nodes, value } });
+export function resolveSubnetsWithMisaddressedNodes(site: Site, observed: NodesAndBigips): Site {
+  return resolveAllocatedSubnets(site, observed, (bigip) =>
+    findMisaddressedNode(bigip, site, observed),
+  );
 }

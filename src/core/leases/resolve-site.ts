@@ -4,7 +4,7 @@ import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addres
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type BigIp, DEFAULT_DEVICE_NAMES, listBigipPublicIPs, type Site } from '../site/site.ts';
-import { resolveBigipSubnets } from './misaddressed-node.ts';
+import { resolveSubnetsWithMisaddressedNodes } from './misaddressed-node.ts';
 import { adoptUnmanagedConfigFromEtcd } from './unmanaged-config.ts';
 
 /**
@@ -15,7 +15,7 @@ export function resolveSite(
   site: Site,
   observed: Pick<ObservedState, 'etcd' | 'nodes' | 'bigips'>,
 ): Site {
-  const siteWithSubnets = resolveBigipSubnets(site, observed);
+  const siteWithSubnets = resolveSubnetsWithMisaddressedNodes(site, observed);
   const bigips = siteWithSubnets.bigips.map((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
     return device === null ? bigip : resolveRouteDomain(bigip, device);

@@ -55,10 +55,13 @@ export function findBigipNode(bigip: BigIp, nodes: readonly KubeNode[]): KubeNod
 /**
  * Fills in the pod subnet of each BIG-IP whose site file entry omits it. Kubernetes allocates that
  * subnet to the Node object that represents the BIG-IP.
+ *
+ * @param findFallbackNode finds that Node if `findBigipNode` does not
  */
 export function resolveAllocatedSubnets(
   site: Site,
   observed: Pick<ObservedState, 'nodes' | 'bigips'>,
+  findFallbackNode?: (bigip: TunnelBigIp) => KubeNode | undefined,
 ): Site {
   const { nodes } = observed;
   if (nodes.state !== 'read') return site;
@@ -66,7 +69,7 @@ export function resolveAllocatedSubnets(
   const bigips = site.bigips.map((bigip) => {
     if (bigip.mode !== 'vxlan' || !isUnallocatedSubnet(bigip.ipv4.subnet)) return bigip;
     const currentSelfIPs = listIpv4AddressesOnTunnel(bigip, observed.bigips);
-    const node = findBigipNode(bigip, nodes.value);
+    const node = findBigipNode(bigip, nodes.value) ?? findFallbackNode?.(bigip);
     const subnet = node
       ? parseIpv4PodSubnet(node)
       : inferPreviousSubnet(currentSelfIPs, nodes.value, site);

@@ -149,7 +149,7 @@ export function planLeftoverAnnotations(
   return buildNodesPlan([], [liveWarning('other-mode-left', firstChange.object, message, fix)]);
 }
 
-function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Finding[]): Plan {
+export function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Finding[]): Plan {
   return {
     ...EMPTY_PLAN,
     changes: changes.toSorted((a, b) => (a.object < b.object ? -1 : 1)),

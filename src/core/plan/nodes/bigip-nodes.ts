@@ -13,7 +13,10 @@ import {
 import { parseBackendData } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { findRequiredLeaseVni, isWrongLeaseVni } from '../../flannel/windows-vni.ts';
-import { findMisaddressedNode, resolveBigipSubnets } from '../../leases/misaddressed-node.ts';
+import {
+  findMisaddressedNode,
+  resolveSubnetsWithMisaddressedNodes,
+} from '../../leases/misaddressed-node.ts';
 import { reportWrongVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
@@ -61,7 +64,7 @@ export function planBigipNodes(
 ): Plan {
   if (observed.nodes.state !== 'read') return EMPTY_PLAN;
   const nodes = observed.nodes.value;
-  const site = resolveBigipSubnets(declaredSite, observed);
+  const site = resolveSubnetsWithMisaddressedNodes(declaredSite, observed);
   const declaredBigips = vxlanBigips(declaredSite);
 
   const plans = vxlanBigips(site).map((bigip) => {

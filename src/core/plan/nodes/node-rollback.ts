@@ -9,13 +9,13 @@ import {
   type RollbackEntry,
   type RollbackRecord,
 } from '../../model/backup.ts';
-import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
+import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { MAC_FROM_DEVICE } from '../../site/site.ts';
 import { listMacsOfChangedTunnels } from '../bigip/rollback/changed-tunnels.ts';
-import { buildNodeChange } from './annotations.ts';
+import { buildNodeChange, buildNodesPlan } from './annotations.ts';
 import { buildNodeDeletion } from './bigip-nodes.ts';
 
 type Annotations = Readonly<Record<string, string | null>>;
@@ -29,7 +29,7 @@ interface NodeHistory {
   readonly wasCreatedOrDeleted: boolean;
 }
 
-/** Restores the previous annotations of Nodes. A Node keeps all of its annotations if one of them was modified after the run. */
+/** Restores the previous annotations of Nodes. A recorded change is not reverted if one of its annotations was modified later. */
 export function planAnnotationRollback(
   records: readonly RollbackRecord[],
   observed: ObservedState,
@@ -135,14 +135,6 @@ function revertAnnotations(
     }
   }
   return { restored, isComplete: skippedAnnotations.size === 0 };
-}
-
-function buildNodesPlan(changes: readonly NodeChange[], findings: readonly Finding[]): Plan {
-  return {
-    ...EMPTY_PLAN,
-    changes,
-    findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
-  };
 }
 
 /** The placeholder Node has the same name as its BIG-IP. */
