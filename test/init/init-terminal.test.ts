@@ -170,6 +170,20 @@ describe('init at a terminal', () => {
     expect(siteIn(folder)).toEqual(NEW_DOCUMENT);
   });
 
+  it.each(['https://admin:Hunter2x@127.0.0.1:1', 'https://admin:Hunt,er2x@127.0.0.1:1'])(
+    'does not repeat the password of --bigip %s in the resume command',
+    async (address) => {
+      const args = ['init', '--offline', '--endpoints', 'a', '--bigip', `${address},name=f5`];
+      const result = await runWithPromptsInProcess(args, temporaryFolder(), [
+        ['Site name:', `berlin${ENTER}`],
+        ['Cluster CIDR', INTERRUPT],
+      ]);
+
+      expect(result).toEndWith(130, { screen: ['--name berlin', 'name=f5'] });
+      expect(result.screen).not.toMatch(/Hunt|er2x/);
+    },
+  );
+
   it('explains why input is invalid, and accepts the correction', async () => {
     const folder = temporaryFolder();
     const invalidInputs: Readonly<Record<string, readonly [answer: string, objection: string]>> = {

@@ -1,7 +1,9 @@
 import { asCommandLine, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { parseManagementUrl } from '../../../core/site/read-management.ts';
 import { writeLine } from '../../../io/output/runtime.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { SECRET_MASK } from '../../../util/redact.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import type { Answers } from '../pure/answers.ts';
 import { convertFlagsToAnswers, type InitOptions, shiftBigipIndex } from '../pure/options.ts';
@@ -86,7 +88,12 @@ function formatBigipFlags(answers: Answers): readonly string[] {
     const { management, ...otherFields } = Object.fromEntries(fields);
     const url = management ?? (isHaPeer ? selection : undefined);
     const pairs = Object.entries(otherFields).map(([key, value]) => `${key}=${value}`);
-    const parts = url === undefined ? pairs : [url, ...pairs];
+    const parts = url === undefined ? pairs : [maskInvalidAddress(url), ...pairs];
     if (parts.length > 0) bigipFlags.push(formatShellOption('bigip', parts.join(',')));
   }
+}
+
+/** Masks an invalid management address, because it may contain a password. A flag's address is not validated until its question comes up. */
+function maskInvalidAddress(address: string): string {
+  return parseManagementUrl(address) === null ? `url=${SECRET_MASK}` : address;
 }

@@ -375,9 +375,7 @@ export class ClusterReader {
     };
   }
 
-  /**
-   * Prints which CNI plugin was detected, and from what evidence.
-   */
+  /** Prints which CNI plugin was detected, and from what evidence. */
   private announceCni(
     { cni, nodes, proof, warning }: DetectedCni,
     pods: CniEvidence['pods'],
