@@ -39,6 +39,7 @@ describe('a response over HTTP/1', () => {
     ['no bytes', '', 'reset'],
     ['no status line', '<html>ok</html>', 'not-http'],
     ['a status that is no number', 'HTTP/1.1 OK\r\n\r\n', 'not-http'],
+    ['an unknown version', 'HTTP/4 200\r\n\r\n', 'not-http'],
     ['an empty line before the status line', `\r\n${OK}\r\n`, 'not-http'],
     ['a header above the limit', `${OK}Link: ${'x'.repeat(400_000)}\r\n\r\n`, 'not-http'],
   ])('is read as curl reads it: %s', async (_, text, expected) => {
@@ -52,6 +53,15 @@ describe('a response over HTTP/1', () => {
     });
     if (HAS_CURL) expect(await requestWithCurl(url)).toBe(httpStatus);
   });
+
+  // curl 7.88 accepts these lines. They are not compared with the installed curl, whose release may be stricter.
+  it.each(['HTTP/2 200', 'HTTP/2.0 200 OK', 'http/1.1 200 OK'])(
+    'may have the status line %s',
+    async (statusLine) => {
+      const { probe, url } = await createShop(replyWith(`${statusLine}\r\n\r\n`));
+      expect(await probe(url)).toMatchObject({ code: 0, probes: [{ status: 'pass' }] });
+    },
+  );
 
   it('may have a status line that arrives in pieces', async () => {
     const server = net.createServer({ noDelay: true }, async (socket) => {

@@ -14,7 +14,7 @@ export const PROBE_HEADERS = { 'User-Agent': `${PROGRAM}/${VERSION}`, Accept: '*
 export const NOT_HTTP = 'NOT_HTTP';
 
 const PROTOCOL_PREFIX = 'HTTP/';
-const STATUS_LINE = /^HTTP\/1\.[01] +([1-9]\d\d)(?!\d)/;
+const STATUS_LINE = /^HTTP\/(?:1\.[01]|2|2\.0) +([1-9]\d\d)(?!\d)/i;
 const SWITCHING_PROTOCOLS = 101;
 
 /**
@@ -53,7 +53,7 @@ async function* readHeaderLines(socket: Socket, signal: AbortSignal): AsyncGener
   for await (const [chunk] of on(socket, 'data', options)) {
     text += (chunk as Buffer).toString('latin1', 0, MAX_HEADER_BYTES - text.length);
     // Another protocol may never send a line feed.
-    if (!PROTOCOL_PREFIX.startsWith(text.slice(0, PROTOCOL_PREFIX.length)))
+    if (!PROTOCOL_PREFIX.startsWith(text.slice(0, PROTOCOL_PREFIX.length).toUpperCase()))
       throw createCodedError(NOT_HTTP);
 
     yield* text.slice(lineStart).split('\n').slice(0, -1);
