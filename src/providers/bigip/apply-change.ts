@@ -108,7 +108,11 @@ function reduceDescription(change: DeviceChange): DeviceChange | null {
   return description === original ? null : { ...change, after: { ...change.after, description } };
 }
 
-/** Returns a warning if the BIG-IP has stored an object without a part of the description that a change gave it. */
+/**
+ * Returns a warning if the BIG-IP has stored an object without a part of the description that a change gave it.
+ *
+ * @param stored the result of `applyDeviceChange`, whose description can differ from the change's only by tag-like text
+ */
 export function describeRefusedDescription(
   { place, object, after }: DeviceChange,
   stored: Attributes | null | undefined,
