@@ -79,6 +79,14 @@ async function expectCase(...[, objects, code, text]: Case) {
   await expectTrace(await createSite(objects), [CART_URL], code, text);
 }
 
+it('lists the Services only once if the first list has every backend', async () => {
+  const scene = await createSite([ingressOf({ '/': 'web' })]);
+  await expectTrace(scene, [CART_URL], 0, '✓ Service shop/web');
+
+  const listings = scene.api.requestedUrls.filter((url) => url.startsWith('/api/v1/services?'));
+  expect(listings).toHaveLength(1);
+});
+
 describe('an Ingress whose status has the address', () => {
   const cart = (service: string) => [ingressOf({ '/': 'web', '/cart': service })];
 

@@ -9,6 +9,7 @@ import {
   readHttpRoute,
 } from '../../core/ingress/read-gateway-api.ts';
 import { readIngressRoute } from '../../core/ingress/read-ingress.ts';
+import type { KubeService } from '../../core/model/service.ts';
 import type { WebRoutes } from '../../core/model/web-route.ts';
 import { listOptionalKind } from './cis-resources.ts';
 import type { KubernetesClient } from './client.ts';
@@ -17,18 +18,26 @@ import { SERVICES_PATH } from './services.ts';
 const INGRESSES_PATH = '/apis/networking.k8s.io/v1/ingresses';
 const GATEWAY_API_PATH = `/apis/${GATEWAY_API_GROUP}/v1`;
 
-/** Lists every kind in parallel. It never throws. */
-export async function listWebRoutes(client: KubernetesClient): Promise<WebRoutes> {
+/**
+ * Lists every kind in parallel. It never throws.
+ *
+ * @param knownServices the Services that were read already. Only a backend that is not among them can be an ExternalName Service.
+ */
+export async function listWebRoutes(
+  client: KubernetesClient,
+  knownServices: readonly KubeService[],
+): Promise<WebRoutes> {
   const [ingresses, httpRoutes, gateways] = await Promise.all([
     listOptionalKind(client, 'Ingress', INGRESSES_PATH, readIngressRoute),
     listOptionalKind(client, 'HTTPRoute', `${GATEWAY_API_PATH}/httproutes`, readHttpRoute),
     listOptionalKind(client, 'Gateway', `${GATEWAY_API_PATH}/gateways`, readGateway),
   ]);
   const routes = [...ingresses.items, ...httpRoutes.items];
-  const aliases =
-    routes.length > 0
-      ? await listOptionalKind(client, 'Service', SERVICES_PATH, readExternalName)
-      : { items: [], unread: [] };
+  const knownNames = new Set(knownServices.map(({ name }) => name));
+  const backends = routes.flatMap(({ rules }) => rules).flatMap((rule) => rule.backends);
+  const aliases = backends.some(({ service }) => !knownNames.has(service))
+    ? await listOptionalKind(client, 'Service', SERVICES_PATH, readExternalName)
+    : { items: [], unread: [] };
   return {
     routes,
     gateways: gateways.items,

@@ -5,6 +5,7 @@ import { formatDeploymentName } from '../../../core/cis/deployment.ts';
 import { listCisDeployments } from '../../../core/cis/known-deployments.ts';
 import { listNamespaceLabelKeys, mayWatchKind } from '../../../core/cis/watchers.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
+import { listReadItems } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
   getKubernetesProvider,
@@ -63,7 +64,8 @@ export async function readWebRoutes(
 ): Promise<Pick<ObservedState, 'webRoutes'>> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return {};
-  return { webRoutes: await providers.waitWithProgress(kubernetes, kubernetes.listWebRoutes()) };
+  const listing = kubernetes.listWebRoutes(listReadItems(observed.services));
+  return { webRoutes: await providers.waitWithProgress(kubernetes, listing) };
 }
 
 /** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none can be read. */
