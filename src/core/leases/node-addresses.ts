@@ -39,12 +39,12 @@ export function listLeaseNodeAddresses(lease: Lease, family: Family): readonly A
   const flannelAddresses = leasePublicIPs(lease).filter(
     (address) => !isInNodeStatus(address, lease),
   );
-  return [...lease.addresses, ...flannelAddresses].filter((address) => address.family === family);
+  return lease.addresses.concat(flannelAddresses).filter((address) => address.family === family);
 }
 
 /** Lists the IPv4 and IPv6 addresses of a lease's node as text. */
 export function listLeaseNodeIps(lease: Lease): string[] {
-  const addresses = [...listLeaseNodeAddresses(lease, 4), ...listLeaseNodeAddresses(lease, 6)];
+  const addresses = listLeaseNodeAddresses(lease, 4).concat(listLeaseNodeAddresses(lease, 6));
   return addresses.map(addressToString);
 }
 

@@ -5,7 +5,7 @@ import type { UnreadKind } from './cis-resource.ts';
 export interface WebRoutes {
   readonly routes: readonly WebRoute[];
   readonly gateways: readonly Gateway[];
-  /** The Services of the type ExternalName, as `NAMESPACE/NAME`. The list of Services omits them. */
+  /** The Services of the type ExternalName, as `NAMESPACE/NAME`. The list of Services omits them. This list may be empty if no route uses one. */
   readonly externalNames: readonly string[];
   readonly unread: readonly UnreadKind<string>[];
 }

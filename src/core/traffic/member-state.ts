@@ -29,7 +29,7 @@ export function getMonitorState({
 }
 
 /** Returns whether a monitor marks the member as up, which the safety gate takes as proof of a path. A disabled member counts too. */
-export function provesPath({ monitored }: PoolMember): boolean {
+export function provesPath({ monitored }: Pick<PoolMember, 'monitored'>): boolean {
   return monitored === 'up';
 }
 
@@ -39,7 +39,9 @@ export function hasAnsweredMonitor(member: WeighedMember): boolean {
 }
 
 /** Returns whether the member is up, and a monitor that sends packets to it could have marked it as down. */
-export function hasPassedMonitor(member: WeighedMember): boolean {
+export function hasPassedMonitor(
+  member: Pick<WeighedMember, 'monitored' | 'monitorKind'>,
+): boolean {
   return provesPath(member) && !['inband', 'other-address'].includes(member.monitorKind);
 }
 

@@ -118,9 +118,9 @@ export class SubnetHolders {
       if (old?.mac === mac && isDeepStrictEqual(old.ips, ips)) return old;
 
       const holder = { lease, subnet, ips, mac, since: version, endedAt: null };
-      if (old === undefined) return { ...holder, arrival, formerMac: null };
+      if (old === undefined) return { arrival, formerMac: null, ...holder };
       const formerMac = old.mac !== null && old.mac !== mac ? old.mac : old.formerMac;
-      return { ...holder, arrival: old.arrival, formerMac };
+      return { arrival: old.arrival, formerMac, ...holder };
     });
   }
 

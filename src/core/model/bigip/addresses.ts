@@ -16,7 +16,7 @@ export function stripRouteDomainAndMask(address: string): string {
 
 /** Strips the route domain from a network, so that it is the same on every BIG-IP: `10.0.0.0%2/24` becomes `10.0.0.0/24`. */
 export function stripRouteDomain(network: string): string {
-  return network.replace(/%\d+/, '');
+  return network.includes('%') ? network.replace(/%\d+/, '') : network;
 }
 
 /** Parses the network of a route or self IP, ignoring its route domain. Returns null for the default route. */

@@ -240,11 +240,12 @@ export function mergeFdbRecords(
 
 /** Returns whether CIS created a route. CIS ends a route's name with the gateway or with the Calico block. */
 export function isCisRoute({ path, network, gateway }: Named<StaticRoute>): boolean {
+  const name = getObjectName(path);
+  if (!name.startsWith('k8s-')) return false;
+
   const gatewaySuffix = stripRouteDomainAndMask(gateway ?? '');
   const blockSuffix = network.replace(/%\d+/, '').replace(/[./:]/g, '-');
-  const name = getObjectName(path);
-  return (
-    name.startsWith('k8s-') &&
-    [gatewaySuffix, blockSuffix].some((suffix) => suffix !== '' && name.endsWith(`-${suffix}`))
+  return [gatewaySuffix, blockSuffix].some(
+    (suffix) => suffix !== '' && name.endsWith(`-${suffix}`),
   );
 }

@@ -373,16 +373,16 @@ export class SourceEvidence {
       const { target, vtepMac: mac } = resolver.resolveRoute(route);
       const trace = traceBySubnet.get(podSubnet);
       const compared = { podSubnet, destination, isLeased: trace !== undefined, target };
-      if (target === null) return [{ ...compared, status: 'dead' }];
+      if (target === null) return [{ status: 'dead', ...compared }];
 
       const differingAddresses = this.listAddressesNotLeased(podSubnet, target, mac, trace);
-      if (differingAddresses.length === 0) return [{ ...compared, status: 'agrees' }];
+      if (differingAddresses.length === 0) return [{ status: 'agrees', ...compared }];
 
       // Another cluster's node can have the same IP, so events must explain every address that differs.
       const isOutdated = differingAddresses.every((address) =>
         formerAddresses.get(podSubnet)?.has(address),
       );
-      return [{ ...compared, status: isOutdated ? 'outdated' : 'contradicted' }];
+      return [{ status: isOutdated ? 'outdated' : 'contradicted', ...compared }];
     });
   }
 

@@ -170,11 +170,7 @@ export class EvidenceScale {
     const conclude = (
       proof: Evidence['proof'],
       unansweredPing: Evidence['unansweredPing'] = null,
-    ) => ({
-      ...monitors,
-      proof,
-      unansweredPing,
-    });
+    ) => ({ proof, unansweredPing, ...monitors });
     const hasClients = (member: Member) =>
       mayCarryTraffic(member) &&
       this.#membersWithClients.has(stripRouteDomainAndMask(member.address));

@@ -141,16 +141,17 @@ export function evaluateSubnetPaths(
 
     const hasReply = evidence.proof !== null || pingedIPs.some((ip) => scale.hasResponded(ip));
     const carriesPackets = hasReply && !isLost && coversWholeSubnet(trace, subnetMembers, scale);
-    return { ...trace, members: subnetMembers, doubt, routeDoubt, evidence, carriesPackets };
+    // The spread comes last, because Node.js 20 would otherwise give each row a hidden class of its own.
+    return { members: subnetMembers, doubt, routeDoubt, evidence, carriesPackets, ...trace };
   });
 
   const doesAnyPodRespond = rows.some(({ evidence }) => hasAnyResponse(evidence));
   return rows.map((row) => ({
-    ...row,
-    ...decidePathStatus(findPassage([row], input.options), row.evidence, doesAnyPodRespond),
     node: row.lease.name,
     isNodeReady: cluster.isNodeReady(row.lease.name),
     maintainer: findMaintainer(row, isPathMissing(row)),
+    ...row,
+    ...decidePathStatus(findPassage([row], input.options), row.evidence, doesAnyPodRespond),
   }));
 }
 
@@ -183,14 +184,7 @@ export function evaluateNodePaths(
     const hasProvenPath = paths.some(({ evidence }) => evidence.proof !== null);
     const [routeDoubt = null] = hasProvenPath ? [] : paths.flatMap((path) => path.routeDoubt ?? []);
     const evidence = scale.weigh(nodeMembers, pingedIPsByNode.get(node) ?? [], doubt, routeDoubt);
-    return {
-      node,
-      paths,
-      members: nodeMembers,
-      doubt,
-      evidence,
-      isNodeReady: cluster.isNodeReady(node),
-    };
+    return { node, paths, members: nodeMembers, doubt, evidence };
   });
 
   const doesAnyPodRespond = rows.some(({ evidence }) => hasAnyResponse(evidence));
@@ -198,6 +192,7 @@ export function evaluateNodePaths(
     rows.map((row) => [
       row.node,
       {
+        isNodeReady: cluster.isNodeReady(row.node),
         ...row,
         ...decidePathStatus(findPassage(row.paths, options), row.evidence, doesAnyPodRespond),
       },

@@ -150,7 +150,8 @@ export class PoolOwnershipRules {
   }
 
   hasPassedMonitor(member: PoolMember): boolean {
-    return provesPath(member) && hasPassedMonitor({ ...member, ...this.monitors.weigh(member) });
+    const { monitorKind } = this.monitors.weigh(member);
+    return hasPassedMonitor({ monitored: member.monitored, monitorKind });
   }
 
   /** Kubernetes does not report the prefix length of a node's network. Unless a self IP shows it, the usual /24 or /64 is assumed. */
@@ -250,7 +251,7 @@ export class PoolOwnershipRules {
 
   /** Returns whether a member that is no pod of ours is up through a path that does not lead to our nodes. Another host then has its address. */
   private isRespondingElsewhere(member: PoolMember): boolean {
-    if (!this.hasPassedMonitor(member) || !this.cluster.areEndpointsCurrent) return false;
+    if (!this.cluster.areEndpointsCurrent || !this.hasPassedMonitor(member)) return false;
     const target = this.#resolver.resolveAddress(member.address)?.target ?? '';
     const leadsToCluster =
       this.cluster.findNodeByAddress(target) !== undefined ||

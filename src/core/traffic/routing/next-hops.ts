@@ -106,9 +106,10 @@ export function collectClusterNextHops(
 export function createSameNodePredicate(
   nodes: readonly Lease[],
 ): (a: string, b: string) => boolean {
-  const nodeByAddress = new Map(
-    nodes.flatMap((lease) => listLeaseNodeIps(lease).map((ip) => [ip, lease.object])),
-  );
+  const nodeByAddress = new Map<string, string>();
+  for (const lease of nodes) {
+    for (const ip of listLeaseNodeIps(lease)) nodeByAddress.set(ip, lease.object);
+  }
   return (a, b) =>
     a === b || (nodeByAddress.has(a) && nodeByAddress.get(a) === nodeByAddress.get(b));
 }

@@ -117,8 +117,8 @@ export class Resolver {
     if (!entry) return null;
 
     const isDirectlyConnected = entry.kind === 'self-ip' || getInterfacePath(entry) !== undefined;
-    if (isDirectlyConnected) return { ...this.resolveNextHop(address, entry), entry };
-    return { ...this.resolveRoute(entry.object), entry };
+    if (isDirectlyConnected) return { entry, ...this.resolveNextHop(address, entry) };
+    return { entry, ...this.resolveRoute(entry.object) };
   }
 
   /** Follows the packets that match a route. */

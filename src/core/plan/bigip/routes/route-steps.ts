@@ -71,8 +71,9 @@ export function chooseNetworkRoutes(
   desired: DesiredRoute,
   current: NetworkRoutes,
   hasForeignRoute: boolean,
-  { canMoveRoutes, receivesRoutesBySync, ...options }: RouteOptions,
+  options: RouteOptions,
 ): NetworkRoutes {
+  const { canMoveRoutes, receivesRoutesBySync } = options;
   const [existing] = current.whole;
   const hasOwnerTag = existing?.description === desired.description;
   const isInPlace = hasOwnerTag && getParentFolder(existing.path) === getParentFolder(desired.path);

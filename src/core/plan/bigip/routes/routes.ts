@@ -120,10 +120,7 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
     ? currentRoutes.filter((route) => !isStaleRoute(route, leasedNetworks))
     : currentRoutes;
 
-  const podSubnets = listServedSubnets(nodes, bigip).filter(({ subnet }) =>
-    isRoutableSubnet(subnet, site),
-  );
-  const desired = buildDesiredRoutes(input, podSubnets, currentRoutes, folder);
+  const desired = buildDesiredRoutes(input, nodes, currentRoutes, folder);
   const comparison = compareRoutes(input, desired.onLinkRoutes, managedRoutes, leasedNetworks, {
     folder,
     receivesRoutesBySync,
@@ -176,15 +173,20 @@ interface DesiredRoutes {
 /** Builds one route for each pod subnet, and reports the subnets for which no gateway can be chosen. */
 function buildDesiredRoutes(
   { bigip, site, device }: RoutesInput,
-  podSubnets: ReturnType<typeof listServedSubnets>,
+  nodes: readonly Lease[],
   currentRoutes: readonly StaticRoute[],
   folder: string,
 ): DesiredRoutes {
   const { routeDomain } = resolveDeviceNames(bigip);
   const currentGateways = new Map(currentRoutes.map(({ network, gateway }) => [network, gateway]));
-  const leases = [...new Set(podSubnets.map(({ lease }) => lease))];
+  const podSubnets = listServedSubnets(nodes, bigip).filter(({ subnet }) =>
+    isRoutableSubnet(subnet, site),
+  );
+  const routedLeases = new Set(podSubnets.map(({ lease }) => lease));
+  // With the same list, the finder shares the packet tracer's index of node addresses.
+  const leases = routedLeases.size === nodes.length ? nodes : [...routedLeases];
   const finder = new GatewayFinder(leases, bigip, site, device);
-  const connectedNetworks = listConnectedNetworks(device);
+  const isOnLink = createOnLinkPredicate(device);
   const claimsByNetwork = groupBy(podSubnets, ({ subnet }) =>
     formatRouteNetwork(subnet, routeDomain),
   );
@@ -224,7 +226,7 @@ function buildDesiredRoutes(
     const path = `${folder}/${buildOwnedObjectName(site, network)}`;
     const route = { path, network, gateway, description: formatOwnerTag(site) };
     routes.push(route);
-    if (isOnLink(gateway, connectedNetworks)) onLinkRoutes.push(route);
+    if (isOnLink(gateway)) onLinkRoutes.push(route);
     else
       offLinkNodes.push(
         ...claims.map(({ lease }) => ({ lease, address, isCutOff: isNodeLease(lease) })),
@@ -239,19 +241,20 @@ function buildDesiredRoutes(
 }
 
 /**
- * Returns whether a gateway is in a connected network, or true if the connected networks are unknown. A BIG-IP rejects a route
- * with any other gateway, even one that arrives through ConfigSync.
+ * Creates a function that tests whether a gateway is in a connected network. It returns true if the connected networks are unknown.
+ * A BIG-IP rejects a route with any other gateway, even one that arrives through ConfigSync.
  */
-function isOnLink(
-  gateway: string,
-  connectedNetworks: ReturnType<typeof listConnectedNetworks>,
-): boolean {
-  if (connectedNetworks.length === 0) return true;
-  return connectedNetworks.some(
-    ({ network }) =>
-      parseRouteDomain(network) === parseRouteDomain(gateway) &&
-      isAddressInSubnet(gateway, parseBigipSubnet(network)),
-  );
+function createOnLinkPredicate(device: DeviceState): (gateway: string) => boolean {
+  const networks = listConnectedNetworks(device).map(({ network }) => ({
+    routeDomain: parseRouteDomain(network),
+    subnet: parseBigipSubnet(network),
+  }));
+  return (gateway) =>
+    networks.length === 0 ||
+    networks.some(
+      ({ routeDomain, subnet }) =>
+        routeDomain === parseRouteDomain(gateway) && isAddressInSubnet(gateway, subnet),
+    );
 }
 
 /**
