@@ -29,6 +29,7 @@ const OTHER_PROGRAM_WORDS = [
   '--list',
   '--listen-client-http-urls',
   '--local-cluster-name',
+  '--max-semi-space-size',
   '--net-config-path',
   '--node-cidr-mask-size',
   '--node-ip',
