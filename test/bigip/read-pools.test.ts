@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { DeviceClient } from '../../src/providers/bigip/client.ts';
+import { readPools } from '../../src/providers/bigip/ltm/read-pools.ts';
 import { readDevice } from '../../src/providers/bigip/read-device.ts';
-import { readPools } from '../../src/providers/bigip/read-pools.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { putPolicy, putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';

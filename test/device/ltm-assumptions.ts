@@ -1,9 +1,9 @@
 /** Assumptions about node monitors, LTM policies and data groups, on which `doctor` bases its verdict on applications. */
 import { isDeepStrictEqual } from 'node:util';
+import { parsePolicy } from '../../src/providers/bigip/ltm/parse-policy.ts';
+import { readPoolDataGroups } from '../../src/providers/bigip/ltm/read-data-groups.ts';
+import { readServerSchemes } from '../../src/providers/bigip/ltm/read-profiles.ts';
 import { getStringField, getSubcollectionItems } from '../../src/providers/bigip/objects.ts';
-import { parsePolicy } from '../../src/providers/bigip/parse-policy.ts';
-import { readPoolDataGroups } from '../../src/providers/bigip/read-data-groups.ts';
-import { readServerSchemes } from '../../src/providers/bigip/read-profiles.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import {
   ATTACHED_POLICIES_URL,

@@ -1,7 +1,7 @@
 /** Assumptions about the settings that decide what a member that is up proves. */
 import { isDeepStrictEqual } from 'node:util';
+import { readPools } from '../../src/providers/bigip/ltm/read-pools.ts';
 import { getStringField } from '../../src/providers/bigip/objects.ts';
-import { readPools } from '../../src/providers/bigip/read-pools.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import {
   monitorsUrl,

@@ -33,11 +33,11 @@ import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
 import { LoginHistory } from './login-history.ts';
-import type { MemberStatistics, PoolsToSample } from './member-stats.ts';
-import { MonitorCache } from './monitors.ts';
+import type { MemberStatistics, PoolsToSample } from './ltm/member-stats.ts';
+import { MonitorCache } from './ltm/monitors.ts';
+import type { PolicySource } from './ltm/read-pools.ts';
 import { PartitionAccessReader } from './partition-access.ts';
 import type { ReadDeviceOptions } from './read-device.ts';
-import type { PolicySource } from './read-pools.ts';
 import { type ReadRequest, recordReplies, type StateReader } from './recorded-replies.ts';
 import { ONBOARDING_INFO_URL } from './urls.ts';
 
@@ -232,7 +232,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
 
   /** @throws DeviceError */
   async readAllPools(obtainPolicies?: PolicySource): Promise<PoolListing> {
-    const { readPools } = await import('./read-pools.ts');
+    const { readPools } = await import('./ltm/read-pools.ts');
     const client = await this.connect();
     const listing = await readPools(client, obtainPolicies, this.#monitorCache);
     return this.#partitionAccess.addTo(listing, client);
@@ -240,18 +240,18 @@ export class BigipProvider implements Provider<ObservedBigip> {
 
   /** Returns null if the data groups cannot be read. */
   async readPoolDataGroups(paths: readonly string[]): Promise<Named<PoolDataGroup>[] | null> {
-    const { readPoolDataGroups } = await import('./read-data-groups.ts');
+    const { readPoolDataGroups } = await import('./ltm/read-data-groups.ts');
     return readPoolDataGroups(await this.connect(), paths);
   }
 
   async readServerSchemes(paths: readonly string[]): Promise<Map<string, 'http' | 'https'>> {
-    const { readServerSchemes } = await import('./read-profiles.ts');
+    const { readServerSchemes } = await import('./ltm/read-profiles.ts');
     return readServerSchemes(await this.connect(), paths);
   }
 
   /** @throws DeviceError */
   async readMembersOfPools(pools: readonly string[]): Promise<PoolMember[]> {
-    const { readMembersOfPools } = await import('./read-pools.ts');
+    const { readMembersOfPools } = await import('./ltm/read-pools.ts');
     return readMembersOfPools(await this.connect(), pools);
   }
 
@@ -272,7 +272,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
    * @throws DeviceError
    */
   async readMemberStatistics(pools: PoolsToSample): Promise<MemberStatistics> {
-    const { readMemberStatistics } = await import('./member-stats.ts');
+    const { readMemberStatistics } = await import('./ltm/member-stats.ts');
     return readMemberStatistics(await this.connect(), pools);
   }
 

@@ -20,8 +20,11 @@ import { isOlderRelease } from '../../core/model/bigip/release.ts';
 import type { DeviceNames } from '../../core/site/site.ts';
 import type { DeviceReader } from './client.ts';
 import { isDeviceRejection } from './errors.ts';
-import { LtmAddresses } from './ltm-addresses.ts';
-import type { MonitorCache } from './monitors.ts';
+import { LtmAddresses } from './ltm/ltm-addresses.ts';
+import type { MonitorCache } from './ltm/monitors.ts';
+import { readPoolDataGroups } from './ltm/read-data-groups.ts';
+import { readPools } from './ltm/read-pools.ts';
+import { readVirtualServers } from './ltm/read-virtual-servers.ts';
 import {
   getCollectionItems,
   getStringField,
@@ -36,10 +39,7 @@ import {
 } from './objects.ts';
 import { OptionalReads } from './optional-reads.ts';
 import { readCollection } from './read-collection.ts';
-import { readPoolDataGroups } from './read-data-groups.ts';
 import { checkMacIsReadable, readTunnelMac } from './read-mac.ts';
-import { readPools } from './read-pools.ts';
-import { readVirtualServers } from './read-virtual-servers.ts';
 import type { RestObject } from './reply.ts';
 import { indexRoutingProtocolsByRouteDomain, readRouteDomains } from './route-domains.ts';
 import {

@@ -1,5 +1,8 @@
 import { KubernetesClient } from '../../../src/providers/kubernetes/client.ts';
-import { type KubeAccess, loadKubeconfig } from '../../../src/providers/kubernetes/kubeconfig.ts';
+import {
+  type KubeAccess,
+  loadKubeconfig,
+} from '../../../src/providers/kubernetes/kubeconfig/kubeconfig.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 
 /** Creates the Kubernetes client that the CLI uses for a kubeconfig when there is no terminal. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { MonitorIndex } from '../../../../src/core/traffic/monitor-strength.ts';
 import type { DeviceReader } from '../../../../src/providers/bigip/client.ts';
-import { readMembersOfPools, readPools } from '../../../../src/providers/bigip/read-pools.ts';
+import { readMembersOfPools, readPools } from '../../../../src/providers/bigip/ltm/read-pools.ts';
 import type { RestObject } from '../../../../src/providers/bigip/reply.ts';
 import { POOLS_URL } from '../../../../src/providers/bigip/urls.ts';
 

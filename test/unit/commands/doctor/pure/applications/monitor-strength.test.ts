@@ -5,7 +5,7 @@ import {
   provesPort,
   rulesOutClosedPort,
 } from '../../../../../../src/core/traffic/member-state.ts';
-import { parseMonitorRule } from '../../../../../../src/providers/bigip/monitors.ts';
+import { parseMonitorRule } from '../../../../../../src/providers/bigip/ltm/monitors.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,

@@ -2,23 +2,19 @@ import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { KubeConfig, type User } from '@kubernetes/client-node';
-import { CliError, EXIT } from '../../core/model/errors.ts';
-import { readFileText } from '../../io/files/text-file.ts';
-import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { readFileText } from '../../../io/files/text-file.ts';
+import { findEnvironmentProxy } from '../../../util/net/proxy-env.ts';
+import { type PodTraits, readPodTraits } from '../permission-advice.ts';
+import { type ContextSelection, chooseContext, explainDefaultKubeconfig } from './context.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
-import {
-  type ContextSelection,
-  chooseContext,
-  explainDefaultKubeconfig,
-} from './kubeconfig-context.ts';
-import { buildImpersonationHeaders } from './kubeconfig-document.ts';
+import { buildImpersonationHeaders } from './document.ts';
 import {
   findContextSources,
   type KubeconfigFile,
   loadKubeconfigFiles,
   mergeKubeconfigFiles,
-} from './kubeconfig-files.ts';
-import { type PodTraits, readPodTraits } from './permission-advice.ts';
+} from './files.ts';
 
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
   /** Overrides the API server's URL. */

@@ -1,12 +1,12 @@
 // Reads the monitors that pools use. A pool names its monitors without their types, and iControl REST has one list for each type.
 
-import { getObjectName } from '../../core/model/bigip/full-paths.ts';
-import type { Monitor, MonitorRule } from '../../core/model/bigip/objects.ts';
-import type { Clock } from '../../util/clock.ts';
-import type { DeviceReader } from './client.ts';
-import { getStringField } from './objects.ts';
-import type { RestObject } from './reply.ts';
-import { monitorsUrl } from './urls.ts';
+import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
+import type { Monitor, MonitorRule } from '../../../core/model/bigip/objects.ts';
+import type { Clock } from '../../../util/clock.ts';
+import type { DeviceReader } from '../client.ts';
+import { getStringField } from '../objects.ts';
+import type { RestObject } from '../reply.ts';
+import { monitorsUrl } from '../urls.ts';
 
 /** The common built-in monitors, which cannot be modified. */
 const BUILT_IN_MONITORS = indexByPath([

@@ -3,16 +3,16 @@
  * are never requested. iControl REST filters a list only by partition, which is why the names are listed first.
  */
 
-import { isCisDataGroup } from '../../core/cis/irules.ts';
-import { getParentFolder, getPartition } from '../../core/model/bigip/full-paths.ts';
-import type { Named, PoolDataGroup, SelectedPool } from '../../core/model/bigip/objects.ts';
-import { EXIT } from '../../core/model/errors.ts';
-import { groupBy } from '../../util/group-by.ts';
-import type { DeviceReader } from './client.ts';
-import { DeviceError } from './errors.ts';
-import { getCollectionItems, getStringField } from './objects.ts';
-import type { RestObject } from './reply.ts';
-import { DATA_GROUP_NAMES_URL, dataGroupUrl, partitionDataGroupsUrl } from './urls.ts';
+import { isCisDataGroup } from '../../../core/cis/irules.ts';
+import { getParentFolder, getPartition } from '../../../core/model/bigip/full-paths.ts';
+import type { Named, PoolDataGroup, SelectedPool } from '../../../core/model/bigip/objects.ts';
+import { EXIT } from '../../../core/model/errors.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import type { DeviceReader } from '../client.ts';
+import { DeviceError } from '../errors.ts';
+import { getCollectionItems, getStringField } from '../objects.ts';
+import type { RestObject } from '../reply.ts';
+import { DATA_GROUP_NAMES_URL, dataGroupUrl, partitionDataGroupsUrl } from '../urls.ts';
 
 /** Reads those of the given data groups that exist. Returns null if a request fails or is denied. */
 export async function readPoolDataGroups(

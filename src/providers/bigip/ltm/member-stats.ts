@@ -4,12 +4,12 @@
  * both directions between two samples show that a member responds now.
  */
 
-import { getPartition } from '../../core/model/bigip/full-paths.ts';
-import type { DownReason, MemberKey, OneWayMember } from '../../core/model/state.ts';
-import type { DeviceClient } from './client.ts';
-import { DeviceError } from './errors.ts';
-import { parseRestAddress } from './objects.ts';
-import { memberStatsUrl } from './urls.ts';
+import { getPartition } from '../../../core/model/bigip/full-paths.ts';
+import type { DownReason, MemberKey, OneWayMember } from '../../../core/model/state.ts';
+import type { DeviceClient } from '../client.ts';
+import { DeviceError } from '../errors.ts';
+import { parseRestAddress } from '../objects.ts';
+import { memberStatsUrl } from '../urls.ts';
 
 const SAMPLE_INTERVAL_MS = 1_000;
 

@@ -1,14 +1,14 @@
-import { appendPort, appendRouteDomain } from '../../core/model/bigip/addresses.ts';
-import type { DeviceState } from '../../core/model/bigip/device-state.ts';
-import { getObjectName, getPartition } from '../../core/model/bigip/full-paths.ts';
-import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../core/model/bigip/objects.ts';
-import { parseAddress } from '../../util/net/address.ts';
-import type { DeviceReader } from './client.ts';
+import { appendPort, appendRouteDomain } from '../../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import { getObjectName, getPartition } from '../../../core/model/bigip/full-paths.ts';
+import { DEFAULT_FLOATING_TRAFFIC_GROUP, SNAT_RULE } from '../../../core/model/bigip/objects.ts';
+import { parseAddress } from '../../../util/net/address.ts';
+import type { DeviceReader } from '../client.ts';
+import { getStringField, getStringListField, getSubcollectionItems } from '../objects.ts';
+import type { OptionalReads } from '../optional-reads.ts';
+import type { RestObject } from '../reply.ts';
+import { ATTACHED_POLICIES_URL, SNAT_POOLS_URL, VIRTUAL_SERVERS_URL } from '../urls.ts';
 import type { LtmAddresses, VirtualAddress } from './ltm-addresses.ts';
-import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';
-import type { OptionalReads } from './optional-reads.ts';
-import type { RestObject } from './reply.ts';
-import { ATTACHED_POLICIES_URL, SNAT_POOLS_URL, VIRTUAL_SERVERS_URL } from './urls.ts';
 
 interface VirtualServerInputs {
   readonly addresses: LtmAddresses;

@@ -1,16 +1,16 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
-import { CliError, EXIT } from '../../core/model/errors.ts';
-import { readFileText } from '../../io/files/text-file.ts';
-import { findSpecialSpaceInYamlSyntax } from '../../util/typographic.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { readFileText } from '../../../io/files/text-file.ts';
+import { findSpecialSpaceInYamlSyntax } from '../../../util/typographic.ts';
 import {
   findExecPluginConfig,
   type KubeconfigDocument,
   type KubeconfigUser,
   parseKubeconfig,
-} from './kubeconfig-document.ts';
-import { splitKubeconfigPaths } from './kubeconfig-paths.ts';
+} from './document.ts';
+import { splitKubeconfigPaths } from './paths.ts';
 
 /** One of the files that KUBECONFIG lists. */
 export interface KubeconfigFile {

@@ -1,10 +1,10 @@
-import { once } from '../../util/once.ts';
-import type { DeviceReader } from './client.ts';
-import { getStringField, parseRestAddress } from './objects.ts';
-import type { OptionalReads } from './optional-reads.ts';
-import { parseWithDefaultRouteDomains, readCollection } from './read-collection.ts';
-import type { RestObject } from './reply.ts';
-import { SNAT_ADDRESSES_URL, VIRTUAL_ADDRESSES_URL } from './urls.ts';
+import { once } from '../../../util/once.ts';
+import type { DeviceReader } from '../client.ts';
+import { getStringField, parseRestAddress } from '../objects.ts';
+import type { OptionalReads } from '../optional-reads.ts';
+import { parseWithDefaultRouteDomains, readCollection } from '../read-collection.ts';
+import type { RestObject } from '../reply.ts';
+import { SNAT_ADDRESSES_URL, VIRTUAL_ADDRESSES_URL } from '../urls.ts';
 
 /** A virtual address (`ltm virtual-address`). Its name is usually but not always its IP address. */
 export interface VirtualAddress {

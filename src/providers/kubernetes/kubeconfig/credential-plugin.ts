@@ -8,9 +8,9 @@ import type { Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { setImmediate as flushPendingReads } from 'node:timers/promises';
 import type { Cluster, KubeConfig } from '@kubernetes/client-node';
-import { CliError } from '../../core/model/errors.ts';
-import type { Clock } from '../../util/clock.ts';
-import { isObject, parseJsonObject } from '../../util/json-object.ts';
+import { CliError } from '../../../core/model/errors.ts';
+import type { Clock } from '../../../util/clock.ts';
+import { isObject, parseJsonObject } from '../../../util/json-object.ts';
 
 /** The `exec` section of a user in a kubeconfig. */
 interface CredentialPlugin {

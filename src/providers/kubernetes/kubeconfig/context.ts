@@ -1,5 +1,5 @@
-import { CliError, EXIT } from '../../core/model/errors.ts';
-import { quoteShellWord } from '../../util/shell-quote.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 
 export interface ContextSelection {
   /** One absolute path, or several as in KUBECONFIG. If null, the pod's service account is used. */

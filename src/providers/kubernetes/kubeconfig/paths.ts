@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { resolveUserPath } from '../../io/files/home-folder.ts';
+import { resolveUserPath } from '../../../io/files/home-folder.ts';
 
 export const HOME_KUBECONFIG = '~/.kube/config';
 

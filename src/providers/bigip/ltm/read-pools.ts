@@ -1,14 +1,14 @@
-import type { PoolListing } from '../../core/model/bigip/device-state.ts';
-import { getPartition } from '../../core/model/bigip/full-paths.ts';
-import type { Named, Policy, PoolMember } from '../../core/model/bigip/objects.ts';
-import type { DeviceReader } from './client.ts';
+import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
+import { getPartition } from '../../../core/model/bigip/full-paths.ts';
+import type { Named, Policy, PoolMember } from '../../../core/model/bigip/objects.ts';
+import type { DeviceReader } from '../client.ts';
+import { getStringField, getSubcollectionItems, parseRestAddress } from '../objects.ts';
+import { TruncatedListError } from '../paging.ts';
+import { parseWithDefaultRouteDomains } from '../read-collection.ts';
+import type { RestObject } from '../reply.ts';
+import { POLICIES_URL, POOLS_URL, poolMembersUrl } from '../urls.ts';
 import { MonitorCache, parseMonitorRule } from './monitors.ts';
-import { getStringField, getSubcollectionItems, parseRestAddress } from './objects.ts';
-import { TruncatedListError } from './paging.ts';
 import { parsePolicy } from './parse-policy.ts';
-import { parseWithDefaultRouteDomains } from './read-collection.ts';
-import type { RestObject } from './reply.ts';
-import { POLICIES_URL, POOLS_URL, poolMembersUrl } from './urls.ts';
 
 /** `address-down` is the monitor status of a member whose LTM node is down. It is unconfirmed whether `state` can have that value too. */
 const MONITOR_RESULT_BY_STATE = new Map<string, PoolMember['monitored']>([

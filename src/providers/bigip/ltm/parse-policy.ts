@@ -1,7 +1,12 @@
-import { getObjectName } from '../../core/model/bigip/full-paths.ts';
-import type { Named, Policy, PolicyCondition, PolicyRule } from '../../core/model/bigip/objects.ts';
-import { getStringField, getStringListField, getSubcollectionItems } from './objects.ts';
-import type { RestObject } from './reply.ts';
+import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
+import type {
+  Named,
+  Policy,
+  PolicyCondition,
+  PolicyRule,
+} from '../../../core/model/bigip/objects.ts';
+import { getStringField, getStringListField, getSubcollectionItems } from '../objects.ts';
+import type { RestObject } from '../reply.ts';
 
 /** The fields of an LTM policy's `forward` action that name a pool for the request. */
 const POOL_FIELDS_OF_ACTION = ['pool', 'fallbackPool'];

@@ -1,9 +1,9 @@
 // Finds out from its profiles whether a virtual server speaks HTTP. A profile's name does not show its type, and older releases of TMOS
 // do not link an attached profile to its collection, so the names are compared with the list of each type.
 
-import type { DeviceReader } from './client.ts';
-import { getStringField } from './objects.ts';
-import { attachedProfilesUrl, profilesUrl } from './urls.ts';
+import type { DeviceReader } from '../client.ts';
+import { getStringField } from '../objects.ts';
+import { attachedProfilesUrl, profilesUrl } from '../urls.ts';
 
 /** Returns the scheme of each virtual server that has an HTTP profile, by full path. It omits a server whose profiles cannot be read. */
 export async function readServerSchemes(
