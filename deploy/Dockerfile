@@ -16,4 +16,4 @@ RUN ln -s /app/bin/flannel-bigip.js /usr/local/bin/flannel-bigip
 ENV MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=131072
 USER 65532:65532
 # With a small young generation, `watch` chooses faster garbage collection. See docs/reference/performance.md.
-ENTRYPOINT ["node", "--max-semi-space-size=4", "/app/bin/flannel-bigip.js"]
+ENTRYPOINT ["node", "--max-semi-space-size=2", "/app/bin/flannel-bigip.js"]

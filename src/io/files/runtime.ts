@@ -13,7 +13,7 @@ export function currentExecutableCommand(): string[] {
 }
 
 /** The image's entrypoint limits V8's young generation with this option. It has no effect once Node.js has started. */
-const SMALL_YOUNG_GENERATION_OPTION = '--max-semi-space-size=4';
+const SMALL_YOUNG_GENERATION_OPTION = '--max-semi-space-size=2';
 
 /**
  * Makes V8 collect garbage earlier, which halves the memory use of a long-running process. With a small young generation, slow growth of
@@ -25,7 +25,10 @@ export function optimizeForLowMemory(): void {
   const hasSmallYoungGeneration = process.execArgv.includes(SMALL_YOUNG_GENERATION_OPTION);
   const flag = hasSmallYoungGeneration ? '--heap-growing-percent=15' : '--optimize-for-size';
   // A static import of node:v8 would slow down the start of every command.
-  process.getBuiltinModule('node:v8').setFlagsFromString(flag);
+  const v8 = process.getBuiltinModule('node:v8');
+  v8.setFlagsFromString(flag);
+  // Collections of the young generation are so short that coordinating several threads costs more CPU time than it saves.
+  v8.setFlagsFromString('--no-parallel-scavenge');
 }
 
 /**

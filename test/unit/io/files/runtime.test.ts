@@ -20,13 +20,19 @@ describe('optimizeForLowMemory', () => {
   it("only slows the growth of the heap if the image's entrypoint has started Node.js", () => {
     const dockerfile = readFileSync('deploy/Dockerfile', 'utf8');
     const entrypoint: string[] = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)?.[1] ?? '');
-    expect(listFlagsSetWith(entrypoint.slice(1, -1))).toEqual(['--heap-growing-percent=15']);
+    expect(listFlagsSetWith(entrypoint.slice(1, -1))).toEqual([
+      '--heap-growing-percent=15',
+      '--no-parallel-scavenge',
+    ]);
   });
 
   it.each([[[]], [['--max-semi-space-size=64']]])(
     'optimizes for size with the Node.js options %j',
     (nodeOptions) => {
-      expect(listFlagsSetWith(nodeOptions)).toEqual(['--optimize-for-size']);
+      expect(listFlagsSetWith(nodeOptions)).toEqual([
+        '--optimize-for-size',
+        '--no-parallel-scavenge',
+      ]);
     },
   );
 });
