@@ -22,6 +22,7 @@ const OTHER_PROGRAM_WORDS = [
   '--etcd-endpoints',
   '--fault',
   '--flannel-name',
+  '--heap-growing-percent',
   '--iface',
   '--install-links',
   '--kube-subnet-mgr',
