@@ -8,7 +8,7 @@ import { expandHomeInFlags, getHomeFolder } from '../../io/files/home-folder.ts'
 import { tryReadSiteFile } from '../../io/files/read-site-file.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { resolveKubeconfigList } from '../../providers/kubernetes/kubeconfig/paths.ts';
+import { resolveKubeconfigList } from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { stripPasswordFromFlag } from '../suggested-command.ts';
 import { GENERAL_HELP_HINT, requireOptionValue } from '../validate-command-line.ts';

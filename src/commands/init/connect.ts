@@ -24,7 +24,7 @@ import { readDeviceFromPastedOutput } from '../../providers/bigip/tmsh/listed-bi
 import {
   findDefaultKubeconfig,
   resolveKubeconfigList,
-} from '../../providers/kubernetes/kubeconfig/paths.ts';
+} from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
 import { hasClusterFlag, type InitOptions } from './pure/options.ts';
 import { confirmCertificate } from './wizard/confirm-certificate.ts';

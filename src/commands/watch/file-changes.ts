@@ -8,7 +8,7 @@ import {
 } from '../../engine/providers.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { splitKubeconfigPaths } from '../../providers/kubernetes/kubeconfig/paths.ts';
+import { splitKubeconfigPaths } from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import type { WatchedSite } from './service.ts';
 
 /** Returns a function that checks whether the site file still contains `originalText`. */

@@ -8,11 +8,11 @@ import type { KUBERNETES_OPTIONS } from '../../io/command-line/options.ts';
 import { resolveUserPath } from '../../io/files/home-folder.ts';
 import { canPrompt, type Runtime } from '../../io/output/runtime.ts';
 import { withExclusiveTerminal } from '../../io/output/terminal/ask.ts';
-import type { CredentialPluginRuntime } from '../../providers/kubernetes/kubeconfig/credential-plugin.ts';
+import type { CredentialPluginRuntime } from '../../providers/kubernetes/credentials/credential-plugin.ts';
 import {
   findDefaultKubeconfig,
   resolveKubeconfigList,
-} from '../../providers/kubernetes/kubeconfig/paths.ts';
+} from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import { NodeListProvider } from '../../providers/kubernetes/node-list.ts';
 import {
   buildNodeListCommand,

@@ -4,8 +4,8 @@
 import { CliError } from '../../core/model/errors.ts';
 import { type Site, usesDefaultKubeconfig } from '../../core/site/site.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { MissingSiteContextError } from '../../providers/kubernetes/kubeconfig/context.ts';
-import { resolveKubeconfigList } from '../../providers/kubernetes/kubeconfig/paths.ts';
+import { MissingSiteContextError } from '../../providers/kubernetes/credentials/kubeconfig-context.ts';
+import { resolveKubeconfigList } from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import type { KubernetesProvider } from '../../providers/kubernetes/provider.ts';
 import type { ProviderSlot } from '../providers.ts';
 import {
@@ -52,7 +52,9 @@ export async function findSubstituteContext(
   const list = getKubeconfigFromEnvironment(runtime);
   if (!list || flags.kubeconfig || flags.context || !usesDefaultKubeconfig(kubernetes)) return null;
 
-  const { listContextNames } = await import('../../providers/kubernetes/kubeconfig/files.ts');
+  const { listContextNames } = await import(
+    '../../providers/kubernetes/credentials/kubeconfig-files.ts'
+  );
   try {
     const [name, ...otherNames] = listContextNames(
       resolveKubeconfigList(list, runtime.cwd, runtime.env),

@@ -8,7 +8,7 @@ import {
   quoteUnknownFailure,
 } from '../../util/net/errors.ts';
 import { withFullStop } from '../../util/wording.ts';
-import type { LoadedKubeconfig } from './kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from './credentials/kubeconfig.ts';
 import {
   type AccountOrigin,
   adviseHowToGrant,

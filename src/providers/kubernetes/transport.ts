@@ -3,7 +3,7 @@ import { type Dispatcher, request } from 'undici';
 import type { HttpResponse, Transport } from '../../core/model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import { buildServerNameOptions, buildTlsOptions } from '../tls/client-options.ts';
-import type { LoadedKubeconfig } from './kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from './credentials/kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';
 
 /** Thrown for a reply whose HTTP status is not 2xx. */

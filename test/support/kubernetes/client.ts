@@ -2,7 +2,7 @@ import { KubernetesClient } from '../../../src/providers/kubernetes/client.ts';
 import {
   type KubeAccess,
   loadKubeconfig,
-} from '../../../src/providers/kubernetes/kubeconfig/kubeconfig.ts';
+} from '../../../src/providers/kubernetes/credentials/kubeconfig.ts';
 import { systemClock } from '../../../src/system-clock.ts';
 
 /** Creates the Kubernetes client that the CLI uses for a kubeconfig when there is no terminal. */

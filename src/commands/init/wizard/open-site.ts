@@ -13,7 +13,7 @@ import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice } from '../../../io/output/terminal/ask.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
-import { resolveKubeconfigList } from '../../../providers/kubernetes/kubeconfig/paths.ts';
+import { resolveKubeconfigList } from '../../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import { convertSiteDocumentToDraft } from '../pure/add-bigips.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
 import { assignReservationsToNodes } from '../pure/existing/reservation-owners.ts';

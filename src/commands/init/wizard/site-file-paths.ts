@@ -1,11 +1,11 @@
 import path from 'node:path';
 import { isHomeRelative, resolveUserPath } from '../../../io/files/home-folder.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import type { LoadedKubeconfig } from '../../../providers/kubernetes/kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from '../../../providers/kubernetes/credentials/kubeconfig.ts';
 import {
   findDefaultKubeconfig,
   HOME_KUBECONFIG,
-} from '../../../providers/kubernetes/kubeconfig/paths.ts';
+} from '../../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import type { KubernetesDocument } from '../pure/site-draft.ts';
 
 /**

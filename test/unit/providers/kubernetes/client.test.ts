@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import type { SubnetSource } from '../../../../src/core/cni/driver.ts';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
-import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/credentials/kubeconfig.ts';
 import { findSubnetSource } from '../../../../src/providers/kubernetes/pod-subnets.ts';
 import { HttpStatusError } from '../../../../src/providers/kubernetes/transport.ts';
 import type { Clock } from '../../../../src/util/clock.ts';

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
-import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/credentials/kubeconfig.ts';
 import { HttpStatusError } from '../../../../src/providers/kubernetes/transport.ts';
 import { DAEMON_SETS_PATH } from '../../../../src/providers/kubernetes/workloads.ts';
 import { systemClock } from '../../../../src/system-clock.ts';

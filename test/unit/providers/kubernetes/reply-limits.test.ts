@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
 import { KubernetesClient } from '../../../../src/providers/kubernetes/client.ts';
-import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/kubeconfig/kubeconfig.ts';
+import type { LoadedKubeconfig } from '../../../../src/providers/kubernetes/credentials/kubeconfig.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 
 it.each([

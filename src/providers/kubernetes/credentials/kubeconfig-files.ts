@@ -9,8 +9,8 @@ import {
   type KubeconfigDocument,
   type KubeconfigUser,
   parseKubeconfig,
-} from './document.ts';
-import { splitKubeconfigPaths } from './paths.ts';
+} from './kubeconfig-document.ts';
+import { splitKubeconfigPaths } from './kubeconfig-paths.ts';
 
 /** One of the files that KUBECONFIG lists. */
 export interface KubeconfigFile {

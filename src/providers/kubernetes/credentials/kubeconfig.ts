@@ -6,15 +6,19 @@ import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import { findEnvironmentProxy } from '../../../util/net/proxy-env.ts';
 import { type PodTraits, readPodTraits } from '../permission-advice.ts';
-import { type ContextSelection, chooseContext, explainDefaultKubeconfig } from './context.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
-import { buildImpersonationHeaders } from './document.ts';
+import {
+  type ContextSelection,
+  chooseContext,
+  explainDefaultKubeconfig,
+} from './kubeconfig-context.ts';
+import { buildImpersonationHeaders } from './kubeconfig-document.ts';
 import {
   findContextSources,
   type KubeconfigFile,
   loadKubeconfigFiles,
   mergeKubeconfigFiles,
-} from './files.ts';
+} from './kubeconfig-files.ts';
 
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
   /** Overrides the API server's URL. */
