@@ -424,7 +424,7 @@ describe('a certificate', () => {
       stderr: expect.stringContaining(unknown),
       requests: 0,
     });
-    const names = 'its certificate is not valid for this host name';
+    const names = 'its certificate is not valid for 127.0.0.1';
     expect(await diffWithTrust({ certificate: 'misnamed' }, 'ca: CA')).toMatchObject({
       stderr: expect.stringContaining(names),
       requests: 0,

@@ -1,8 +1,18 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { execFileSync } from 'node:child_process';
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import {
+  ETCD_FLANNEL_USER,
+  ETCD_ROOT_USER,
+  enableV2Auth,
+  enableV3Auth,
+  FAST_BCRYPT_FLAG,
+} from '../support/etcd/auth.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
-import { ETCD_PREFIX, LEASE_VALUE } from '../support/sites.ts';
+import { startProxy } from '../support/network/proxy.ts';
+import { DEFAULT_SITE_YAML, ETCD_PREFIX, LEASE_VALUE } from '../support/sites.ts';
 
 const PREFIX_WITHOUT_SLASH = ETCD_PREFIX.slice(1);
 const PREFIX_WITH_HINT = `${PREFIX_WITHOUT_SLASH} (${ETCD_PREFIX}, with a leading slash, is a different prefix)`;
@@ -53,6 +63,125 @@ describe('a prefix without a leading slash', () => {
       code: 1,
       stdout: '',
       stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${PREFIX_WITH_HINT}. To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --include-nodes --other-cluster --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` before you restart any flanneld.\n`,
+    });
+  });
+});
+
+describe('a forgotten --prefix, where etcd offers both stores', () => {
+  const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
+  const NOTHING_FOUND = ['Cannot choose between', 'If the network exists already, check --prefix.'];
+  const ADD = ['add', '--public-ip', '10.1.1.4', '--vtep-mac', '00:50:56:00:00:01', '--dry-run'];
+
+  const run = (...args: string[]) =>
+    runBuiltCli([...args, '--endpoints', etcd.endpoints.join()], {
+      cwd: temporaryFolder({ 'site.yaml': DEFAULT_SITE_YAML }),
+    });
+  const putConfig = (api: 'v2' | 'v3', prefix: string) =>
+    createEtcdTestClient(etcd, api).put(`${prefix}/config`, CONFIG);
+  const listAdvisedOptions = ({ stderr }: { stderr: string }) =>
+    stderr.match(/(?<=^ {2})--prefix.*/gm) ?? [];
+
+  describe.each(['v2', 'v3'] as const)('with a network in the %s store', (api) => {
+    it.each([[ADD], [['list']], [['backup', 'out.json']], [['diff', '--file', 'site.yaml']]])(
+      'is named by %j',
+      async (command) => {
+        await putConfig(api, '/atomic.io/network');
+        expect(await run(...command)).toEndWith(1, {
+          stderr: [
+            'Another prefix has a network config. To use that network, pass:\n  --prefix /atomic.io/network\n',
+          ],
+        });
+      },
+    );
+
+    it('is not mentioned once it is given, although there is another network', async () => {
+      await putConfig(api, '/atomic.io/network');
+      await putConfig(api, '/other');
+      const result = await run(...ADD, '--prefix', '/atomic.io/network');
+      expect(result).toEndWith(0, { stdout: ['prefix /atomic.io/network', '+ subnets/'] });
+      expect(result.stdout + result.stderr).not.toContain('/other');
+    });
+
+    it.each(["/it's a $(net)", '/a\u001b[2J\nb', '/a\u202eb'])(
+      'is printed as text, and works when pasted into a shell: %j',
+      async (prefix) => {
+        await putConfig(api, prefix);
+        const result = await run('list');
+        expect(result.stderr).toMatch(/^[\n -~]*$/);
+
+        const script = `printf '%s\\0' ${listAdvisedOptions(result).join(' ')}`;
+        const words = execFileSync('bash', ['-c', script], { encoding: 'utf8' }).split('\0');
+        expect(words).toEqual(['--prefix', prefix, '']);
+      },
+    );
+
+    it("is found without listing Kubernetes' objects", async () => {
+      for (const folder of ['/kubernetes.io', '/openshift.io', '/registry']) {
+        await putConfig(api, `${folder}/configmaps/kubernetes-object`);
+      }
+      const prefixes = ['/kube', '/openshift.com/network', '/p', '/registry2'];
+      for (const prefix of prefixes) await putConfig(api, prefix);
+      let replies = '';
+      const proxy = await startProxy(etcd.endpoints[0] ?? '', {
+        pass: ({ data }) => {
+          replies += data;
+          return undefined;
+        },
+      });
+      onTestFinished(() => proxy.stop());
+
+      const result = await runBuiltCli(['list', '--endpoints', proxy.endpoint]);
+      expect(listAdvisedOptions(result).toSorted()).toEqual(
+        prefixes.map((prefix) => `--prefix ${prefix}`),
+      );
+      expect(replies).toContain('/registry2/config');
+      expect(replies).not.toContain('kubernetes-object');
+    });
+  });
+
+  it('names each prefix once, and at most five', async () => {
+    await putConfig('v2', '/a');
+    for (const name of 'abcdefg') await putConfig('v3', `/${name}`);
+    const result = await run('list');
+    expect(result).toEndWith(1, { stderr: ['7 other prefixes have a network config.'] });
+    expect(listAdvisedOptions(result)).toEqual([...'abcde'].map((name) => `--prefix /${name}`));
+  });
+
+  it('names no prefix if etcd is empty', async () => {
+    expect(await run(...ADD)).toEndWith(1, { stderr: NOTHING_FOUND });
+  });
+
+  it('names no prefix for keys that flanneld cannot use as its network config', async () => {
+    const client = createEtcdTestClient(etcd, 'v3');
+    await client.put('/another-application/config', '{"port":80}');
+    await client.put('/mistyped/config.json', CONFIG);
+    await putConfig('v3', '/trailing-slash/');
+    expect(await run('list')).toEndWith(1, { stderr: NOTHING_FOUND });
+  });
+
+  describe('with users', () => {
+    const guarded = useEtcd({ v2: true, args: [FAST_BCRYPT_FLAG] });
+    beforeAll(async () => {
+      for (const api of ['v2', 'v3'] as const) {
+        await createEtcdTestClient(guarded, api).put(`/hidden-${api}/config`, CONFIG);
+      }
+      enableV2Auth(guarded);
+      enableV3Auth(guarded);
+    });
+    const listAs = ({ user, password }: typeof ETCD_ROOT_USER) =>
+      runBuiltCli(['list', '--endpoints', guarded.endpoints.join(), '--prefix', '/site'], {
+        env: { ETCDCTL_USER: `${user}:${password}` },
+      });
+
+    it('names the prefixes of both stores to root', async () => {
+      expect(listAdvisedOptions(await listAs(ETCD_ROOT_USER))).toEqual([
+        '--prefix /hidden-v2',
+        '--prefix /hidden-v3',
+      ]);
+    });
+
+    it('reports no permission error to a user who may read only the given prefix', async () => {
+      expect(await listAs(ETCD_FLANNEL_USER)).toEndWith(1, { stderr: NOTHING_FOUND });
     });
   });
 });

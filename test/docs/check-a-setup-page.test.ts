@@ -126,7 +126,7 @@ describe('through an SSH tunnel', () => {
 
   it('the CA does not replace the fingerprint', async () => {
     const result = await runThroughForwardedPort('https://10.1.1.245', 'ca');
-    expect(result).toEndWith(2, { stdout: ['certificate is not valid for this host name'] });
+    expect(result).toEndWith(2, { stdout: ['certificate is not valid for 127.0.0.1'] });
   });
 });
 

@@ -65,7 +65,7 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     async (name) => {
       const host = getHost(misnamed).replace('127.0.0.1', name);
       expect(await open(`https://${host}`, trusted)).toBe(
-        `tls-name: Cannot connect to etcd at ${host}: its certificate is not valid for this host name or IP address. Connect with a name that the certificate lists, or add this name to the certificate.`,
+        `tls-name: Cannot connect to etcd at ${host}: its certificate is not valid for ${name}. The certificate lists IP:127.0.0.9, DNS:elsewhere. Connect with a name that the certificate lists, or add the name that you used to the certificate's subject alternative names.`,
       );
     },
   );

@@ -78,7 +78,7 @@ describe('auto, where etcd offers both stores', () => {
         "Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under /neither.",
       exit: 1,
       fix: expect.stringMatching(
-        /^To start a new network, pass --etcd-api v3, or --etcd-api v2 .*\n.*check --prefix\.\n.* restore BACKUP .*$/,
+        /\n {2}--prefix \/neither-2\n(.*\n)*To start a new network, pass --etcd-api v3, or --etcd-api v2 .*\n.* restore BACKUP .*$/,
       ),
     });
   });

@@ -99,7 +99,7 @@ describe.each(['v2', 'v3'])('the executable and an etcd %s with TLS at an IP add
       stderr: ['is not signed by a trusted CA'],
     });
     expect(await runExecutable(['list', ...connectionFlags(misnamed)])).toEndWith(1, {
-      stderr: ['is not valid for this host name or IP address'],
+      stderr: ['is not valid for 127.0.0.1. The certificate lists IP:127.0.0.9, DNS:elsewhere.'],
     });
   });
 

@@ -48,7 +48,8 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
   }
 
   const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure = classifyConnectionError(`${code} ${detail}`) ?? quoteUnknownFailure(detail);
+  const failure =
+    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
   const server = {
     name: 'the BIG-IP',
     url,

@@ -154,6 +154,6 @@ export function explainEtcdConnectionError(
   text: string,
   cause: unknown,
 ): StoreError | null {
-  const reason = classifyConnectionError(text);
+  const reason = classifyConnectionError(text, cause);
   return reason === undefined ? null : toStoreError(reason, endpoint, cause);
 }

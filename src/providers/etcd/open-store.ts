@@ -11,12 +11,14 @@ import {
   type StoreApi,
 } from '../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
+import { suggestPrefixes } from '../../core/leases/other-prefixes.ts';
 import { advise } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { EtcdConnection } from './connection.ts';
 import { StoreError } from './errors.ts';
+import { findNetworkConfigs } from './store.ts';
 
 /** An open store, with the snapshot that was read when it was opened. */
 export interface OpenStore {
@@ -50,7 +52,7 @@ export async function openStore(
   if (second === undefined) return first;
 
   const choice =
-    guessStore([first, second], options) ?? selectStoreWithKeys(first, second, connection);
+    guessStore([first, second], options) ?? (await selectStoreWithKeys(first, second, connection));
   for (const opened of [first, second]) {
     if (opened !== choice) opened.store.close();
   }
@@ -215,11 +217,11 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
 const SELECT_STORE_FIX =
   'Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.';
 
-function selectStoreWithKeys(
+async function selectStoreWithKeys(
   v2Store: OpenStore,
   v3Store: OpenStore,
   { prefix, defaultEndpointHint }: EtcdConnection,
-): OpenStore | Error {
+): Promise<OpenStore | Error> {
   const versionHint = 'flannel uses the v2 store up to v0.17, and the v3 store since v0.18.';
   const [hasV2Keys, hasV3Keys] = [
     hasFlannelKeys(v2Store.snapshot),
@@ -241,10 +243,15 @@ function selectStoreWithKeys(
     defaultEndpointHint === undefined
       ? ''
       : ` To use an endpoint other than the default, ${defaultEndpointHint}.`;
+  const newNetworkFix =
+    'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
+  const prefixFix = suggestPrefixes(await findNetworkConfigs([v2Store.store, v3Store.store]));
+  const fix =
+    prefixFix === null
+      ? `${newNetworkFix}\nIf the network exists already, check --prefix.`
+      : `${prefixFix}\nIn a site file, set etcd.prefix.\n${newNetworkFix}`;
   return new CliError(
     `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}.`,
-    {
-      fix: advise`To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.${endpointHint}\n${RESTORE_EMPTY_ETCD}`,
-    },
+    { fix: advise`${fix}${endpointHint}\n${RESTORE_EMPTY_ETCD}` },
   );
 }

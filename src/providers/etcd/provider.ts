@@ -13,7 +13,6 @@ import type { Change, EtcdChange } from '../../core/model/change.ts';
 import { CliError, ignoreCliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import type {
-  NetworkConfigLocation,
   ObservedEtcd,
   ObservedState,
   Provider,
@@ -29,6 +28,7 @@ import {
   openStore,
   type StoreChoiceOptions,
 } from './open-store.ts';
+import { findNetworkConfigs } from './store.ts';
 import { watchStore } from './watch.ts';
 
 export interface EtcdProviderOptions extends StoreChoiceOptions {
@@ -289,15 +289,6 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     this.#store?.close();
     return Promise.resolve();
   }
-}
-
-/** Finds the network configs under any prefix. A store that the user has no permission to list is skipped. */
-async function findNetworkConfigs(stores: readonly KeyStore[]): Promise<NetworkConfigLocation[]> {
-  const locationsByStore = stores.map(async (store) => {
-    const keys = (await store.listNetworkConfigKeys().catch(ignoreCliError)) ?? [];
-    return keys.map((key) => ({ api: store.api, key }));
-  });
-  return (await Promise.all(locationsByStore)).flat();
 }
 
 /** Kubernetes stores objects as protobuf, in which a container's arguments are plain text. */

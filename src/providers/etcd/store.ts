@@ -1,4 +1,7 @@
 import { decodeSnapshot, type StoreApi, type StoredKey } from '../../core/flannel/snapshot.ts';
+import { ignoreCliError } from '../../core/model/errors.ts';
+import type { KeyStore } from '../../core/model/key-store.ts';
+import type { NetworkConfigLocation } from '../../core/model/state.ts';
 
 /**
  * Returns whether an etcd key may hold a flannel network config, based on its name. The pattern is broad, so that a config under
@@ -19,5 +22,16 @@ export function findNetworkConfigKeys(keys: readonly StoredKey[], api: StoreApi)
     .map(({ key }) => key);
 }
 
-/** The folder in which Kubernetes stores its objects. Searches skip it because it can be very large. */
-export const KUBERNETES_KEY_FOLDER = '/registry';
+/** Finds the network configs under any prefix. A store that the user has no permission to list is skipped. */
+export async function findNetworkConfigs(
+  stores: readonly KeyStore[],
+): Promise<NetworkConfigLocation[]> {
+  const locationsByStore = stores.map(async (store) => {
+    const keys = (await store.listNetworkConfigKeys().catch(ignoreCliError)) ?? [];
+    return keys.map((key) => ({ api: store.api, key }));
+  });
+  return (await Promise.all(locationsByStore)).flat();
+}
+
+/** The folders in which OpenShift and Kubernetes store their objects, in etcd's order. Searches skip them because they can be very large. */
+export const KUBERNETES_KEY_FOLDERS = ['/kubernetes.io', '/openshift.io', '/registry'];

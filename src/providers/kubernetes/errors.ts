@@ -82,7 +82,8 @@ export function explainKubeRequestError(
   }
 
   const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure = classifyConnectionError(`${code} ${detail}`) ?? quoteUnknownFailure(detail);
+  const failure =
+    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
   const apiServer = {
     name: 'the API server',
     url: server,

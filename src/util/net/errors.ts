@@ -1,6 +1,7 @@
 /** Translates low-level connection errors into messages and fixes, for etcd, BIG-IPs and the Kubernetes API server. */
 
 import { escapeUnprintable } from '../printable.ts';
+import { describeCertificateNames, isNameMismatch } from './certificate-names.ts';
 
 const NETWORK_FAILURE_KINDS = [
   'unreachable',
@@ -63,6 +64,14 @@ export const TLS_MISMATCH_FAILURE: KnownFailure = {
       : 'Use https:// in the address.',
 };
 
+const NAME_FAILURE: KnownFailure = {
+  pattern: /ERR_TLS_CERT_ALTNAME|altnames|does not match certificate/i,
+  kind: 'tls-name',
+  explanation: 'its certificate is not valid for this host name or IP address',
+  fix: () =>
+    "Connect with a name that the certificate lists, or add the name that you used to the certificate's subject alternative names.",
+};
+
 const REFUSED_FAILURE: KnownFailure = {
   pattern: /ECONNREFUSED/i,
   kind: 'unreachable',
@@ -115,13 +124,7 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
     explanation: 'its certificate is not signed by a trusted CA',
     fix: ({ untrustedServerFix }) => untrustedServerFix,
   },
-  {
-    pattern: /ERR_TLS_CERT_ALTNAME|altnames|does not match certificate/i,
-    kind: 'tls-name',
-    explanation: 'its certificate is not valid for this host name or IP address',
-    fix: () =>
-      'Connect with a name that the certificate lists, or add this name to the certificate.',
-  },
+  NAME_FAILURE,
   {
     pattern: /CERT_HAS_EXPIRED|certificate has expired/i,
     kind: 'tls-expired',
@@ -174,8 +177,16 @@ export function extractHostAndPort(url: string): string {
   return url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
 }
 
-/** Identifies the cause of a connection error from its message. Returns undefined if no known cause matches. */
-export function classifyConnectionError(text: string): ConnectionFailure | undefined {
+/** Identifies the cause of a connection error from the error itself, or else from its text. Returns undefined if no known cause matches. */
+export function classifyConnectionError(
+  text: string,
+  error: unknown,
+): ConnectionFailure | undefined {
+  // The text of this error includes the certificate's names, which could match any pattern.
+  if (isNameMismatch(error)) {
+    const explanation = `its certificate is not valid for ${error.host}. ${describeCertificateNames(error)}`;
+    return { ...NAME_FAILURE, explanation };
+  }
   return KNOWN_FAILURES.find(({ pattern }) => pattern.test(text));
 }
 
@@ -188,7 +199,7 @@ export function describeConnectionFailure(server: ServerDescription, failure: Co
     failure === REFUSED_FAILURE && 'bun' in process.versions && !LOOPBACK.test(host);
   const explanation = mayBeMissingRoute
     ? `${failure.explanation}, or there is no route to the host`
-    : failure.explanation.replace('%s', serverTlsMode);
+    : failure.explanation.replace(/^the server %s/, `the server ${serverTlsMode}`);
   return {
     message: `Cannot connect to ${server.name} at ${host}: ${explanation}.`,
     fix: failure.fix(server),

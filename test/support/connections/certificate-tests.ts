@@ -9,6 +9,14 @@ import { type CertificateOptions, issueCertificate } from '../network/issue-cert
 import { startTunnelProxy } from '../network/proxy.ts';
 import { type CliRunner, useBigipTarget, useEtcdTargets, useKubernetesTarget } from './servers.ts';
 
+/** A name with a terminal escape sequence, a line break, and the texts of other errors. */
+const ODD_NAME = '\u001b[2J\nno leader, self-signed certificate %s';
+const MANY_HOSTS = [
+  ODD_NAME,
+  'x'.repeat(250),
+  ...Array.from({ length: 298 }, (_, index) => `etcd-${index}.example.test`),
+];
+
 function issueCertificates() {
   const folder = temporaryFolder();
   const issue = (name: string, options: CertificateOptions) =>
@@ -37,6 +45,16 @@ function issueCertificates() {
     expired: issueServer('expired', intermediate, { isExpired: true }),
     signedByExpiredCa: issueServer('signed-by-expired', expiredCa),
     signedByServer: sendWithChain('signed-by-server', issueServer('child', server), server),
+    commonNameOnly: issue('common-name-only', { issuer: intermediate, subject: '/CN=127.0.0.1' }),
+    oddCommonName: issue('odd-common-name', {
+      issuer: intermediate,
+      subject: `/CN=${ODD_NAME}\u202e`,
+    }),
+    nameless: issue('nameless', { issuer: intermediate, subject: '/O=example' }),
+    manyNames: issueServer('many-names', intermediate, { hosts: MANY_HOSTS }),
+    manyNamesAndOurs: issueServer('many-names-and-ours', intermediate, {
+      hosts: [...MANY_HOSTS, ...LOOPBACK_HOSTS],
+    }),
     clientOnly: issueServer('client-only', intermediate, { isClient: true }),
   };
 }
@@ -45,7 +63,15 @@ type CertificateName = keyof ReturnType<typeof issueCertificates>;
 
 const ACCEPTED = null;
 const UNTRUSTED = /not signed by a trusted CA/;
-const WRONG_NAME = /not valid for this host name/;
+const WRONG_NAME =
+  /not valid for 127\.0\.0\.1\. The certificate lists IP:127\.0\.0\.9, DNS:elsewhere\./;
+const COMMON_NAME_ONLY =
+  /not valid for 127\.0\.0\.1\. The certificate has only the common name "127\.0\.0\.1", and no/;
+const ODD_COMMON_NAME =
+  /common name "\\u001b\[2J\\nno leader, self-signed certificate %s\\u202e", and no/;
+const NO_NAMES = /not valid for 127\.0\.0\.1\. The certificate lists no DNS name or IP address\./;
+const MANY_NAMES =
+  /lists DNS:"\\u001b\[2J\\u000ano leader.* %s", DNS:x{96}\.{3}, DNS:etcd-0\..*etcd-17\.example\.test and 280 more\./;
 const EXPIRED = /has expired/;
 /** flannel-bigip has no explanation of its own for these failures, so it quotes the TLS library. */
 const WRONG_PURPOSE = /failed with ".*purpose/i;
@@ -90,6 +116,11 @@ const CASES: readonly [CertificateName, readonly [ca: CertificateName, error: Re
     ],
     ['signedByExpiredCa', [['expiredCa', EXPIRED]]],
     ['signedByServer', [['server', ISSUER_IS_NO_CA]]],
+    ['commonNameOnly', [['intermediate', COMMON_NAME_ONLY]]],
+    ['oddCommonName', [['intermediate', ODD_COMMON_NAME]]],
+    ['nameless', [['intermediate', NO_NAMES]]],
+    ['manyNames', [['intermediate', MANY_NAMES]]],
+    ['manyNamesAndOurs', [['intermediate', ACCEPTED]]],
     ['clientOnly', [['intermediate', WRONG_PURPOSE]]],
   ];
 
@@ -173,6 +204,8 @@ export function defineCertificateTests(run: CliRunner, runProcess: CliRunner = r
     const valid = useKubernetesTarget(runProcess, certificates.server);
 
     describe.each(WRONG_HOSTS)('%s', (serverName) => {
+      const mismatch = `not valid for ${serverName}. The certificate lists IP:127.0.0.1, DNS:localhost.`;
+
       it.each(['127.0.0.1', 'localhost'])(
         'is verified instead of the host %s, and sent unless it is an IP address',
         async (host) => {
@@ -182,7 +215,7 @@ export function defineCertificateTests(run: CliRunner, runProcess: CliRunner = r
             serverName === 'elsewhere' ? [serverName] : [],
           );
           expect(await valid.connect({ ca, host, serverName })).toEndWith(1, {
-            stderr: WRONG_NAME,
+            stderr: [mismatch],
           });
         },
       );
@@ -192,7 +225,7 @@ export function defineCertificateTests(run: CliRunner, runProcess: CliRunner = r
         onTestFinished(stop);
         expect(await misnamed.connect({ ca, proxyUrl, serverName })).toEndWith(0);
         expect(await valid.connect({ ca, proxyUrl, serverName })).toEndWith(1, {
-          stderr: WRONG_NAME,
+          stderr: [mismatch],
         });
       });
     });

@@ -4,7 +4,7 @@ import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model
 import type { Clock } from '../../../util/clock.ts';
 import type { EtcdConnection } from '../connection.ts';
 import { StoreError } from '../errors.ts';
-import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDER } from '../store.ts';
+import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDERS } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
 import { KEY_NOT_FOUND, V2Client } from './client.ts';
 import { listLeafNodes, v2NodeToStoredKey } from './node.ts';
@@ -90,7 +90,7 @@ export class V2Store implements KeyStore {
   async listNetworkConfigKeys(): Promise<readonly string[]> {
     const root = await this.#client.get('/', false);
     const folders = (root.node?.nodes ?? []).filter(
-      ({ dir, key }) => dir && key !== KUBERNETES_KEY_FOLDER,
+      ({ dir, key = '' }) => dir && !KUBERNETES_KEY_FOLDERS.includes(key),
     );
     const replies = await Promise.all(
       folders.map(({ key = '' }) => this.#client.get(key, false, true)),

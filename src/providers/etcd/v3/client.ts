@@ -30,6 +30,7 @@ const STALE_TOKEN_ERROR = /invalid auth token|revision of auth store is old/;
  */
 export class EndpointClient {
   readonly etcd: Etcd3;
+  readonly tls: EtcdTls | null;
   readonly #credentials: EtcdConnection['credentials'];
   #token: Promise<string | null> | null = null;
 
@@ -37,10 +38,11 @@ export class EndpointClient {
     this.#credentials = connection.credentials;
     const { protocol, hostname } = new URL(endpoint);
     const host = hostname.replace(/^\[|\]$/g, '');
-    const channelCredentials =
+    this.tls =
       protocol === 'https:'
         ? new EtcdTls({ ...tlsOptions, ...buildServerNameOptions(host) })
-        : credentials.createInsecure();
+        : null;
+    const channelCredentials = this.tls ?? credentials.createInsecure();
     const address = endpoint.replace(`${protocol}//`, '');
     const { dialAddress, options } = resolveDialTarget(address, endpoint, connection.proxy);
 

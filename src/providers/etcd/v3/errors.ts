@@ -1,4 +1,5 @@
 import { MIB } from '../../../util/input-limits.ts';
+import { isNameMismatch } from '../../../util/net/certificate-names.ts';
 import { extractHostAndPort, quoteErrorText } from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
@@ -55,6 +56,7 @@ export function explainV3Error(endpoint: string, error: unknown): StoreError {
   if (error instanceof StoreError) return error;
   if (error instanceof UnexpectedResponseError) return notEtcdError(endpoint, error.message, error);
   const text = error instanceof Error ? `${error.message} ${error.name}` : String(error);
+  if (isNameMismatch(error)) return explainOtherError(endpoint, text, error);
   // The match is case-sensitive. "Received message" is this client rejecting a large response, whereas "received
   // message" is etcd rejecting a large request.
   if (/Received message (larger than max|that decompresses)/.test(text)) {

@@ -9,7 +9,7 @@ import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model
 import type { Clock } from '../../../util/clock.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
-import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDER, mayBeConfigKey } from '../store.ts';
+import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDERS, mayBeConfigKey } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
 import { EndpointClient } from './client.ts';
 import { explainV3Error } from './errors.ts';
@@ -130,8 +130,7 @@ export class V3Store implements KeyStore {
   }
 
   async readDaemonSets(): Promise<readonly StoredKey[]> {
-    const folder = `${KUBERNETES_KEY_FOLDER}/daemonsets/`;
-    const request_range = { key: Buffer.from(folder), range_end: folderRangeEnd(folder) };
+    const request_range = buildFolderRange('/registry/daemonsets/');
     return this.withFailover(async (client, deadline) => {
       const response = await client.kv.txn({ success: [{ request_range }] }, { deadline });
       return parseRangeResponses(response).flat();
@@ -139,10 +138,11 @@ export class V3Store implements KeyStore {
   }
 
   async listNetworkConfigKeys(): Promise<readonly string[]> {
+    const skippedRanges = KUBERNETES_KEY_FOLDERS.map((folder) => buildFolderRange(`${folder}/`));
     const rangesAroundKubernetes = [
-      { key: ZERO_KEY, range_end: Buffer.from(`${KUBERNETES_KEY_FOLDER}/`) },
-      { key: folderRangeEnd(`${KUBERNETES_KEY_FOLDER}/`), range_end: ZERO_KEY },
-    ];
+      ZERO_KEY,
+      ...skippedRanges.map(({ range_end }) => range_end),
+    ].map((key, index) => ({ key, range_end: skippedRanges[index]?.key ?? ZERO_KEY }));
     const read = async (success: IRequestOp[]) =>
       this.withFailover(async (client, deadline) =>
         parseRangeResponses(await client.kv.txn({ success }, { deadline })).flat(),
@@ -233,7 +233,7 @@ export class V3Store implements KeyStore {
       try {
         return await operation(client.etcd, deadline, mayHaveRun);
       } catch (error) {
-        throw explainV3Error(endpoint, error);
+        throw explainV3Error(endpoint, client.tls?.unwrapNameMismatch(error) ?? error);
       }
     });
   }

@@ -1,6 +1,7 @@
 import type net from 'node:net';
 import tls from 'node:tls';
 import { ChannelCredentials, credentials } from '@grpc/grpc-js';
+import { isNameMismatch } from '../../../util/net/certificate-names.ts';
 import type { TlsOptions } from '../../tls/client-options.ts';
 
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
@@ -10,8 +11,16 @@ type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
  * name, which RFC 6066 forbids. They also never abandon a handshake, so an unresponsive host would keep the process alive.
  */
 export class EtcdTls extends ChannelCredentials {
+  #lastNameMismatch: Error | undefined;
+
   constructor(private readonly tlsOptions: TlsOptions) {
     super();
+  }
+
+  /** Returns the error with the server's certificate if a call failed because of the certificate's names. gRPC keeps only that error's text. */
+  unwrapNameMismatch(callError: unknown): Error | undefined {
+    const mismatch = this.#lastNameMismatch;
+    return mismatch && String(callError).includes(mismatch.message) ? mismatch : undefined;
   }
 
   override _isSecure(): boolean {
@@ -36,7 +45,10 @@ export class EtcdTls extends ChannelCredentials {
       const tlsSocket = tls.connect({ ...this.tlsOptions, socket, ALPNProtocols: ['h2'] }, () =>
         resolve({ socket: tlsSocket, secure: true }),
       );
-      tlsSocket.on('error', reject);
+      tlsSocket.on('error', (error) => {
+        if (isNameMismatch(error)) this.#lastNameMismatch = error;
+        reject(error);
+      });
       // The socket need not keep the process alive, because the timeout of a pending call does.
       tlsSocket.unref();
     });
