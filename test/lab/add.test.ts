@@ -3,19 +3,49 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import type { addAndRollBack } from './add.ts';
+import { MISTYPED_MAC } from './doctor-ping.ts';
 import { LAB_TIMEOUT_MS } from './time-limits.ts';
+
+type LabResult = Awaited<ReturnType<typeof addAndRollBack>>;
+
+function expectPingResults(pings: LabResult['pings']): void {
+  expect(pings.withCisEntries).toEndWith(0, { stdout: ['from pod 10.244.10.2: 3/3 replies'] });
+  expect(pings.withCisEntries.stdout).not.toContain('warning');
+
+  const { withoutEntries, withMistypedMac, onBusyNode } = pings;
+  for (const silence of [withoutEntries, withMistypedMac, onBusyNode]) {
+    expect(silence).toEndWith(2, {
+      stdout: ['pings leave this host', 'wrong MAC', 'no entries for this pod yet'],
+    });
+    expect(silence.stdout).not.toMatch(/flannel-bigip (apply|diff|doctor(?! ping))/);
+  }
+  expect(withMistypedMac.stdout).toContain(MISTYPED_MAC);
+
+  for (const result of [pings.withoutAutoLastHop, pings.withSiteFile]) {
+    expect(result).toEndWith(0, { stdout: ['from 10.244.10.0: 0/3 replies', '1 warning'] });
+  }
+  expect(JSON.parse(pings.asJson.stdout)).toMatchObject({
+    ok: true,
+    checks: [{ id: 'packets', status: 'warn' }],
+  });
+  expect(pings.withOtherPoolMember).toEndWith(0, {
+    stdout: ['from pod 10.244.10.3: 3/3 replies'],
+  });
+}
 
 describe.concurrent('an etcd that requires client certificates', skipWithoutV2Store(), () => {
   it.each(['v2', 'v3'])(
-    'lets a pod reach the BIG-IP after add on the %s store, and has its old keys after the printed rollback',
+    'lets a pod reach the BIG-IP after add on the %s store, as doctor ping shows, and has its old keys after the printed rollback',
     async (api) => {
       const args = ['scripts/test/lab.mjs', '--add', api];
       const { stdout } = await promisify(execFile)(process.execPath, args);
-      const result: Awaited<ReturnType<typeof addAndRollBack>> = JSON.parse(stdout);
+      const result: LabResult = JSON.parse(stdout);
 
       expect(result.before.flows).toMatchObject({ podToBigIp: false, podToPod: true });
       expect(result.add).toMatchObject({ code: 0, stdout: expect.stringContaining(`etcd ${api}`) });
       expect(result.afterAdd.flows).toMatchObject({ podToBigIp: true, bigIpToPod: true });
+
+      expectPingResults(result.pings);
 
       expect(result.rollbackCommand).not.toMatch(/&&|\.json/);
       expect(result.rollback).toMatchObject({ code: 0 });

@@ -50,7 +50,7 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --shell COMMAND  Run a command on a node. With --all, run it after each event. Can be repeated
   --all            Run every fault or event in turn, and print one line of JSON for each
   --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
-  --add STORE      Run add and then its rollback on etcd's v2 or v3 store, with client certificates, and print JSON
+  --add STORE      Run add, doctor ping and the rollback on etcd's v2 or v3 store, with client certificates, and print JSON
   --list           List the faults and events`;
 
 const options = readOptions();

@@ -77,6 +77,14 @@ export class LabVtep {
     if (code !== 0) throw new Error(`the VTEP of the lab: ${stderr}`);
   }
 
+  /** Without Auto Last Hop, a reply on the tunnel needs an ARP entry for its destination. */
+  async setAutoLastHop(isEnabled: boolean): Promise<void> {
+    const script = isEnabled
+      ? autoLastHopScript('vtep', 2)
+      : 'nft flush table netdev vtep; nft add rule netdev vtep in meta mark set 0';
+    await runInNamespaceOrThrow(BIGIP_NAMESPACE, script);
+  }
+
   private get tunnel() {
     return this.device.list('net/tunnels/tunnel').find(({ name }) => name === 'fl-tunnel');
   }

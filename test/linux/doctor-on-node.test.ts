@@ -34,11 +34,13 @@ function installFlanneld(options: string): void {
 }
 
 /** Runs in a PID namespace, so that doctor does not find the flanneld of another test. */
-function checkHost(...args: string[]) {
+function runDoctor(...args: string[]) {
   const isolation = ['unshare', '--pid', '--fork', '--mount-proc'];
   const command = [...host.commandPrefix, ...isolation, ...CLI_COMMAND] as const;
-  return runCli(['doctor', '--only', 'host', ...args], { cwd: host.folder, command });
+  return runCli(['doctor', ...args], { cwd: host.folder, command });
 }
+
+const checkHost = (...args: string[]) => runDoctor('--only', 'host', ...args);
 
 describe('doctor --only host without a site file', () => {
   it("finds etcd in flanneld's unit, and suggests a repair that works as printed", async () => {
@@ -83,5 +85,51 @@ describe('doctor --only host without a site file', () => {
     expect(await host.run('doctor', '--only', 'host,etcd')).toEndWith(3, {
       stderr: ['No site file was found'],
     });
+  });
+});
+
+describe('doctor ping without a site file', () => {
+  const ping = (...args: string[]) => runDoctor('ping', ...args, '--endpoints', 'file:etcd.json');
+
+  it("finds etcd in flanneld's unit, and suggests a repair that needs no site file", async () => {
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+    expect(await runDoctor('ping', '10.244.100.10')).toEndWith(2, {
+      stdout: ['(10.244.100.10)', 'flannel-bigip node repair\n'],
+    });
+  });
+
+  it.each([
+    ['10.244.101.10', 64, 'No lease contains 10.244.101.10'],
+    ['10.244.20.5', 64, 'lease 10.244.20.0-24 of the node 10.1.10.151'],
+    ['10.1.10.245', 64, 'outside the cluster CIDR 10.244.0.0/16'],
+    ['fd00::10', 64, 'IPv4 self IP'],
+    ['bigip-1', 3, 'doctor ping SELF-IP'],
+  ])('explains why it cannot ping %s', async (address, status, message) => {
+    expect(await ping(address)).toEndWith(status, { stderr: [message] });
+  });
+
+  it('asks for a self IP if there is no argument', async () => {
+    expect(await ping()).toEndWith(3, { stderr: ['doctor ping SELF-IP'] });
+  });
+
+  it('names the flags to pass if it finds no etcd or no network config', async () => {
+    expect(await runDoctor('ping', '10.244.100.10')).toEndWith(3, { stderr: ['--endpoints'] });
+    expect(await ping('10.244.100.10', '--prefix', '/other')).toEndWith(1, {
+      stderr: ['no valid flannel network config', '--prefix'],
+    });
+  });
+
+  it.each([
+    ['is invalid', '{}', 'is not a VXLAN lease'],
+    ['belongs to this node', nodeLease('10.1.10.151', OWN_MAC), "the node's own subnet"],
+  ])('sends nothing if the reservation %s', async (_, value, message) => {
+    const store = storeWith({ config: CONFIG_VALUE, 'subnets/10.244.20.0-24': value });
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+    expect(await ping('10.244.20.5')).toEndWith(1, { stderr: [message] });
+  });
+
+  it('says so if this host is not a node', async () => {
+    host.ip('link', 'del', 'flannel.1');
+    expect(await ping('10.244.100.10')).toEndWith(1, { stderr: ['Run this command on a node.'] });
   });
 });

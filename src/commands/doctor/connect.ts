@@ -49,13 +49,25 @@ export async function openProbeContext(
   loaded: LoadedSiteDraft | null,
   context: CommandContext,
 ): Promise<ProbeContext> {
-  const { runtime } = context;
-  if (!isSiteFileOptional(flags.only)) {
-    if (loaded === null)
-      throwMissingSiteFile(runtime, FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice));
-    return createProbeContext(flags, loaded, context);
-  }
+  if (isSiteFileOptional(flags.only)) return openHostProbeContext(flags, loaded, context);
 
+  const { runtime } = context;
+  if (loaded === null)
+    throwMissingSiteFile(runtime, FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice));
+  return createProbeContext(flags, loaded, context);
+}
+
+/**
+ * Creates the context for a command that needs only this host and etcd.
+ *
+ * @throws CliError (exit 3) if neither a site file, a flag nor this host's flanneld names an etcd
+ */
+export async function openHostProbeContext(
+  flags: ConnectionFlags & SiteFlags,
+  loaded: LoadedSiteDraft | null,
+  context: CommandContext,
+): Promise<ProbeContext> {
+  const { runtime } = context;
   const flanneldRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
   if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
     throw new CliError(

@@ -1,5 +1,6 @@
+import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { EXIT, usageError } from '../../core/model/errors.ts';
-import { loadSiteDraft } from '../../engine/connect/site-file.ts';
+import { loadOptionalSiteDraft, throwMissingSiteFile } from '../../engine/connect/site-file.ts';
 import { type CommandContext, defineCommand } from '../../io/command-line/define-command.ts';
 import {
   CONNECTION_OPTIONS,
@@ -9,12 +10,15 @@ import {
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
 import { writeLine } from '../../io/output/runtime.ts';
 import { detectStyle } from '../../io/output/terminal/style.ts';
-import { createProbeContext } from './connect.ts';
+import { parseAddress } from '../../util/net/address.ts';
+import { createProbeContext, openHostProbeContext } from './connect.ts';
 import { BIGIP_OPTION, type DiagnosisFlags } from './options.ts';
 import { formatPingReport, pingReportToJson } from './output/ping.ts';
 import type { ProbeContext } from './probes/context.ts';
 import { pingDestinations } from './probes/ping.ts';
-import { hasNoPacketLoss } from './pure/check.ts';
+import { isFailedPing } from './pure/ping.ts';
+
+const FORM_WITHOUT_SITE_FILE = advise`To ping a BIG-IP without a site file, pass the self IP of its tunnel:${onOwnLine(citeCommand('doctor ping', 'SELF-IP'))}`;
 
 export const doctorPingCommand = defineCommand({
   usage: 'ping [to..]',
@@ -25,7 +29,7 @@ export const doctorPingCommand = defineCommand({
       array: true,
       default: [] as string[],
       describe:
-        'BIG-IP names to ping from this node (default: all), or pod IPs to ping from this node and from the BIG-IPs',
+        'BIG-IP names or self IPs to ping from this node (default: all), or pod IPs to ping from this node and from the BIG-IPs',
     },
   },
   options: {
@@ -41,6 +45,10 @@ export const doctorPingCommand = defineCommand({
   examples: [
     ['flannel-bigip doctor ping', 'Ping all BIG-IPs from a pod on this node (requires root)'],
     [
+      'flannel-bigip doctor ping 10.244.100.10',
+      "Ping the self IP of a BIG-IP's tunnel (needs no site file with leases in etcd)",
+    ],
+    [
       'flannel-bigip doctor ping 10.244.11.5',
       'Test whether the BIG-IPs and this node can reach a pod',
     ],
@@ -48,31 +56,40 @@ export const doctorPingCommand = defineCommand({
   async run(flags, context) {
     const { runtime } = context;
     const count = parsePacketCount(flags.count);
-    const { pinged, causes } = await probeSite(flags, context, (probeContext) =>
+    const { pinged, checks } = await probeSite(flags, context, (probeContext) =>
       pingDestinations(flags.to, count, probeContext),
     );
 
     if (flags.output === 'json') {
-      await writeDocument(runtime.stdout, 'json', pingReportToJson(pinged, causes));
+      await writeDocument(runtime.stdout, 'json', pingReportToJson(pinged, checks));
     } else {
       const style = detectStyle(runtime.stdout, runtime.env);
-      writeLine(runtime.stdout, formatPingReport(pinged, causes, style));
+      writeLine(runtime.stdout, formatPingReport(pinged, checks, style));
     }
 
-    const hasPacketLoss = pinged.some(({ pings }) => !pings.every(hasNoPacketLoss));
+    const hasPacketLoss = pinged.some(({ pings }) => pings.some(isFailedPing));
     return hasPacketLoss ? EXIT.found : EXIT.done;
   },
 });
 
 async function probeSite<T>(
-  flags: DiagnosisFlags,
+  flags: DiagnosisFlags & { readonly to: readonly string[] },
   context: CommandContext,
   probe: (probeContext: ProbeContext) => Promise<T>,
 ): Promise<T> {
-  if (flags.bigip === undefined)
-    return probe(createProbeContext(flags, await loadSiteDraft(flags, context.runtime), context));
-  const { probeExistingSetup } = await import('./existing-setup.ts');
-  return probeExistingSetup(flags, context, probe);
+  if (flags.bigip !== undefined) {
+    const { probeExistingSetup } = await import('./existing-setup.ts');
+    return probeExistingSetup(flags, context, probe);
+  }
+
+  const { runtime } = context;
+  const loaded = await loadOptionalSiteDraft(flags, runtime);
+  if (loaded !== null) return probe(createProbeContext(flags, loaded, context));
+
+  // A lease holds neither the name nor the self IP of a BIG-IP.
+  if (flags.to.length === 0 || flags.to.some((arg) => parseAddress(arg) === null))
+    throwMissingSiteFile(runtime, [runtime.formatAdvice(FORM_WITHOUT_SITE_FILE)]);
+  return probe(await openHostProbeContext(flags, null, context));
 }
 
 function parsePacketCount(text = '3'): number {

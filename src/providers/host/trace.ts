@@ -112,8 +112,7 @@ export async function traceTargets(
     length: subnetLength,
   });
   const node = { address: addressToString(nodeAddress), mtu: flannelDevice.mtu, nsenterPrefix: [] };
-  const pod = await findLocalPod(subnet, otherNamespacePids);
-  const senders = pod === null ? [node] : [pod, node];
+  const pods = await listLocalPods(subnet, otherNamespacePids);
   const bridge = links.find(
     (link) => link !== flannelDevice && findAddressInSubnet(link, subnet) !== undefined,
   );
@@ -124,30 +123,49 @@ export async function traceTargets(
     ({ selfIP }) =>
       parseAddress(selfIP)?.family === subnet.family && !isAddressInSubnet(selfIP, subnet),
   );
-  const context = { senders, gatewayAddress, flannelDevice, port, count, clock };
+  const context = { gatewayAddress, flannelDevice, port, count, clock };
   const traces: PacketTrace[] = [];
   for (const target of remoteTargets) {
-    traces.push(await traceTarget(target, context));
+    const pod = await choosePod(pods, target);
+    traces.push(await traceTarget(target, { ...context, senders: pod ? [pod, node] : [node] }));
   }
-  return { pod: pod?.address ?? null, traces };
+  return { pod: pods[0]?.address ?? null, traces };
+}
+
+/**
+ * Chooses the pod that pings a target. CIS gives a BIG-IP ARP entries only for pool members, so a BIG-IP may reply to only some pods.
+ * If it does not reply to the first pod, each of the others sends one packet.
+ */
+async function choosePod(
+  [firstPod, ...otherPods]: readonly Sender[],
+  { selfIP, publicIP }: TraceTarget,
+): Promise<Sender | undefined> {
+  if (firstPod === undefined || otherPods.length === 0 || publicIP === null) return firstPod;
+
+  const getsReply = async (pod: Sender) =>
+    (await ping(selfIP, DEFAULT_PING_BYTES, pod, 1)).received > 0;
+  if (await getsReply(firstPod)) return firstPod;
+  const replies = await Promise.all(otherPods.map(getsReply));
+  return otherPods.find((_, index) => replies[index]) ?? firstPod;
 }
 
 function findAddressInSubnet({ addresses }: Link, subnet: Subnet): string | undefined {
   return addresses.find(({ address }) => isAddressInSubnet(address, subnet))?.address;
 }
 
-/** Finds a network namespace with an address in this node's pod subnet. Requires root. */
-async function findLocalPod(subnet: Subnet, pids: readonly string[]): Promise<Sender | null> {
+/** Lists the network namespaces that have an address in this node's pod subnet. Requires root. */
+async function listLocalPods(subnet: Subnet, pids: readonly string[]): Promise<Sender[]> {
+  const pods: Sender[] = [];
   for (const pid of pids) {
     const nsenterPrefix = ['nsenter', '-t', pid, '-n'];
     const { stdout } = await runInNamespace(nsenterPrefix, 'ip', '-j', '-d', 'addr', 'show');
     const links = parseIprouteJson<LinkJson>(stdout).map(parseLinkJson);
     for (const link of links) {
       const address = findAddressInSubnet(link, subnet);
-      if (address !== undefined) return { address, mtu: link.mtu, nsenterPrefix };
+      if (address !== undefined) pods.push({ address, mtu: link.mtu, nsenterPrefix });
     }
   }
-  return null;
+  return pods;
 }
 
 function runInNamespace(nsenterPrefix: readonly string[], ...command: readonly string[]) {

@@ -1,7 +1,7 @@
-import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import { type Check, hasNoPacketLoss } from '../pure/check.ts';
+import { isFailedPing, type SentPing } from '../pure/ping.ts';
 import { checkToJson } from './json.ts';
 import { formatChecks } from './text-full.ts';
 
@@ -16,31 +16,23 @@ export interface PingedAddress {
   readonly pings: readonly SentPing[];
 }
 
-export interface SentPing extends PingResult {
-  /**
-   * How much this host's packet counters increased during all pings to the destination, or null if a BIG-IP sent the ping. `moved` appears in
-   * JSON output, so it cannot be renamed.
-   */
-  readonly moved: PacketCounters | null;
-}
-
 /** Where packets were lost: on this host while sending (`out`) or receiving (`in`), or anywhere beyond it (`far-or-back`). */
 type LossLocation = 'none' | 'out' | 'far-or-back' | 'in' | 'unknown';
 
 /** Formats the output of `doctor ping`: a line for each sender and packet size, then the checks that explain any loss. */
 export function formatPingReport(
   destinations: readonly PingedAddress[],
-  causes: readonly Check[],
+  checks: readonly Check[],
   style: Style,
 ): string {
   const sections = destinations.map(({ name, address, pings }) => {
-    const title = name === address ? name : `${name} ${address}`;
+    const title = name === address ? name : `${name} (${address})`;
     const lines = pings.map((ping) => formatPingLine(ping, style));
     if (pings.length === 0) lines.push(wrapLine(NOT_TESTED_LINE, style, 4));
     return [style.colour.bold(escapeUnprintable(title)), ...lines].join('\n');
   });
 
-  if (causes.length > 0) sections.push(formatChecks(causes, style));
+  if (checks.length > 0) sections.push(formatChecks(checks, style));
   return sections.join('\n\n');
 }
 
@@ -50,7 +42,8 @@ function formatPingLine(ping: SentPing, style: Style): string {
   const error = errorOutput === null ? '' : ` (${errorOutput})`;
   const result = `${received}/${sent} replies${roundTrip}${error}`;
   const line = `  ${size} bytes from ${isPod ? 'pod ' : ''}${from}: ${result}`;
-  return style.colour[hasNoPacketLoss(ping) ? 'green' : 'red'](
+  const lossColour = ping.isOptional ? 'yellow' : 'red';
+  return style.colour[hasNoPacketLoss(ping) ? 'green' : lossColour](
     wrapLine(escapeUnprintable(line), style, 4),
   );
 }
@@ -58,7 +51,7 @@ function formatPingLine(ping: SentPing, style: Style): string {
 /** Builds the output of `doctor ping -o json`. For compatibility with release 0.1, pods are also listed under `bigips`. */
 export function pingReportToJson(
   destinations: readonly PingedAddress[],
-  causes: readonly Check[],
+  checks: readonly Check[],
 ): unknown {
   const bigips = destinations.map(({ name, address, pings }) => ({
     name,
@@ -71,9 +64,9 @@ export function pingReportToJson(
     })),
   }));
   return {
-    ok: destinations.every(({ pings }) => pings.every(hasNoPacketLoss)),
+    ok: destinations.every(({ pings }) => !pings.some(isFailedPing)),
     bigips,
-    checks: causes.map(checkToJson),
+    checks: checks.map(checkToJson),
   };
 }
 

@@ -175,7 +175,7 @@ export async function resolveBigipSubnets({ site, readNodes }: ProbeContext): Pr
   return { ...resolvedSite, bigips: resolvedSite.bigips.filter((bigip) => !hasNoSubnet(bigip)) };
 }
 
-async function openDoctorProviders(
+export async function openDoctorProviders(
   context: ProbeContext,
   isSelected: ProviderFilter,
   flags: DoctorFlags,

@@ -1,28 +1,34 @@
+import { unwrapReadResult } from '../../../core/model/state.ts';
+import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
-import type { PingedAddress, SentPing } from '../output/ping.ts';
-import { findCausesOfLoss } from '../pure/causes/ping-causes.ts';
-import { type Check, hasNoPacketLoss } from '../pure/check.ts';
+import type { PingedAddress } from '../output/ping.ts';
+import { findCausesOfLoss, warnAboutOptionalPing } from '../pure/causes/ping-causes.ts';
+import type { Check } from '../pure/check.ts';
+import { deriveSiteFromLeases } from '../pure/derived/leased-bigips.ts';
 import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 import {
   createNoPingSentError,
+  isFailedPing,
   type PingDestination,
   resolvePingDestinations,
+  type SentPing,
 } from '../pure/ping.ts';
-import { diagnoseLive, resolveBigipSubnets } from './collect.ts';
+import { diagnoseLive, openDoctorProviders, resolveBigipSubnets } from './collect.ts';
 import type { ProbeContext } from './context.ts';
 
 /**
  * Implements `doctor ping`. It pings BIG-IPs or pods from this host, and pings pods from the BIG-IPs
- * too. The returned `causes` are the failed checks that explain any packet loss.
+ * too. The returned `checks` explain any packet loss.
  *
- * @param args BIG-IP names or pod IPs; an empty list selects every BIG-IP in VXLAN mode
+ * @param args BIG-IP names, self IPs or pod IPs; an empty list selects every BIG-IP in VXLAN mode
  * @param count the number of packets of each size that this host sends
  */
 export async function pingDestinations(
   args: readonly string[],
   count: number,
-  context: ProbeContext,
-): Promise<{ pinged: readonly PingedAddress[]; causes: readonly Check[] }> {
+  initialContext: ProbeContext,
+): Promise<{ pinged: readonly PingedAddress[]; checks: readonly Check[] }> {
+  const context = await addBigipsFromLeases(args, initialContext);
   const targets = resolvePingDestinations(args, await resolveBigipSubnets(context));
 
   // The host checks support only flannel nodes.
@@ -41,20 +47,50 @@ export async function pingDestinations(
   if (pinged.every(({ pings }) => pings.length === 0)) {
     throw createNoPingSentError(diagnosis, targets);
   }
-  const lossyDestinations = pinged.filter(({ pings }) => !pings.every(hasNoPacketLoss));
+  const lossyDestinations = pinged.filter(({ pings }) => pings.some(isFailedPing));
   const endpoints = new Set(
     lossyDestinations.flatMap(({ name, pings }) => [name, ...pings.map(({ from }) => from)]),
   );
-  return { pinged, causes: findCausesOfLoss(targets, endpoints, diagnosis) };
+  const warnings = pinged.flatMap(({ name, pings }) =>
+    pings.flatMap((ping) => warnAboutOptionalPing(name, ping) ?? []),
+  );
+  return { pinged, checks: [...findCausesOfLoss(targets, endpoints, diagnosis), ...warnings] };
+}
+
+/** Without a site file, replaces the placeholder site with the network in etcd and the BIG-IPs that have the self IPs. */
+async function addBigipsFromLeases(
+  selfIPs: readonly string[],
+  context: ProbeContext,
+): Promise<ProbeContext> {
+  if (context.hasSiteFile || context.derivation) return context;
+
+  const access = await openDoctorProviders(
+    context,
+    context.selectChecks('etcd'),
+    { only: 'etcd' },
+    {},
+  );
+  const { etcd } = await withProviders(access, context.runtime, (providers) => providers.read());
+  const { keys } = unwrapReadResult(etcd);
+  return { ...context, site: deriveSiteFromLeases(context.site, keys, selfIPs) };
 }
 
 function collectPingResults(
-  { name, selfIP: address }: PingDestination,
+  { name, selfIP: address, publicIP }: PingDestination,
   { observed: { host }, pings }: Diagnosis,
 ): PingedAddress {
   const traces = host.state === 'read' ? host.value.traces : null;
   const trace = traces?.find(({ to }) => to === address);
-  const hostPings = trace?.pings.map((ping) => ({ ...ping, moved: trace.moved })) ?? [];
+  const hasBigipRepliedToPod =
+    publicIP !== null && trace?.pings.some(({ isPod, received }) => isPod && received > 0);
+  const hostPings =
+    trace?.pings.map(
+      (ping): SentPing => ({
+        ...ping,
+        moved: trace.moved,
+        ...(hasBigipRepliedToPod && !ping.isPod ? { isOptional: true } : {}),
+      }),
+    ) ?? [];
 
   const bigipPings = [...pings].flatMap(([bigipName, { answers: replies }]): SentPing[] => {
     if (replies[address] === undefined) return [];

@@ -125,7 +125,7 @@ function listHostPingSteps(inputs: CheckInputs, context: Context): CheckStep[] {
       run: ({ pingSource, leases }) => checkHostPings(pingSource, { ...context, leases }),
     }),
     defineStep({
-      when: context.extent.kind === 'host',
+      when: context.extent.kind === 'host' && context.site.bigips.length === 0,
       needs: configSource,
       run: () =>
         context.report.skip('packets', 'Requires a site file to know which self IPs to ping'),

@@ -1,11 +1,12 @@
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
+import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
-import type { Observations } from './check.ts';
+import { hasNoPacketLoss, type Observations } from './check.ts';
 
 /** A BIG-IP or a pod that `doctor ping` sends packets to. */
 export interface PingDestination {
@@ -14,6 +15,20 @@ export interface PingDestination {
   readonly selfIP: string;
   /** Holds the BIG-IP's VTEP address. It is null for a pod. */
   readonly publicIP: string | null;
+}
+
+export interface SentPing extends PingResult {
+  /**
+   * How much this host's packet counters increased during all pings to the destination, or null if a BIG-IP sent the ping. `moved` appears in
+   * JSON output, so it cannot be renamed.
+   */
+  readonly moved: PacketCounters | null;
+  /** Set on the ping from the flannel device to a BIG-IP that has replied to a pod. Its loss is only a warning. */
+  readonly isOptional?: true;
+}
+
+export function isFailedPing(ping: SentPing): boolean {
+  return !ping.isOptional && !hasNoPacketLoss(ping);
 }
 
 /**
@@ -90,7 +105,18 @@ export function createNoPingSentError(
     });
   }
 
+  const includesPod = destinations.some(({ publicIP }) => publicIP === null);
   if (host.state === 'read' && host.value.traces !== null) {
+    if (!includesPod) {
+      const addresses = destinations.map(({ selfIP }) => selfIP).join(', ');
+      return new CliError(
+        `Cannot ping ${addresses} through the tunnel from this node, because the address is in the node's own subnet.`,
+        {
+          fix: advise`Compare the self IP of the BIG-IP's tunnel with the leases that ${citeCommand('list')} shows.`,
+        },
+      );
+    }
+
     const message =
       'The pod runs on this node, so only a ping from a BIG-IP can test the path to it. No BIG-IP is available to send one.';
     return new CliError(message, {
@@ -98,7 +124,6 @@ export function createNoPingSentError(
     });
   }
 
-  const includesPod = destinations.some(({ publicIP }) => publicIP === null);
   const credentialsHint = includesPod
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';

@@ -1,7 +1,9 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
+import { type Advice, advise, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { PacketTrace } from '../../../../../core/model/host.ts';
+import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
@@ -14,6 +16,7 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../../causes/packet-drops.ts';
+import { listBigipSilenceCauses } from '../../causes/silent-bigip.ts';
 import { hasNoPacketLoss, listSectionCheckIds } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import {
@@ -55,6 +58,8 @@ interface Destination {
    * null if the port is known, or if the destination is a pod.
    */
   readonly assumedPortNote: string | null;
+  /** The reasons for which the BIG-IP itself may not reply, each with its fix. Empty for a pod. */
+  readonly silenceCauses: readonly Advice[];
 }
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
@@ -65,14 +70,22 @@ export function checkHostPings(
   const { host } = node;
   const bigips = vxlanBigips(site);
   const assumedPortNote = describeAssumedPort(site, observed);
-  for (const { name, ipv4 } of bigips) {
+  for (const bigip of bigips) {
+    const { name, ipv4 } = bigip;
     const trace = host.traces?.find(
       ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
     );
     if (trace !== undefined) {
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
-      reportPingResult(trace, { name, monitorsLocalPods, assumedPortNote }, node, report);
+      const silenceCauses = listBigipSilenceCauses(
+        bigip,
+        getObservedDevice(observed, name),
+        trace,
+        node,
+      );
+      const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses };
+      reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
       const message = `Cannot ping ${name}, because ${isSiteDerived ? 'its tunnel has no self IP' : 'the site file sets no selfIP for it'}`;
       report.skip(PING_CHECK_IDS, { message, subjects: [name] });
@@ -109,7 +122,12 @@ function checkPodPings(
     if (
       leases.some(({ subnets }) => subnets.some((subnet) => isAddressInSubnet(address, subnet)))
     ) {
-      const destination = { name: address, monitorsLocalPods: false, assumedPortNote: null };
+      const destination = {
+        name: address,
+        monitorsLocalPods: false,
+        assumedPortNote: null,
+        silenceCauses: [],
+      };
       reportPingResult(trace, destination, node, report);
     } else {
       const message = `${address} is not a pod IP, because it is outside every node's pod subnet.`;
@@ -154,7 +172,7 @@ function reportPingResult(
 
 function reportPacketLoss(
   trace: PacketTrace,
-  { name, monitorsLocalPods, assumedPortNote }: Destination,
+  { name, monitorsLocalPods, assumedPortNote, silenceCauses }: Destination,
   path: string,
   node: HostNode,
   report: Report,
@@ -188,16 +206,24 @@ function reportPacketLoss(
 
   const message = areOnlyLargeLost
     ? `Large pings (${largePing?.size} bytes) ${path} are lost, but small pings succeed. A link on the path has a smaller MTU.`
-    : `Pings ${path} are lost. ${localLoss ?? `The pings leave this host, but no reply arrives. Either ${name} does not receive them, or its replies are routed elsewhere.`}`;
+    : `Pings ${path} are lost. ${localLoss ?? 'The pings leave this host, but no reply arrives.'}`;
   const generalAdvice = suggestFixForUnexplainedLoss(
     trace,
     areOnlyLargeLost,
     effectiveVxlanPort(node.config),
   );
+  const isBigipSilent =
+    silenceCauses.length > 0 && smallPing?.received === 0 && haveLeftHost(trace);
+  const causeAdvice = isBigipSilent
+    ? joinAdvice(
+        ['Possible causes:', ...silenceCauses, `Packets are dropped on the way. ${generalAdvice}`],
+        '\n- ',
+      )
+    : generalAdvice;
   const advice =
     isLostRemotely && assumedPortNote
-      ? `${assumedPortNote}\nIf the port is correct, look for another cause. ${generalAdvice}`
-      : generalAdvice;
+      ? advise`${assumedPortNote}\nIf the port is correct, look for another cause. ${causeAdvice}`
+      : causeAdvice;
   const impact: Impact = [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
   report.problem('packets', { message, subjects: [name], advice, impact, causedBy: otherCauses });
 }
@@ -259,17 +285,24 @@ function isOnlyForwardingBroken({ pings: [, , pingFromNode] }: PacketTrace): boo
   return pingFromNode !== undefined && hasNoPacketLoss(pingFromNode);
 }
 
+function haveLeftHost(trace: PacketTrace): boolean {
+  return !isOnlyForwardingBroken(trace) && trace.moved.unsent < (trace.pings[0]?.sent ?? 0);
+}
+
 /** Describes in a sentence where the local host loses pings. Returns null if they leave the host and no reply arrives. */
 function describeLocalLoss(trace: PacketTrace): string | null {
   if (isOnlyForwardingBroken(trace)) {
     return 'The pings are dropped on this host, between the pod bridge and the flannel device.';
   }
 
+  if (!haveLeftHost(trace)) return 'The pings do not leave this host.';
+
+  // The counters include all other traffic of this node.
   const { moved: counters, pings } = trace;
-  const { sent } = pings[0] ?? { sent: 0 };
-  if (counters.unsent >= sent) return 'The pings do not leave this host.';
   const arrived = Math.max(counters.received, counters.filtered ?? 0);
-  return arrived >= sent ? 'Replies arrive, but this host drops them.' : null;
+  return arrived >= (pings[0]?.sent ?? 0)
+    ? 'The pings leave this host. Other packets arrived meanwhile, which are either unrelated traffic or replies that this host drops.'
+    : null;
 }
 
 function checkUnderlay(

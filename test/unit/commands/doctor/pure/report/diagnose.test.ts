@@ -504,6 +504,21 @@ describe('lost pings', () => {
     expect(listProblemIds({ host: read(host({ traces })) })).toEqual({ failed: failedIds, warned });
   });
 
+  it.each<[state: string, bigip: Parts['bigip'], causes: string[]]>([
+    ['was not read', NOT_READ, ['wrong MAC', 'no entries', 'firewalls']],
+    [
+      'has no ARP entry for the pod',
+      read(device({ members: [], arp: [] })),
+      ['no entries', 'firewalls'],
+    ],
+    ['has the right tunnel and entries', bigipWithoutMembers, ['firewalls']],
+  ])('have only the causes that remain possible if the BIG-IP %s', (_state, bigip, causes) => {
+    const traces = [trace({ pings: lost, underlay: answers, moved: UNANSWERED, droppedBy: [] })];
+    const { checks } = diagnoseSite({ ...(bigip && { bigip }), host: read(host({ traces })) });
+    const advice = String(checks.find(({ id }) => id === 'packets')?.advice);
+    expect(advice.match(/wrong MAC|no entries|firewalls/g)).toEqual(causes);
+  });
+
   it('are not attributed to an unreachable API server', () => {
     const traces = [trace({ pings: lost, underlay: answers })];
     const parts = {
