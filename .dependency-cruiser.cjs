@@ -13,6 +13,7 @@ const LAYERS = {
     ['cis'],
     ['leases'],
     ['site'],
+    ['allocation'],
     ['cni'],
     ['model'],
     ['flannel'],

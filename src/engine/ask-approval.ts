@@ -17,8 +17,8 @@ export interface ApprovalRequest {
   readonly risks: readonly Risk[];
   /** The plan's warnings that the prompt repeats. They do not make `--yes` insufficient. */
   readonly warnings: readonly string[];
-  /** The first line of the plan, which the prompt repeats. */
-  readonly heading: string;
+  /** The first line of the plan, which the prompt repeats. Null if that would add nothing. */
+  readonly heading: string | null;
   /** The text that the user must type or pass to `--confirm`: the site's name, or the etcd prefix without a site file. */
   readonly confirmation: string;
   /** True if the user sees the plan directly above an error, which then need not repeat the risks. */
@@ -48,9 +48,12 @@ export async function obtainApproval(
   }
   if (confirm !== undefined) return { level: 'confirm' };
 
-  const introduction = [heading, ...warnings].join('\n');
+  const introduction = [heading ?? [], warnings]
+    .flat()
+    .map((line) => `${line}\n`)
+    .join('');
   if (risks.length === 0) {
-    const question = `${introduction}\nApply these changes?`;
+    const question = `${introduction}Apply these changes?`;
     const isApproved =
       yes || dryRun || (await askConfirmation(runtime, question, 'Pass --yes to confirm.'));
     return isApproved ? { level: 'yes' } : null;
@@ -64,7 +67,7 @@ export async function obtainApproval(
     throw new CliError(message, { exit: EXIT.usage, fix: confirmHint });
   }
 
-  const warning = `${introduction}\nThe plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
+  const warning = `${introduction}The plan contains a disruptive change. ${impact}\nType ${confirmation} to continue:`;
   const isConfirmed =
     dryRun || (await askTypedConfirmation(runtime, warning, confirmation, confirmHint));
   return isConfirmed ? { level: 'confirm' } : null;

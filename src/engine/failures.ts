@@ -27,6 +27,9 @@ const MAX_LISTED_ITEMS = 5;
 
 const COMPARE_AGAIN_FIX = advise`Run ${citeCommand('diff')} to see the current state.`;
 
+/** The writes took effect, but conflict with what another client wrote at the same time. A restart of flanneld could now do harm. */
+export class WriteConflictError extends CliError {}
+
 /** The reason why nothing may be written to a provider. */
 interface Rejection {
   /** The provider's name. */
@@ -264,6 +267,20 @@ export async function verifyWrites(
     const observed = await providers.read(before);
     for (const [name, readResult] of listActiveReadResults(observed)) {
       if (readResult.state === 'failed' && writtenProviders.has(name)) throw readResult.why;
+    }
+
+    const conflicts = (job.checkAfterWriting?.(before, observed, written) ?? []).slice(
+      0,
+      MAX_LISTED_ITEMS,
+    );
+    if (conflicts.length > 0) {
+      const messages = conflicts.map(({ message }) => message);
+      return new WriteConflictError(
+        `All changes were written, but verification failed. ${messages.join(' ')}`,
+        {
+          fix: joinFixes(conflicts.map(({ fix }) => fix)),
+        },
+      );
     }
 
     const newPlan = job.planAfterWriting?.(observed) ?? job.plan(observed);

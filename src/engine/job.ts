@@ -1,6 +1,8 @@
+import type { Advice } from '../core/model/advice.ts';
 import type { Plan } from '../core/model/change.ts';
 import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
+import type { Finding } from '../core/model/finding.ts';
 import type { ObservedState, WriteResult } from '../core/model/state.ts';
 import type { ProviderAccess } from './providers.ts';
 
@@ -24,6 +26,12 @@ export interface Job {
   planWhileWriting?(observed: ObservedState): Plan;
   /** If set, it is called instead of `plan` to verify the writes. A job needs it if `plan` would throw once the changes are written. */
   planAfterWriting?(observed: ObservedState): Pick<Plan, 'changes'>;
+  /** Returns the conflicts that the read after the writes shows. */
+  checkAfterWriting?(
+    before: ObservedState,
+    after: ObservedState,
+    written: readonly WriteResult[],
+  ): readonly Finding[];
   /** True for a saved plan, which the user has already reviewed. The user is then prompted only if the plan has risks. */
   readonly isReviewed?: boolean;
   /** The verb for the summary, in the past tense, such as `Applied`. */
@@ -41,6 +49,10 @@ export interface Job {
    * writes, and the run is then not reported as `in-sync`.
    */
   describeShortfall?(plan: Plan): string | null;
+  /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */
+  listRemainingSteps?(): readonly Advice[];
+  /** Returns what a successful run could not verify, or null. The text ends the output. */
+  describeDoubt?(): string | null;
   /** Formats the instruction with the rollback command. If omitted, no rollback is suggested. */
   readonly formatRollback?: (rollback: Rollback) => Promise<string>;
   /** Called after each successful write, before the next write starts. */

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { renderAdviceIn } from '../core/model/advice.ts';
+import { type Advice, renderAdviceIn } from '../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -26,6 +26,7 @@ import {
   formatPlanHeading,
   type PlanTextOptions,
 } from '../io/output/plan/plan-text.ts';
+import { formatRemainingSteps } from '../io/output/plan/remaining-steps.ts';
 import { printToleratedErrors } from '../io/output/plan/tolerated-errors.ts';
 import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
@@ -46,6 +47,7 @@ import {
   summarizeReadFailures,
   summarizeWriteFailures,
   verifyWrites,
+  WriteConflictError,
 } from './failures.ts';
 import type { Job } from './job.ts';
 import { buildUnappliablePlanError } from './plan-refusal.ts';
@@ -53,6 +55,9 @@ import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
 import { describeRollback } from './rollback-commands.ts';
 import { type RecordedWriteOutcome, writeChanges } from './write.ts';
+
+/** The heading of a plan with at most this many changes is still on the screen at the prompt. */
+const SHORT_PLAN_CHANGES = 3;
 
 export interface RunOptions extends ApprovalFlags {
   readonly output: 'table' | 'json' | 'yaml';
@@ -110,14 +115,17 @@ function hasSuccessfulRead(observed: ObservedState): boolean {
 /**
  * Runs a job from start to finish: reads the providers, prints the plan, asks for confirmation,
  * backs up and writes, verifies the writes, and reports the result.
+ *
+ * @param freshState the result of a read that the caller has just made
  */
 export async function executeJob(
   job: Job,
   providers: ProviderSet,
   options: RunOptions,
+  freshState?: ObservedState,
 ): Promise<ExitCode> {
   const { runtime } = providers;
-  const observed = await providers.read();
+  const observed = freshState ?? (await providers.read());
   const report: RunReport = {
     outcome: 'refused',
     site: job.siteName,
@@ -145,6 +153,8 @@ export async function executeJob(
 
   const finalExitCode = (await job.finish?.()) ?? EXIT.done;
   printToleratedErrors(report.plan.findings, options.output, runtime);
+  const doubt = options.dryRun || options.output !== 'table' ? null : job.describeDoubt?.();
+  if (doubt) writeWrapped(runtime.stdout, `\n${doubt}`, runtime.env);
   return finalExitCode;
 }
 
@@ -211,7 +221,10 @@ class JobRun {
         ({ risk }) => risk,
       ),
       warnings: listPromptWarnings(plan.findings),
-      heading: formatPlanHeading(observed, textOptions),
+      heading:
+        this.job.siteName === null && plan.changes.length <= SHORT_PLAN_CHANGES
+          ? null
+          : formatPlanHeading(observed, textOptions),
       confirmation: textOptions.confirmation,
       isPlanVisible: this.isPlanVisibleWithErrors(),
     };
@@ -246,6 +259,8 @@ class JobRun {
     const error = this.findUnappliablePlanError();
     const isRejected = listReasonsNotToWrite(this.report.plan, this.providers).length > 0;
     if (!isRejected) this.reportNoChanges(error);
+    if (error === null && !this.options.dryRun)
+      this.printNumberedSteps(this.job.listRemainingSteps?.() ?? []);
     return finishRun(error);
   }
 
@@ -337,7 +352,7 @@ class JobRun {
       (await verifyWrites(job, providers, report.observed, result));
 
     if (successfulWrites.length > 0) {
-      await this.printSummary(result, changeCount, writeError === null);
+      await this.printSummary(result, changeCount, writeError);
     }
     if (writeError === null && error === null) report.outcome = 'applied';
     return finishRun(writeError ?? error);
@@ -346,10 +361,10 @@ class JobRun {
   private async printSummary(
     result: RecordedWriteOutcome,
     changeCount: number,
-    isVerified: boolean,
+    writeError: CliError | null,
   ): Promise<void> {
     const { job, report, providers, options } = this;
-    const verb = isVerified ? `${job.summaryVerb} and verified` : job.summaryVerb;
+    const verb = writeError === null ? `${job.summaryVerb} and verified` : job.summaryVerb;
     this.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
     for (const line of result.written.flatMap(describeAllocatedSubnet)) this.printMessage(line);
@@ -358,6 +373,19 @@ class JobRun {
 
     for (const file of listBackupsWithOldValues(result))
       this.printMessage(`The previous values are backed up in ${file}`);
+
+    const restarts =
+      writeError instanceof WriteConflictError
+        ? []
+        : describeRequiredRestarts(report.observed, result.written);
+    const otherSteps = writeError === null ? (job.listRemainingSteps?.() ?? []) : [];
+    if (otherSteps.length > 0) {
+      this.printNumberedSteps([...restarts, ...otherSteps]);
+      this.printMessage('');
+    } else {
+      for (const restart of restarts) this.printMessage(restart);
+    }
+
     if (options.output !== 'json') {
       const lines = await describeRollback(
         job,
@@ -368,8 +396,12 @@ class JobRun {
       );
       for (const line of lines) this.printMessage(line);
     }
-    for (const step of describeRequiredRestarts(report.observed, result.written))
-      this.printMessage(step);
+  }
+
+  private printNumberedSteps(steps: readonly Advice[]): void {
+    if (steps.length === 0 || this.options.output === 'json') return;
+    const style = detectAdviceStyle(this.runtime.stdout, this.runtime);
+    writeLine(this.runtime.stdout, `\n${formatRemainingSteps(steps, style)}`);
   }
 
   private printMessage(text: string): void {

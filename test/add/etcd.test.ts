@@ -104,7 +104,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     it('is refused if the flags make it include the subnet', async () => {
       const args = [SUBNET, ...BIGIP_FLAGS, '--subnet-max', '10.244.200.0'];
       expect(await addWithoutWrites(clusterKeys(), ...args)).toEndWith(1, {
-        stdout: ['flannel could allocate 10.244.100.0/24 to a node'],
+        stderr: ['flannel could allocate 10.244.100.0/24 to a node'],
       });
     });
 
@@ -139,7 +139,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     it('is required, and the error names a network under another prefix', async () => {
       const keys = { '/atomic.io/network/config': permanent(WIDE_CONFIG) };
       expect(await addWithoutWrites(keys, SUBNET, ...BIGIP_FLAGS)).toEndWith(1, {
-        stdout: ['--prefix /atomic.io/network', '--network'],
+        stderr: ['--prefix /atomic.io/network', '--network'],
       });
     });
 
@@ -166,7 +166,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     ] as const)('is left alone if it %s', async (_, config, advice) => {
       const args = ['10.9.100.0/24', ...BIGIP_FLAGS, '--network', '10.9.0.0/16'];
       const result = await addWithoutWrites({ [CONFIG_KEY]: permanent(config) }, ...args);
-      expect(result).toEndWith(1, { stdout: [advice] });
+      expect(result).toEndWith(1, { stderr: [advice] });
     });
   });
 
@@ -177,9 +177,9 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       ['lies between nodes', '10.244.40.0/24', 'lies between the subnets of nodes'],
     ])('is refused if it %s, and the proposed one works', async (_, subnet, reason) => {
       const result = await addWithoutWrites(clusterKeys(), subnet, ...BIGIP_FLAGS);
-      expect(result).toEndWith(1, { stdout: [reason] });
+      expect(result).toEndWith(1, { stderr: [reason] });
 
-      const [, proposal = ''] = /such as ([\d./]+)\./.exec(result.stdout) ?? [];
+      const [, proposal = ''] = /such as ([\d./]+)\./.exec(result.stderr) ?? [];
       expect(await add(proposal, ...BIGIP_FLAGS)).toEndWith(0, {
         stdout: ['Applied and verified'],
       });
@@ -223,7 +223,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
         [leaseKey(255)]: { value: nodeLease('10.1.10.2', '5a:7d:2e:91:0c:02'), expires: true },
       };
       expect(await addWithoutWrites(keys, ...BIGIP_FLAGS)).toEndWith(1, {
-        stdout: ['no free subnet above or below'],
+        stderr: ['no free subnet above or below'],
       });
     });
   });
@@ -237,13 +237,13 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     ])('refuse the public IP %s with the MAC %s, and name %s', async (ip, mac, lease) => {
       const keys = clusterKeys(configWithRange(1, 99), { 101: PEER_LEASE });
       const result = await addWithoutWrites(keys, SUBNET, '--public-ip', ip, '--vtep-mac', mac);
-      expect(result).toEndWith(1, { stdout: [`the lease ${lease}`] });
+      expect(result).toEndWith(1, { stderr: [`the lease ${lease}`] });
     });
 
     it('refuse a subnet that overlaps a lease without TTL', async () => {
       const keys = clusterKeys(configWithRange(1, 99), { 100: PEER_LEASE });
       expect(await addWithoutWrites(keys, '10.244.100.128/25', ...BIGIP_FLAGS)).toEndWith(1, {
-        stdout: ['the lease 10.244.100.0-24'],
+        stderr: ['the lease 10.244.100.0-24'],
       });
     });
 
@@ -349,10 +349,10 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       expect(result).toEndWith(64, { stderr: ['add requires --vtep-mac.', 'tmsh show'] });
     });
 
-    it('ends with an init command whose site file has no drift', async () => {
+    it('prints an init command whose site file has no drift', async () => {
       await client.fill(clusterKeys());
       const { stdout } = await add(SUBNET, ...BIGIP_FLAGS);
-      const [program, ...args] = stdout.trimEnd().split('\n').at(-1)?.trim().split(' ') ?? [];
+      const [program, ...args] = /flannel-bigip init.*/.exec(stdout)?.[0].split(' ') ?? [];
       expect([program, ...args.slice(0, 2)]).toEqual(['flannel-bigip', 'init', '--from-live']);
 
       expect(await runCliFast(args, { cwd: folder })).toEndWith(0);
@@ -381,6 +381,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
           ["The BIG-IP's public IP:", `10.1.10.24x${ENTER}`],
           ['is not an IPv4 address', `\u007f5${ENTER}`],
           ["The tunnel's MAC address:", `00:0c:29:2e:db:2e${ENTER}`],
+          ["The tunnel's self IP:", ENTER],
           ['Apply these changes?', `y${ENTER}`],
         ],
         { columns: 80 },

@@ -1,12 +1,15 @@
 // Whether flannel uses the selected etcd, and the Node annotations that `add` writes if it does.
 
+import { readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
+import { reservePort } from '../support/network/ports.ts';
 import { LEASE_VALUE, nodeLease } from '../support/sites.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import { BIGIP_FLAGS, clusterKeys, configWithRange, leaseKey, permanent } from './keys.ts';
@@ -39,8 +42,8 @@ describe("Kubernetes's own etcd", () => {
   it('is refused if its flannel DaemonSet has --kube-subnet-mgr', async () => {
     await v3.fill(daemonSet('--kube-subnet-mgr'));
     // etcd's flags would make `init` use etcd.
-    const init = 'flannel-bigip init --bigip https://BIGIP-ADDRESS,mode=vxlan\n';
-    expect(await add()).toEndWith(1, { stdout: [DAEMON_SET_KEY, init] });
+    const init = `flannel-bigip init --network 10.244.0.0/16 --bigip-subnet 10.244.100.0/24 --bigip-public-ip 10.1.10.245 --bigip-vtep-mac 00:0c:29:2e:db:2e\n`;
+    expect(await add()).toEndWith(1, { stderr: [DAEMON_SET_KEY, init] });
     expect(await v3.all()).toEqual(daemonSet('--kube-subnet-mgr'));
   });
 
@@ -62,7 +65,7 @@ describe('nodes in the other store', skipWithoutV2Store(), () => {
   it('prevent a second network in the selected store', async () => {
     await Promise.all([v2.fill(clusterKeys()), v3.fill({})]);
     onTestFinished(() => v2.fill({}));
-    expect(await add()).toEndWith(1, { stdout: ['Pass --etcd-api v2.'] });
+    expect(await add()).toEndWith(1, { stderr: ['Pass --etcd-api v2.'] });
     expect(await v3.all()).toEqual({});
   });
 
@@ -82,6 +85,7 @@ describe('with --kubeconfig', () => {
 
     expect(result).toEndWith(0, { stdout: ['Applied and verified: 4 changes.'] });
     expect(result.stdout).not.toContain('run add again');
+    expect(result.stdout).toMatch(/next reboot.*node pin-mac\n/s);
     expect(api.store.get('node-151').metadata.annotations).toMatchObject({
       'flannel.alpha.coreos.com/backend-data': expect.stringContaining('5a:7d:2e:91:0c:44'),
       'flannel.alpha.coreos.com/public-ip': '10.1.10.151',
@@ -96,7 +100,7 @@ describe('with --kubeconfig', () => {
     const { flags } = await startCluster([151, 152, 153].map((number) => nodeObject(number)));
 
     expect(await add(...flags, '--confirm', '/coreos.com/network')).toEndWith(1, {
-      stdout: ['in use by the node with the lease 10.244.100.0-24'],
+      stderr: ['in use by the node with the lease 10.244.100.0-24'],
     });
     expect(await v3.all()).toEqual(keys);
   });
@@ -106,9 +110,133 @@ describe('with --kubeconfig', () => {
     const { api, flags } = await startCluster([leaseNode(151, 1), leaseNode(152, 2)]);
 
     expect(await add(...flags)).toEndWith(1, {
-      stdout: ['--kube-subnet-mgr', 'flannel-bigip init'],
+      stderr: ['--kube-subnet-mgr', 'flannel-bigip init'],
     });
     expect(await v3.all()).toEqual({});
     expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
+  });
+});
+
+describe('if no node has a lease in etcd', () => {
+  const DOUBT = /Not verified: whether flanneld reads this etcd.*\n$/;
+  const { items } = JSON.parse(
+    readFileSync('test/data/clusters/old-flanneld-with-bigip-node.json', 'utf8'),
+  );
+
+  /** An old flanneld writes the same annotations as flannel-bigip. */
+  async function startOldCluster() {
+    const cluster = await startCluster(items.filter(({ kind }: NodeObject) => kind === 'Node'));
+    const { data } = items.find(({ kind }: NodeObject) => kind === 'ConfigMap');
+    cluster.api.configMaps.set('kube-system/configmaps/kube-flannel-cfg', data);
+    return cluster;
+  }
+
+  const flannelDaemonSet = (argument: string) => ({
+    apiVersion: 'apps/v1',
+    kind: 'DaemonSet',
+    metadata: { namespace: 'kube-flannel', name: 'kube-flannel-ds' },
+    spec: {
+      template: { spec: { containers: [{ name: 'flannel', args: ['--ip-masq', argument] }] } },
+    },
+  });
+
+  async function addWithoutEtcd(...args: string[]) {
+    const env = { ETCDCTL_ENDPOINTS: `http://127.0.0.1:${await reservePort()}` };
+    const result = await runCliFast(['add', ...BIGIP_FLAGS, '--yes', '--timeout', '1s', ...args], {
+      env,
+    });
+    return { result, env };
+  }
+
+  it('writes to an etcd that may have lost its keys, and ends with that doubt', async () => {
+    await v3.fill({});
+    const { flags } = await startOldCluster();
+    expect(await add(...flags)).toEndWith(0, {
+      stdout: ['may keep its leases in Kubernetes', 'flannel-bigip init --network', DOUBT],
+    });
+    expect(await v3.all()).toHaveProperty([leaseKey(100)]);
+  });
+
+  it('has the same doubt without --kubeconfig', async () => {
+    await v3.fill({});
+    expect(await add()).toEndWith(0, { stdout: DOUBT });
+  });
+
+  it('has no doubt if the Nodes show that no flanneld annotates them', async () => {
+    await v3.fill({});
+    const { api, flags } = await startCluster([nodeObject(151)]);
+    api.addObjects([flannelDaemonSet('--kube-subnet-mgr=false')]);
+    const result = await add(...flags);
+    expect(result).toEndWith(0);
+    expect(result.stdout).not.toContain('kube-subnet-mgr');
+  });
+
+  it('has no doubt once nodes have leases, although they have the same annotations', async () => {
+    await v3.fill(clusterKeys());
+    const { api, flags } = await startOldCluster();
+    const result = await add(...flags, '--dry-run');
+    expect(result.stdout + result.stderr).not.toContain('kube-subnet-mgr');
+    expect(api.requestedUrls.join()).not.toContain('daemonsets');
+  });
+
+  it('names both readings before it suggests --network', async () => {
+    await v3.fill({});
+    const args = [
+      'add',
+      ...BIGIP_FLAGS,
+      '--endpoints',
+      etcd.endpoints.join(','),
+      '--etcd-api',
+      'v3',
+    ];
+    expect(await runCliFast(args)).toEndWith(1, {
+      stderr: ['--network', '--kube-subnet-mgr', 'flannel-bigip init --bigip-public-ip'],
+    });
+  });
+
+  it('refuses if the API shows a DaemonSet with --kube-subnet-mgr', async () => {
+    await v3.fill({});
+    const { api, flags } = await startOldCluster();
+    api.addObjects([flannelDaemonSet('--kube-subnet-mgr')]);
+    expect(await add(...flags)).toEndWith(1, { stderr: ['kube-flannel/kube-flannel-ds'] });
+    expect(await v3.all()).toEqual({});
+  });
+
+  it('only warns if it may not list DaemonSets', async () => {
+    await v3.fill({});
+    const { api, flags } = await startOldCluster();
+    api.listFailures.set('/apis/apps/v1/daemonsets', 403);
+    expect(await add(...flags)).toEndWith(0, { stdout: DOUBT });
+  });
+
+  it('refuses if a Node has the condition FlannelIsUp, even without annotations', async () => {
+    await v3.fill({});
+    const node = nodeObject(151);
+    const conditions = [{ type: 'NetworkUnavailable', status: 'False', reason: 'FlannelIsUp' }];
+    const { flags } = await startCluster([{ ...node, status: { ...node.status, conditions } }]);
+    expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
+    expect(await v3.all()).toEqual({});
+  });
+
+  it('prints an init command that works if etcd is unreachable', async () => {
+    const { flags } = await startOldCluster();
+    const { result, env } = await addWithoutEtcd(...flags);
+    expect(result).toEndWith(1, {
+      stderr: [/flannel may keep its leases in Kubernetes.*Cannot connect/],
+    });
+
+    const [, ...args] = /flannel-bigip init.*/.exec(result.stderr)?.[0].split(' ') ?? [];
+    const cwd = temporaryFolder();
+    expect(await runCliFast([...args, '--yes'], { cwd, env })).toEndWith(0);
+    const siteFile = readFileSync(`${cwd}/flannel-bigip.yaml`, 'utf8');
+    expect(siteFile).toMatch(/subnetManager: kubernetes.*10\.1\.10\.245.*00:0c:29:2e:db:2e/s);
+  });
+
+  it('names that reading for an unreachable etcd unless the Nodes rule it out', async () => {
+    expect((await addWithoutEtcd()).result).toEndWith(1, {
+      stderr: ['If flanneld runs with --kube-subnet-mgr'],
+    });
+    const { flags } = await startCluster([nodeObject(151)]);
+    expect((await addWithoutEtcd(...flags)).result.stderr).not.toContain('kube-subnet-mgr');
   });
 });

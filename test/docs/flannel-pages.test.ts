@@ -98,6 +98,20 @@ describe(FLANNEL_GUIDE, () => {
     expect(hasBigipLease()).toBe(false);
   });
 
+  it("keeps the range, replaces the BIG-IP's MAC, and deletes a dead node's lease", async () => {
+    const { cwd, env, listGuideCommands } = await createEtcdCluster();
+    const commands = listGuideCommands(
+      'Nodes on both sides of the subnet',
+      "The BIG-IP's MAC has changed",
+      'A dead node still has a lease',
+    );
+
+    expect(await runCommands(commands, cwd, env)).toEqual(['add 0', 'add 0', 'remove 0']);
+    const store = readFileSync(path.join(cwd, 'store.json'), 'utf8');
+    expect(store).toContain('00:0c:29:2e:db:99');
+    expect(store).not.toContain('10.244.57.0-24');
+  });
+
   it('continues from add with a site file, without a BIG-IP account', async () => {
     const { cwd, env, hasBigipLease, listGuideCommands } = await createEtcdCluster();
     const commands = listGuideCommands(
@@ -114,7 +128,7 @@ describe(FLANNEL_GUIDE, () => {
       'init 0',
       'validate 0',
       'validate 0',
-      'diff 2',
+      'diff 0',
       'apply 0',
       'remove 0',
       'remove 0',

@@ -1,7 +1,11 @@
+import { appendFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { stringify } from 'yaml';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { DEFAULT_TEST_NODES, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { ExistingSetup, putPool } from '../support/existing-setup.ts';
@@ -108,6 +112,56 @@ describe("doctor --bigip, if the default allocation range includes the BIG-IP's 
       });
     },
   );
+});
+
+describe("doctor, if the site file's range includes the BIG-IP's subnet", () => {
+  async function diagnoseSiteFile(firstOctet: number, secondOctet: number) {
+    await createSetup(firstOctet, secondOctet);
+    const bigip = {
+      name: 'bigip-1',
+      subnet: '10.244.100.0/24',
+      publicIP: '10.1.10.245',
+      vtepMAC: BIGIP_MAC,
+    };
+    const site = {
+      apiVersion: 'flannel-bigip/v1',
+      kind: 'Site',
+      name: 'lab',
+      etcd: { endpoints: etcd.endpoints },
+      network: CONFIG,
+      bigips: [bigip],
+    };
+    const cwd = temporaryFolder({ 'flannel-bigip.yaml': stringify(site) });
+    const result = await runCliFast(['doctor', '-o', 'json'], { cwd });
+    expect(result).toEndWith(2);
+    const check = JSON.parse(result.stdout).checks.find(
+      ({ id }: { id: string }) => id === 'site-file',
+    );
+    return { cwd, check, output: result.stdout };
+  }
+
+  it('advises validate --fix if that keeps the nodes in the range', async () => {
+    const { check } = await diagnoseSiteFile(40, 61);
+    expect(check.fix).toEqual(['flannel-bigip validate --fix', 'flannel-bigip apply']);
+  });
+
+  it('advises the range above the BIG-IP if all nodes are there, and not validate --fix', async () => {
+    const { check, output } = await diagnoseSiteFile(103, 140);
+    expect(check.advice).toContain('Set SubnetMin: 10.244.101.0 and SubnetMax: 10.244.255.0.');
+    expect(output).not.toContain('validate --fix');
+  });
+
+  it('advises lines that make the file valid if nodes are on both sides', async () => {
+    const { cwd, check, output } = await diagnoseSiteFile(40, 103);
+    expect(output).not.toContain('validate --fix');
+
+    const lines = check.advice
+      .split('\n')
+      .slice(1)
+      .map((line: string) => line.slice(2));
+    appendFileSync(`${cwd}/flannel-bigip.yaml`, `${lines.join('\n')}\n`);
+    expect(await runCliFast(['diff'], { cwd })).toEndWith(0);
+  });
 });
 
 describe('init, if nodes have subnets on both sides of a BIG-IP without a lease', () => {

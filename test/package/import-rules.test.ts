@@ -33,6 +33,7 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
     ['core/cis/flags.ts', 'core/traffic/cluster-view.ts'],
     ['core/leases/leases.ts', 'core/cis/log.ts'],
     ['core/site/site.ts', 'core/leases/rules.ts'],
+    ['core/allocation/verdict.ts', 'core/site/read-site.ts'],
     ['core/cni/driver.ts', 'core/site/read-site.ts'],
     ['core/model/state.ts', 'core/cni/registry.ts'],
     ['core/flannel/lease.ts', 'core/model/risk.ts'],

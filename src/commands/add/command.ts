@@ -6,12 +6,7 @@ import { formatListItemLines } from '../../core/site/snippets.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
-import {
-  NO_PROVIDERS,
-  openForWriting,
-  type ProviderSet,
-  withProviders,
-} from '../../engine/providers.ts';
+import { NO_PROVIDERS, openForWriting, withProviders } from '../../engine/providers.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
   ADVANCED,
@@ -25,9 +20,7 @@ import { canPrompt } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { addBigip } from './job.ts';
-import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
-import { type AddRequest, type PartialAddRequest, requireCompleteRequest } from './pure/request.ts';
-import { askMissingValues } from './wizard/ask-values.ts';
+import { cleanRequest, type PartialAddRequest, requireCompleteRequest } from './pure/request.ts';
 
 export const addCommand = defineCommand({
   usage: 'add [subnet]',
@@ -36,7 +29,7 @@ export const addCommand = defineCommand({
     subnet: {
       type: 'string',
       describe:
-        "The subnet to reserve for the BIG-IP (default: that of the BIG-IP's current lease, or a free subnet)",
+        'The subnet to reserve for the BIG-IP (default: that of its self IP or its current lease, or a free subnet)',
     },
   },
   options: {
@@ -50,19 +43,22 @@ export const addCommand = defineCommand({
       alias: 'bigip-vtep-mac',
       describe: "MAC address of the BIG-IP's tunnel",
     },
+    'bigip-self-ip': {
+      type: 'string',
+      describe: 'Self IP on the tunnel, if it has one. It selects the subnet',
+    },
     network: {
       type: 'string',
       describe: 'Cluster CIDR, e.g. 10.244.0.0/16, if etcd has no network config yet',
     },
     'subnet-min': { type: 'string', describe: 'First subnet that flannel allocates to nodes' },
     'subnet-max': { type: 'string', describe: 'Last subnet that flannel allocates to nodes' },
+    'keep-range': {
+      type: 'boolean',
+      describe: 'Write only the lease, even if the allocation range includes the subnet',
+    },
     'bigip-subnet': { ...ADVANCED, type: 'string', describe: 'The same as the subnet argument' },
     'bigip-name': { ...ADVANCED, type: 'string', describe: 'Name of the BIG-IP in the plan' },
-    'bigip-self-ip': {
-      ...ADVANCED,
-      type: 'string',
-      describe: 'Overlay self IP on the tunnel, which must lie in the subnet',
-    },
     ...WRITE_OPTIONS,
     confirm: {
       ...WRITE_OPTIONS.confirm,
@@ -97,8 +93,14 @@ export const addCommand = defineCommand({
     if (flags.context !== undefined && flags.kubeconfig === undefined) {
       throw usageError('--context requires --kubeconfig.', 'Pass both to annotate the Nodes.');
     }
-    const given: PartialAddRequest = {
-      name: flags.bigipName ?? 'BIG-IP',
+    if (flags.keepRange && (flags.subnetMin ?? flags.subnetMax) !== undefined) {
+      throw usageError(
+        '--keep-range cannot be used with --subnet-min or --subnet-max.',
+        'Omit one of them.',
+      );
+    }
+    const given = cleanRequest({
+      name: flags.bigipName,
       subnet: flags.subnet ?? flags.bigipSubnet,
       publicIP: flags.publicIp,
       vtepMAC: flags.vtepMac,
@@ -106,10 +108,11 @@ export const addCommand = defineCommand({
       network: flags.network,
       subnetMin: flags.subnetMin,
       subnetMax: flags.subnetMax,
-    };
+      keepRange: flags.keepRange === true,
+    });
     const siteFile = findDefaultSiteFile(runtime.cwd);
     if (siteFile !== null) throw createSiteFileError(siteFile, given);
-    const completeRequest = canPrompt(runtime) ? null : requireCompleteRequest(given);
+    if (!canPrompt(runtime)) requireCompleteRequest(given);
 
     const etcd = new EtcdProvider(
       await resolveEtcdAccess(flags, null, runtime, {
@@ -120,28 +123,13 @@ export const addCommand = defineCommand({
     );
     const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
     const access = { ...NO_PROVIDERS, etcd: openForWriting(etcd), nodes };
-    return withProviders(access, runtime, async (providers) => {
-      const request = completeRequest ?? (await completeAtTerminal(given, etcd, providers));
-      const context = createJobContext(flags, runtime);
-      return addBigip(request, providers, context);
-    });
+    const context = createJobContext(flags, runtime);
+    return withProviders(access, runtime, (providers) => addBigip(given, providers, context));
   },
 });
 
 function hasNoNodeLeases({ leases }: DecodedSnapshot): boolean {
   return !leases.some(isNodeLease);
-}
-
-/** Reads etcd first, so that the user is not asked for values that `add` cannot use. */
-async function completeAtTerminal(
-  given: PartialAddRequest,
-  etcdProvider: EtcdProvider,
-  providers: ProviderSet,
-): Promise<AddRequest> {
-  const etcd = await providers.waitWithProgress(etcdProvider, etcdProvider.read());
-  // The plan reports this refusal before it uses any value.
-  if (checkEtcdSupportsAdd(etcd, []) !== null) return { ...given, publicIP: '', vtepMAC: '' };
-  return askMissingValues(given, etcd, providers.runtime);
 }
 
 /** With a site file, the next `apply` would undo the new range, and report the lease as undeclared. */

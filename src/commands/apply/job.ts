@@ -4,6 +4,7 @@ import { planApply } from '../../core/plan/apply.ts';
 import { restrictPlanToPerNodeObjects } from '../../core/plan/bigip/vxlan/entries-only.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
+import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -65,6 +66,7 @@ export function createApplyJob(
       const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
+    checkAfterWriting: checkLateLeases,
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);

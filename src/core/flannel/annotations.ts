@@ -39,6 +39,11 @@ export function buildFlannelAnnotations(
   } as Record<ManagedAnnotation, string>;
 }
 
+/** Returns whether a text with flanneld's command line has `--kube-subnet-mgr`, with which flanneld keeps its leases on the Nodes. */
+export function enablesKubeSubnetManager(commandLine: string): boolean {
+  return /--?kube-subnet-mgr(?!=false)/.test(commandLine);
+}
+
 /**
  * Infers which program wrote a Node's flannel annotations.
  *

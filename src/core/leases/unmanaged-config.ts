@@ -1,6 +1,8 @@
 // With `etcd.manageConfig: false`, flannel-bigip only reads flannel's network config in etcd. If that config differs from the site
 // file only in fields that do not affect the BIG-IPs, it is used instead of the site file's. Other differences are reported.
 
+import { suggestRangeFix } from '../allocation/range-findings.ts';
+import { assessAllocationRange } from '../allocation/verdict.ts';
 import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import {
   addFlannelDefaults,
@@ -12,10 +14,16 @@ import {
 import { describeConfigLimit } from '../flannel/exceeded-limits.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, formatEtcdPrefix } from '../flannel/snapshot.ts';
-import { advise, asSiteEdit } from '../model/advice.ts';
+import { type Advice, advise, asSiteEdit, joinAdvice } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
-import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import {
+  listBigipSubnets,
+  managesNetworkConfig,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../site/site.ts';
 import { addRestoreAdviceForV2 } from './lost-keys.ts';
 
 /** The fields of the network config that do not affect BIG-IPs. A separate check keeps BIG-IP subnets out of the allocation range. */
@@ -85,8 +93,7 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
   const exposedBigip = findBigipInAllocationRange(site, store.config);
   if (exposedBigip) {
     const message = `flannel could allocate the subnet of ${exposedBigip.name} to a node, because the allocation range in etcd includes that subnet.`;
-    const fix = advise`Exclude the subnet with SubnetMin and SubnetMax in etcd. ${MANAGE_CONFIG_ADVICE}`;
-    return [liveError('network-differs', key, message, fix)];
+    return [liveError('network-differs', key, message, suggestRangeInEtcd(site, store))];
   }
 
   const fields = listConflictingFields(site, stored.value, store.config);
@@ -95,6 +102,20 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
   const fix = advise`Copy the values from etcd to the site file. ${MANAGE_CONFIG_ADVICE}`;
   const createFinding = vxlanBigips(site).length > 0 ? liveError : liveWarning;
   return [createFinding('network-differs', key, message, fix)];
+}
+
+function suggestRangeInEtcd(site: Site, { config, leases }: DecodedSnapshot): Advice {
+  const verdicts = [config?.ipv4, config?.ipv6].flatMap((range) =>
+    range ? assessAllocationRange(range, listBigipSubnets(site), leases) : [],
+  );
+  const fixes = verdicts.flatMap((verdict): Advice[] => {
+    if (verdict.kind === 'excluded') return [];
+    const { fix, correction } = suggestRangeFix(verdict);
+    return [
+      correction ? advise`Correct the network config in etcd. ${fix} ${MANAGE_CONFIG_ADVICE}` : fix,
+    ];
+  });
+  return joinAdvice(fixes, ' ');
 }
 
 function listConflictingFields(site: Site, text: string, config: NetworkConfig): string[] {

@@ -5,6 +5,7 @@ import type { BigipDocument } from '../../generated/documents.ts';
 import type { Subnet } from '../../util/net/address.ts';
 import { formatPointerSegment, type SourceNode, type Span } from '../../util/syntax/ast.ts';
 import { withFullStop } from '../../util/wording.ts';
+import type { ConfigLocation } from '../allocation/range-findings.ts';
 import { type DecodedConfig, decodeConfig } from '../flannel/config-fields.ts';
 import {
   describeReleasesReadingKey,
@@ -24,7 +25,6 @@ import {
 import type { EtcdApi } from '../flannel/snapshot.ts';
 import { type FileFinding, fileError, fileWarning } from '../model/finding.ts';
 import { checkBackend, checkBackendIsVxlan, checkVxlanSettings } from './rules/backend.ts';
-import type { ConfigLocation } from './rules/bigip-range.ts';
 import { checkConfigKeys, checkIPv6Enabled, warnIfUnsupportedKeyIsSet } from './rules/keys.ts';
 import { checkAllocationRanges, checkAnyFamilyEnabled, checkClusterCidrs } from './rules/range.ts';
 import { checkReservedSubnets } from './rules/reserved-subnets.ts';

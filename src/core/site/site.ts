@@ -175,6 +175,13 @@ export function isTunnelEntry(
   return entry.bigip.mode === 'vxlan';
 }
 
+/** Lists the IPv4 and IPv6 subnets that a site reserves for its BIG-IPs. */
+export function listBigipSubnets(site: Pick<Site, 'bigips'>): Subnet[] {
+  return vxlanBigips(site).flatMap(({ ipv4, ipv6 }) =>
+    ipv6 ? [ipv4.subnet, ipv6.subnet] : [ipv4.subnet],
+  );
+}
+
 interface ClusterSelection {
   readonly kubeconfig?: string | undefined;
   readonly context?: string | undefined;

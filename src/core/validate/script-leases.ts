@@ -2,11 +2,11 @@
 
 import type { Subnet } from '../../util/net/address.ts';
 import type { SourceNode } from '../../util/syntax/ast.ts';
+import { checkRangeExcludesBigips } from '../allocation/range-findings.ts';
 import { parseLeaseKey } from '../flannel/lease-key.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import type { FileFinding } from '../model/finding.ts';
 import { createConfigLocation } from '../site/check-network.ts';
-import { checkRangeExcludesBigips } from '../site/rules/bigip-range.ts';
 import type { EtcdWrite } from './etcd-writes.ts';
 
 /**

@@ -1,3 +1,4 @@
+import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
 import { describeLimitExceededByValue } from '../../core/flannel/exceeded-limits.ts';
 import { isNodeLease, parseLeaseValue } from '../../core/flannel/lease.ts';
 import { isSubnetKey } from '../../core/flannel/lease-key.ts';
@@ -296,7 +297,7 @@ async function findKubeSubnetManager(
   store: KeyStore,
 ): Promise<Pick<ObservedEtcd, 'kubeSubnetManagerKey'>> {
   const daemonSets = (await store.readDaemonSets?.().catch(ignoreCliError)) ?? [];
-  const daemonSet = daemonSets.find(({ value }) => /--?kube-subnet-mgr(?!=false)/.test(value));
+  const daemonSet = daemonSets.find(({ value }) => enablesKubeSubnetManager(value));
   return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }
 

@@ -1,5 +1,6 @@
 import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
 import { readCisArguments } from '../../core/cis/arguments.ts';
+import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
 import { type CisDeployment, isCisImage } from '../../core/model/cis.ts';
 import type { KubeNode } from '../../core/model/kube-node.ts';
 
@@ -92,6 +93,13 @@ function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelect
 }
 
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
+
+/** Returns a DaemonSet's name, as `NAMESPACE/NAME`, if it runs flanneld with `--kube-subnet-mgr`. Otherwise, it returns null. */
+export function nameKubeSubnetManager({ metadata, spec }: V1DaemonSet): string | null {
+  const containers = spec?.template.spec?.containers ?? [];
+  const words = containers.flatMap(({ command = [], args = [] }) => [...command, ...args]);
+  return words.some(enablesKubeSubnetManager) ? `${metadata?.namespace}/${metadata?.name}` : null;
+}
 
 /** Lists the ConfigMaps that a flannel DaemonSet mounts, as `NAMESPACE/configmaps/NAME`. */
 export function listFlannelConfigMaps({ metadata, spec }: V1DaemonSet): string[] {

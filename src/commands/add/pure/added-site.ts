@@ -1,18 +1,17 @@
 // `add` has no site file. It drafts a site from its flags and the keys in etcd, as `init` would, and `apply` plans that site.
 // The site is drafted again after every read, so that a plan never reverts what another client has written in the meantime.
 
-import { ipv4Subnet, isNodeLease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { editRangeInConfigText } from '../../../core/flannel/range-text.ts';
-import type { DecodedSnapshot, StoredLease } from '../../../core/flannel/snapshot.ts';
+import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
-import { addressToString, formatSubnet } from '../../../util/net/address.ts';
+import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
-import { describeRangeCapacity } from '../../init/pure/range-capacity.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
 import {
   checkSubnetIsExcluded,
@@ -20,19 +19,10 @@ import {
   getRequestedBounds,
   proposeBounds,
 } from './allocation-range.ts';
-import {
-  checkConfigSupportsAdd,
-  checkEtcdSupportsAdd,
-  checkRequestedNetwork,
-} from './check-etcd.ts';
-import {
-  checkOtherLeases,
-  findCurrentLease,
-  NO_WORKING_SUBNET,
-  proposeWorkingSubnet,
-} from './check-leases.ts';
+import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
+import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
+import { chooseSubnet } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
-import { createRefusal } from './refusal.ts';
 import type { AddRequest } from './request.ts';
 
 /** A site with one BIG-IP, and with the network config that etcd should have. */
@@ -55,9 +45,8 @@ export function draftAddedSite(
   etcd: ObservedEtcd,
   nodes: readonly KubeNode[],
 ): AddedSite | Finding {
-  const etcdRefusal =
-    checkEtcdSupportsAdd(etcd, nodes) ?? checkRequestedNetwork(request.network, etcd);
-  if (etcdRefusal) return etcdRefusal;
+  const networkRefusal = checkRequestedNetwork(request.network, etcd);
+  if (networkRefusal) return networkRefusal;
 
   const keys = assignReservationsToNodes(etcd.keys, nodes).etcdState ?? etcd.keys;
   const network = { ...selectNetwork(request.network, keys), ...getRequestedBounds(request) };
@@ -66,10 +55,8 @@ export function draftAddedSite(
   if (configRefusal) return configRefusal;
 
   const range = getIpv4Range(siteWithoutBigip);
-  const subnet = request.subnet ?? chooseSubnet(request.publicIP, range, keys.leases);
-  if (subnet === null) {
-    return createRefusal('range-includes-bigip', NO_WORKING_SUBNET.message, NO_WORKING_SUBNET.fix);
-  }
+  const subnet = request.subnet ?? chooseSubnet(request, range, keys.leases);
+  if (typeof subnet !== 'string') return subnet;
 
   const bigip = readBigip(request, subnet, network);
   return (
@@ -78,26 +65,13 @@ export function draftAddedSite(
   );
 }
 
-function getIpv4Range({ network }: Site): AllocationRange {
+export function getIpv4Range({ network }: Site): AllocationRange {
   if (network.config.ipv4 === null) throw new Error('add requires an IPv4 network.');
   return network.config.ipv4;
 }
 
-/** Takes the subnet of the lease without TTL that has this public IP, or else proposes one. Returns null if no subnet works. */
-function chooseSubnet(
-  publicIP: string,
-  range: AllocationRange,
-  leases: readonly StoredLease[],
-): string | null {
-  const reservation = leases.find(
-    (lease) => !isNodeLease(lease) && leasePublicIPs(lease).map(addressToString).includes(publicIP),
-  );
-  const subnet = (reservation && ipv4Subnet(reservation)) ?? proposeWorkingSubnet(range, leases);
-  return subnet && formatSubnet(subnet);
-}
-
 function readBigip(request: AddRequest, subnet: string, network: FlannelDocument): TunnelBigIp {
-  const { name, publicIP, vtepMAC, selfIP } = request;
+  const { name = 'BIG-IP', publicIP, vtepMAC, selfIP } = request;
   const entry = { name, subnet, publicIP, vtepMAC, ...(selfIP && { selfIP }) };
   const [bigip] = vxlanBigips(readDraft(buildDraft(network, [entry])).site);
   if (bigip?.ipv4.vtepMAC) return bigip;
@@ -123,17 +97,24 @@ function excludeBigipFromRange(
   const currentLease = findCurrentLease(bigip, keys.leases);
   const otherLeases = keys.leases.filter((lease) => lease !== currentLease);
 
-  const bounds = { ...proposeBounds(subnet, range, otherLeases), ...getRequestedBounds(request) };
+  const oldRange = keys.config?.ipv4 ?? null;
+  // A config that `add` creates has no range to keep.
+  const proposedBounds =
+    request.keepRange && oldRange ? {} : proposeBounds(subnet, range, otherLeases);
+  const bounds = { ...proposedBounds, ...getRequestedBounds(request) };
   const { site, warnings } = readDraft(buildDraft({ ...network, ...bounds }, [bigip.entry]));
   const newRange = getIpv4Range(site);
   const hasLease = currentLease !== undefined;
-  const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, hasLease);
+  const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, {
+    hasLease,
+    keepRange: request.keepRange,
+  });
   if (rangeFinding?.severity === 'error') return rangeFinding;
 
-  const oldRange = keys.config?.ipv4 ?? null;
   const isRangeNew =
     oldRange?.subnetMin !== newRange.subnetMin || oldRange.subnetMax !== newRange.subnetMax;
-  const isSubnetProposed = request.subnet === undefined && !hasLease;
+  const isSubnetProposed =
+    request.subnet === undefined && request.selfIP === undefined && !hasLease;
 
   // The draft has only the keys that flannel reads, so the text to write is derived from the stored one.
   const text = editRangeInConfigText(keys.snapshot.config?.value ?? site.network.text, bounds);
@@ -147,7 +128,9 @@ function excludeBigipFromRange(
     ],
     notes: [
       ...(isSubnetProposed
-        ? [`No subnet was given, so the plan uses the free subnet ${formatSubnet(subnet)}.`]
+        ? [
+            `No subnet was given, so the plan uses the free subnet ${formatSubnet(subnet)}. If the tunnel already has a self IP, pass it with --bigip-self-ip instead.`,
+          ]
         : []),
       ...(isRangeNew
         ? [`New allocation range ${describeRangeCapacity(newRange, otherLeases)}.`]

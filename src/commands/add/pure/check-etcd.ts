@@ -5,45 +5,20 @@ import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
 import { configKey, formatEtcdPrefix } from '../../../core/flannel/snapshot.ts';
 import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
+import { suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
-import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
-import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
-import { formatShellOption } from '../../../util/shell-quote.ts';
 import { createRefusal } from './refusal.ts';
 
-/**
- * Returns the reason why `add` cannot be used on this etcd with any values, or null.
- *
- * @param nodes empty if the Nodes were not read
- */
-export function checkEtcdSupportsAdd(
-  etcd: ObservedEtcd,
-  nodes: readonly KubeNode[],
-): Finding | null {
-  return checkFlannelUsesEtcd(etcd, nodes) ?? checkStoredConfig(etcd);
+/** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
+export function checkEtcdSupportsAdd(etcd: ObservedEtcd): Finding | null {
+  return checkSelectedStore(etcd) ?? checkStoredConfig(etcd);
 }
 
-function checkFlannelUsesEtcd(
-  { keys, other, kubeSubnetManagerKey }: ObservedEtcd,
-  nodes: readonly KubeNode[],
-): Finding | null {
-  const areNodesAnnotated = checkForKubeSubnetManager(keys.leases, nodes, [])?.severity === 'error';
-  if (areNodesAnnotated || kubeSubnetManagerKey !== undefined) {
-    const evidence = areNodesAnnotated
-      ? "The Nodes have flanneld's annotations"
-      : `The DaemonSet in the etcd key ${kubeSubnetManagerKey} has that flag`;
-    const init = citeCommand('init', '--bigip', 'https://BIGIP-ADDRESS,mode=vxlan');
-    return createRefusal(
-      'leases-in-kubernetes',
-      `flannel runs with --kube-subnet-mgr, so it would ignore a lease in etcd. ${evidence}, and no node has a lease in etcd.`,
-      advise`Create a site file for the Kubernetes cluster, with the BIG-IP's management address:${onOwnLine({ ...init, omitsEtcdFlags: true })}`,
-    );
-  }
-
+function checkSelectedStore({ keys, other }: ObservedEtcd): Finding | null {
   const [otherStoreWarning] = checkNodesUseSameEtcdStore(keys, other, { bigips: [] });
   if (otherStoreWarning === undefined) return null;
   const { rule, message } = otherStoreWarning;
@@ -86,8 +61,8 @@ export function checkRequestedNetwork(
   const { snapshot, config } = etcd.keys;
   if (!config?.ipv4) {
     if (requestedCidr !== undefined) return null;
-    const fix = 'For a new flannel network, pass its CIDR, as in --network 10.244.0.0/16.';
-    const message = describeMissingConfig(etcd);
+    const { message, fix: existingNetworkFix } = describeMissingConfig(etcd);
+    const fix = `${existingNetworkFix}\nFor a new flannel network, pass its CIDR, as in --network 10.244.0.0/16.`;
     return createRefusal('config-missing', message, addRestoreAdviceForV2(fix, snapshot));
   }
 
@@ -102,19 +77,16 @@ export function checkRequestedNetwork(
   );
 }
 
-export function describeMissingConfig(etcd: ObservedEtcd): string {
-  const prefix = formatEtcdPrefix(etcd.keys.snapshot.prefix);
-  const alternative =
-    suggestOtherPrefixes(etcd) ??
-    'If flanneld already runs, compare --endpoints and --prefix with its settings.';
-  return `etcd has no network config under ${prefix}. ${alternative}`;
+export function describeMissingConfig(etcd: ObservedEtcd): { message: string; fix: string } {
+  return {
+    message: `etcd has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
+    fix:
+      suggestOtherPrefixes(etcd) ??
+      'If flanneld already runs, compare --endpoints and --prefix with its settings.',
+  };
 }
 
 /** Names the prefixes of other flannel networks in this etcd. Returns null if none was found. */
 export function suggestOtherPrefixes({ keys, networks }: ObservedEtcd): string | null {
-  const prefixOptions = networks
-    .filter(({ key }) => key.endsWith('/config') && key !== configKey(keys.snapshot.prefix))
-    .map(({ key }) => formatShellOption('prefix', key.replace(/\/config$/, '')));
-  if (prefixOptions.length === 0) return null;
-  return `Another prefix has a network config. To use that network, pass ${[...new Set(prefixOptions)].join(' or ')}.`;
+  return suggestPrefixes(networks.filter(({ key }) => key !== configKey(keys.snapshot.prefix)));
 }

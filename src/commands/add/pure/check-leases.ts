@@ -1,11 +1,10 @@
 // These checks compare the BIG-IP with the leases in etcd. Where `apply` would skip the BIG-IP's lease or only warn, `add`
 // refuses the whole plan, and proposes a subnet that works.
 
-import { isNodeLease, type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import { isNodeLease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import {
-  filterNodeLeases,
   hasBigipPublicIP,
   hasReservationKey,
   matchesReservation,
@@ -17,9 +16,8 @@ import type { Finding } from '../../../core/model/finding.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { listLeaseMacs } from '../../../core/plan/etcd/key-changes.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
-import { addressToString, formatSubnet, type Subnet } from '../../../util/net/address.ts';
-import { assessAllocationRange, listLeasedSubnets } from '../../init/pure/assess-range.ts';
-import { proposeBigipSubnet } from '../../init/pure/questions/suggest-subnets.ts';
+import { addressToString, formatSubnet } from '../../../util/net/address.ts';
+import { suggestWorkingSubnet } from './choose-subnet.ts';
 import { createRefusal } from './refusal.ts';
 
 /**
@@ -34,38 +32,6 @@ export function findCurrentLease(
   if (lease === undefined || !isNodeLease(lease)) return lease;
   const hasBigipValues = typeof lease.value !== 'string' && matchesReservation(lease.value, bigip);
   return hasBigipValues && lease.stored.expires ? lease : undefined;
-}
-
-/** Proposes a free subnet that an allocation range can exclude without excluding a node. Returns null if there is none. */
-export function proposeWorkingSubnet(
-  range: AllocationRange,
-  leases: readonly Lease[],
-): Subnet | null {
-  const nodeSubnets = listLeasedSubnets(filterNodeLeases(leases, []), 4);
-  const subnet = proposeBigipSubnet(range, listLeasedSubnets(leases, 4), nodeSubnets);
-  return subnet === null || liesBetweenNodes(subnet, range, leases) ? null : subnet;
-}
-
-/** Returns whether the range includes the subnet, and cannot be narrowed without excluding a node. */
-export function liesBetweenNodes(
-  subnet: Subnet,
-  range: AllocationRange,
-  leases: readonly Lease[],
-): boolean {
-  const { includedSubnets, narrowedRange } = assessAllocationRange(range, [subnet], leases);
-  return includedSubnets.length > 0 && narrowedRange === null;
-}
-
-export const NO_WORKING_SUBNET = {
-  message: 'The network has no free subnet above or below the subnets of all nodes.',
-  fix: "Enlarge Network in flannel's network config, and choose a subnet in the new part.",
-} as const;
-
-export function suggestWorkingSubnet(range: AllocationRange, leases: readonly Lease[]): string {
-  const subnet = proposeWorkingSubnet(range, leases);
-  return subnet === null
-    ? `${NO_WORKING_SUBNET.message} ${NO_WORKING_SUBNET.fix}`
-    : `Choose another subnet, such as ${formatSubnet(subnet)}.`;
 }
 
 /** Reports the first lease that has the BIG-IP's public IP, MAC or subnet, apart from the lease that the BIG-IP keeps or replaces. */

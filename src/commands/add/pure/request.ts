@@ -1,9 +1,10 @@
-import { usageError } from '../../../core/model/errors.ts';
+import { parseRouteDomain, stripMask } from '../../../core/model/bigip/addresses.ts';
+import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 
 /** The values that the user passed to `add`, or entered at its prompts. They are not validated yet. */
 export interface AddRequest {
   /** The BIG-IP's name in messages. */
-  readonly name: string;
+  readonly name: string | undefined;
   /** Undefined if `add` chooses the subnet. */
   readonly subnet: string | undefined;
   readonly publicIP: string;
@@ -13,6 +14,8 @@ export interface AddRequest {
   readonly network: string | undefined;
   readonly subnetMin: string | undefined;
   readonly subnetMax: string | undefined;
+  /** True if the allocation range stays as it is, even if it includes the subnet. */
+  readonly keepRange: boolean;
 }
 
 /** A request in which the BIG-IP's values may still be missing. */
@@ -35,6 +38,42 @@ export const BIGIP_VALUES = {
       "To see the tunnel's MAC address, run on the BIG-IP:\n  tmsh show net tunnels tunnel NAME all-properties",
   },
 } as const;
+
+/**
+ * Removes what comes with values that are pasted from tmsh or read from a file: spaces and line ends, the default route domain
+ * `%0`, and the netmask of the self IP.
+ *
+ * @throws CliError (exit 3) if an address is in another route domain
+ */
+export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
+  const cleanAddress = (text: string | undefined) => {
+    const problem = findRouteDomainProblem(text ?? '');
+    if (problem !== null) throw new CliError(problem, { exit: EXIT.invalid });
+    return text && stripDefaultRouteDomain(text.trim());
+  };
+  return {
+    name: given.name?.trim(),
+    subnet: cleanAddress(given.subnet),
+    publicIP: cleanAddress(given.publicIP),
+    vtepMAC: given.vtepMAC?.trim(),
+    selfIP: stripMask(cleanAddress(given.selfIP) ?? '') || undefined,
+    network: cleanAddress(given.network),
+    subnetMin: cleanAddress(given.subnetMin),
+    subnetMax: cleanAddress(given.subnetMax),
+    keepRange: given.keepRange,
+  };
+}
+
+export function stripDefaultRouteDomain(address: string): string {
+  return address.replace(/%0(?=\/|$)/, '');
+}
+
+/** Explains why `add` rejects an address in a route domain other than the default one. Returns null for any other text. */
+export function findRouteDomainProblem(address: string): string | null {
+  const routeDomain = parseRouteDomain(address);
+  if (routeDomain === 0) return null;
+  return `${address.trim()} is in route domain ${routeDomain}, but flannel knows no route domains. If the nodes can reach the tunnel in that route domain, use the address without %${routeDomain}.`;
+}
 
 /**
  * Returns the request if it has all of the BIG-IP's values.

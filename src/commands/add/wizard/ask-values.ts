@@ -1,24 +1,44 @@
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import { formatErrorWithFix } from '../../../core/model/errors.ts';
+import type { Finding } from '../../../core/model/finding.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import { askText } from '../../../io/output/terminal/ask.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
+import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { formatSubnet } from '../../../util/net/address.ts';
 import {
   findDraftErrorAt,
+  parseDraftNetworkConfig,
   type SiteDraft,
   validateDraftBigipField,
 } from '../../init/pure/site-draft.ts';
+import { draftAddedSite } from '../pure/added-site.ts';
 import { describeMissingConfig } from '../pure/check-etcd.ts';
+import { findLeasedSubnet, findSelfIpProblem } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
-import { type AddRequest, BIGIP_VALUES, type PartialAddRequest } from '../pure/request.ts';
+import {
+  type AddRequest,
+  BIGIP_VALUES,
+  findRouteDomainProblem,
+  type PartialAddRequest,
+  stripDefaultRouteDomain,
+} from '../pure/request.ts';
 
-/** Prompts for the values that the command line lacks. The caller must ensure that there is a terminal. */
-export async function askMissingValues(
+/**
+ * Prompts for the required values that the command line lacks. The caller must ensure that there is a terminal.
+ *
+ * @param leaseStoreWarning is shown before the user is asked to create a network
+ */
+export async function askRequiredValues(
   given: PartialAddRequest,
   etcd: ObservedEtcd,
+  leaseStoreWarning: Finding | null,
   runtime: Runtime,
 ): Promise<AddRequest> {
   const hasConfig = etcd.keys.snapshot.config !== null;
-  const network = given.network ?? (hasConfig ? undefined : await askNetwork(etcd, runtime));
+  const network =
+    given.network ?? (hasConfig ? undefined : await askNetwork(etcd, leaseStoreWarning, runtime));
 
   const draft = buildDraft(selectNetwork(network, etcd.keys));
   const publicIP = given.publicIP ?? (await askBigipValue('publicIP', draft, runtime));
@@ -26,8 +46,39 @@ export async function askMissingValues(
   return { ...given, network, publicIP, vtepMAC };
 }
 
-function askNetwork(etcd: ObservedEtcd, runtime: Runtime): Promise<string> {
-  writeWrapped(runtime.stderr, describeMissingConfig(etcd), runtime.env);
+/** Asks for the self IP if no value selects the subnet, and whether to keep a range that cannot exclude the subnet. */
+export async function askOptionalValues(
+  given: AddRequest,
+  etcd: ObservedEtcd,
+  nodes: readonly KubeNode[],
+  runtime: Runtime,
+): Promise<AddRequest> {
+  const isSubnetOpen = given.subnet === undefined && given.selfIP === undefined;
+  const request = isSubnetOpen
+    ? { ...given, selfIP: await askSelfIp(given, etcd, runtime) }
+    : given;
+  if (request.subnetMin || request.subnetMax) return request;
+
+  const refusal = draftAddedSite(request, etcd, nodes);
+  if (!('rule' in refusal) || refusal.rule !== 'range-includes-bigip') return request;
+  const requestKeepingRange = { ...request, keepRange: true };
+  if ('rule' in draftAddedSite(requestKeepingRange, etcd, nodes)) return request;
+
+  const explanation = `${refusal.message} A subnet inside the allocation range works as long as its lease exists.`;
+  writeWrapped(runtime.stderr, explanation, runtime.env);
+  const question = 'Keep the range, and write only the lease?';
+  return (await askConfirmation(runtime, question, 'Pass --keep-range.'))
+    ? requestKeepingRange
+    : request;
+}
+
+function askNetwork(
+  etcd: ObservedEtcd,
+  leaseStoreWarning: Finding | null,
+  runtime: Runtime,
+): Promise<string> {
+  writeAdvice(runtime.stderr, formatErrorWithFix(describeMissingConfig(etcd)), runtime);
+  if (leaseStoreWarning?.fix) writeAdvice(runtime.stderr, leaseStoreWarning.fix, runtime);
   return askText(runtime, {
     message: 'Cluster CIDR of the new flannel network, such as 10.244.0.0/16:',
     check: async (cidr) => {
@@ -38,18 +89,42 @@ function askNetwork(etcd: ObservedEtcd, runtime: Runtime): Promise<string> {
   });
 }
 
-function askBigipValue(
+async function askBigipValue(
   field: keyof typeof BIGIP_VALUES,
   draft: SiteDraft,
   runtime: Runtime,
 ): Promise<string> {
   const { prompt, whereToFind } = BIGIP_VALUES[field];
   writeWrapped(runtime.stderr, whereToFind, runtime.env);
-  return askText(runtime, {
-    message: prompt,
-    check: async (input) =>
-      input === ''
-        ? 'A value is required.'
-        : validateDraftBigipField(draft, { [field]: input }, field, null),
-  });
+  const check = async (input: string) => {
+    if (input === '') return 'A value is required.';
+    return (
+      findRouteDomainProblem(input) ??
+      validateDraftBigipField(draft, { [field]: stripDefaultRouteDomain(input) }, field, null)
+    );
+  };
+  return stripDefaultRouteDomain(await askText(runtime, { message: prompt, check }));
+}
+
+async function askSelfIp(
+  { network, publicIP }: AddRequest,
+  { keys }: ObservedEtcd,
+  runtime: Runtime,
+): Promise<string | undefined> {
+  const range = parseDraftNetworkConfig(buildDraft(selectNetwork(network, keys)))?.ipv4;
+  // The plan reports an invalid network.
+  if (!range) return undefined;
+
+  const leasedSubnet = findLeasedSubnet(publicIP, keys.leases);
+  const defaultSubnet = leasedSubnet
+    ? `${formatSubnet(leasedSubnet)}, which the BIG-IP's lease has`
+    : 'a free subnet';
+  const guidance = `If the tunnel has a self IP, the lease needs the subnet around it. Leave the answer empty to use ${defaultSubnet}. To see the self IPs, run on the BIG-IP:\n  tmsh list net self address vlan`;
+  writeWrapped(runtime.stderr, guidance, runtime.env);
+  const check = async (input: string) =>
+    input === ''
+      ? null
+      : (findRouteDomainProblem(input) ?? findSelfIpProblem(stripRouteDomainAndMask(input), range));
+  const answer = await askText(runtime, { message: "The tunnel's self IP:", check });
+  return stripRouteDomainAndMask(answer) || undefined;
 }

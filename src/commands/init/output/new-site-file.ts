@@ -1,3 +1,4 @@
+import { adaptRangeFindingToLeases } from '../../../core/allocation/range-findings.ts';
 import {
   type Advice,
   asCommandLine,
@@ -8,6 +9,7 @@ import { checkPublicIpsNearNodes } from '../../../core/plan/bigip/routes/off-lin
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
 import { checkHybridOverlayNodes } from '../../../core/plan/nodes/hybrid-overlay.ts';
 import { checkOvnReturnPath } from '../../../core/plan/nodes/ovn-return-path.ts';
+import { listBigipSubnets } from '../../../core/site/site.ts';
 import { checkDocument } from '../../../core/validate/document.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
@@ -16,7 +18,6 @@ import { detectStyle, escapeUnprintable } from '../../../io/output/terminal/styl
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import type { NewSite } from '../pure/new-site.ts';
-import { correctRangeAdvice } from '../pure/range-advice.ts';
 import { validateDraft } from '../pure/site-draft.ts';
 
 export const DEFAULT_SITE_FILE_NAME = 'flannel-bigip.yaml';
@@ -41,7 +42,12 @@ export function reviewNewSiteFile(
   const style = { ...detectStyle(stderr, env), formatAdvice };
   const draftSite = site ?? validateDraft(draft).draft;
   const messages = findings
-    .map((finding) => (draftSite ? correctRangeAdvice(finding, draftSite, etcdLeases) : finding))
+    .map((finding) => {
+      if (draftSite === null) return finding;
+      const { config } = draftSite.network;
+      return adaptRangeFindingToLeases(finding, config, listBigipSubnets(draftSite), etcdLeases)
+        .finding;
+    })
     .map((finding) => formatFileFinding(displayName, finding, lines, style));
 
   if (site) {

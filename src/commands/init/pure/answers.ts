@@ -5,6 +5,8 @@
 // says what to add: a `new` BIG-IP, `none`, the BIG-IP of an existing etcd lease (given as its subnet),
 // or the HA peer of an earlier BIG-IP (given as the peer's management URL).
 
+import { formatRangeBounds } from '../../../core/allocation/capacity.ts';
+import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
 import { DEFAULT_VNI } from '../../../core/flannel/backends.ts';
 import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { getRangeBoundKeys } from '../../../core/flannel/network-config.ts';
@@ -31,9 +33,8 @@ import {
   type Subnet,
   sameSubnet,
 } from '../../../util/net/address.ts';
-import { assessAllocationRange } from './assess-range.ts';
 import { importNetworkConfig, importReservations } from './existing/import-live.ts';
-import { formatRangeBounds, parseRangeBounds, RANGE_INPUTS } from './range-input.ts';
+import { parseRangeBounds, RANGE_INPUTS } from './range-input.ts';
 import {
   type FlannelDocument,
   type KubernetesDocument,
@@ -431,10 +432,9 @@ function setAllocationRange(draft: SiteDraft, family: 4 | 6, facts: InitFacts): 
   const bigipSubnets = listDraftBigipSubnets(draft, family);
   // With leases in Kubernetes, flannel allocates no subnets, and ignores `SubnetMin` and `SubnetMax`.
   const isAllocatedByFlannel = draft.kubernetes === undefined;
-  const leases = facts.etcdState?.leases ?? [];
-  const narrowed = isAllocatedByFlannel
-    ? assessAllocationRange(range, bigipSubnets, leases).narrowedRange
-    : null;
+  const verdict = assessAllocationRange(range, bigipSubnets, facts.etcdState?.leases ?? null);
+  const narrowed =
+    isAllocatedByFlannel && verdict.kind === 'can-narrow' ? verdict.narrowedRange : null;
 
   const narrowedBounds = narrowed && [narrowed.subnetMin, narrowed.subnetMax];
   const bounds = RANGE_INPUTS[family].flags.map((flag, i) => {

@@ -1,10 +1,10 @@
+import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
 import {
   type AllocationRange,
   getDefaultAllocationRange,
 } from '../../../core/flannel/network-config.ts';
 import { findByFamily } from '../../../util/net/address.ts';
 import type { InitFacts } from './answers.ts';
-import { describeRangeCapacity } from './range-capacity.ts';
 import { RANGE_INPUTS } from './range-input.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 

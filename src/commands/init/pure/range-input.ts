@@ -1,6 +1,5 @@
 // At the prompts of `init`, an allocation range is one value, such as "10.244.1.0 to 10.244.99.0". On the command line, it is two flags.
 
-import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { type Family, formatAddress, parseAddress } from '../../../util/net/address.ts';
 
 /** For each address family, the id of the prompt, the flags for the two bounds, and the name of the range in messages. */
@@ -12,10 +11,6 @@ export const RANGE_INPUTS = {
     label: 'IPv6 allocation range',
   },
 } as const;
-
-export function formatRangeBounds({ family, subnetMin, subnetMax }: AllocationRange): string {
-  return `${formatAddress(family, subnetMin)} to ${formatAddress(family, subnetMax)}`;
-}
 
 /** Parses two addresses that are separated by "to", a hyphen or spaces. Returns them in canonical form, or null for other input. */
 export function parseRangeBounds(family: Family, input: string): readonly string[] | null {

@@ -17,7 +17,7 @@ import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { advise, citeCommand, joinAdvice, onOwnLine } from '../../model/advice.ts';
 import { EMPTY_PLAN, mergePlans, type NodeChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -25,6 +25,17 @@ import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
+
+/** The commands that keep a node's MAC across reboots. They run on the node, and find its connections there, so they repeat no flags. */
+export const PIN_MAC_COMMANDS = joinAdvice(
+  (['node service install', 'node pin-mac'] as const).map((name) =>
+    onOwnLine({
+      ...citeCommand(name),
+      omitsEtcdFlags: true,
+      overrides: { file: undefined, kubeconfig: undefined, context: undefined },
+    }),
+  ),
+);
 
 /**
  * Plans the annotations of the observed Nodes, so that each Node reflects its lease.
@@ -202,7 +213,7 @@ function checkStaleArpEntries(
   if (names.length === 0) return [];
 
   const message = `The VTEP MAC of ${truncatedList(names, 5)} changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.`;
-  const fix = `Restart CIS after this change. ${CIS_START_WARNING} ${RESTART_CIS_HINT}`;
+  const fix = advise`Restart CIS after this change. ${CIS_START_WARNING} ${RESTART_CIS_HINT}\nEach reboot gives a node a new MAC. To prevent that, run as root on each node:${PIN_MAC_COMMANDS}`;
   // CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`).
   return [liveWarning('stale-arp-entry', names[0], message, fix)];
 }

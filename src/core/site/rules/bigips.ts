@@ -6,12 +6,12 @@ import {
   subnetRange,
 } from '../../../util/net/address.ts';
 import { isMulticastMac, isZeroMac } from '../../../util/net/mac.ts';
+import { type ConfigLocation, checkRangeExcludesBigips } from '../../allocation/range-findings.ts';
 import type { AllocationRange, NetworkConfig } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
 import { isUnallocatedSubnet } from '../allocated-subnet.ts';
 import { BIGIP_KEYS_BY_FAMILY } from '../read-bigip.ts';
 import type { BigIpFamily, LocatedRoutedBigip, LocatedTunnelBigip } from '../site.ts';
-import { type ConfigLocation, checkRangeExcludesBigips } from './bigip-range.ts';
 import { checkBigipSubnet, checkSubnetOverlaps } from './bigip-subnet.ts';
 import { checkMacSourceAndTunnelName } from './management.ts';
 

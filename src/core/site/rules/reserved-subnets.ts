@@ -1,7 +1,7 @@
 import { formatSubnet, type Subnet } from '../../../util/net/address.ts';
+import { type ConfigLocation, checkRangeExcludesBigips } from '../../allocation/range-findings.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError } from '../../model/finding.ts';
-import { type ConfigLocation, checkRangeExcludesBigips } from './bigip-range.ts';
 import { checkBigipSubnet, checkSubnetOverlaps } from './bigip-subnet.ts';
 
 /** Checks a network config against BIG-IP subnets that are not declared in the file, such as those from `--bigip-subnet`. */

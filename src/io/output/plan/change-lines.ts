@@ -23,14 +23,7 @@ export function formatChangeLines(change: Change, etcdPrefix: string, style: Sty
   const description = describeChange(change);
   const titleLine =
     description === '' ? title : wrapLine(`${title}    ${style.colour.dim(description)}`, style, 6);
-  // Explicitly setting a field to its default has no effect, so it is not shown.
-  const effectiveFields = change.fields.filter(
-    ({ byDefault, after }) => byDefault === undefined || byDefault !== after,
-  );
-  return [
-    titleLine,
-    ...effectiveFields.map((field) => formatFieldLine(field, change.action, style)),
-  ];
+  return [titleLine, ...change.fields.map((field) => formatFieldLine(field, change.action, style))];
 }
 
 function describeChange(change: Change): string {

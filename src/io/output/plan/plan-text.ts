@@ -133,7 +133,7 @@ export function formatPlanHeading(observed: ObservedState, { site }: PlanTextOpt
   const [, leaseStore] =
     listActiveReadResults(observed).find(([name]) => name === 'etcd' || name === 'nodes') ?? [];
   const addresses = leaseStore ? [leaseStore.at] : [];
-  return escapeUnprintable([site ?? 'No site file', ...addresses].join(', '));
+  return escapeUnprintable([site ?? [], addresses].flat().join(', '));
 }
 
 function formatProviderTitle(providerName: string, observed: ObservedState): string {

@@ -2,13 +2,13 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { findRangeGaps } from '../../../../src/core/allocation/narrow-range.ts';
 import { isBigipSubnetInRange } from '../../../../src/core/flannel/allocation.ts';
 import {
   type AllocationRange,
   countAllocatableSubnets,
   getDefaultAllocationRange,
 } from '../../../../src/core/flannel/network-config.ts';
-import { findRangeGaps } from '../../../../src/core/site/rules/bigip-range.ts';
 import type { Subnet } from '../../../../src/util/net/address.ts';
 
 function listSteps(first: bigint, last: bigint, step: bigint): bigint[] {

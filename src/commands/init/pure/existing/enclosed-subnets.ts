@@ -1,12 +1,12 @@
 // In a manual setup, flannel may have allocated node subnets on both sides of a BIG-IP's subnet. No allocation range can then exclude
 // that subnet without taking a subnet from a running node. `init` keeps the range, and has the site file ignore the rule against it.
 
+import { describeEnclosedSubnets } from '../../../../core/allocation/range-findings.ts';
+import { assessAllocationRange } from '../../../../core/allocation/verdict.ts';
 import { getRangeBoundKeys } from '../../../../core/flannel/network-config.ts';
 import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
 import { formatSubnet, type Subnet } from '../../../../util/net/address.ts';
 import { type InitFacts, listDraftBigipSubnets } from '../answers.ts';
-import { assessAllocationRange } from '../assess-range.ts';
-import { describeEnclosedSubnets } from '../range-advice.ts';
 import { type FlannelDocument, parseDraftNetworkConfig, type SiteDraft } from '../site-draft.ts';
 import { importNetworkConfig } from './import-live.ts';
 
@@ -31,15 +31,15 @@ export function keepRangeAroundEnclosedSubnets(
   const enclosedSubnets: Subnet[] = [];
   for (const range of [config.ipv4, config.ipv6].filter((candidate) => candidate !== null)) {
     const bigipSubnets = listDraftBigipSubnets(draft, range.family);
-    const assessment = assessAllocationRange(range, bigipSubnets, etcdState.leases);
-    if (assessment.includedSubnets.length === 0) continue;
+    const verdict = assessAllocationRange(range, bigipSubnets, etcdState.leases);
+    if (verdict.kind === 'excluded') continue;
 
     const isLiveRange = getRangeBoundKeys(range.family).every(
       (key) => (draft.network as FlannelDocument)[key] === liveNetwork[key],
     );
-    if (!isLiveRange || !assessment.unleasedSubnets.every(hasSelfIP)) return unchanged;
-    enclosedSubnets.push(...assessment.includedSubnets);
-    leaseWarnings.push(...assessment.unleasedSubnets.map(describeMissingLease));
+    if (!isLiveRange || !verdict.unleasedSubnets.every(hasSelfIP)) return unchanged;
+    enclosedSubnets.push(...verdict.includedSubnets);
+    leaseWarnings.push(...verdict.unleasedSubnets.map(describeMissingLease));
   }
   if (enclosedSubnets.length === 0) return unchanged;
 

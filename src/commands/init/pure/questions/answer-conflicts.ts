@@ -1,12 +1,13 @@
 // Some values are valid in themselves, but cause an error in another part of the site file. A prompt rejects such a value at once. A
 // non-interactive run reports the problem with the finished file instead.
 
+import { adaptRangeFindingToLeases } from '../../../../core/allocation/range-findings.ts';
 import { findBackendKeys } from '../../../../core/flannel/backends.ts';
 import { isVxlan } from '../../../../core/flannel/network-config.ts';
+import { listBigipSubnets } from '../../../../core/site/site.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
 import { keepRangeAroundEnclosedSubnets } from '../existing/enclosed-subnets.ts';
 import { describePodCidrConflict } from '../pod-cidr-conflict.ts';
-import { correctRangeAdvice } from '../range-advice.ts';
 import { formatFindingWithFix, parseDraftNetworkConfig, validateDraft } from '../site-draft.ts';
 import type { Question } from './question.ts';
 
@@ -54,6 +55,13 @@ export function findSubnetError(answers: Answers, facts: InitFacts): string | nu
   const { findings, draft: site } = validateDraft(draft);
   const finding = findings.find(({ rule }) => rule === 'range-includes-bigip');
   if (finding === undefined) return null;
+  if (site === null) return formatFindingWithFix(finding);
   const leases = facts.etcdState?.leases ?? [];
-  return formatFindingWithFix(site ? correctRangeAdvice(finding, site, leases) : finding);
+  const adapted = adaptRangeFindingToLeases(
+    finding,
+    site.network.config,
+    listBigipSubnets(site),
+    leases,
+  );
+  return formatFindingWithFix(adapted.finding);
 }

@@ -1,3 +1,5 @@
+import { proposeBigipSubnet, proposeSelfIP } from '../../../../core/allocation/propose-subnet.ts';
+import { listLeasedSubnets } from '../../../../core/allocation/verdict.ts';
 import { filterNodeLeases } from '../../../../core/leases/bigip-lease.ts';
 import {
   isAddressInSubnet,
@@ -20,11 +22,9 @@ import {
   type InitFacts,
   listDraftBigipSubnets,
 } from '../answers.ts';
-import { listLeasedSubnets } from '../assess-range.ts';
 import { findMatchingReservation, generateBigipName } from '../existing/import-live.ts';
 import { type PartialBigip, parseDraftNetworkConfig, type SiteDraft } from '../site-draft.ts';
 import { suggestPublicIP } from './suggest-self-ip.ts';
-import { proposeBigipSubnet, proposeSelfIP } from './suggest-subnets.ts';
 
 /**
  * Suggests the default value for one field of a new BIG-IP entry, or undefined if there is none.

@@ -1,17 +1,16 @@
 // The prompt for flannel's allocation range. It follows the prompts for the BIG-IPs, because the range must exclude their subnets.
 
-import { overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
+import { describeRangeCapacity, formatRangeBounds } from '../../../../core/allocation/capacity.ts';
 import {
-  type AllocationRange,
-  getRangeBoundKeys,
-} from '../../../../core/flannel/network-config.ts';
+  listLeasedSubnets,
+  listNewlyIncludedReservations,
+} from '../../../../core/allocation/verdict.ts';
+import { getRangeBoundKeys } from '../../../../core/flannel/network-config.ts';
 import { type Family, formatSubnet } from '../../../../util/net/address.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
-import { listLeasedSubnets } from '../assess-range.ts';
 import { describeNetworkChangeRisks } from '../new-site.ts';
-import { describeRangeCapacity } from '../range-capacity.ts';
 import { listDraftRanges } from '../range-changes.ts';
-import { formatRangeBounds, parseRangeBounds, RANGE_INPUTS } from '../range-input.ts';
+import { parseRangeBounds, RANGE_INPUTS } from '../range-input.ts';
 import { findDraftErrorAt, type SiteDraft } from '../site-draft.ts';
 import { findSubnetError } from './answer-conflicts.ts';
 import type { Question } from './question.ts';
@@ -93,13 +92,8 @@ function describeIncludedReservation(
     listDraftRanges(draft, facts).find((candidate) => candidate.range.family === family) ?? {};
   if (!range || !current) return null;
 
-  const reservations = facts.etcdState?.leases.filter(({ holder }) => holder === 'reservation');
-  const listSubnetsIn = (bounds: AllocationRange) =>
-    listLeasedSubnets(reservations ?? [], family)
-      .filter((subnet) => overlapsAllocationRange(subnet, bounds))
-      .map(formatSubnet);
-  const currentSubnets = listSubnetsIn(current);
-  const [addedSubnet] = listSubnetsIn(range).filter((subnet) => !currentSubnets.includes(subnet));
+  const reservations = listNewlyIncludedReservations(current, range, facts.etcdState?.leases ?? []);
+  const [addedSubnet] = listLeasedSubnets(reservations, family).map(formatSubnet);
   return addedSubnet === undefined
     ? null
     : `This range includes ${addedSubnet}, which has a lease without TTL and may belong to another BIG-IP.`;

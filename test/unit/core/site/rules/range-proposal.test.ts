@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { chooseRangeExcluding } from '../../../../../src/core/allocation/narrow-range.ts';
 import type { AllocationRange } from '../../../../../src/core/flannel/network-config.ts';
-import { chooseRangeExcluding } from '../../../../../src/core/site/rules/bigip-range.ts';
 import { checkDocument } from '../../../../../src/core/validate/document.ts';
 import {
   clearHostBits,

@@ -1,15 +1,16 @@
+import { dequal } from 'dequal';
 import { evaluateNetworkConfig } from '../../../../../core/flannel/network-config.ts';
 import { checkClusterId } from '../../../../../core/leases/cluster-id.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { citeCommand } from '../../../../../core/model/advice.ts';
 import type { FileFinding } from '../../../../../core/model/finding.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import type { Site } from '../../../../../core/site/site.ts';
 import { parseJsonObject } from '../../../../../util/json-object.ts';
 import { parseJsonText } from '../../../../../util/syntax/json.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { adaptRangeFindingToLeases } from '../../derived/range-finding.ts';
 import { BREAKS_CHECKS } from '../../findings.ts';
 import { createNonDisruptiveFix, suggestApply } from '../../fixes/remediation.ts';
+import { reviseRangeFinding } from './range-finding.ts';
 
 /**
  * Reports errors and warnings in the site file. If `validate --fix` can correct one, the result
@@ -20,15 +21,17 @@ export function checkSiteFile(fileFindings: readonly FileFinding[], context: Che
   for (const mismatch of checkClusterId(site, observed))
     report.planFinding('site-file', mismatch, { impact: BREAKS_CHECKS });
 
-  const findings = isSiteDerived
-    ? fileFindings.map((finding) => adaptRangeFindingToLeases(finding, context))
-    : fileFindings;
-  const isFixable = findings.some(({ correction }) => correction !== undefined);
+  const findings = fileFindings.map((finding) => reviseRangeFinding(finding, context));
+  // `validate --fix` reads no leases, so it may choose a range that excludes a node. Without a site file, `init` replaces it.
+  const isValidateFixSafe =
+    isSiteDerived ||
+    findings.every(({ correction }, index) => dequal(correction, fileFindings[index]?.correction));
+  const isFixable =
+    isValidateFixSafe && findings.some(({ correction }) => correction !== undefined);
   const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
-  const hasRisks = plan !== null && plan.risks.length > 0;
 
   for (const finding of findings) {
-    const { rule, message, correction, fix } = finding;
+    const { rule, message, correction } = finding;
     // Validation rejects a tunnel name that CIS reserves, because CIS may delete that tunnel. An existing tunnel needs only a warning.
     if (isSiteDerived && rule === 'tunnel-name-reserved') {
       report.warn('site-file', { rule, message });
@@ -37,17 +40,11 @@ export function checkSiteFile(fileFindings: readonly FileFinding[], context: Che
 
     const { commands, interrupts } =
       (plan && suggestApply(plan).remediation) ?? createNonDisruptiveFix();
-    const hasSaferAlternative = rule === 'range-includes-bigip' && hasRisks;
     report.planFinding('site-file', finding, {
-      remediation: correction && {
-        commands: [citeCommand('validate', '--fix'), ...commands],
-        interrupts,
-      },
-      ...(hasSaferAlternative
-        ? {
-            advice: advise`${fix ?? ''}\nAlternatively, give the BIG-IP a subnet outside the allocation range.`,
-          }
-        : {}),
+      remediation:
+        isFixable && correction
+          ? { commands: [citeCommand('validate', '--fix'), ...commands], interrupts }
+          : undefined,
       impact: BREAKS_CHECKS,
     });
   }

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { proposeAllocationRange } from '../../../../src/core/allocation/narrow-range.ts';
 import {
-  proposeAllocationRange,
   proposeBigipSubnet,
   proposeSelfIP,
-} from '../../../../../src/commands/init/pure/questions/suggest-subnets.ts';
-import { overlapsAllocationRange } from '../../../../../src/core/flannel/allocation.ts';
+} from '../../../../src/core/allocation/propose-subnet.ts';
+import { overlapsAllocationRange } from '../../../../src/core/flannel/allocation.ts';
 import {
   type AllocationRange,
   rangeAddresses,
-} from '../../../../../src/core/flannel/network-config.ts';
+} from '../../../../src/core/flannel/network-config.ts';
 import {
   formatAddress,
   formatSubnet,
@@ -19,7 +19,7 @@ import {
   type Subnet,
   subnetContains,
   subnetRange,
-} from '../../../../../src/util/net/address.ts';
+} from '../../../../src/util/net/address.ts';
 
 /** 64 blocks of /26 in 10.0.0.0/20. */
 const NETWORK: Subnet = { family: 4, base: 10n << 24n, length: 20 };

@@ -1,16 +1,5 @@
-// Computes the defaults that `init` offers for a BIG-IP's subnet, its overlay self IP, and flannel's
-// allocation range. A BIG-IP's subnet must be outside that range, or flannel may allocate it to a node.
+// Proposes a BIG-IP's subnet and its overlay self IP. The subnet should be one that the allocation range can exclude.
 
-import { isAllocatableSubnet } from '../../../../core/flannel/allocation.ts';
-import {
-  type AllocationRange,
-  getDefaultAllocationRange,
-} from '../../../../core/flannel/network-config.ts';
-import {
-  chooseRangeExcluding,
-  findRangeGaps,
-  type RangeEnds,
-} from '../../../../core/site/rules/bigip-range.ts';
 import {
   type Address,
   type AddressRange,
@@ -18,7 +7,8 @@ import {
   type Subnet,
   subnetRange,
   subnetSize,
-} from '../../../../util/net/address.ts';
+} from '../../util/net/address.ts';
+import { type AllocationRange, getDefaultAllocationRange } from '../flannel/network-config.ts';
 
 /**
  * Proposes a free subnet for a BIG-IP. The first choice is the highest subnet above flannel's `SubnetMax`. The second is a
@@ -94,25 +84,6 @@ function max(a: bigint, b: bigint): bigint {
 
 function min(a: bigint, b: bigint): bigint {
   return a < b ? a : b;
-}
-
-/**
- * Proposes new values for flannel's `SubnetMin` and `SubnetMax`. The narrower range excludes the
- * BIG-IPs' subnets, but still includes the subnets of the running nodes.
- *
- * @returns null if no contiguous range meets both conditions
- */
-export function proposeAllocationRange(
-  range: AllocationRange,
-  bigipSubnets: readonly Subnet[],
-  nodeSubnets: readonly Subnet[],
-): RangeEnds | null {
-  const nodesInRange = nodeSubnets.filter((subnet) => isAllocatableSubnet(subnet, range));
-  if (nodesInRange.length === 0) return chooseRangeExcluding(bigipSubnets, range);
-
-  const includesAllNodes = (gap: RangeEnds) =>
-    nodesInRange.every(({ base }) => base >= gap.subnetMin && base <= gap.subnetMax);
-  return findRangeGaps(bigipSubnets, range).find(includesAllNodes) ?? null;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { describeRangeCapacity } from '../../../../../src/commands/init/pure/range-capacity.ts';
-import { buildSnapshot, node } from '../../../snapshots.ts';
+import { describeRangeCapacity } from '../../../../src/core/allocation/capacity.ts';
+import { buildSnapshot, node } from '../../snapshots.ts';
 
 function describeRange(SubnetMin: string, SubnetMax: string) {
   const { config, leases } = buildSnapshot({

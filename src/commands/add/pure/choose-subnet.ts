@@ -1,0 +1,95 @@
+import { proposeBigipSubnet } from '../../../core/allocation/propose-subnet.ts';
+import { assessAllocationRange, listLeasedSubnets } from '../../../core/allocation/verdict.ts';
+import {
+  ipv4Subnet,
+  isNodeLease,
+  type Lease,
+  leasePublicIPs,
+} from '../../../core/flannel/lease.ts';
+import type { AllocationRange } from '../../../core/flannel/network-config.ts';
+import { CliError, EXIT } from '../../../core/model/errors.ts';
+import type { Finding } from '../../../core/model/finding.ts';
+import {
+  addressToString,
+  clearHostBits,
+  containsAddress,
+  formatSubnet,
+  parseIpv4,
+  type Subnet,
+} from '../../../util/net/address.ts';
+import { createRefusal } from './refusal.ts';
+import type { AddRequest } from './request.ts';
+
+const NO_WORKING_SUBNET = 'The network has no free subnet above or below the subnets of all nodes.';
+const ENLARGE_NETWORK =
+  "Enlarge Network in flannel's network config, and choose a subnet in the new part.";
+
+/**
+ * Chooses the subnet if the user has named none: the one around the self IP, that of the BIG-IP's lease, or else a free one.
+ *
+ * @returns a refusal if no subnet works
+ * @throws CliError (exit 3) if the self IP lies outside flannel's network
+ */
+export function chooseSubnet(
+  { publicIP, selfIP, keepRange }: AddRequest,
+  range: AllocationRange,
+  leases: readonly Lease[],
+): string | Finding {
+  const leasedSubnet = findLeasedSubnet(publicIP, leases);
+  // An invalid self IP is reported later, with the other values.
+  const selfAddress = parseIpv4(selfIP ?? '');
+  if (leasedSubnet && (selfAddress === null || containsAddress(leasedSubnet, selfAddress)))
+    return formatSubnet(leasedSubnet);
+
+  if (selfAddress !== null) {
+    const problem = findSelfIpProblem(selfIP ?? '', range);
+    if (problem !== null) throw new CliError(`--bigip-self-ip: ${problem}`, { exit: EXIT.invalid });
+    return formatSubnet(clearHostBits({ family: 4, base: selfAddress, length: range.subnetLen }));
+  }
+
+  const freeSubnet = proposeFreeSubnet(range, leases);
+  if (freeSubnet !== null && (keepRange || canExclude(freeSubnet, range, leases)))
+    return formatSubnet(freeSubnet);
+  const fix =
+    freeSubnet === null
+      ? ENLARGE_NETWORK
+      : 'To use a subnet between nodes, pass --keep-range, which writes only the lease.';
+  return createRefusal('range-includes-bigip', NO_WORKING_SUBNET, fix);
+}
+
+/** Finds the subnet of the lease without TTL that has this public IP. */
+export function findLeasedSubnet(publicIP: string, leases: readonly Lease[]): Subnet | null {
+  return ipv4Subnet(
+    leases.find(
+      (lease) =>
+        !isNodeLease(lease) && leasePublicIPs(lease).map(addressToString).includes(publicIP),
+    ),
+  );
+}
+
+/** Explains why a text cannot be the self IP of a tunnel to this network. Returns null if it can. */
+export function findSelfIpProblem(selfIP: string, { network }: AllocationRange): string | null {
+  const address = parseIpv4(selfIP);
+  if (address === null) return `${selfIP} is not an IPv4 address.`;
+  if (containsAddress(network, address)) return null;
+  return `${selfIP} is outside flannel's network ${formatSubnet(network)}. Use the self IP on the tunnel, not the one on the nodes' VLAN.`;
+}
+
+/** Suggests a free subnet that an allocation range can exclude without excluding a node. */
+export function suggestWorkingSubnet(range: AllocationRange, leases: readonly Lease[]): string {
+  const subnet = proposeFreeSubnet(range, leases);
+  if (subnet === null) return `${NO_WORKING_SUBNET} ${ENLARGE_NETWORK}`;
+  return canExclude(subnet, range, leases)
+    ? `Choose another subnet, such as ${formatSubnet(subnet)}.`
+    : `${NO_WORKING_SUBNET} With --keep-range, you can use ${formatSubnet(subnet)}.`;
+}
+
+function proposeFreeSubnet(range: AllocationRange, leases: readonly Lease[]): Subnet | null {
+  const nodeSubnets = listLeasedSubnets(leases.filter(isNodeLease), 4);
+  return proposeBigipSubnet(range, listLeasedSubnets(leases, 4), nodeSubnets);
+}
+
+function canExclude(subnet: Subnet, range: AllocationRange, leases: readonly Lease[]): boolean {
+  const { kind } = assessAllocationRange(range, [subnet], leases);
+  return kind === 'excluded' || kind === 'can-narrow';
+}

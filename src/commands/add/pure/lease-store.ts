@@ -1,0 +1,80 @@
+// Most clusters run flanneld with `--kube-subnet-mgr`, which ignores etcd. A node's lease in etcd proves the opposite. Without one, such
+// a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on proof.
+
+import { isNodeLease } from '../../../core/flannel/lease.ts';
+import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
+import { type Finding, liveWarning } from '../../../core/model/finding.ts';
+import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { createRefusal } from './refusal.ts';
+import type { PartialAddRequest } from './request.ts';
+
+const RULE = 'leases-in-kubernetes';
+
+/** The flag of `init` for each value of `add`. */
+const INIT_FLAGS = {
+  network: 'network',
+  name: 'bigip-name',
+  subnet: 'bigip-subnet',
+  publicIP: 'bigip-public-ip',
+  vtepMAC: 'bigip-vtep-mac',
+  selfIP: 'bigip-self-ip',
+} as const;
+
+export function hasNodeLeaseInEtcd({ etcd }: ObservedState): boolean {
+  return etcd.state === 'read' && etcd.value.keys.leases.some(isNodeLease);
+}
+
+/**
+ * Checks whether flannel keeps its leases in Kubernetes.
+ *
+ * @param daemonSet the name of a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one
+ * @returns an error if the cluster shows something that flannel-bigip cannot have written, and a warning if that cannot be told. Null if
+ *   a node has a lease in etcd, or if the Nodes were read and show no sign of that flag.
+ */
+export function checkLeaseStore(
+  request: PartialAddRequest,
+  observed: ObservedState,
+  daemonSet: string | null,
+): Finding | null {
+  if (hasNodeLeaseInEtcd(observed)) return null;
+  const { etcd } = observed;
+  const nodes = getKnownNodes(observed.nodes);
+  const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
+  const init = onOwnLine(buildInitCommand(request));
+
+  const flanneldDaemonSet =
+    daemonSet ?? (etcd.state === 'read' ? etcd.value.kubeSubnetManagerKey : undefined);
+  const isWrittenByFlanneld =
+    annotationFinding?.severity === 'error' || nodes.some(({ hasFlanneld }) => hasFlanneld);
+  if (isWrittenByFlanneld || flanneldDaemonSet !== undefined) {
+    const evidence = isWrittenByFlanneld
+      ? 'The Nodes have values that only flanneld writes.'
+      : `The DaemonSet ${flanneldDaemonSet} has that flag.`;
+    const message = `flannel keeps its leases in Kubernetes (--kube-subnet-mgr), so it would ignore a lease in etcd. ${evidence}`;
+    return createRefusal(
+      RULE,
+      message,
+      advise`Create a site file for this cluster instead:${init}`,
+    );
+  }
+
+  if (nodes.length > 0 && annotationFinding === null) return null;
+  const annotations = annotationFinding
+    ? " The Nodes have flannel's annotations, which flanneld or flannel-bigip may have written."
+    : '';
+  const etcdStatus = etcd.state === 'read' ? 'No node has a lease in etcd, so flannel' : 'flannel';
+  const message = `${etcdStatus} may keep its leases in Kubernetes, as it does in most clusters.${annotations}`;
+  const fix = advise`If flanneld runs with --kube-subnet-mgr, it ignores etcd. In that case, create a site file instead:${init}`;
+  return { ...liveWarning(RULE, undefined, message, fix), place: 'etcd' };
+}
+
+function buildInitCommand(request: PartialAddRequest) {
+  const args = Object.entries(INIT_FLAGS).flatMap(([field, flag]) => {
+    const value = request[field as keyof typeof INIT_FLAGS];
+    return value === undefined ? [] : formatShellOption(flag, value);
+  });
+  // etcd's flags would make `init` use etcd.
+  return { ...citeCommand('init', ...args), omitsEtcdFlags: true } as const;
+}

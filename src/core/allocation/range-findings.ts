@@ -1,0 +1,109 @@
+// Renders the verdict on an allocation range as the finding `range-includes-bigip` about a file. Validation sees no leases, so the
+// range that it suggests can exclude a running node. A command that has read the leases replaces that advice.
+
+import { formatAddress, formatSubnet, type Subnet } from '../../util/net/address.ts';
+import type { ConfigField } from '../flannel/config-fields.ts';
+import type { Lease } from '../flannel/lease.ts';
+import {
+  type AllocationRange,
+  getRangeBoundKeys,
+  type NetworkConfig,
+} from '../flannel/network-config.ts';
+import { type FileFinding, fileError } from '../model/finding.ts';
+import { assessAllocationRange, type RangeConflict } from './verdict.ts';
+
+/** The JSON pointers of flannel's network config and of its fields, at which findings are reported. */
+export interface ConfigLocation {
+  /** The JSON pointer of the config: `/network` in a site file, and empty for a standalone config. */
+  readonly base: string;
+  /** Returns the JSON pointer of a field, or null if the config does not set that field. */
+  findFieldPath(field: ConfigField): string | null;
+}
+
+export const MOVE_SUBNET_ADVICE =
+  'give the BIG-IP a subnet above or below the subnets of all nodes';
+
+/** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
+export function checkRangeExcludesBigips(
+  reservations: readonly { readonly name: string; readonly subnet: Subnet }[],
+  range: AllocationRange,
+  location: ConfigLocation,
+): FileFinding[] {
+  const reservedSubnets = reservations.map(({ subnet }) => subnet);
+  const verdict = assessAllocationRange(range, reservedSubnets, null);
+  if (verdict.kind === 'excluded') return [];
+
+  const [minField, maxField] = getRangeBoundKeys(range.family);
+  const path =
+    location.findFieldPath(maxField) ?? location.findFieldPath(minField) ?? location.base;
+  const format = (address: bigint) => formatAddress(range.family, address);
+  const findings = reservations
+    .filter(({ subnet }) => verdict.includedSubnets.includes(subnet))
+    .map(({ name, subnet }) => {
+      // All flannel versions can allocate any subnet in the range that has no lease.
+      const message = `flannel could allocate ${formatSubnet(subnet)} to a node, but that subnet is reserved for ${name}. The allocation range is ${minField} ${format(range.subnetMin)} to ${maxField} ${format(range.subnetMax)}.`;
+      return { ...fileError('range-includes-bigip', path, message), ...suggestRangeFix(verdict) };
+    });
+  if (verdict.kind !== 'no-room') return findings;
+
+  const message =
+    "The BIG-IPs' subnets cover flannel's whole allocation range, so no subnet is left for nodes.";
+  return [...findings, fileError('range-empty', path, message)];
+}
+
+/** Returns the fix for a range that includes a BIG-IP's subnet. If a narrower range exists, it also returns that as an edit. */
+export function suggestRangeFix(
+  verdict: RangeConflict,
+): { fix: string } & Pick<FileFinding, 'correction'> {
+  switch (verdict.kind) {
+    case 'can-narrow': {
+      const { family, subnetMin, subnetMax } = verdict.narrowedRange;
+      const [minField, maxField] = getRangeBoundKeys(family);
+      const min = formatAddress(family, subnetMin);
+      const max = formatAddress(family, subnetMax);
+      return {
+        fix: `Set ${minField}: ${min} and ${maxField}: ${max}.`,
+        correction: { fields: { [minField]: min, [maxField]: max } },
+      };
+    }
+    case 'between-nodes':
+      return {
+        fix: `${describeEnclosedSubnets(verdict.includedSubnets)} Instead, ${MOVE_SUBNET_ADVICE}.`,
+      };
+    case 'held-by-node':
+      return {
+        fix: `A node already holds a BIG-IP's subnet. To leave that node's pods running, ${MOVE_SUBNET_ADVICE}.`,
+      };
+    case 'no-room':
+      return {
+        fix: 'Choose other subnets for the BIG-IPs. The current ones leave no room for node subnets.',
+      };
+  }
+}
+
+export function describeEnclosedSubnets(subnets: readonly Subnet[]): string {
+  const subnetList = subnets.map(formatSubnet).join(' and ');
+  return `A range without ${subnetList} would take subnets from running nodes.`;
+}
+
+/**
+ * Replaces the fix of a finding that suggests a narrower range, so that every node keeps its subnet.
+ *
+ * @returns the finding, and the verdict behind its new fix. The verdict is null for any other finding, which stays unchanged.
+ */
+export function adaptRangeFindingToLeases<T extends FileFinding>(
+  finding: T,
+  config: NetworkConfig,
+  bigipSubnets: readonly Subnet[],
+  leases: readonly Lease[],
+): { readonly finding: T; readonly verdict: RangeConflict | null } {
+  const unchanged = { finding, verdict: null };
+  const { rule, correction } = finding;
+  if (rule !== 'range-includes-bigip' || !correction || !('fields' in correction)) return unchanged;
+
+  const isIpv6 = getRangeBoundKeys(6).some((key) => key in correction.fields);
+  const range = isIpv6 ? config.ipv6 : config.ipv4;
+  const verdict = range && assessAllocationRange(range, bigipSubnets, leases);
+  if (verdict === null || verdict.kind === 'excluded') return unchanged;
+  return { finding: { ...finding, correction: undefined, ...suggestRangeFix(verdict) }, verdict };
+}
