@@ -1,7 +1,6 @@
 import type { Argv } from 'yargs';
 import { COMPLETION_FLAG } from '../commands/completion.ts';
 import { COMMAND_LOADERS, loadCommandsToParse } from '../commands/index.ts';
-import type { Advice } from '../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
 import { expandHomeInFlags } from '../io/files/home-folder.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
@@ -10,7 +9,7 @@ import { PROGRAM } from '../util/project.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError } from './report-error.ts';
-import { buildCommandArguments, formatAdviceWithFlags } from './suggested-command.ts';
+import { buildCommandArguments, createAdviceFormatter } from './suggested-command.ts';
 import {
   createUnknownCommandError,
   GENERAL_HELP_HINT,
@@ -49,7 +48,7 @@ async function runCommandLine(
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
-  const formatAdvice = (advice: Advice) => formatAdviceWithFlags(advice, flags);
+  const formatAdvice = createAdviceFormatter(command, flags, runtime.cwd);
   const commandRuntime = { ...runtime, formatAdvice };
   try {
     const exitCode = await command.run(flags as never, {

@@ -165,7 +165,7 @@ function formatDescription({ describe, arguments: positionals }: Command): strin
 
 function formatExamples({ examples }: Command): string {
   const entries = examples.map(
-    ([commandLine, explanation]) => `  # ${explanation}\n  ${commandLine}`,
+    ([commandLine, explanation]) => `  # ${explanation}\n  ${commandLine.replaceAll('\n', '\n  ')}`,
   );
   return ['Examples:', ...entries].join('\n');
 }

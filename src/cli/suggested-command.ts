@@ -1,7 +1,17 @@
 import { Parser } from 'yargs/helpers';
 import { TARGET_FLAGS_BY_COMMAND } from '../commands/target-flags.ts';
-import { type Advice, type FlagOverrides, renderAdvice } from '../core/model/advice.ts';
+import {
+  type Advice,
+  type AdviceFormatter,
+  type FlagOverrides,
+  joinAdvice,
+  type Prerequisite,
+  renderAdvice,
+  resolveAdviceParts,
+} from '../core/model/advice.ts';
+import type { Command } from '../io/command-line/define-command.ts';
 import { ETCD_OPTIONS } from '../io/command-line/options.ts';
+import { findDefaultSiteFile } from '../io/files/site-file.ts';
 import { ownValue } from '../util/json-object.ts';
 import { maskPasswordInAddress } from '../util/redact.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
@@ -15,6 +25,22 @@ const WITHOUT_ETCD_FLAGS: FlagOverrides = Object.fromEntries(
     .filter((flag) => flag !== 'timeout')
     .map((flag) => [Parser.camelCase(flag), undefined]),
 );
+
+/** Creates the `Runtime.formatAdvice` of a run, which prints only those alternatives that the user of this command can follow. */
+export function createAdviceFormatter(
+  { usage, options }: Command,
+  flags: Readonly<Record<string, unknown>>,
+  cwd: string,
+): AdviceFormatter {
+  // Except in `migrate`, --from names a support bundle, which contains its site file.
+  const readsBundle = usage !== 'migrate' && flags['from'] !== undefined;
+  const isAvailable = (prerequisite: Prerequisite) =>
+    prerequisite === 'site file'
+      ? readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null
+      : options[prerequisite.slice('--'.length)]?.describe !== undefined;
+  return (advice) =>
+    formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);
+}
 
 /** Renders advice. Flags of the current run such as `--file` and `--kubeconfig` are appended to each command whose help lists them. */
 export function formatAdviceWithFlags(

@@ -1,7 +1,13 @@
 // Builds the errors that end a run: rejected plans, providers that could not be read, failed
 // writes, and writes that did not take effect.
 
-import { type Advice, advise, citeCommand, joinDistinctAdvice } from '../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  ifAvailable,
+  joinDistinctAdvice,
+  SHOW_STATE_COMMAND,
+} from '../core/model/advice.ts';
 import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import { isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
@@ -25,7 +31,7 @@ import type { WriteOutcome } from './write.ts';
 /** The maximum number of reasons or objects that one error message lists. The printed plan has the complete list. */
 const MAX_LISTED_ITEMS = 5;
 
-const COMPARE_AGAIN_FIX = advise`Run ${citeCommand('diff')} to see the current state.`;
+const COMPARE_AGAIN_FIX = advise`Run ${SHOW_STATE_COMMAND} to see the current state.`;
 
 /** The writes took effect, but conflict with what another client wrote at the same time. A restart of flanneld could now do harm. */
 export class WriteConflictError extends CliError {}
@@ -167,7 +173,7 @@ function suggestHowToContinue(
   usableNames: readonly string[],
   { selectedByBackupFile }: ProviderAccess,
   changes: readonly Change[],
-): string {
+): Advice {
   const hasDependentChange = changes.some(({ needs = [] }) =>
     needs.some((name) => failedNames.includes(name)),
   );
@@ -176,12 +182,13 @@ function suggestHowToContinue(
     failedNames.every((name) => selectedByBackupFile.has(name));
 
   const failedProviders = formatProviderNames(failedNames);
-  if (hasDependentChange || !canExclude)
-    return `Run the command again when ${failedProviders} can be read.`;
+  const retry = `Run the command again when ${failedProviders} can be read.`;
+  if (hasDependentChange || !canExclude) return retry;
   if (selectedByBackupFile) {
     return `To roll back without ${failedProviders}, omit the corresponding backup file.`;
   }
-  return `To continue without ${failedProviders}, pass --only ${usableNames.join(',')}.`;
+  const exclude = `To continue without ${failedProviders}, pass --only ${usableNames.join(',')}.`;
+  return ifAvailable('--only', exclude, retry);
 }
 
 /**

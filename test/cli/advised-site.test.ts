@@ -152,6 +152,6 @@ it.each([
 
   const { screen } = await runWithPromptsInProcess(args, cwd, [], { columns: 400 });
 
-  expect(screen).toContain('flannel-bigip diff --save FILE --endpoints');
+  expect(screen).toContain('flannel-bigip diff --save FILE --file SITE-FILE --endpoints');
   expect(screen).not.toContain('hunter2');
 });

@@ -74,13 +74,13 @@ export const addCommand = defineCommand({
   },
   examples: [
     [
-      'flannel-bigip add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e',
-      "Write the BIG-IP's lease, and narrow the allocation range if it includes the subnet",
+      'flannel-bigip add 10.244.100.0/24 \\\n  --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e',
+      "Write the BIG-IP's lease, and narrow the allocation range if necessary",
     ],
     ['flannel-bigip add', 'Ask for the values, and propose a subnet'],
     [
-      'flannel-bigip add --network 10.244.0.0/16',
-      'Also create the network config of a new cluster',
+      'flannel-bigip add --network 10.244.0.0/16 --etcd-api v3',
+      'Also create the network config of a new cluster (flannel v0.18 or later)',
     ],
   ],
   async run(flags, { runtime }) {

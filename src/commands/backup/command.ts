@@ -62,7 +62,7 @@ const backupPruneCommand = defineCommand({
   examples: [
     [
       'flannel-bigip backup prune --keep 20 --older-than 90d',
-      'Delete backups older than 90 days, but keep those of the last 20 runs of watch and the last 20 other runs',
+      'Delete backups after 90 days, but keep 20 runs of watch and 20 other runs',
     ],
   ],
   async run(flags, { runtime }) {

@@ -43,7 +43,7 @@ export const doctorCommand = defineCommand({
     ],
     [
       'flannel-bigip doctor --only cis',
-      'Check Container Ingress Services (CIS) and its resources with only a kubeconfig',
+      'Check Container Ingress Services (CIS) with only a kubeconfig',
     ],
     [
       'flannel-bigip doctor --only host --wait 2m',

@@ -46,7 +46,7 @@ export const doctorPingCommand = defineCommand({
     ['flannel-bigip doctor ping', 'Ping all BIG-IPs from a pod on this node (requires root)'],
     [
       'flannel-bigip doctor ping 10.244.100.10',
-      "Ping the self IP of a BIG-IP's tunnel (needs no site file with leases in etcd)",
+      "Ping a BIG-IP's overlay self IP (needs no site file with leases in etcd)",
     ],
     [
       'flannel-bigip doctor ping 10.244.11.5',

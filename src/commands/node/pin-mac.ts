@@ -79,7 +79,7 @@ export const nodePinMacCommand = defineCommand({
     ],
     [
       'flannel-bigip node pin-mac --adopt',
-      'Keep the MAC address that flanneld generated, instead of the one saved earlier',
+      'Keep the MAC address that flanneld generated, instead of the saved one',
     ],
   ],
   async run(flags, { runtime }) {

@@ -61,11 +61,11 @@ export const removeCommand = defineCommand({
   examples: [
     [
       'flannel-bigip remove bigip-1',
-      'Remove the pod routes or the tunnel from bigip-1, and its lease if it has one',
+      'Remove the pod routes or the tunnel from bigip-1, and its lease, if any',
     ],
     [
       'flannel-bigip remove bigip-1 --only etcd',
-      'Remove only the lease of bigip-1 from etcd, for example if that BIG-IP has failed',
+      'Remove only the lease of bigip-1, for example if that BIG-IP has failed',
     ],
     ['flannel-bigip remove 10.244.100.0/24', 'Remove a single lease'],
     [

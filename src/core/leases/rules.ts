@@ -21,7 +21,7 @@ import {
   RESTART_SCOPE_TEXT,
 } from '../flannel/unreadable-entry.ts';
 import { isOversizedLeaseVni } from '../flannel/windows-vni.ts';
-import { type Advice, advise, asSiteEdit, citeCommand } from '../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand, citeWithSiteFile } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../model/finding.ts';
 import { checkNodeAddresses } from '../site/rules/node-address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
@@ -173,7 +173,7 @@ export function reportWrongVni(bigipName: string, object: string, vni: number | 
   const message = isOversizedLeaseVni(vni)
     ? `The lease of ${bigipName} has VNI ${vni}. Nodes with flannel v0.14 to v0.23 ignore a lease with a VNI above 65535, so they cannot reach ${bigipName}.`
     : `The lease of ${bigipName} does not have the network's VNI, which Windows nodes need.`;
-  const fix = advise`Run ${citeCommand('apply', '--rewrite')} to correct the lease.`;
+  const fix = advise`Run ${citeWithSiteFile('apply', '--rewrite')} to correct the lease.`;
   return liveWarning('lease-no-vni', object, message, fix);
 }
 

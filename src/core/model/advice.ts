@@ -39,7 +39,17 @@ export type AdviceFormatter = (advice: Advice) => string;
 /** Marks advice that asks for an edit of the site file. It prints nothing. */
 const SITE_EDIT = Symbol('site edit');
 
-type AdvicePart = string | AdvisedCommand | typeof SITE_EDIT;
+/** What a run may be without: a site file, or a flag that not every command has. */
+export type Prerequisite = 'site file' | `--${string}`;
+
+interface ConditionalPart {
+  readonly prerequisite: Prerequisite;
+  readonly advice: Advice;
+  readonly fallback: Advice;
+}
+
+type ResolvedPart = string | AdvisedCommand | typeof SITE_EDIT;
+type AdvicePart = ResolvedPart | ConditionalPart;
 
 class StructuredAdvice {
   constructor(readonly parts: readonly AdvicePart[]) {}
@@ -100,6 +110,45 @@ export function onOwnLine(command: AdvisedCommand): Advice {
   return advise`\n  ${asCommandLine(command)}`;
 }
 
+/** Creates advice for code that several commands share. A run that does not have the prerequisite prints the fallback instead. */
+export function ifAvailable(
+  prerequisite: Prerequisite,
+  advice: Advice | AdvisedCommand,
+  fallback: Advice | AdvisedCommand = '',
+): Advice {
+  return joinAdvice([{ prerequisite, advice: advise`${advice}`, fallback: advise`${fallback}` }]);
+}
+
+/** Cites a command that needs a site file. A run without one is told to create it first. */
+export function citeWithSiteFile(name: CommandName, ...args: string[]): Advice {
+  const command = citeCommand(name, ...args);
+  const init = citeCommand('init', '--from-live');
+  return ifAvailable('site file', command, advise`${init} and then ${command}`);
+}
+
+/** The command that shows the live state after a write has failed. */
+export const SHOW_STATE_COMMAND = ifAvailable(
+  'site file',
+  citeCommand('diff'),
+  citeCommand('list'),
+);
+
+/** Lists the parts of advice, with one alternative of each `ifAvailable`. By default, every prerequisite counts as available. */
+export function resolveAdviceParts(
+  advice: Advice,
+  isAvailable: (prerequisite: Prerequisite) => boolean = () => true,
+): ResolvedPart[] {
+  if (typeof advice === 'string') return [advice];
+  return advice.parts.flatMap((part) =>
+    typeof part === 'object' && 'prerequisite' in part
+      ? resolveAdviceParts(
+          isAvailable(part.prerequisite) ? part.advice : part.fallback,
+          isAvailable,
+        )
+      : [part],
+  );
+}
+
 /** Marks advice as an instruction to edit the site file. */
 export function asSiteEdit(advice: Advice): Advice {
   return joinAdvice([SITE_EDIT, advice]);
@@ -107,20 +156,20 @@ export function asSiteEdit(advice: Advice): Advice {
 
 /** Returns whether any part of the advice was marked with `asSiteEdit`. */
 export function asksForSiteEdit(advice: Advice): boolean {
-  return typeof advice !== 'string' && advice.parts.includes(SITE_EDIT);
+  return resolveAdviceParts(advice).includes(SITE_EDIT);
 }
 
 export function listCommands(advice: Advice): readonly AdvisedCommand[] {
-  return typeof advice === 'string' ? [] : advice.parts.filter((part) => typeof part === 'object');
+  return resolveAdviceParts(advice).filter((part) => typeof part === 'object');
 }
 
-/** Replaces each command in the advice with other advice or with another command. */
+/** Replaces each command in the advice with other advice or with another command. The result has no fallbacks. */
 export function mapCommands(
   advice: Advice,
   replace: (command: AdvisedCommand) => Advice | AdvisedCommand,
 ): Advice {
-  if (typeof advice === 'string') return advice;
-  return joinAdvice(advice.parts.map((part) => (typeof part === 'object' ? replace(part) : part)));
+  const parts = resolveAdviceParts(advice);
+  return joinAdvice(parts.map((part) => (typeof part === 'object' ? replace(part) : part)));
 }
 
 /**
@@ -132,12 +181,12 @@ export function renderAdvice(
   advice: Advice,
   listFlags: (command: AdvisedCommand) => readonly string[] = () => [],
 ): string {
-  const renderPart = (part: AdvicePart): string => {
+  const renderPart = (part: ResolvedPart): string => {
     if (typeof part !== 'object') return part === SITE_EDIT ? '' : part;
     const line = [PROGRAM, part.name, ...part.args, ...listFlags(part)].join(' ');
     return part.isBare ? line : `\`${line}\``;
   };
-  return typeof advice === 'string' ? advice : advice.parts.map(renderPart).join('');
+  return typeof advice === 'string' ? advice : resolveAdviceParts(advice).map(renderPart).join('');
 }
 
 /** Returns a copy of a JSON document in which all advice is rendered as text. */

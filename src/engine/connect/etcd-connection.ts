@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import type { EtcdApi } from '../../core/flannel/snapshot.ts';
+import { type Advice, advise, ifAvailable } from '../../core/model/advice.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { EtcdSettings } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
@@ -152,9 +153,9 @@ export async function resolveEtcdConnection(
 }
 
 /** Returns a phrase that completes the sentence "To use another endpoint, ...". */
-function formatEndpointHint(site: DeclaredEtcdSettings | null): string {
+function formatEndpointHint(site: DeclaredEtcdSettings | null): Advice {
   return site === null
-    ? 'pass --endpoints, or select a site file with --file'
+    ? advise`pass --endpoints${ifAvailable('--file', ', or select a site file with --file')}`
     : 'pass --endpoints, or set etcd.endpoints in the site file';
 }
 

@@ -1,8 +1,15 @@
-import { advise, citeCommand } from '../../core/model/advice.ts';
+import { advise, citeCommand, ifAvailable } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { truncatedList } from '../../util/wording.ts';
 
-const NEW_PLAN_FIX = advise`Create a new plan with ${citeCommand('diff', '--save', 'FILE')}.`;
+/** `apply --plan` may run without the site file from which the plan was created. */
+export const SAVE_PLAN_COMMAND = ifAvailable(
+  'site file',
+  citeCommand('diff', '--save', 'FILE'),
+  citeCommand('diff', '--save', 'FILE', '--file', 'SITE-FILE'),
+);
+
+const NEW_PLAN_FIX = advise`Create a new plan with ${SAVE_PLAN_COMMAND}.`;
 
 /** The maximum number of values or changes that an error about a stale plan lists. */
 const MAX_LISTED_DIFFERENCES = 5;

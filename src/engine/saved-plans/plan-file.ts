@@ -3,7 +3,7 @@
 import { existsSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { configKey, isKeyInFolder, subnetsFolder } from '../../core/flannel/snapshot.ts';
-import { advise, citeCommand } from '../../core/model/advice.ts';
+import { advise } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
 import { validatePlan } from '../../generated/plan-validator.js';
@@ -13,6 +13,7 @@ import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts'
 import type { Runtime } from '../../io/output/runtime.ts';
 import { isObject, type JsonObject } from '../../util/json-object.ts';
 import { describeSchemaError } from '../../util/syntax/json.ts';
+import { SAVE_PLAN_COMMAND } from './errors.ts';
 import { hasValidChecksum } from './site-plan.ts';
 import { upgradeLegacyKeys } from './value-ids.ts';
 
@@ -50,7 +51,7 @@ export function parseSavedPlan(text: string, file: string): PlanDocument {
   const invalidPlanError = (reason: string) =>
     new CliError(`${file} is not a valid saved plan: ${reason}.`, {
       exit: EXIT.invalid,
-      fix: advise`Create a plan with ${citeCommand('diff', '--save', 'FILE')}.`,
+      fix: advise`Create a plan with ${SAVE_PLAN_COMMAND}.`,
     });
   const document = upgradeLegacyPlan(parseStoredJson(text, file, invalidPlanError));
   if (!validatePlan(document)) throw invalidPlanError(describeSchemaError(validatePlan.errors));

@@ -34,6 +34,7 @@ export interface Command {
   readonly describe: string;
   readonly arguments: OptionTable;
   readonly options: OptionTable;
+  /** Each line must fit into 80 columns of the help. Continue a longer command with a backslash and a line break. */
   readonly examples: readonly (readonly [command: string, explanation: string])[];
   readonly subcommands: readonly Command[];
   readonly run: (flags: never, context: InvocationContext) => Promise<ExitCode>;

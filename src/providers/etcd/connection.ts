@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import type { Advice } from '../../core/model/advice.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -13,7 +14,7 @@ export interface EtcdConnection {
    * How to specify an endpoint, as a lower-case phrase such as "pass --endpoints". Only set if the
    * user gave none and the default endpoint is in use.
    */
-  readonly defaultEndpointHint?: string;
+  readonly defaultEndpointHint?: Advice;
   readonly prefix: string;
   /** The time limit in milliseconds for one operation, including failover across all endpoints. */
   readonly timeout: number;

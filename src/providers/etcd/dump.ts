@@ -4,7 +4,7 @@
  */
 
 import type { StoredKey } from '../../core/flannel/snapshot.ts';
-import { nameCommand } from '../../core/model/advice.ts';
+import { type Advice, advise, ifAvailable, nameCommand } from '../../core/model/advice.ts';
 import { extractCommandOutput } from '../../util/pasted-text.ts';
 
 /** The keys parsed from an etcd dump or a backup. */
@@ -19,7 +19,7 @@ export interface EtcdDump {
 /** Explains why a file cannot be used as an etcd dump. `reason` completes a sentence that starts with the file name. */
 export interface DumpRejection {
   readonly reason: string;
-  readonly fix: string;
+  readonly fix: Advice;
 }
 
 const CREATE_DUMP_FIX =
@@ -42,7 +42,7 @@ export const DUMP_WITHOUT_KEYS: DumpRejection = {
 
 export const DUMP_OF_KUBERNETES_OBJECTS: DumpRejection = {
   reason: 'contains Kubernetes objects instead of etcd keys',
-  fix: `If flannel stores its leases in Kubernetes, pass the output of \`kubectl get nodes -o json\` with --node-list. To check a ConfigMap, use ${nameCommand('validate')}.`,
+  fix: advise`${ifAvailable('--node-list', 'If flannel stores its leases in Kubernetes, pass the output of `kubectl get nodes -o json` with --node-list.', CREATE_DUMP_FIX)} To check a ConfigMap, use ${nameCommand('validate', 'FILE')}.`,
 };
 
 export const TRUNCATED_DUMP: DumpRejection = {

@@ -1,3 +1,4 @@
+import { type Advice, advise } from '../../core/model/advice.ts';
 import type { Clock } from '../../util/clock.ts';
 import { extractHostAndPort } from '../../util/net/errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
@@ -173,8 +174,8 @@ function nameRejectedTlsFile(error: StoreError, { ca, cert }: TlsFiles): StoreEr
   return error;
 }
 
-function addDefaultEndpointHint(error: StoreError, defaultEndpointHint: string): StoreError {
-  const fix = `Make sure that etcd is running. No endpoint is configured, so the default was used. To use another endpoint, ${defaultEndpointHint}.`;
+function addDefaultEndpointHint(error: StoreError, defaultEndpointHint: Advice): StoreError {
+  const fix = advise`Make sure that etcd is running. No endpoint is configured, so the default was used. To use another endpoint, ${defaultEndpointHint}.`;
   return new StoreError(error.failure, error.message, { cause: error, fix });
 }
 

@@ -242,7 +242,7 @@ async function selectStoreWithKeys(
   const endpointHint =
     defaultEndpointHint === undefined
       ? ''
-      : ` To use an endpoint other than the default, ${defaultEndpointHint}.`;
+      : advise` To use an endpoint other than the default, ${defaultEndpointHint}.`;
   const newNetworkFix =
     'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
   const prefixFix = suggestPrefixes(await findNetworkConfigs([v2Store.store, v3Store.store]));

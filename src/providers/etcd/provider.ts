@@ -9,7 +9,7 @@ import {
   formatEtcdPrefix,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
-import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
+import { type Advice, advise, SHOW_STATE_COMMAND } from '../../core/model/advice.ts';
 import type { Change, EtcdChange } from '../../core/model/change.ts';
 import { CliError, ignoreCliError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
@@ -272,7 +272,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       if (result.outcome === 'stale') {
         const message = `${result.key} was not overwritten, because another client changed it after it was read.`;
         const error = new CliError(message, {
-          fix: advise`Run ${citeCommand('diff')} to review the current state, then run the same command again.`,
+          fix: advise`Run ${SHOW_STATE_COMMAND} to review the current state, then run the same command again.`,
         });
         return { change, status: 'moved', error };
       }

@@ -76,7 +76,7 @@ it('does not suggest excluding an unreachable BIG-IP that a lease depends on', (
   const fixes = [[], [waiting]].map(
     (changes) => summarizeReadFailures(observed, {} as ProviderAccess, changes)?.fix,
   );
-  expect(fixes).toEqual([
+  expect(fixes.map(String)).toEqual([
     'To continue without bigip-1, pass --only etcd.',
     'Run the command again when bigip-1 can be read.',
   ]);

@@ -123,7 +123,7 @@ async function diff(site: Site, options: string, leases: string, lost = '') {
       plan: () => EMPTY_PLAN,
     } as const;
     await withProviders(access, world, (places) => showPlan(job, places, { output: 'json' })).catch(
-      (error: CliError) => world.stderr.write(formatErrorWithFix(error)),
+      (error: CliError) => world.stderr.write(String(formatErrorWithFix(error))),
     );
     return EXIT.done;
   });

@@ -147,7 +147,7 @@ export function planStoreRetirement(
 }
 
 function checkAllKeysMigrated(oldStore: DecodedSnapshot, newStore: DecodedSnapshot): Finding[] {
-  const fix = advise`Run ${citeCommand('migrate')} to copy the keys first.`;
+  const fix = advise`Run ${citeCommand('migrate', '--from', oldStore.snapshot.api, '--to', newStore.snapshot.api)} to copy the keys first.`;
   if (newStore.snapshot.config === null) {
     const message = `Cannot delete flannel's keys from etcd's ${oldStore.snapshot.api} store, because the ${newStore.snapshot.api} store has no network config. flannel would be left without a config.`;
     return [liveError('store-in-use', configKey(oldStore.snapshot.prefix), message, fix)];

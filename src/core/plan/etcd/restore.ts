@@ -4,7 +4,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { advise, citeWithSiteFile } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
@@ -132,7 +132,7 @@ function checkReservationsNotInBackup(
         ? `Reservation ${name} is not in the backup and is left unchanged. It is inside the restored allocation range, so flannel could allocate its subnet to a node.`
         : `Reservation ${name} is not in the backup and is left unchanged.`;
       const fix = isInRange
-        ? advise`Delete the reservation if it is unused. Otherwise, run ${citeCommand('apply')} after the restore to narrow the allocation range.`
+        ? advise`Delete the reservation if it is unused. Otherwise, run ${citeWithSiteFile('apply')} after the restore to narrow the allocation range.`
         : 'Delete the reservation if it is unused.';
       return liveWarning('not-in-backup', stored.key, message, fix);
     });

@@ -4,7 +4,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { type Advice, advise, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, citeCommand, ifAvailable } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type { HostState } from '../../model/host.ts';
@@ -20,6 +20,12 @@ import {
   buildRouteReplaceCommand,
 } from './entries.ts';
 import { type HostNode, identifyHostNode } from './host-node.ts';
+
+const DOCTOR_COMMAND = ifAvailable(
+  'site file',
+  citeCommand('doctor'),
+  citeCommand('doctor', '--only', 'host'),
+);
 
 /**
  * Plans the routes, ARP entries and FDB entries that flanneld should have written on this host. It adds missing ones, corrects
@@ -80,7 +86,7 @@ function requireRepairableNode(
   if (config === null) {
     const reason =
       describeConfigLimit(store.snapshot) ?? "flannel's network config is missing or invalid.";
-    throw createError(reason, advise`Run ${citeCommand('doctor')} to find the cause.`);
+    throw createError(reason, advise`Run ${DOCTOR_COMMAND} to find the cause.`);
   }
 
   const node = identifyHostNode(host, leases, config, bigips);
@@ -91,7 +97,7 @@ function requireRepairableNode(
   }
   if (!device.isUp || device.vxlan.vni !== config.vxlan.vni) {
     const reason = `${deviceName} is down, or its VNI differs from the network config.`;
-    throw createError(reason, advise`Run ${citeCommand('doctor')} to see how to fix the device.`);
+    throw createError(reason, advise`Run ${DOCTOR_COMMAND} to see how to fix the device.`);
   }
 
   const { local } = device.vxlan;

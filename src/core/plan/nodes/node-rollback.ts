@@ -3,7 +3,7 @@
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { type ManagedAnnotation, parseVtepMacAsJson } from '../../flannel/annotations.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { advise, citeCommand, citeWithSiteFile } from '../../model/advice.ts';
 import {
   listRecordedEntries,
   type RollbackEntry,
@@ -146,7 +146,7 @@ function createNewNodeWarning(name: string): Finding {
 
 function createDeletedNodeWarning(name: string): Finding {
   const message = `The placeholder Node ${name} was deleted or replaced after the backup. \`restore\` cannot bring back the original Node.`;
-  const fix = advise`To recreate the Node, declare its BIG-IP in the site file as before, and run ${citeCommand('apply')}.`;
+  const fix = advise`To recreate the Node, declare its BIG-IP in the site file as before, and run ${citeWithSiteFile('apply')}.`;
   return liveWarning('object-differs', name, message, fix);
 }
 

@@ -1,6 +1,6 @@
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, citeWithSiteFile } from '../../../../../core/model/advice.ts';
 import {
   buildStaleEntryRemovalCommands,
   type ComparedEntries,
@@ -54,7 +54,7 @@ export function checkKernelEntries(
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
       remediation: createFlanneldRestartFix([repairCommand]),
-      advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeCommand('apply', '--rewrite')}.`,
+      advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeWithSiteFile('apply', '--rewrite')}.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
   }
