@@ -213,7 +213,7 @@ describe('if no node has a lease in etcd', () => {
     await v3.fill({});
     const node = nodeObject(151);
     const conditions = [{ type: 'NetworkUnavailable', status: 'False', reason: 'FlannelIsUp' }];
-    const { flags } = await startCluster([{ ...node, status: { ...node.status, conditions } }]);
+    const { flags } = await startCluster([{ ...node, status: { conditions } }]);
     expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
     expect(await v3.all()).toEqual({});
   });

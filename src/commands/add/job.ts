@@ -1,4 +1,4 @@
-import { advise, citeCommand, joinAdvice } from '../../core/model/advice.ts';
+import { joinAdvice } from '../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../core/model/change.ts';
 import { CliError, type ExitCode } from '../../core/model/errors.ts';
 import type { Finding } from '../../core/model/finding.ts';
@@ -147,17 +147,13 @@ function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd)
   };
 }
 
-/** Replaces advice that assumes a site file, or that the remaining steps would repeat. */
+/** Leaves the instruction to restart flanneld to the remaining steps, and names other prefixes that have a network. */
 function adaptFinding(finding: Finding, etcd: ObservedEtcd): Finding {
   if (finding.rule === 'flanneld-restart') {
     const message = "The new range needs a restart of each node's flanneld.";
     const fix =
       'If docker.service requires flanneld.service, as on RHEL, Docker stops too. In that case, drain each node first.';
     return { ...finding, message, fix };
-  }
-  if (finding.rule === 'lease-no-vni') {
-    const fix = advise`To correct the lease, create a site file with ${citeCommand('init', '--from-live')}. Then run ${citeCommand('apply', '--rewrite')}.`;
-    return { ...finding, fix };
   }
   const fix = finding.rule === 'new-network' ? suggestOtherPrefixes(etcd) : null;
   return fix === null ? finding : { ...finding, fix };
