@@ -274,7 +274,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       const lease = LEASE_VALUE.replace('"VtepMAC"', '"VNI":100000,"VtepMAC"');
       const result = await addWithoutWrites(clusterKeys(config, { 100: lease }), ...BIGIP_FLAGS);
       expect(result).toEndWith(0);
-      expect(result.stdout).toMatch(/correct the lease.*init .*--from-live.*apply .*--rewrite/);
+      expect(result.stdout).toMatch(/init .*--from-live.*apply .*--rewrite.*correct the lease/);
 
       expect(await run('init', '--from-live', '--yes')).toEndWith(0);
       expect(await run('apply', '--rewrite', '--yes')).toEndWith(0);
