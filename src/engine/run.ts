@@ -352,7 +352,7 @@ class JobRun {
       (await verifyWrites(job, providers, report.observed, result));
 
     if (successfulWrites.length > 0) {
-      await this.printSummary(result, changeCount, writeError);
+      await this.printSummary(result, changeCount, writeError, error === null);
     }
     if (writeError === null && error === null) report.outcome = 'applied';
     return finishRun(writeError ?? error);
@@ -362,6 +362,7 @@ class JobRun {
     result: RecordedWriteOutcome,
     changeCount: number,
     writeError: CliError | null,
+    isWholePlanWritable: boolean,
   ): Promise<void> {
     const { job, report, providers, options } = this;
     const verb = writeError === null ? `${job.summaryVerb} and verified` : job.summaryVerb;
@@ -378,7 +379,8 @@ class JobRun {
       writeError instanceof WriteConflictError
         ? []
         : describeRequiredRestarts(report.observed, result.written);
-    const otherSteps = writeError === null ? (job.listRemainingSteps?.() ?? []) : [];
+    const otherSteps =
+      writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {
       this.printNumberedSteps([...restarts, ...otherSteps]);
       this.printMessage('');

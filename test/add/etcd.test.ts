@@ -201,7 +201,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     it('defaults to that of the lease with this public IP', async () => {
       const keys = clusterKeys(configWithRange(1, 99), { 100: PEER_LEASE, 120: LEASE_VALUE });
       expect(await addWithoutWrites(keys, ...BIGIP_FLAGS)).toEndWith(0, {
-        stdout: ['No changes.', '10.244.120.0/24'],
+        stdout: ['No changes.', '10.244.120.0/24', 'doctor ping SELF-IP'],
       });
     });
 

@@ -84,13 +84,22 @@ describe('with --kubeconfig', () => {
     const result = await add(...flags);
 
     expect(result).toEndWith(0, { stdout: ['Applied and verified: 4 changes.'] });
-    expect(result.stdout).not.toContain('run add again');
+    expect(result.stdout).not.toContain('again with --kubeconfig');
     expect(result.stdout).toMatch(/next reboot.*node pin-mac\n/s);
     expect(api.store.get('node-151').metadata.annotations).toMatchObject({
       'flannel.alpha.coreos.com/backend-data': expect.stringContaining('5a:7d:2e:91:0c:44'),
       'flannel.alpha.coreos.com/public-ip': '10.1.10.151',
     });
     expect(await v3.all()).toEqual(clusterKeys(configWithRange(1, 99), { 100: LEASE_VALUE }));
+  });
+
+  it('lists no remaining steps if it cannot read the Nodes', async () => {
+    await v3.fill(clusterKeys());
+    const { api, flags } = await startCluster([]);
+    await api.goOffline();
+    const result = await add(...flags);
+    expect(result).toEndWith(1, { stdout: ['restart flanneld'] });
+    expect(result.stdout).not.toContain('Remaining steps');
   });
 
   it("refuses the subnet of a Node's reservation, even with --confirm", async () => {
@@ -155,6 +164,23 @@ describe('if no node has a lease in etcd', () => {
       stdout: ['may keep its leases in Kubernetes', 'flannel-bigip init --network', DOUBT],
     });
     expect(await v3.all()).toHaveProperty([leaseKey(100)]);
+  });
+
+  it('advises a restore before any restart if the Nodes are annotated, but have no podCIDR', async () => {
+    await v3.fill(clusterKeys());
+    const { flags } = await startCluster([nodeObject(151), nodeObject(152)]);
+    await add(...flags);
+    await v3.fill({});
+
+    const result = await add(...flags);
+    expect(result).toEndWith(0, {
+      stdout: [
+        /1\. .* restore BACKUP .* before you restart any flanneld/,
+        'again with --kubeconfig',
+        DOUBT,
+      ],
+    });
+    expect(result.stdout).not.toContain('pin-mac');
   });
 
   it('has the same doubt without --kubeconfig', async () => {
@@ -222,7 +248,7 @@ describe('if no node has a lease in etcd', () => {
     const { flags } = await startOldCluster();
     const { result, env } = await addWithoutEtcd(...flags);
     expect(result).toEndWith(1, {
-      stderr: [/flannel may keep its leases in Kubernetes.*Cannot connect/],
+      stderr: [/^error: flannel may keep its leases in Kubernetes.*Cannot connect/],
     });
 
     const [, ...args] = /flannel-bigip init.*/.exec(result.stderr)?.[0].split(' ') ?? [];

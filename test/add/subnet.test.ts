@@ -179,6 +179,13 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       });
     });
 
+    it('rejects a self IP whose mask does not cover the pods', async () => {
+      await client.fill(clusterKeys());
+      expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', '10.244.100.10/24')).toEndWith(3, {
+        stderr: ['Change it on the BIG-IP to /16.'],
+      });
+    });
+
     it('asks for the self IP in a terminal', async () => {
       await client.fill(clusterKeys());
       expect(

@@ -143,7 +143,7 @@ function createSiteFileError(siteFile: string, given: PartialAddRequest): CliErr
       [
         advise`Run ${citeCommand('init')} to add the BIG-IP to that file, or add this entry under bigips:`,
         ...entryLines,
-        advise`Then run ${citeCommand('validate', '--fix')} and ${citeCommand('apply')}.`,
+        advise`Then run ${citeCommand('doctor', '--only', 'etcd')}, which names an allocation range that keeps the nodes' subnets, and ${citeCommand('apply')}.`,
       ],
       '\n',
     ),

@@ -87,8 +87,13 @@ async function probeSite<T>(
   if (loaded !== null) return probe(createProbeContext(flags, loaded, context));
 
   // A lease holds neither the name nor the self IP of a BIG-IP.
-  if (flags.to.length === 0 || flags.to.some((arg) => parseAddress(arg) === null))
-    throwMissingSiteFile(runtime, [runtime.formatAdvice(FORM_WITHOUT_SITE_FILE)]);
+  const invalidArguments = flags.to.filter((arg) => parseAddress(arg) === null);
+  if (flags.to.length === 0 || invalidArguments.length > 0) {
+    const hints = invalidArguments.map(
+      (arg) => `${JSON.stringify(arg)} is not an IP address without a mask or route domain.`,
+    );
+    throwMissingSiteFile(runtime, [...hints, runtime.formatAdvice(FORM_WITHOUT_SITE_FILE)]);
+  }
   return probe(await openHostProbeContext(flags, null, context));
 }
 

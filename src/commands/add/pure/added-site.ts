@@ -5,6 +5,7 @@ import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { editRangeInConfigText } from '../../../core/flannel/range-text.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
+import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
@@ -21,7 +22,7 @@ import {
 } from './allocation-range.ts';
 import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
-import { chooseSubnet } from './choose-subnet.ts';
+import { chooseSubnet, findSelfIpProblem } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
 import type { AddRequest } from './request.ts';
 
@@ -55,6 +56,9 @@ export function draftAddedSite(
   if (configRefusal) return configRefusal;
 
   const range = getIpv4Range(siteWithoutBigip);
+  const selfIpProblem = request.selfIP && findSelfIpProblem(request.selfIP, range);
+  if (selfIpProblem)
+    throw new CliError(`--bigip-self-ip: ${selfIpProblem}`, { exit: EXIT.invalid });
   const subnet = request.subnet ?? chooseSubnet(request, range, keys.leases);
   if (typeof subnet !== 'string') return subnet;
 
@@ -72,7 +76,7 @@ export function getIpv4Range({ network }: Site): AllocationRange {
 
 function readBigip(request: AddRequest, subnet: string, network: FlannelDocument): TunnelBigIp {
   const { name = 'BIG-IP', publicIP, vtepMAC, selfIP } = request;
-  const entry = { name, subnet, publicIP, vtepMAC, ...(selfIP && { selfIP }) };
+  const entry = { name, subnet, publicIP, vtepMAC, ...(selfIP && { selfIP: stripMask(selfIP) }) };
   const [bigip] = vxlanBigips(readDraft(buildDraft(network, [entry])).site);
   if (bigip?.ipv4.vtepMAC) return bigip;
   throw new CliError('--vtep-mac must be a MAC address, because add does not read the BIG-IP.', {

@@ -59,7 +59,7 @@ export function checkSubnetIsExcluded(
   }
   if (kind === 'between-nodes') {
     const message = `The subnet lies between the subnets of nodes. ${describeEnclosedSubnets([subnet])}`;
-    const fix = `${suggestWorkingSubnet(range, otherLeases)} To use ${formatSubnet(subnet)} anyway, pass --keep-range, which writes only the lease.`;
+    const fix = `${suggestWorkingSubnet(range, otherLeases)} The tunnel then needs a self IP in that subnet. To keep ${formatSubnet(subnet)}, pass --keep-range, which writes only the lease.`;
     return createRefusal(RULE, message, fix);
   }
   const message = `The allocation range would be ${formatRangeBounds(range)}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;

@@ -7,7 +7,7 @@ import {
   leasePublicIPs,
 } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
-import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import {
   addressToString,
@@ -15,6 +15,7 @@ import {
   containsAddress,
   formatSubnet,
   parseIpv4,
+  parseSubnet,
   type Subnet,
 } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
@@ -28,7 +29,6 @@ const ENLARGE_NETWORK =
  * Chooses the subnet if the user has named none: the one around the self IP, that of the BIG-IP's lease, or else a free one.
  *
  * @returns a refusal if no subnet works
- * @throws CliError (exit 3) if the self IP lies outside flannel's network
  */
 export function chooseSubnet(
   { publicIP, selfIP, keepRange }: AddRequest,
@@ -36,14 +36,11 @@ export function chooseSubnet(
   leases: readonly Lease[],
 ): string | Finding {
   const leasedSubnet = findLeasedSubnet(publicIP, leases);
-  // An invalid self IP is reported later, with the other values.
-  const selfAddress = parseIpv4(selfIP ?? '');
+  const selfAddress = parseIpv4(stripMask(selfIP ?? ''));
   if (leasedSubnet && (selfAddress === null || containsAddress(leasedSubnet, selfAddress)))
     return formatSubnet(leasedSubnet);
 
   if (selfAddress !== null) {
-    const problem = findSelfIpProblem(selfIP ?? '', range);
-    if (problem !== null) throw new CliError(`--bigip-self-ip: ${problem}`, { exit: EXIT.invalid });
     return formatSubnet(clearHostBits({ family: 4, base: selfAddress, length: range.subnetLen }));
   }
 
@@ -69,10 +66,15 @@ export function findLeasedSubnet(publicIP: string, leases: readonly Lease[]): Su
 
 /** Explains why a text cannot be the self IP of a tunnel to this network. Returns null if it can. */
 export function findSelfIpProblem(selfIP: string, { network }: AllocationRange): string | null {
-  const address = parseIpv4(selfIP);
-  if (address === null) return `${selfIP} is not an IPv4 address.`;
-  if (containsAddress(network, address)) return null;
-  return `${selfIP} is outside flannel's network ${formatSubnet(network)}. Use the self IP on the tunnel, not the one on the nodes' VLAN.`;
+  const address = selfIP.includes('/')
+    ? parseSubnet(selfIP)
+    : parseSubnet(`${selfIP}/${network.length}`);
+  if (address?.family !== 4) return `${selfIP} is not an IPv4 address.`;
+  if (!containsAddress(network, address.base)) {
+    return `${selfIP} is outside flannel's network ${formatSubnet(network)}. Use the self IP on the tunnel, not the one on the nodes' VLAN.`;
+  }
+  if (address.length <= network.length) return null;
+  return `With the mask /${address.length}, the self IP gives the BIG-IP no route to the pods. Change it on the BIG-IP to /${network.length}. If the BIG-IP has other routes to the pods, omit the mask here.`;
 }
 
 /** Suggests a free subnet that an allocation range can exclude without excluding a node. */

@@ -1,8 +1,10 @@
 // Most clusters run flanneld with `--kube-subnet-mgr`, which ignores etcd. A node's lease in etcd proves the opposite. Without one, such
 // a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on proof.
 
+import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
 import { isNodeLease } from '../../../core/flannel/lease.ts';
 import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
+import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
@@ -60,8 +62,11 @@ export function checkLeaseStore(
     );
   }
 
-  if (nodes.length > 0 && annotationFinding === null) return null;
-  const annotations = annotationFinding
+  const areNodesAnnotated = nodes.some(
+    ({ annotations }) => detectAnnotationWriter(annotations) !== null,
+  );
+  if (nodes.length > 0 && !areNodesAnnotated) return null;
+  const annotations = areNodesAnnotated
     ? " The Nodes have flannel's annotations, which flanneld or flannel-bigip may have written."
     : '';
   const etcdStatus = etcd.state === 'read' ? 'No node has a lease in etcd, so flannel' : 'flannel';
@@ -70,7 +75,8 @@ export function checkLeaseStore(
   return { ...liveWarning(RULE, undefined, message, fix), place: 'etcd' };
 }
 
-function buildInitCommand(request: PartialAddRequest) {
+function buildInitCommand(given: PartialAddRequest) {
+  const request = { ...given, selfIP: given.selfIP && stripMask(given.selfIP) };
   const args = Object.entries(INIT_FLAGS).flatMap(([field, flag]) => {
     const value = request[field as keyof typeof INIT_FLAGS];
     return value === undefined ? [] : formatShellOption(flag, value);

@@ -1,4 +1,4 @@
-import { parseRouteDomain, stripMask } from '../../../core/model/bigip/addresses.ts';
+import { parseRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 
 /** The values that the user passed to `add`, or entered at its prompts. They are not validated yet. */
@@ -9,6 +9,7 @@ export interface AddRequest {
   readonly subnet: string | undefined;
   readonly publicIP: string;
   readonly vtepMAC: string;
+  /** The self IP on the tunnel, with or without its prefix length. */
   readonly selfIP: string | undefined;
   /** The cluster CIDR. It is needed only if etcd has no network config. */
   readonly network: string | undefined;
@@ -40,8 +41,7 @@ export const BIGIP_VALUES = {
 } as const;
 
 /**
- * Removes what comes with values that are pasted from tmsh or read from a file: spaces and line ends, the default route domain
- * `%0`, and the netmask of the self IP.
+ * Removes what comes with values that are pasted from tmsh or read from a file: spaces, line ends, and the default route domain `%0`.
  *
  * @throws CliError (exit 3) if an address is in another route domain
  */
@@ -56,7 +56,7 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
     subnet: cleanAddress(given.subnet),
     publicIP: cleanAddress(given.publicIP),
     vtepMAC: given.vtepMAC?.trim(),
-    selfIP: stripMask(cleanAddress(given.selfIP) ?? '') || undefined,
+    selfIP: cleanAddress(given.selfIP) || undefined,
     network: cleanAddress(given.network),
     subnetMin: cleanAddress(given.subnetMin),
     subnetMax: cleanAddress(given.subnetMax),

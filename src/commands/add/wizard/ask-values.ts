@@ -1,4 +1,3 @@
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
@@ -62,9 +61,10 @@ export async function askOptionalValues(
   const refusal = draftAddedSite(request, etcd, nodes);
   if (!('rule' in refusal) || refusal.rule !== 'range-includes-bigip') return request;
   const requestKeepingRange = { ...request, keepRange: true };
-  if ('rule' in draftAddedSite(requestKeepingRange, etcd, nodes)) return request;
+  const draft = draftAddedSite(requestKeepingRange, etcd, nodes);
+  if ('rule' in draft) return request;
 
-  const explanation = `${refusal.message} A subnet inside the allocation range works as long as its lease exists.`;
+  const explanation = `Nodes have subnets on both sides of ${formatSubnet(draft.bigip.ipv4.subnet)}, so flannel's allocation range cannot exclude it. That works as long as the BIG-IP's lease exists.`;
   writeWrapped(runtime.stderr, explanation, runtime.env);
   const question = 'Keep the range, and write only the lease?';
   return (await askConfirmation(runtime, question, 'Pass --keep-range.'))
@@ -124,7 +124,7 @@ async function askSelfIp(
   const check = async (input: string) =>
     input === ''
       ? null
-      : (findRouteDomainProblem(input) ?? findSelfIpProblem(stripRouteDomainAndMask(input), range));
+      : (findRouteDomainProblem(input) ?? findSelfIpProblem(stripDefaultRouteDomain(input), range));
   const answer = await askText(runtime, { message: "The tunnel's self IP:", check });
-  return stripRouteDomainAndMask(answer) || undefined;
+  return stripDefaultRouteDomain(answer) || undefined;
 }

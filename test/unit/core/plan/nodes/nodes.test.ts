@@ -5,6 +5,7 @@ import {
   PUBLIC_IP,
 } from '../../../../../src/core/flannel/annotations.ts';
 import type { StoredKey } from '../../../../../src/core/flannel/snapshot.ts';
+import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import {
   planAnnotations,
@@ -226,13 +227,13 @@ describe('the plan for Node annotations', () => {
       [21, 22, 23, 24].map((n) => lease(n)),
     );
 
-    expect(findings).toEqual([
+    expect(findings.map(renderFindingFix)).toEqual([
       {
         rule: 'stale-arp-entry',
         severity: 'warning',
         message:
           "The VTEP MAC of node-21, node-22 changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.",
-        fix: expect.stringContaining('rollout restart'),
+        fix: expect.stringMatching(/rollout restart.*node pin-mac/s),
         place: 'nodes',
         object: 'node-21',
       },

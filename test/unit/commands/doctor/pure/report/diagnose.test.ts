@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CHECKS, findFirstFailure } from '../../../../../../src/commands/doctor/pure/check.ts';
-import { fileError } from '../../../../../../src/core/model/finding.ts';
+import { checkDocument } from '../../../../../../src/core/validate/document.ts';
 import {
   BIGIP,
   BIGIP_KEY,
@@ -74,21 +74,26 @@ describe('a system that was not read', () => {
 
 describe('a range that includes the subnet of a BIG-IP', () => {
   const config = { ...NETWORK, SubnetMax: '10.244.110.0' };
-  const finding = {
-    ...fileError('range-includes-bigip', '/network', 'it does', 'Set SubnetMax.'),
-    correction: { fields: { SubnetMax: '10.244.99.0' } },
+  const siteFile = {
+    apiVersion: 'flannel-bigip/v1',
+    kind: 'Site',
+    name: 'site-a',
+    network: config,
+    bigips: [BIGIP],
   };
-  const site = buildSite();
-  const declared = { ...site, network: { ...site.network, text: JSON.stringify(config) } };
-  const parts = { ...ETCD_ALONE, site: declared, findings: [finding] };
-  const diagnoseWithNode = (n: number) => {
-    const keys = buildSnapshot({ config, leases: [node(n), reservation(BIGIP_KEY, RESERVATION)] });
-    return diagnoseSite({ ...parts, keys }).checks.find(({ id }) => id === 'site-file');
+  const { draft: site, findings } = checkDocument(JSON.stringify(siteFile), 'site.json');
+  const diagnoseWithNodes = (...octets: number[]) => {
+    const keys = buildSnapshot({
+      config,
+      leases: [...octets.map((n) => node(n)), reservation(BIGIP_KEY, RESERVATION)],
+    });
+    const parts = { ...ETCD_ALONE, site: site ?? buildSite(), findings, keys };
+    return diagnoseSite(parts).checks.find(({ id }) => id === 'site-file');
   };
 
   it('has a non-disruptive fix if no node is outside the corrected range', () => {
-    expect(diagnoseWithNode(11)).toMatchObject({
-      advice: 'Set SubnetMax.',
+    expect(diagnoseWithNodes(11)).toMatchObject({
+      advice: 'Set SubnetMin: 10.244.10.0 and SubnetMax: 10.244.99.0.',
       remediation: {
         commands: ['flannel-bigip validate --fix', 'flannel-bigip apply'],
         interrupts: 'nothing',
@@ -96,14 +101,13 @@ describe('a range that includes the subnet of a BIG-IP', () => {
     });
   });
 
-  it('reports the impact if a node would lose its subnet', () => {
-    expect(diagnoseWithNode(105)).toMatchObject({
-      advice:
-        'Set SubnetMax.\nAlternatively, give the BIG-IP a subnet outside the allocation range.',
-      remediation: {
-        interrupts: expect.stringContaining('1 running node would get a different subnet'),
-      },
-    });
+  it.each([
+    [[105], 'Set SubnetMin: 10.244.101.0 and SubnetMax: 10.244.110.0.'],
+    [[11, 105], 'would take subnets from running nodes'],
+  ])('advises no command that would take a subnet from the nodes %j', (octets, advice) => {
+    const check = diagnoseWithNodes(...octets);
+    expect(check).toMatchObject({ status: 'fail', advice: expect.stringContaining(advice) });
+    expect(check?.remediation).toBeFalsy();
   });
 });
 
