@@ -12,7 +12,7 @@ import {
   type StoredKey,
 } from '../../src/core/flannel/snapshot.ts';
 import { planMigration, planStoreRetirement } from '../../src/core/plan/etcd/migrate.ts';
-import { planEtcdRestore } from '../../src/core/plan/etcd/restore.ts';
+import { planEtcdRestore } from '../../src/core/plan/rollback/etcd/file-restore.ts';
 import {
   buildObservedEtcd,
   buildSite,

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { KubeNode } from '../../src/core/model/kube-node.ts';
-import { planObjectRollback } from '../../src/core/plan/rollback.ts';
+import { planObjectRollback } from '../../src/core/plan/rollback/objects.ts';
 import { parseSavedPlan } from '../../src/engine/saved-plans/plan-file.ts';
 import { parseBackupFile } from '../../src/io/files/backup-document.ts';
 import { parseDoctorReport } from '../cis/doctor-report.ts';

@@ -1,4 +1,4 @@
-import { type RestoreRequest, selectRollbackProviders } from '../../core/plan/restore.ts';
+import { type RestoreRequest, selectRollbackProviders } from '../../core/plan/rollback/runs.ts';
 import type { Site } from '../../core/site/site.ts';
 import { createNoManagementUrlError, requireValidBigipNames } from '../../engine/connect/bigips.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';

@@ -1,11 +1,11 @@
 import type { ExitCode } from '../../core/model/errors.ts';
-import { isIncompleteRollbackFinding } from '../../core/plan/bigip/rollback/findings.ts';
-import type { SaveOptions } from '../../core/plan/bigip/rollback/saving.ts';
+import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
+import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
 import {
   planRestore,
   type RestoreRequest,
   selectRollbackProviders,
-} from '../../core/plan/restore.ts';
+} from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage } from '../../engine/coverage.ts';

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
-import type { RestoreRequest } from '../../core/plan/restore.ts';
+import type { RestoreRequest } from '../../core/plan/rollback/runs.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';

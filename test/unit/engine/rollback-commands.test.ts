@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { Change } from '../../../src/core/model/change.ts';
 import { buildLeaseRemoval } from '../../../src/core/plan/etcd/key-changes.ts';
-import { planEtcdRestore } from '../../../src/core/plan/etcd/restore.ts';
+import { planEtcdRestore } from '../../../src/core/plan/rollback/etcd/file-restore.ts';
 import { isRevertible } from '../../../src/engine/rollback-commands.ts';
 import {
   buildEtcdOnlyState,

@@ -6,8 +6,8 @@ import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { Change, DeviceChange, EtcdChange, NodeChange } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { createAttributeLookup } from '../../../core/plan/bigip/rollback/current-attributes.ts';
 import { getObjectAttributes } from '../../../core/plan/bigip/step.ts';
+import { createAttributeLookup } from '../../../core/plan/rollback/bigip/current-attributes.ts';
 import { isKeyAlreadyWritten, listStoredKeys } from '../../../engine/saved-plans/etcd-plan.ts';
 
 const UNREAD_OBJECT: ObjectState = { isBefore: false, isAfter: false };

@@ -11,7 +11,7 @@ import {
   planMigration,
   type WrittenRevisions,
 } from '../../../../src/core/plan/etcd/migrate.ts';
-import { planEtcdRestore } from '../../../../src/core/plan/etcd/restore.ts';
+import { planEtcdRestore } from '../../../../src/core/plan/rollback/etcd/file-restore.ts';
 import { buildSnapshot, NETWORK, node, PREFIX, RESERVATION, reservation } from '../../snapshots.ts';
 
 function plan(source: DecodedSnapshot, target: DecodedSnapshot, written: WrittenRevisions = {}) {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { RollbackEntry, RollbackRecord } from '../../../../../src/core/model/backup.ts';
-import { assertSameSite } from '../../../../../src/core/plan/bigip/rollback/backup-owner.ts';
+import { assertSameSite } from '../../../../../src/core/plan/rollback/bigip/backup-owner.ts';
 import { read } from '../../../commands/doctor/pure/observations.ts';
 import { buildEtcdOnlyState, buildSnapshot } from '../../../snapshots.ts';
 import { routeOfSite } from './route-lab.ts';

@@ -4,7 +4,7 @@ import type { DeviceState } from '../../../../../src/core/model/bigip/device-sta
 import type { Change } from '../../../../../src/core/model/change.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
-import { planObjectRollback } from '../../../../../src/core/plan/rollback.ts';
+import { planObjectRollback } from '../../../../../src/core/plan/rollback/objects.ts';
 import {
   applyChange,
   bootNode,

@@ -10,7 +10,7 @@ import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { getObjectAttributes } from '../../../../../src/core/plan/bigip/step.ts';
 import { previewWriteOrder } from '../../../../../src/core/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
-import { planObjectRollback } from '../../../../../src/core/plan/rollback.ts';
+import { planObjectRollback } from '../../../../../src/core/plan/rollback/objects.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import { read } from '../../../commands/doctor/pure/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, node } from '../../../snapshots.ts';

@@ -8,8 +8,8 @@ import type { ObservedState } from '../../../model/state.ts';
 import { collectClusterNextHops, findNextHopSource } from '../../../traffic/routing/next-hops.ts';
 import { getResolver } from '../../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
+import type { DeviceStep } from '../../bigip/step.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import type { DeviceStep } from '../step.ts';
 
 /**
  * Warns if a rollback deletes routes, and the gateways of the site's routes suggest that the leases were read from another cluster.

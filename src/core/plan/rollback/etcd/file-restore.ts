@@ -1,16 +1,21 @@
-import { pluralize } from '../../../util/wording.ts';
-import { keepsSubnetOnRestart, overlapsAllocationRange } from '../../flannel/allocation.ts';
-import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
-import { isNodeLease } from '../../flannel/lease.ts';
-import type { NetworkConfig } from '../../flannel/network-config.ts';
-import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
-import { advise, citeWithSiteFile } from '../../model/advice.ts';
-import type { EtcdChange, Plan } from '../../model/change.ts';
-import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
-import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
-import { checkFlanneldRestartNeeded } from './declared-keys.ts';
-import { buildConfigChange, EMPTY_KEY_PLAN, type KeyPlan, planSkippingKey } from './key-changes.ts';
-import { assessConfigRisks } from './risks.ts';
+import { pluralize } from '../../../../util/wording.ts';
+import { keepsSubnetOnRestart, overlapsAllocationRange } from '../../../flannel/allocation.ts';
+import { describeConfigLimit } from '../../../flannel/exceeded-limits.ts';
+import { isNodeLease } from '../../../flannel/lease.ts';
+import type { NetworkConfig } from '../../../flannel/network-config.ts';
+import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
+import { advise, citeWithSiteFile } from '../../../model/advice.ts';
+import type { EtcdChange, Plan } from '../../../model/change.ts';
+import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
+import { checkFlanneldRestartNeeded } from '../../etcd/declared-keys.ts';
+import {
+  buildConfigChange,
+  EMPTY_KEY_PLAN,
+  type KeyPlan,
+  planSkippingKey,
+} from '../../etcd/key-changes.ts';
+import { assessConfigRisks } from '../../etcd/risks.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
 export const NODE_LEASE_TTL_SECONDS = 86_400;

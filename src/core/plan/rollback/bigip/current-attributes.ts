@@ -3,7 +3,7 @@ import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { ResourceKind } from '../../../model/bigip/kinds.ts';
 import { type Named, TUNNEL_CONFIGSYNC_VARIABLE } from '../../../model/bigip/objects.ts';
 import { buildVlanEntryPath } from '../../../model/bigip/route-domain-vlans.ts';
-import { getObjectAttributes } from '../step.ts';
+import { getObjectAttributes } from '../../bigip/step.ts';
 
 type PathAndAttributes = readonly [path: string, attributes: Attributes];
 

@@ -7,15 +7,15 @@ import { getObjectName, getParentFolder } from '../../../model/bigip/full-paths.
 import { isCisRoute, LOCAL_FOLDER } from '../../../model/bigip/objects.ts';
 import { findEnclosingNetwork } from '../../../traffic/route-subnets.ts';
 import { findRouteSite, formatOwnerTag, isRouteTaggedFor } from '../../../traffic/site-objects.ts';
-import type { DevicePlanInput } from '../../options.ts';
 import {
   type DeviceRoute,
   mustRecreateRoute,
   type NetworkRoutes,
   planLocalFolderSteps,
   planRouteSteps,
-} from '../routes/route-steps.ts';
-import { type DeviceStep, getObjectAttributes } from '../step.ts';
+} from '../../bigip/routes/route-steps.ts';
+import { type DeviceStep, getObjectAttributes } from '../../bigip/step.ts';
+import type { DevicePlanInput } from '../../options.ts';
 import { listRecordedRoutes, listRoutesBefore, type NetworkHistory } from './route-history.ts';
 
 /** The reason why `restore` cannot return the routes of a network to the state in the backup. */

@@ -4,7 +4,7 @@
 import { EMPTY_PLAN, type Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
-import { stepsToChanges } from '../step.ts';
+import { stepsToChanges } from '../../bigip/step.ts';
 
 export interface SaveOptions {
   /** True if each BIG-IP saves its configuration, even if nothing is left to roll back. */

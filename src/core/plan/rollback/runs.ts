@@ -1,42 +1,39 @@
-import type { BackupDocument, BackupKey } from '../../generated/documents.ts';
-import { truncatedList } from '../../util/wording.ts';
+import type { BackupDocument, BackupKey } from '../../../generated/documents.ts';
+import { truncatedList } from '../../../util/wording.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
   describeOriginMismatch,
   type Snapshot,
   type StoredKey,
-} from '../flannel/snapshot.ts';
-import { getLeaseProviderName } from '../leases/leases.ts';
-import { type RollbackRecord, sortBackupsByAge } from '../model/backup.ts';
+} from '../../flannel/snapshot.ts';
+import { getLeaseProviderName } from '../../leases/leases.ts';
+import { type RollbackRecord, sortBackupsByAge } from '../../model/backup.ts';
 import {
   EMPTY_PLAN,
   isEtcdChange,
   isNodeDeletion,
   mergePlans,
   type Plan,
-} from '../model/change.ts';
-import { CliError } from '../model/errors.ts';
-import { type Finding, liveError, liveWarning } from '../model/finding.ts';
-import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../model/state.ts';
-import type { Site } from '../site/site.ts';
-import { assertSameSite } from './bigip/rollback/backup-owner.ts';
-import {
-  listBigipsWithTunnelChange,
-  listMacsOfChangedTunnels,
-} from './bigip/rollback/changed-tunnels.ts';
-import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/rollback/saving.ts';
-import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
-import { alignLeasesWithTunnelMacs } from './etcd/macs.ts';
-import { planEtcdRestore } from './etcd/restore.ts';
+} from '../../model/change.ts';
+import { CliError } from '../../model/errors.ts';
+import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { includesTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
+import { alignLeasesWithTunnelMacs } from '../etcd/macs.ts';
+import { checkRemovedBigipLeases } from '../lease-warnings.ts';
+import { assertSameSite } from './bigip/backup-owner.ts';
+import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
+import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
+import { planEtcdRestore } from './etcd/file-restore.ts';
 import {
   listBigipLeasesAddedSince,
   planEtcdRunRollback,
   simulateKeyChanges,
 } from './etcd/run-rollback.ts';
-import { checkRemovedBigipLeases } from './lease-warnings.ts';
-import { planAnnotationRollback, planBigipNodeRollback } from './nodes/node-rollback.ts';
-import { planObjectRollback, warnIfStillDeclared } from './rollback.ts';
+import { planAnnotationRollback, planBigipNodeRollback } from './node-rollback.ts';
+import { planObjectRollback, warnIfStillDeclared } from './objects.ts';
 
 /** The backups and flags of a `restore` command. */
 export interface RestoreRequest {

@@ -3,27 +3,26 @@
  * changes by others survive.
  */
 
-import type { BackupDocument } from '../../../generated/documents.ts';
-import { groupBy } from '../../../util/group-by.ts';
-import { truncatedList } from '../../../util/wording.ts';
-import { overlapsAllocationRange } from '../../flannel/allocation.ts';
-import { diffConfigDocuments, parseConfigDocument } from '../../flannel/compare-config.ts';
-import { isNodeLease } from '../../flannel/lease.ts';
-import type { NetworkConfig } from '../../flannel/network-config.ts';
-import { copyRangeBounds } from '../../flannel/range-text.ts';
+import type { BackupDocument } from '../../../../generated/documents.ts';
+import { groupBy } from '../../../../util/group-by.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { overlapsAllocationRange } from '../../../flannel/allocation.ts';
+import { diffConfigDocuments, parseConfigDocument } from '../../../flannel/compare-config.ts';
+import { isNodeLease } from '../../../flannel/lease.ts';
+import type { NetworkConfig } from '../../../flannel/network-config.ts';
+import { copyRangeBounds } from '../../../flannel/range-text.ts';
 import {
   configKey,
   type DecodedSnapshot,
   decodeSnapshot,
   type StoredKey,
   type StoredLease,
-} from '../../flannel/snapshot.ts';
-import { advise, citeCommand, ifAvailable } from '../../model/advice.ts';
-import type { EtcdChange, Plan } from '../../model/change.ts';
-import { type Finding, liveWarning } from '../../model/finding.ts';
-import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
-import { assignFindingToEtcd, planLeaseCopies } from './copy-leases.ts';
-import { checkFlanneldRestartNeeded } from './declared-keys.ts';
+} from '../../../flannel/snapshot.ts';
+import { advise, citeCommand, ifAvailable } from '../../../model/advice.ts';
+import type { EtcdChange, Plan } from '../../../model/change.ts';
+import { type Finding, liveWarning } from '../../../model/finding.ts';
+import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
+import { checkFlanneldRestartNeeded } from '../../etcd/declared-keys.ts';
 import {
   buildLeaseRemoval,
   EMPTY_KEY_PLAN,
@@ -31,14 +30,15 @@ import {
   listLeaseMacs,
   planSkippingKey,
   rewriteReservationsSharingMac,
-} from './key-changes.ts';
+} from '../../etcd/key-changes.ts';
+import { assessConfigRisks } from '../../etcd/risks.ts';
+import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
 import {
   listPossibleNodeLeases,
   NODE_LEASE_TTL_SECONDS,
   planConfigRestore,
   reportConflict,
-} from './restore.ts';
-import { assessConfigRisks } from './risks.ts';
+} from './file-restore.ts';
 
 type KeyWrite = NonNullable<BackupDocument['changes']>[number];
 

@@ -6,7 +6,7 @@ import { parseBigipSubnet } from '../../../model/bigip/addresses.ts';
 import { type Attributes, applyAttributes } from '../../../model/bigip/attributes.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { parseOwnerTag } from '../../../traffic/site-objects.ts';
-import { type DeviceRoute, splitNetworkInHalf } from '../routes/route-steps.ts';
+import { type DeviceRoute, splitNetworkInHalf } from '../../bigip/routes/route-steps.ts';
 
 /** One write to a route, as recorded in a backup. */
 export interface RecordedWrite {

@@ -1,20 +1,20 @@
-import { getObservedLeases } from '../leases/leases.ts';
-import { resolveSite } from '../leases/resolve-site.ts';
-import { listRecordedEntries, type RollbackRecord } from '../model/backup.ts';
-import { TUNNEL_CONFIGSYNC_VARIABLE } from '../model/bigip/objects.ts';
-import { isEtcdChange, mergePlans, type Plan } from '../model/change.ts';
-import { type Finding, liveWarning } from '../model/finding.ts';
-import type { ObservedState } from '../model/state.ts';
-import type { Site } from '../site/site.ts';
-import { planApply } from './apply.ts';
-import { blockActiveUnitsIfStandbyIsBlocked, findHaPeers } from './bigip/ha-pair.ts';
-import { buildDevicePlanInput, buildPlanFromSteps } from './bigip/plan-device.ts';
-import type { DeviceBackup } from './bigip/rollback/rollback.ts';
-import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback/rollback.ts';
-import { checkRollbackForWrongCluster } from './bigip/rollback/wrong-cluster.ts';
-import { simulateChanges } from './bigip/simulate.ts';
+import { getObservedLeases } from '../../leases/leases.ts';
+import { resolveSite } from '../../leases/resolve-site.ts';
+import { listRecordedEntries, type RollbackRecord } from '../../model/backup.ts';
+import { TUNNEL_CONFIGSYNC_VARIABLE } from '../../model/bigip/objects.ts';
+import { isEtcdChange, mergePlans, type Plan } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { ObservedState } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { planApply } from '../apply.ts';
+import { blockActiveUnitsIfStandbyIsBlocked, findHaPeers } from '../bigip/ha-pair.ts';
+import { buildDevicePlanInput, buildPlanFromSteps } from '../bigip/plan-device.ts';
+import { simulateChanges } from '../bigip/simulate.ts';
+import type { DeviceBackup } from './bigip/rollback.ts';
+import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback.ts';
+import { checkRollbackForWrongCluster } from './bigip/wrong-cluster.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
-import { planAnnotationRollback } from './nodes/node-rollback.ts';
+import { planAnnotationRollback } from './node-rollback.ts';
 
 /** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
 export function planObjectRollback(

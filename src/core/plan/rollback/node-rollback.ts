@@ -14,9 +14,9 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { MAC_FROM_DEVICE } from '../../site/site.ts';
-import { listMacsOfChangedTunnels } from '../bigip/rollback/changed-tunnels.ts';
-import { buildNodeChange, buildNodesPlan } from './annotations.ts';
-import { buildNodeDeletion } from './bigip-nodes.ts';
+import { buildNodeChange, buildNodesPlan } from '../nodes/annotations.ts';
+import { buildNodeDeletion } from '../nodes/bigip-nodes.ts';
+import { listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 
 type Annotations = Readonly<Record<string, string | null>>;
 
