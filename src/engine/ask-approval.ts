@@ -42,7 +42,8 @@ export async function obtainApproval(
   { yes, confirm, dryRun }: ApprovalFlags,
   runtime: Runtime,
 ): Promise<Approval | null> {
-  if (confirm !== undefined && confirm !== confirmation) {
+  // Without a site file and without etcd, there is no name to compare.
+  if (confirm !== undefined && confirmation !== '' && confirm !== confirmation) {
     const message = `--confirm ${confirm} does not match this site. The expected value is ${confirmation}.`;
     throw new CliError(message, { exit: EXIT.usage });
   }

@@ -4,6 +4,7 @@ import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
 import type { Finding } from '../core/model/finding.ts';
 import type { ObservedState, WriteResult } from '../core/model/state.ts';
+import type { RunReport } from '../io/output/plan/plan-json.ts';
 import type { ProviderAccess } from './providers.ts';
 
 /** What a rollback command must name and reach. */
@@ -44,19 +45,18 @@ export interface Job {
   listPlanNotes?(): readonly string[];
   /** Set if the job can omit some of its targets. If it does, the summary names them instead of printing `noChangesMessage`. */
   readonly coverage?: Coverage;
-  /**
-   * Explains what a plan leaves undone, as in an incomplete rollback, or returns null. The text is shown after the plan or the
-   * writes, and the run is then not reported as `in-sync`.
-   */
-  describeShortfall?(plan: Plan): string | null;
+  /** Returns whether a rollback's plan leaves something undone. If it is set, the JSON report has the field `complete`. */
+  isIncomplete?(plan: Plan): boolean;
+  /** Lists the runs that the latest plan rolls back. The backups of this run name them. */
+  listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */
   listRemainingSteps?(): readonly Advice[];
-  /** Returns what a successful run could not verify, or null. The text ends the output. */
-  describeDoubt?(): string | null;
+  /** Returns the sentence that ends the text of a successful run, such as what it could not verify, or null. */
+  describeConclusion?(plan: Plan): string | null;
   /** Formats the instruction with the rollback command. If omitted, no rollback is suggested. */
   readonly formatRollback?: (rollback: Rollback) => Promise<string>;
   /** Called after each successful write, before the next write starts. */
   onChangeWritten?(result: WriteResult): void;
   /** Called after a successful run, to clean up and print closing notes. It may return an exit code other than 0. */
-  finish?(): Promise<ExitCode>;
+  finish?(report: Readonly<RunReport>): Promise<ExitCode>;
 }

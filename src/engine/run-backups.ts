@@ -19,11 +19,19 @@ import {
 } from '../io/files/backup.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { createWriteNamer } from './interrupted-runs.ts';
+import type { Job } from './job.ts';
 
 export interface BackupOptions {
   /** The folder for backups. Undefined selects the default folder, and null disables backups. */
   readonly backupDir?: string | null | undefined;
   readonly origin: BackupOrigin;
+}
+
+/** Describes a job's run for its backups. */
+export function describeOrigin(job: Job, isIncomplete: boolean): BackupOrigin {
+  const origin = { site: job.siteName, command: job.commandName ?? 'apply' };
+  const undoes = [...(job.listUndoneRuns?.() ?? [])];
+  return undoes.length === 0 ? origin : { ...origin, undoes, incomplete: isIncomplete };
 }
 
 /** The backups of one run: one file for each provider that the run writes to. Each file also records what the run writes there. */
@@ -70,16 +78,14 @@ export class RunBackups {
     if (backupDir === null || (stored && filledIn.length === 0)) return;
 
     for (const [completed, planned] of filledIn) this.#completedByPlanned.set(planned, completed);
-    const changes = this.changes
-      .filter((change) => change.place === provider.name)
-      .map((change) => this.#completedByPlanned.get(change) ?? change);
+    const changes = this.listCompletedChanges(provider.name);
     const { clock, env, cwd } = this.runtime;
     const content =
       stored?.backup ?? (await provider.backUp?.(changes, this.observed, clock.now()));
     if (!content) return;
 
     const backup = recordChanges(
-      { ...content, origin: this.describeOrigin(this.changes) },
+      { ...content, origin: this.addPendingWrites(this.changes) },
       changes,
     );
     const nameSuffix = backup.kind === 'Backup' ? undefined : provider.name;
@@ -96,7 +102,7 @@ export class RunBackups {
   }
 
   /**
-   * Notes in each backup which writes remain, and returns the files. Call it once, after the last write. If no write succeeded, it
+   * Notes in each backup which writes remain and which subnets Kubernetes allocated, and returns the files. Call it once, after the last write. If no write succeeded, it
    * instead deletes each backup whose values are all in the previous backup, so that retries do not fill the folder.
    */
   async finish(written: readonly WriteResult[]): Promise<readonly BackupFileRef[]> {
@@ -104,12 +110,21 @@ export class RunBackups {
       written.filter(({ status }) => status === 'done').map(({ change }) => change),
     );
     const remainingChanges = this.changes.filter((change) => !doneChanges.has(change));
+    for (const { change, podCIDR } of written) {
+      const completed = this.#completedByPlanned.get(change) ?? change;
+      if (podCIDR && completed.kind === 'node')
+        this.#completedByPlanned.set(change, { ...completed, podCIDR });
+    }
 
     const files: BackupFileRef[] = [];
     for (const [place, { file, backup }] of this.#storedByProvider) {
       try {
+        const origin = this.addPendingWrites(remainingChanges);
         if (doneChanges.size > 0)
-          await writeBackup(file, { ...backup, origin: this.describeOrigin(remainingChanges) });
+          await writeBackup(
+            file,
+            recordChanges({ ...backup, origin }, this.listCompletedChanges(place)),
+          );
         files.push({
           place,
           file: doneChanges.size > 0 ? file : deleteBackupIfRedundant(file, backup),
@@ -124,12 +139,18 @@ export class RunBackups {
     return files.filter(({ place }) => !this.onlyCreatesKeys(place));
   }
 
+  private listCompletedChanges(providerName: string): Change[] {
+    return this.changes
+      .filter((change) => change.place === providerName)
+      .map((change) => this.#completedByPlanned.get(change) ?? change);
+  }
+
   private onlyCreatesKeys(providerName: string): boolean {
     const changes = this.changes.filter(({ place }) => place === providerName);
     return changes.every((change) => isEtcdChange(change) && change.action === 'create');
   }
 
-  private describeOrigin(pendingChanges: readonly Change[]): RecordedOrigin {
+  private addPendingWrites(pendingChanges: readonly Change[]): RecordedOrigin {
     return { ...this.#origin, pending: pendingChanges.map(createWriteNamer(this.observed)) };
   }
 }

@@ -54,6 +54,7 @@ import { buildUnappliablePlanError } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
 import { describeRollback } from './rollback-commands.ts';
+import { describeOrigin } from './run-backups.ts';
 import { type RecordedWriteOutcome, writeChanges } from './write.ts';
 
 /** The heading of a plan with at most this many changes is still on the screen at the prompt. */
@@ -135,11 +136,13 @@ export async function executeJob(
     backups: [],
   };
 
-  let exitCode: ExitCode;
+  let exitCode: ExitCode = EXIT.failed;
   try {
     report.plan = job.plan(observed);
     exitCode = await new JobRun(job, providers, options, runtime, report).run();
   } finally {
+    if (job.isIncomplete)
+      report.complete = exitCode === EXIT.done && !job.isIncomplete(report.plan);
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
       await writeDocument(
@@ -151,10 +154,10 @@ export async function executeJob(
   }
   if (exitCode !== EXIT.done || report.outcome === 'declined') return exitCode;
 
-  const finalExitCode = (await job.finish?.()) ?? EXIT.done;
+  const finalExitCode = (await job.finish?.(report)) ?? EXIT.done;
   printToleratedErrors(report.plan.findings, options.output, runtime);
-  const doubt = options.dryRun || options.output !== 'table' ? null : job.describeDoubt?.();
-  if (doubt) writeWrapped(runtime.stdout, `\n${doubt}`, runtime.env);
+  const conclusion = options.output === 'table' ? job.describeConclusion?.(report.plan) : null;
+  if (conclusion) writeWrapped(runtime.stdout, `\n${conclusion}`, runtime.env);
   return finalExitCode;
 }
 
@@ -272,10 +275,10 @@ class JobRun {
 
   private reportNoChanges(error: CliError | null): void {
     const { report, job } = this;
-    const shortfall = job.describeShortfall?.(report.plan);
-    if (shortfall) this.printMessage(shortfall);
     if (error !== null) report.outcome = 'failed';
-    else report.outcome = isInSync(report.plan) && !shortfall ? 'in-sync' : 'differs';
+    else
+      report.outcome =
+        isInSync(report.plan) && !job.isIncomplete?.(report.plan) ? 'in-sync' : 'differs';
   }
 
   /** Prints the plan. Before a prompt, the plan also goes to stderr unless stdout already shows it on the terminal. */
@@ -327,7 +330,7 @@ class JobRun {
     report.plan = plan;
     report.outcome = 'failed';
     const onChangeWritten = (write: WriteResult) => job.onChangeWritten?.(write);
-    const origin = { site: job.siteName, command: job.commandName ?? 'apply' };
+    const origin = describeOrigin(job, error !== null || job.isIncomplete?.(plan) === true);
     const result = await writeChanges(
       changes,
       report.observed,
@@ -369,8 +372,6 @@ class JobRun {
     this.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
     for (const line of result.written.flatMap(describeAllocatedSubnet)) this.printMessage(line);
-    const shortfall = job.describeShortfall?.(report.plan);
-    if (shortfall) this.printMessage(shortfall);
 
     for (const file of listBackupsWithOldValues(result))
       this.printMessage(`The previous values are backed up in ${file}`);
@@ -425,7 +426,7 @@ function finishRun(error: CliError | null): ExitCode {
 
 function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): PlanTextOptions {
   const { siteName: site } = job;
-  const inSyncMessage = job.describeShortfall?.(plan)
+  const inSyncMessage = job.isIncomplete?.(plan)
     ? 'The remaining differences from the backup cannot be rolled back automatically.'
     : job.noChangesMessage;
   const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix : '';

@@ -6,8 +6,8 @@ import { formatBackupList, formatBackupResult } from '../../src/commands/backup/
 import { decodeSnapshot } from '../../src/core/flannel/snapshot.ts';
 import { CliError, EXIT } from '../../src/core/model/errors.ts';
 import { toSavedRisks } from '../../src/core/model/risk.ts';
+import { decodeEtcdBackup } from '../../src/core/plan/rollback/etcd/decode-backup.ts';
 import { planEtcdRestore } from '../../src/core/plan/rollback/etcd/file-restore.ts';
-import { decodeEtcdBackup } from '../../src/core/plan/rollback/runs.ts';
 import {
   buildEtcdPlanDocument,
   planRemainingChanges,

@@ -99,6 +99,7 @@ function createAddJob(
     },
     listPlanNotes: () => latest.notes ?? [],
     listRemainingSteps: () => latest.remainingSteps ?? [],
-    describeDoubt: () => (latest.isLeaseStoreInDoubt ? LEASE_STORE_DOUBT : null),
+    describeConclusion: () =>
+      latest.isLeaseStoreInDoubt && !options.dryRun ? LEASE_STORE_DOUBT : null,
   };
 }

@@ -1,4 +1,5 @@
-import { type RestoreRequest, selectRollbackProviders } from '../../core/plan/rollback/runs.ts';
+import { ignoreCliError } from '../../core/model/errors.ts';
+import { selectRollbackProviders } from '../../core/plan/rollback/request.ts';
 import type { Site } from '../../core/site/site.ts';
 import { createNoManagementUrlError, requireValidBigipNames } from '../../engine/connect/bigips.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
@@ -20,7 +21,7 @@ import {
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
-import { restoreBackups } from './job.ts';
+import { type RestoreRequest, restoreBackups } from './job.ts';
 import { readBackupsToRestore } from './restore-files.ts';
 
 export const restoreCommand = defineCommand({
@@ -70,14 +71,17 @@ export const restoreCommand = defineCommand({
   async run(flags, { runtime }) {
     const names = [flags.backup, ...(flags.more ?? [])];
     const context = createJobContext(flags, runtime);
-    const backups = await readBackupsToRestore(names, flags.backupDir, context);
+    const backups = await readBackupsToRestore(names, flags.backupDir, runtime);
     const { includeNodes = false, otherCluster = false, save = false } = flags;
     const request = { ...backups, includeNodes, otherCluster, save };
 
     const needsSite = request.objects.some(({ place }) => place !== 'nodes');
     const loaded = await (needsSite ? loadSite : loadOptionalSite)(flags, runtime);
     const access = await openRestoreProviders(request, flags, loaded, runtime);
-    return restoreBackups(request, loaded?.site ?? null, access, context);
+    const etcd = needsEtcdForAnnotations(request)
+      ? await openEtcdForLooking(access, flags, loaded, runtime)
+      : access.etcd;
+    return restoreBackups(request, loaded?.site ?? null, { ...access, etcd }, context);
   },
 });
 
@@ -87,7 +91,11 @@ async function openRestoreProviders(
   loaded: LoadedSite | null,
   runtime: Runtime,
 ): Promise<ProviderAccess> {
-  const { providers, byFile } = selectRollbackProviders(request, loaded?.site ?? null);
+  const { providers, byFile: providersOfFiles } = selectRollbackProviders(
+    request,
+    loaded?.site ?? null,
+  );
+  const byFile = request.runs ? new Set<string>() : providersOfFiles;
   if (loaded !== null && request.objects.length > 0) {
     requireManagementUrls(providers, loaded.site);
     const isSelected = (providerName: string) => providers.has(providerName);
@@ -110,6 +118,27 @@ async function openRestoreProviders(
     }),
     selectedByBackupFile: byFile,
   };
+}
+
+/** The rollback of a run that only annotated Nodes reads etcd to see whether a later BIG-IP needs the annotations. */
+function needsEtcdForAnnotations({ runs, etcdBackups, objects }: RestoreRequest): boolean {
+  return (
+    runs !== null &&
+    etcdBackups.length === 0 &&
+    objects.every(({ reservations }) => reservations !== undefined)
+  );
+}
+
+/** Opens etcd for a read whose failure is only a warning. */
+async function openEtcdForLooking(
+  { etcd }: ProviderAccess,
+  flags: ConnectionFlags,
+  loaded: LoadedSite | null,
+  runtime: Runtime,
+): Promise<ProviderAccess['etcd']> {
+  if (etcd.provider) return { provider: etcd.provider, role: 'look' };
+  const etcdAccess = await resolveEtcdAccess(flags, loaded, runtime).catch(ignoreCliError);
+  return etcdAccess ? { provider: new EtcdProvider(etcdAccess), role: 'look' } : etcd;
 }
 
 /**

@@ -1,11 +1,11 @@
-import type { ExitCode } from '../../core/model/errors.ts';
+import type { Plan } from '../../core/model/change.ts';
+import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
 import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
-import {
-  planRestore,
-  type RestoreRequest,
-  selectRollbackProviders,
-} from '../../core/plan/rollback/runs.ts';
+import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
+import { planFileRestore } from '../../core/plan/rollback/files.ts';
+import { type SelectedBackups, selectRollbackProviders } from '../../core/plan/rollback/request.ts';
+import { isRunRollbackIncomplete, planRunRollback } from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage } from '../../engine/coverage.ts';
@@ -14,36 +14,108 @@ import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
+import { describeOrigin, RunBackups } from '../../engine/run-backups.ts';
+
+/** The backups and flags of a `restore` command. */
+export interface RestoreRequest extends SelectedBackups {
+  /** Null if the command names files instead of runs. */
+  readonly runs: Omit<RunHistory, 'otherCluster'> | null;
+  readonly includeNodes: boolean;
+  readonly otherCluster: boolean;
+  readonly save: boolean;
+}
+
+const INCOMPLETE_ROLLBACK = 'The rollback is incomplete. The warnings above list what remains.';
 
 /** Rolls back runs, or restores backup files, on the providers that the backups concern. */
 export function restoreBackups(
-  request: RestoreRequest & Pick<SaveOptions, 'save'>,
+  request: RestoreRequest,
   site: Site | null,
   access: ProviderAccess,
-  { runtime, options, formatRollback }: JobContext,
+  context: JobContext,
 ): Promise<ExitCode> {
+  const { runtime, options, formatRollback } = context;
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
-  const job: Job = {
+  const sharedParts = {
     siteName: site?.name ?? null,
     summaryVerb: 'Restored',
     commandName: 'restore',
     formatRollback,
-    noChangesMessage: describeRestoredState(request),
     coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
-    describeShortfall: ({ findings }) =>
-      findings.some(isIncompleteRollbackFinding)
-        ? 'The rollback is incomplete. The warnings above list what remains.'
-        : null,
-    plan(observed) {
-      const plan = planRestore({ ...request, trackedBigips }, site, observed);
-      return discountNodesWithoutReturnPath(plan, site, observed);
-    },
   };
+  const job = request.runs
+    ? createRunJob(
+        sharedParts,
+        { ...request, ...request.runs, trackedBigips },
+        site,
+        access,
+        context,
+      )
+    : createFileJob(sharedParts, { ...request, trackedBigips }, site);
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
 }
 
-function describeRestoredState({ isRunRollback, objects, includeNodes }: RestoreRequest): string {
-  if (isRunRollback) return 'Nothing is left to roll back.';
-  if (objects.length > 0) return 'The live state matches the backup.';
-  return `The network config and the ${includeNodes ? 'leases' : 'reservations'} match the backup.`;
+function createFileJob(
+  sharedParts: Omit<Job, 'plan'>,
+  request: RestoreRequest & SaveOptions,
+  site: Site | null,
+): Job {
+  const isIncomplete = ({ findings }: Plan) => findings.some(isIncompleteRollbackFinding);
+  const restoredKeys = `The network config and the ${request.includeNodes ? 'leases' : 'reservations'}`;
+  return {
+    ...sharedParts,
+    noChangesMessage:
+      request.objects.length > 0
+        ? 'The live state matches the backup.'
+        : `${restoredKeys} match the backup.`,
+    plan: (observed) =>
+      discountNodesWithoutReturnPath(planFileRestore(request, site, observed), site, observed),
+    isIncomplete,
+    describeConclusion: (plan) => (isIncomplete(plan) ? INCOMPLETE_ROLLBACK : null),
+  };
+}
+
+function createRunJob(
+  sharedParts: Omit<Job, 'plan'>,
+  request: RunHistory & SaveOptions,
+  site: Site | null,
+  { etcd }: ProviderAccess,
+  { runtime, options }: JobContext,
+): Job {
+  let undoneRuns: readonly string[] = [];
+  const job: Job = {
+    ...sharedParts,
+    noChangesMessage: 'Nothing is left to roll back.',
+    plan(observed) {
+      const { plan, openRuns } = planRunRollback(request, site, observed);
+      undoneRuns = openRuns;
+      return discountNodesWithoutReturnPath(plan, site, observed);
+    },
+    listUndoneRuns: () => undoneRuns,
+    isIncomplete: isRunRollbackIncomplete,
+    describeConclusion(plan) {
+      if (isRunRollbackIncomplete(plan)) return INCOMPLETE_ROLLBACK;
+      if (options.dryRun) return null;
+      const isUnverified = plan.findings.some(
+        ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
+      );
+      return isUnverified
+        ? 'The rollback is complete, unless a warning above applies.'
+        : 'The rollback is complete.';
+    },
+    // A rollback that finds nothing left to write, as after an interruption at its very end, is finished too, and records that.
+    async finish({ outcome, observed }) {
+      if (
+        outcome === 'in-sync' &&
+        !options.dryRun &&
+        undoneRuns.length > 0 &&
+        etcd.role === 'write'
+      ) {
+        const backupOptions = { backupDir: options.backupDir, origin: describeOrigin(job, false) };
+        await new RunBackups([], observed, backupOptions, runtime).backUp(etcd.provider);
+      }
+      return EXIT.done;
+    },
+  };
+  return job;
 }

@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
-import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
-import type { RestoreRequest } from '../../core/plan/rollback/runs.ts';
-import type { JobContext } from '../../engine/job-context.ts';
+import { CliError, EXIT, ignoreCliError, usageError } from '../../core/model/errors.ts';
+import { sortBackupsByKind } from '../../core/plan/rollback/request.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';
 import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
+import type { RestoreRequest } from './job.ts';
 
 const RUN_ID = /^[0-9a-f]{8}$/;
 
@@ -21,66 +21,98 @@ const RUN_ID = /^[0-9a-f]{8}$/;
 export async function readBackupsToRestore(
   names: readonly string[],
   backupDir: string | undefined,
-  context: JobContext,
-): Promise<Pick<RestoreRequest, 'isRunRollback' | 'etcdBackups' | 'objects'>> {
-  const { runtime } = context;
-  const files = names.map((name) => locateBackupFile(name, backupDir, runtime));
+  runtime: Runtime,
+): Promise<Pick<RestoreRequest, 'runs' | 'etcdBackups' | 'objects'>> {
+  const folders = listSearchedFolders(backupDir, runtime);
+  const files = names.map((name) => locateBackupFile(name, folders, runtime));
   const runIds = files.filter(
     (name) => RUN_ID.test(name) && !existsSync(path.resolve(runtime.cwd, name)),
   );
-  const isRunRollback = runIds.length > 0;
-  if (isRunRollback && runIds.length < files.length) {
+  if (runIds.length === files.length) {
+    const runs = readRunHistory(runIds, folders, backupDir && path.resolve(runtime.cwd, backupDir));
+    return { ...sortBackupsByKind(runs.backups), runs };
+  }
+  if (runIds.length > 0) {
     throw usageError(
       'Runs and backup files cannot be restored in one command.',
       'Pass only IDs of runs, or only files.',
     );
   }
 
-  const backups = isRunRollback ? readBackupsOfRuns(runIds, backupDir, context) : [];
-  for (const file of isRunRollback ? [] : files)
+  const backups: Backup[] = [];
+  for (const file of files)
     backups.push(parseBackupFile(await readTextInput(file, runtime, BACKUP_OR_PLAN_FILE), file));
-
-  const etcdBackups = backups.filter((backup) => backup.kind === 'Backup');
-  if (etcdBackups.length > 1 && !isRunRollback) {
+  const selected = sortBackupsByKind(backups);
+  if (selected.etcdBackups.length > 1) {
     throw usageError(
       'More than one of the files is an etcd backup.',
       'Specify only the etcd backup that you want to restore.',
     );
   }
-  return {
-    isRunRollback,
-    etcdBackups,
-    objects: backups.filter((backup) => backup.kind !== 'Backup'),
-  };
+  return { ...selected, runs: null };
 }
 
-/** Resolves a bare file name against the backup folder, unless the working directory has that file. */
-function locateBackupFile(file: string, folder: string | undefined, { cwd, env }: Runtime): string {
+/** The default folder is searched even with `--backup-dir`, because that flag is also the remedy for a default folder that is read-only. */
+function listSearchedFolders(backupDir: string | undefined, { cwd, env }: Runtime): string[] {
+  return [...new Set([backupDir, undefined].map((flag) => resolveBackupFolder(flag, env, cwd)))];
+}
+
+/** Resolves a bare file name against the backup folders, unless the working directory has that file. */
+function locateBackupFile(file: string, folders: readonly string[], { cwd }: Runtime): string {
   if (file === '-' || file.includes('/') || existsSync(path.resolve(cwd, file))) return file;
-  const backupFile = path.join(resolveBackupFolder(folder, env, cwd), file);
-  return existsSync(backupFile) ? backupFile : file;
+  return folders.map((folder) => path.join(folder, file)).find(existsSync) ?? file;
 }
 
-/** @throws CliError (exit 3) if a run has no backup in the folder, or did not record its changes */
-function readBackupsOfRuns(
+/** Lists the backups in the folders, oldest first. A file that was copied to both counts once. Only the first folder must be readable. */
+function listBackupsInFolders([
+  firstFolder = '',
+  ...otherFolders
+]: readonly string[]): StoredBackup[] {
+  const otherBackups = otherFolders.flatMap((folder) => {
+    try {
+      return listBackups(folder);
+    } catch (error) {
+      return ignoreCliError(error) ?? [];
+    }
+  });
+  const backupsByName = new Map(
+    [...otherBackups, ...listBackups(firstFolder)].map((stored) => [
+      path.basename(stored.file),
+      stored,
+    ]),
+  );
+  return [...backupsByName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, stored]) => stored);
+}
+
+/** @throws CliError (exit 3) if a run has no backup in the folders, or did not record its changes */
+function readRunHistory(
   runIds: readonly string[],
+  folders: readonly string[],
   backupDir: string | undefined,
-  { runtime }: JobContext,
-): Backup[] {
-  const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
+): NonNullable<RestoreRequest['runs']> {
   const getRunId = ({ backup }: StoredBackup) => backup?.origin?.run ?? '';
-  const stored = listBackups(folder).filter((candidate) => runIds.includes(getRunId(candidate)));
+  const allStored = listBackupsInFolders(folders);
+  const stored = allStored.filter((candidate) => runIds.includes(getRunId(candidate)));
 
   const unknownId = runIds.find((id) => !stored.map(getRunId).includes(id));
   if (unknownId !== undefined) {
-    throw new CliError(`${unknownId} is neither a file nor a run with a backup in ${folder}.`, {
-      exit: EXIT.invalid,
-      fix: advise`Run ${citeCommand('backup list')} to see all runs. If the run used --backup-dir, pass the same folder.`,
-    });
+    throw new CliError(
+      `${unknownId} is neither a file nor a run with a backup in ${folders.join(' or ')}.`,
+      {
+        exit: EXIT.invalid,
+        fix: advise`Run ${citeCommand('backup list')} to see all runs. If the run used --backup-dir, pass the same folder.`,
+      },
+    );
   }
 
   const unrecorded = stored.find(({ backup }) => backup?.origin?.pending === undefined);
-  if (unrecorded === undefined) return stored.flatMap(({ backup }) => backup ?? []);
+  if (unrecorded === undefined) {
+    const backups = stored.flatMap(({ backup }) => backup ?? []);
+    const otherBackups = allStored.flatMap(({ backup }) =>
+      backup && !backups.includes(backup) ? backup : [],
+    );
+    return { backups, otherBackups, backupDir };
+  }
 
   // `restore FILE` takes only one backup of etcd, and the oldest one holds the state before all of the runs.
   const oldestOfEtcd = stored.find(({ backup }) => backup?.kind === 'Backup');

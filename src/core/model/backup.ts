@@ -1,4 +1,5 @@
 import type { BackupDocument } from '../../generated/documents.ts';
+import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
 import { type Change, isDeviceChange, isEtcdChange } from './change.ts';
 
@@ -15,6 +16,8 @@ export interface RollbackEntry {
   readonly target?: ResourceKind | 'annotations' | 'node';
   /** The value that was written, which `restore` rolls back. Null if the object was deleted. */
   readonly after?: unknown;
+  /** The pod subnet of a Node that was created. Absent in backups of 0.10 and earlier, and until Kubernetes has allocated it. */
+  readonly podCIDR?: string;
 }
 
 /** The site and the command for which a backup was written. */
@@ -23,6 +26,10 @@ export interface BackupOrigin {
   readonly site: string | null;
   /** The command without its arguments, such as `apply` or `watch`. */
   readonly command: string;
+  /** The IDs of the runs that a `restore` rolls back. Absent in backups of release 0.10 and earlier. */
+  readonly undoes?: string[];
+  /** True if that rollback leaves something as the runs wrote it, and can therefore be repeated. */
+  readonly incomplete?: boolean;
 }
 
 /** The `origin` field of a backup file: the site, command and run that wrote the backup. */
@@ -49,6 +56,8 @@ export interface RollbackRecord {
   readonly at: string;
   /** The changed objects, in the order in which they were written. */
   readonly objects: readonly RollbackEntry[];
+  /** In a backup of the Nodes, the leases without TTL in the etcd that `store` describes. Absent in backups of 0.10 and earlier. */
+  readonly reservations?: { readonly store: string; readonly names: readonly string[] };
 }
 
 /** A backup file holds either flannel's keys from etcd, or the changed objects of a BIG-IP or of Nodes. */
@@ -78,6 +87,10 @@ export function buildRollbackRecord(
   };
 }
 
+export function listReservationNames(leases: readonly Lease[]): string[] {
+  return leases.filter((lease) => !isNodeLease(lease)).map(({ name }) => name);
+}
+
 /** Returns a backup that records `changes` as the writes of its run. */
 export function recordChanges(backup: Backup, changes: readonly Change[]): Backup {
   if (backup.kind !== 'Backup') return { ...backup, objects: listRollbackEntries(changes) };
@@ -101,6 +114,7 @@ function listRollbackEntries(changes: readonly Change[]): RollbackEntry[] {
       target: getTargetKind(change),
       before: change.before,
       after: change.after,
+      ...(change.kind === 'node' && change.podCIDR && { podCIDR: change.podCIDR }),
     }));
 }
 

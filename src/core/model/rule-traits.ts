@@ -213,6 +213,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'onboarding-deletes': ORDINARY,
   'routes-stay': { ...ORDINARY, leavesRollbackIncomplete: true },
   'rollback-maybe-unsaved': ORDINARY,
+  'rollback-unverified': { ...ORDINARY, isRepeatedInPrompt: true },
   'rollback-incomplete': { ...ORDINARY, leavesRollbackIncomplete: true },
 };
 

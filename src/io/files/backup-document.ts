@@ -65,7 +65,7 @@ export function parseBackupFile(text: string, file: string): Backup {
     parseBackupJson(text, file),
     file,
   ) as Partial<RollbackRecord> | null;
-  const { kind, createdAt, origin, place, objects } = document ?? {};
+  const { kind, createdAt, origin, place, objects, reservations } = document ?? {};
   const isRollbackRecord =
     kind === 'ReplacedObjects' && createdAt && place && Array.isArray(objects);
   if (!isRollbackRecord) return parseEtcdBackup(text, file);
@@ -73,14 +73,20 @@ export function parseBackupFile(text: string, file: string): Backup {
   if (origin !== undefined && !isValidOrigin(origin)) {
     throw invalidBackupError(file, 'its origin does not name a site, a command and a run');
   }
+  if (reservations !== undefined && !Array.isArray(reservations?.names)) {
+    throw invalidBackupError(file, 'its reservations have no list of names');
+  }
   return document as RollbackRecord;
 }
 
 function isValidOrigin(origin: Partial<RecordedOrigin> | null): boolean {
-  const { site, command, run, pending = [] } = origin ?? {};
+  const { site, command, run, pending = [], undoes = [] } = origin ?? {};
   const hasSite = site === null || typeof site === 'string';
   return (
-    hasSite && typeof command === 'string' && typeof run === 'string' && Array.isArray(pending)
+    hasSite &&
+    typeof command === 'string' &&
+    typeof run === 'string' &&
+    [pending, undoes].every(Array.isArray)
   );
 }
 

@@ -53,30 +53,55 @@ export function planAnnotationRollback(
   return buildNodesPlan(changes, reportModifiedNodes(modifiedNodes));
 }
 
-/**
- * Plans the deletion of the placeholder Nodes that the runs created. A Node that replaced another one stays, because the backup
- * does not hold enough to recreate a Node.
- *
- * @param mayDelete false to only warn about the Nodes
- */
+/** Plans the deletion of the placeholder Nodes that the runs created, and that are still as the runs left them. */
 export function planBigipNodeRollback(
   records: readonly RollbackRecord[],
   observed: ObservedState,
-  mayDelete: boolean,
 ): Plan {
+  const { createdNodes, findings } = listCreatedNodes(records, observed);
   const changes: NodeChange[] = [];
-  const findings: Finding[] = [];
-  for (const { name, node, entries, wasCreatedOrDeleted } of listNodeHistories(records, observed)) {
-    if (!wasCreatedOrDeleted) continue;
-    const isNew = entries[0]?.target === 'node' && entries[0].before === null;
-    if (!isNew) findings.push(createDeletedNodeWarning(name));
-    else if (node === undefined) continue;
-    else if (!mayDelete) findings.push(createNewNodeWarning(name));
+  for (const { node, entries } of createdNodes) {
+    if (hasOtherSubnet(node, entries)) findings.push(createOtherSubnetWarning(node));
     else if (node.kubelet === undefined && revertAnnotations(node, entries, []).isComplete)
-      changes.push(buildNodeDeletion(node, name));
-    else findings.push(...reportModifiedNodes([name]));
+      changes.push(buildNodeDeletion(node, node.name));
+    else findings.push(...reportModifiedNodes([node.name]));
   }
   return buildNodesPlan(changes, findings);
+}
+
+/** Warns about the placeholder Nodes in backup files. Restoring a file neither creates nor deletes a Node. */
+export function reportBigipNodes(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+): Plan {
+  const { createdNodes, findings } = listCreatedNodes(records, observed);
+  return buildNodesPlan(
+    [],
+    [...findings, ...createdNodes.map(({ node }) => createNewNodeWarning(node.name))],
+  );
+}
+
+/** Lists the existing Nodes that the runs created. It warns about those that the runs deleted or replaced, which a backup cannot recreate. */
+function listCreatedNodes(records: readonly RollbackRecord[], observed: ObservedState) {
+  const histories = listNodeHistories(records, observed).filter(
+    ({ wasCreatedOrDeleted }) => wasCreatedOrDeleted,
+  );
+  const isNew = ({ entries: [first] }: NodeHistory) =>
+    first?.target === 'node' && first.before === null;
+  return {
+    createdNodes: histories
+      .filter(isNew)
+      .flatMap(({ node, entries }) => (node ? { node, entries } : [])),
+    findings: histories
+      .filter((history) => !isNew(history))
+      .map(({ name }) => createDeletedNodeWarning(name)),
+  };
+}
+
+/** A podCIDR cannot be changed, so a Node with another one than the runs gave it was created again by someone else. */
+function hasOtherSubnet({ podCIDR }: KubeNode, entries: readonly RollbackEntry[]): boolean {
+  const recordedSubnets = entries.flatMap((entry) => entry.podCIDR ?? []);
+  return recordedSubnets.length > 0 && !recordedSubnets.includes(podCIDR ?? '');
 }
 
 function listNodeHistories(
@@ -141,6 +166,12 @@ function revertAnnotations(
 function createNewNodeWarning(name: string): Finding {
   const message = `The placeholder Node ${name} was created after the backup. Restoring a backup file does not delete it.`;
   const fix = advise`Run ${citeCommand('remove', name, '--only', 'nodes')} to delete the Node.`;
+  return liveWarning('object-differs', name, message, fix);
+}
+
+function createOtherSubnetWarning({ name, podCIDR }: KubeNode): Finding {
+  const message = `The Node ${name} was recreated after the run, with the subnet ${podCIDR ?? '(none)'}, and is not deleted.`;
+  const fix = advise`If it is unused, run ${citeCommand('remove', name, '--only', 'nodes')}.`;
   return liveWarning('object-differs', name, message, fix);
 }
 

@@ -1,27 +1,28 @@
-import { getObservedLeases } from '../../leases/leases.ts';
+import { getLeaseProviderName, getObservedLeases } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
 import { listRecordedEntries, type RollbackRecord } from '../../model/backup.ts';
 import { TUNNEL_CONFIGSYNC_VARIABLE } from '../../model/bigip/objects.ts';
-import { isEtcdChange, mergePlans, type Plan } from '../../model/change.ts';
+import { mergePlans, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
-import { planApply } from '../apply.ts';
 import { blockActiveUnitsIfStandbyIsBlocked, findHaPeers } from '../bigip/ha-pair.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../bigip/plan-device.ts';
-import { simulateChanges } from '../bigip/simulate.ts';
+import { includesTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
+import { alignLeasesWithTunnelMacs } from '../etcd/macs.ts';
+import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
 import type { DeviceBackup } from './bigip/rollback.ts';
 import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback.ts';
 import { checkRollbackForWrongCluster } from './bigip/wrong-cluster.ts';
-import { simulateKeyChanges } from './etcd/run-rollback.ts';
 import { planAnnotationRollback } from './node-rollback.ts';
 
 /** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
 export function planObjectRollback(
   records: readonly RollbackRecord[],
-  declaredSite: Site,
+  declaredSite: Site | null,
   observed: ObservedState,
 ): Plan {
+  if (declaredSite === null) return planAnnotationRollback(records, observed);
   const site = resolveSite(declaredSite, observed);
   const leases = getObservedLeases(observed, site);
   const backups = new Map<string, DeviceBackup>();
@@ -70,43 +71,18 @@ function createConfigsyncWarning(): Finding {
   return liveWarning('configsync-carries-tunnels', TUNNEL_CONFIGSYNC_VARIABLE, message, fix);
 }
 
-/** Adds a warning if the next `apply` would revert the rollback, because the site file still declares the rolled-back state. */
-export function warnIfStillDeclared(plan: Plan, site: Site, observed: ObservedState): Plan {
-  if (plan.changes.length === 0 || !wouldApplyUndoRollback(plan, site, observed)) return plan;
-  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning()] };
-}
-
-function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: ObservedState): boolean {
-  if (changes.some(({ kind }) => kind === 'node')) return true;
-
-  const deviceChanges = changes.filter((change) => change.kind === 'device');
-  const bigipsAfter = [...observed.bigips].map(([name, result]): [string, typeof result] => {
-    if (result.state !== 'read') return [name, result];
-    const device = simulateChanges(
-      result.value.device,
-      deviceChanges.filter(({ place }) => place === name),
-    );
-    return [name, { ...result, value: { device, unsaved: null } }];
-  });
-  const { etcd } = observed;
-  const keyChanges = changes.filter(isEtcdChange);
-  const etcdAfter =
-    etcd.state === 'read'
-      ? { ...etcd, value: { ...etcd.value, keys: simulateKeyChanges(etcd.value.keys, keyChanges) } }
-      : etcd;
-
-  const observedAfter = { ...observed, etcd: etcdAfter, bigips: new Map(bigipsAfter) };
-  const changedProviders = new Set(changes.map(({ place }) => place));
-  const { changes: nextChanges } = planApply(site, observedAfter, (name) =>
-    changedProviders.has(name),
-  );
-  return nextChanges.length > 0;
-}
-
-function createStillInSiteFileWarning(): Finding {
-  const message =
-    'The site file still declares the changes that are being rolled back. The next `apply`, or a running `watch`, will make them again.';
-  const fix =
-    'Before you roll back, stop `watch` or remove these changes from its site file. If `watch` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml. If it runs from the Helm chart, set the value paused to true.';
-  return liveWarning('still-declared', undefined, message, fix);
+/**
+ * Gives each lease the MAC of its rolled-back tunnel, because a recreated tunnel has a new MAC.
+ *
+ * @throws CliError if the plan creates a tunnel whose lease could not be read, because nodes would keep sending to the old MAC
+ */
+export function alignLeasesWithRestoredTunnels(
+  plan: Plan,
+  records: readonly RollbackRecord[],
+  site: Site | null,
+  observed: ObservedState,
+): Plan {
+  const leaseResult = observed[getLeaseProviderName(site)];
+  if (leaseResult.state === 'failed' && includesTunnelCreation(plan)) throw leaseResult.why;
+  return alignLeasesWithTunnelMacs(plan, listBigipsWithTunnelChange(records), observed);
 }

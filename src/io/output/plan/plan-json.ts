@@ -28,6 +28,8 @@ export interface RunReport {
   backups: readonly BackupFileRef[];
   /** The ID that `restore` takes to roll back the writes. Absent or null if no write was recorded. */
   run?: string | null;
+  /** True if a rollback has left nothing undone, or would not in a dry run. Absent for other commands. */
+  complete?: boolean;
 }
 
 /**
@@ -36,7 +38,7 @@ export interface RunReport {
  * @param reportsUnchanged true to report the outcome `in-sync` as `unchanged`, as some commands did in release 0.1
  */
 export function runReportToJson(
-  { outcome, site, observed, plan, written, backups, run = null }: Readonly<RunReport>,
+  { outcome, site, observed, plan, written, backups, run = null, complete }: Readonly<RunReport>,
   reportsUnchanged = false,
 ) {
   const writeResults = new Map(written.map((result) => [result.change, result]));
@@ -62,6 +64,7 @@ export function runReportToJson(
     reach: (plan.reach ?? []).map(reachabilityToJson),
     backups: backups.map(({ file }) => file),
     run,
+    ...(complete !== undefined && { complete }),
     ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),
   };
 }

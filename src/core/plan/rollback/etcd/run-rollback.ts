@@ -208,18 +208,6 @@ function checkRestoredReservationsInRange(
     });
 }
 
-/** Lists the leases of BIG-IPs in `store` that did not exist before a run. A reservation inside the allocation range counts as a node's. */
-export function listBigipLeasesAddedSince(
-  before: DecodedSnapshot,
-  store: DecodedSnapshot,
-): StoredLease[] {
-  const originalNames = new Set(before.leases.map(({ name }) => name));
-  return store.leases.filter(
-    (lease) =>
-      !isNodeLease(lease) && !isInRange(lease, store.config) && !originalNames.has(lease.name),
-  );
-}
-
 /** Ignores the TTL, so that a BIG-IP's lease never gets back a TTL that a run has removed. */
 function haveSameValue(a: StoredLease | undefined, b: StoredLease | undefined): boolean {
   return a?.stored.value === b?.stored.value;

@@ -1,0 +1,52 @@
+// `restore FILE` brings back the state in backup files. A backup of etcd is restored as a whole, whoever has changed its keys since.
+
+import { EMPTY_PLAN, mergePlans, type Plan } from '../../model/change.ts';
+import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
+import { decodeEtcdBackup } from './etcd/decode-backup.ts';
+import { planEtcdRestore } from './etcd/file-restore.ts';
+import { reportBigipNodes } from './node-rollback.ts';
+import { alignLeasesWithRestoredTunnels, planObjectRollback } from './objects.ts';
+import { assertSameOrigin } from './origin.ts';
+import type { SelectedBackups } from './request.ts';
+import { warnIfStillDeclared } from './still-declared.ts';
+
+interface FileRestoreRequest extends SelectedBackups, SaveOptions {
+  /** True if the leases of nodes are restored too. */
+  readonly includeNodes: boolean;
+  /** True if the backups may come from another site, cluster or address. */
+  readonly otherCluster: boolean;
+}
+
+/**
+ * Plans restoring backup files of BIG-IPs, Nodes and etcd.
+ *
+ * @param site null if there is no site file, which only the rollback of a BIG-IP needs
+ */
+export function planFileRestore(
+  request: FileRestoreRequest,
+  site: Site | null,
+  observed: ObservedState,
+): Plan {
+  const { objects } = request;
+  if (!request.otherCluster) assertSameOrigin(request, site, observed);
+
+  const objectPlan = planObjectRollback(objects, site, observed);
+  const plan = mergePlans([
+    warnIfStillDeclared(objectPlan, site, observed),
+    planConfigSaveOnUnchangedBigips(objectPlan, observed, request),
+    planEtcdBackup(request, observed),
+    reportBigipNodes(objects, observed),
+  ]);
+  return alignLeasesWithRestoredTunnels(plan, objects, site, observed);
+}
+
+function planEtcdBackup(
+  { etcdBackups: [backup], includeNodes }: FileRestoreRequest,
+  observed: ObservedState,
+): Plan {
+  if (backup === undefined) return EMPTY_PLAN;
+  const { keys } = unwrapReadResult(observed.etcd);
+  return planEtcdRestore(decodeEtcdBackup(backup, keys.snapshot.prefix), keys, includeNodes);
+}

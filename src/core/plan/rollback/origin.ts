@@ -1,0 +1,95 @@
+// A backup must be restored to the system that it came from. Another BIG-IP, cluster or etcd may have objects with the same names.
+
+import type { BackupDocument } from '../../../generated/documents.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
+import { type DecodedSnapshot, describeOriginMismatch } from '../../flannel/snapshot.ts';
+import type { RollbackRecord } from '../../model/backup.ts';
+import { CliError } from '../../model/errors.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import type { Site } from '../../site/site.ts';
+import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import { assertSameSite } from './bigip/backup-owner.ts';
+import { decodeEtcdBackup } from './etcd/decode-backup.ts';
+import type { SelectedBackups } from './request.ts';
+
+/** etcd derives its cluster ID from the peer URLs, so every etcd with one member and the default peer URL has this ID. */
+const DEFAULT_ETCD_CLUSTER_ID = 'cdf818194e3a8c32';
+
+/** @throws CliError (exit 1) if a backup is from another site, address, etcd cluster, store or prefix */
+export function assertSameOrigin(
+  { etcdBackups, objects }: SelectedBackups,
+  site: Site | null,
+  observed: ObservedState,
+): void {
+  if (site !== null) assertSameSite(objects, site.name, observed);
+  assertBackupsFromSameAddresses(objects, observed);
+  for (const backup of etcdBackups) {
+    const mismatch = describeOriginMismatch(backup, unwrapReadResult(observed.etcd).keys.snapshot);
+    if (mismatch !== null) throw createOtherNetworkError(backup, mismatch);
+  }
+}
+
+/**
+ * Warns if a run reached etcd at other endpoints, and the cluster ID does not show that it is the same etcd.
+ *
+ * @throws CliError (exit 1) if the nodes' leases show that it is another etcd
+ */
+export function checkEtcdEndpoints(
+  backups: readonly BackupDocument[],
+  { etcd }: ObservedState,
+): Finding[] {
+  if (etcd.state !== 'read') return [];
+  const { keys } = etcd.value;
+  const movedBackups = backups.filter(
+    ({ clusterId, store }) => clusterId === DEFAULT_ETCD_CLUSTER_ID && store !== etcd.at,
+  );
+
+  const currentNodes = new Set(listNodes(keys));
+  for (const backup of movedBackups) {
+    const recordedNodes = listNodes(decodeEtcdBackup(backup, keys.snapshot.prefix));
+    const haveBothNodes = recordedNodes.length > 0 && currentNodes.size > 0;
+    if (haveBothNodes && !recordedNodes.some((node) => currentNodes.has(node))) {
+      throw createOtherNetworkError(backup, 'it has other endpoints, and none of the same nodes');
+    }
+  }
+  return [...new Set(movedBackups.map(({ store }) => store))].map(reportOtherEndpoints);
+}
+
+/** @param recordedEtcd the description of the etcd that the run used */
+export function reportOtherEndpoints(recordedEtcd: string): Finding {
+  const message = `The run used ${recordedEtcd}. Cannot tell whether this command has reached the same etcd at other endpoints.`;
+  const fix = 'Check --endpoints and ETCDCTL_ENDPOINTS.';
+  return { ...liveWarning('rollback-unverified', undefined, message, fix), place: 'etcd' };
+}
+
+/** Identifies each node by its subnet and IP. Its MAC changes with a reboot. */
+function listNodes({ leases }: DecodedSnapshot): string[] {
+  return leases.filter(isNodeLease).map((lease) => `${lease.name} ${formatLeasePublicIP(lease)}`);
+}
+
+function assertBackupsFromSameAddresses(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+): void {
+  for (const { place: providerName, at: backupAddress } of records) {
+    const result = listActiveReadResults(observed).find(([name]) => name === providerName)?.[1];
+    const currentAddress = result?.at ?? backupAddress;
+    if (currentAddress === backupAddress) continue;
+    throw new CliError(
+      `The backup of ${providerName} is from ${backupAddress}, but this command is connected to ${currentAddress}. Nothing was changed.`,
+      {
+        fix: 'If only the address has changed, and it is still the same BIG-IP or cluster, pass --other-cluster.',
+      },
+    );
+  }
+}
+
+function createOtherNetworkError(backup: BackupDocument, mismatch: string): CliError {
+  return new CliError(
+    `The backup is from another flannel network (${mismatch}). Nothing was changed.`,
+    {
+      fix: `Check --endpoints, --etcd-api and --prefix: the backup is from ${backup.store}. To restore it into this network anyway, pass --other-cluster.`,
+    },
+  );
+}
