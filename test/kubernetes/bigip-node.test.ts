@@ -164,6 +164,47 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     expect(await site.run(confirmed)).toEndWith(0, { stdout: ['Nothing is left to roll back.'] });
   });
 
+  it.each([
+    ['the site file', '    subnet: 10.244.99.0/24\n'],
+    ['Kubernetes', ''],
+  ])(
+    'keeps a Node that was recreated with another subnet than %s gave it',
+    async (_, subnetLine) => {
+      const site = createSite(subnetLine);
+      const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));
+      const { metadata, ...node } = api.store.get('bigip-1');
+      api.store.remove('bigip-1');
+      const spec = { podCIDR: '10.244.98.0/24', podCIDRs: ['10.244.98.0/24'] };
+      api.store.create({
+        ...node,
+        metadata: { name: 'bigip-1', annotations: metadata.annotations ?? {} },
+        spec,
+      });
+
+      expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(0, {
+        stdout: [
+          'recreated after the run, with the subnet 10.244.98.0/24',
+          'The rollback is incomplete',
+        ],
+      });
+      expect(nodeOfBigip()).toMatchObject({ spec });
+    },
+  );
+
+  it('keeps its Node in a rollback if a kubelet has registered under that name', async () => {
+    const site = createSite('    subnet: 10.244.99.0/24\n');
+    const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));
+    api.store.update({
+      ...api.store.get('bigip-1'),
+      status: { nodeInfo: { kubeletVersion: 'v1.34.3' } },
+    });
+
+    expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(0, {
+      stdout: ['The rollback is incomplete'],
+    });
+    expect(nodeOfBigip()).toBeDefined();
+  });
+
   it('keeps a Node that replaced another one when that run is rolled back', async () => {
     const site = createSite('    subnet: 10.244.99.0/24\n');
     await site.run(['apply', '--yes']);
