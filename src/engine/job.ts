@@ -45,8 +45,10 @@ export interface Job {
   listPlanNotes?(): readonly string[];
   /** Set if the job can omit some of its targets. If it does, the summary names them instead of printing `noChangesMessage`. */
   readonly coverage?: Coverage;
-  /** Returns whether a rollback's plan leaves something undone. If it is set, the JSON report has the field `complete`. */
+  /** Returns whether a rollback's plan leaves something undone. */
   isIncomplete?(plan: Plan): boolean;
+  /** Returns whether a rollback's plan is known to leave nothing undone. If it is set, the JSON report has the field `complete`. */
+  isComplete?(plan: Plan): boolean;
   /** Lists the runs that the latest plan rolls back. The backups of this run name them. */
   listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */

@@ -141,8 +141,7 @@ export async function executeJob(
     report.plan = job.plan(observed);
     exitCode = await new JobRun(job, providers, options, runtime, report).run();
   } finally {
-    if (job.isIncomplete)
-      report.complete = exitCode === EXIT.done && !job.isIncomplete(report.plan);
+    if (job.isComplete) report.complete = exitCode === EXIT.done && job.isComplete(report.plan);
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
       await writeDocument(

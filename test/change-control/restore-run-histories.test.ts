@@ -106,6 +106,8 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
         ],
       });
 
+      expect(JSON.parse((await restore(added, '-o', 'json')).stdout).complete).toBe(false);
+
       endpoint = etcd.endpoints[0] ?? '';
       expect(await restore(added)).toEndWith(0, { stdout: COMPLETE });
       expect(await client.all()).toEqual(clusterKeys());
@@ -197,6 +199,36 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       await add();
       await restore(first);
       expect(await client.all()).toEqual(ADDED_KEYS);
+    });
+
+    it('does not count a rollback that found nothing in another etcd behind the same endpoint', async () => {
+      const added = await add();
+      await client.fill({ [CONFIG_KEY]: permanent(WIDE_CONFIG) });
+      await restore(added);
+      await client.fill(ADDED_KEYS);
+
+      expect(await restore(added)).toEndWith(0, { stdout: COMPLETE });
+      expect(await client.all()).toEqual(clusterKeys());
+    });
+
+    it('counts a rollback that reached the same etcd at another endpoint', async () => {
+      const added = await add();
+      const proxy = await startProxy(endpoint);
+      onTestFinished(() => proxy.stop());
+      await restore(added, '--endpoints', proxy.endpoint);
+      await add();
+
+      expect(await restore(added)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await client.all()).toEqual(ADDED_KEYS);
+    });
+
+    it('prints a command that rolls the run back again if another host has rewritten the config too', async () => {
+      const added = await add();
+      await restore(added);
+      await client.fill(ADDED_KEYS);
+
+      expect(await runAdvisedCommand(await restore(added))).toEndWith(0, { stdout: COMPLETE });
+      expect(await client.all()).toEqual(clusterKeys());
     });
 
     it('rolls back by the values if the record of that rollback is from 0.10', async () => {

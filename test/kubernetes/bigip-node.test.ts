@@ -191,6 +191,42 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     },
   );
 
+  it('keeps the tunnel of a later run when an incomplete rollback is repeated', async () => {
+    const site = createSite('    subnet: 10.244.99.0/24\n');
+    const rollback = [
+      ...extractRollbackArgs(await site.run(['apply', '--yes'])),
+      '--confirm',
+      'site-b',
+    ];
+    const node = api.store.get('bigip-1');
+    api.store.update({ ...node, status: { nodeInfo: { kubeletVersion: 'v1.34.3' } } });
+    expect(await site.run(rollback)).toEndWith(0, { stdout: ['The rollback is incomplete'] });
+    api.store.remove('bigip-1');
+    expect(await site.run(['apply', '--yes', '--only', 'bigip-1'])).toEndWith(0);
+
+    expect(await site.run(rollback)).toEndWith(0, { stdout: ['have changed again since'] });
+    expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
+  });
+
+  it('rolls back a run again together with its rollback, after another host has repeated it', async () => {
+    const site = createSite('    cis: false\n    subnet: 10.244.99.0/24\n');
+    const rollback = [
+      ...extractRollbackArgs(await site.run(['apply', '--yes'])),
+      '--confirm',
+      'site-b',
+    ];
+    await site.run(rollback);
+    await site.run(['apply', '--yes', '--backup-dir', 'elsewhere']);
+
+    const [, args = ''] =
+      /Then run:\n\s+flannel-bigip (.*)/.exec((await site.run(rollback)).stdout) ?? [];
+    expect(await site.run([...args.split(' '), '--confirm', 'site-b'])).toEndWith(0, {
+      // The Node has the MAC of the second tunnel, which the run did not write.
+      stdout: ['Annotations on bigip-1 were modified'],
+    });
+    expect([selfIps(), bigip.list('net/route')]).toEqual([[], []]);
+  });
+
   it('keeps its Node in a rollback if a kubelet has registered under that name', async () => {
     const site = createSite('    subnet: 10.244.99.0/24\n');
     const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));

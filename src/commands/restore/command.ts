@@ -79,7 +79,7 @@ export const restoreCommand = defineCommand({
     const loaded = await (needsSite ? loadSite : loadOptionalSite)(flags, runtime);
     const access = await openRestoreProviders(request, flags, loaded, runtime);
     const etcd = needsEtcdForAnnotations(request)
-      ? await openEtcdForLooking(access, flags, loaded, runtime)
+      ? await openEtcdAsOptional(access, flags, loaded, runtime)
       : access.etcd;
     return restoreBackups(request, loaded?.site ?? null, { ...access, etcd }, context);
   },
@@ -130,7 +130,7 @@ function needsEtcdForAnnotations({ runs, etcdBackups, objects }: RestoreRequest)
 }
 
 /** Opens etcd for a read whose failure is only a warning. */
-async function openEtcdForLooking(
+async function openEtcdAsOptional(
   { etcd }: ProviderAccess,
   flags: ConnectionFlags,
   loaded: LoadedSite | null,

@@ -1,9 +1,11 @@
 import type { Plan } from '../../core/model/change.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
+import type { ObservedState } from '../../core/model/state.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
 import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
 import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
 import { planFileRestore } from '../../core/plan/rollback/files.ts';
+import { isProvablyFromEtcd } from '../../core/plan/rollback/origin.ts';
 import { type SelectedBackups, selectRollbackProviders } from '../../core/plan/rollback/request.ts';
 import { isRunRollbackIncomplete, planRunRollback } from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -87,12 +89,19 @@ function createRunJob(
     ...sharedParts,
     noChangesMessage: 'Nothing is left to roll back.',
     plan(observed) {
-      const { plan, openRuns } = planRunRollback(request, site, observed);
-      undoneRuns = openRuns;
+      const { plan, undoes } = planRunRollback(request, site, observed);
+      undoneRuns = undoes;
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
     listUndoneRuns: () => undoneRuns,
     isIncomplete: isRunRollbackIncomplete,
+    // In an etcd that may not be the run's, finding nothing to roll back proves nothing.
+    isComplete: (plan) =>
+      !isRunRollbackIncomplete(plan) &&
+      !(
+        plan.changes.length === 0 &&
+        plan.findings.some(({ rule }) => rule === 'rollback-unverified')
+      ),
     describeConclusion(plan) {
       if (isRunRollbackIncomplete(plan)) return INCOMPLETE_ROLLBACK;
       if (options.dryRun) return null;
@@ -105,12 +114,8 @@ function createRunJob(
     },
     // A rollback that finds nothing left to write, as after an interruption at its very end, is finished too, and records that.
     async finish({ outcome, observed }) {
-      if (
-        outcome === 'in-sync' &&
-        !options.dryRun &&
-        undoneRuns.length > 0 &&
-        etcd.role === 'write'
-      ) {
+      const hasFoundNothing = outcome === 'in-sync' && !options.dryRun && undoneRuns.length > 0;
+      if (hasFoundNothing && etcd.role === 'write' && isEtcdOfRuns(request, observed)) {
         const backupOptions = { backupDir: options.backupDir, origin: describeOrigin(job, false) };
         await new RunBackups([], observed, backupOptions, runtime).backUp(etcd.provider);
       }
@@ -118,4 +123,14 @@ function createRunJob(
     },
   };
   return job;
+}
+
+/** The same endpoint may lead to another etcd, as through a tunnel. A record of a rollback there would block the real one. */
+function isEtcdOfRuns({ backups }: RunHistory, { etcd }: ObservedState): boolean {
+  return (
+    etcd.state === 'read' &&
+    backups.some(
+      (backup) => backup.kind === 'Backup' && isProvablyFromEtcd(backup, etcd.value.keys),
+    )
+  );
 }

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, ignoreCliError, usageError } from '../../core/model/errors.ts';
-import { sortBackupsByKind } from '../../core/plan/rollback/request.ts';
+import { splitBackupsByKind } from '../../core/plan/rollback/request.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';
 import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
@@ -30,7 +30,7 @@ export async function readBackupsToRestore(
   );
   if (runIds.length === files.length) {
     const runs = readRunHistory(runIds, folders, backupDir && path.resolve(runtime.cwd, backupDir));
-    return { ...sortBackupsByKind(runs.backups), runs };
+    return { ...splitBackupsByKind(runs.backups), runs };
   }
   if (runIds.length > 0) {
     throw usageError(
@@ -42,7 +42,7 @@ export async function readBackupsToRestore(
   const backups: Backup[] = [];
   for (const file of files)
     backups.push(parseBackupFile(await readTextInput(file, runtime, BACKUP_OR_PLAN_FILE), file));
-  const selected = sortBackupsByKind(backups);
+  const selected = splitBackupsByKind(backups);
   if (selected.etcdBackups.length > 1) {
     throw usageError(
       'More than one of the files is an etcd backup.',

@@ -5,11 +5,18 @@ import type { BackupDocument } from '../../../generated/documents.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { type Advice, advise, citeCommand, joinAdvice, onOwnLine } from '../../model/advice.ts';
-import { type Backup, sortBackupsByAge } from '../../model/backup.ts';
-import { type Change, isDeviceChange, isNodeDeletion } from '../../model/change.ts';
+import {
+  type AdvisedCommand,
+  advise,
+  citeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../model/advice.ts';
+import { type Backup, type RollbackRecord, sortBackupsByAge } from '../../model/backup.ts';
+import { type Change, isDeviceChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import { listActiveReadResults, type ObservedState } from '../../model/state.ts';
+import { isProvablyFromEtcd } from './origin.ts';
 
 /** The runs that a `restore` command names, and the runs around them. */
 export interface RunHistory {
@@ -23,18 +30,29 @@ export interface RunHistory {
   readonly otherCluster: boolean;
 }
 
-/** Omits the runs that a finished rollback has undone, and the leases that an incomplete one has reverted. */
-export function omitRevertedWrites(history: RunHistory, observed: ObservedState): Backup[] {
+/** Lists the backups of the rollbacks that have undone one of the named runs, completely or not. */
+export function listEarlierRollbacks(history: RunHistory, observed: ObservedState): Backup[] {
+  const namedRuns = history.backups.map(({ origin }) => origin?.run);
   // An interrupted rollback does not show which of its writes it has made.
-  const endedRuns = listBackupsInEffect(history, observed).filter(
-    ({ origin }) => origin?.pending?.length === 0,
+  return listBackupsInEffect(history, observed).filter(
+    ({ origin }) =>
+      origin?.pending?.length === 0 && origin.undoes?.some((run) => namedRuns.includes(run)),
   );
-  return history.backups.flatMap((backup) => {
-    const rollbacks = endedRuns.filter(({ origin }) =>
+}
+
+/** Omits the runs that a finished rollback has undone, and the objects that an incomplete one has reverted. */
+export function omitRevertedWrites(
+  backups: readonly Backup[],
+  earlierRollbacks: readonly Backup[],
+): Backup[] {
+  return backups.flatMap((backup) => {
+    const rollbacks = earlierRollbacks.filter(({ origin }) =>
       origin?.undoes?.includes(backup.origin?.run ?? ''),
     );
     if (rollbacks.some(({ origin }) => !origin?.incomplete)) return [];
-    return backup.kind === 'Backup' ? omitRevertedLeases(backup, rollbacks) : backup;
+    return backup.kind === 'Backup'
+      ? omitRevertedLeases(backup, rollbacks)
+      : omitRevertedObjects(backup, rollbacks);
   });
 }
 
@@ -47,12 +65,23 @@ function omitRevertedLeases(backup: BackupDocument, rollbacks: readonly Backup[]
     return rollbackWrites.some((write) => write.key === key && write.value === originalValue);
   };
   const changes = backup.changes?.filter(({ key }) => !isReverted(key)) ?? [];
-  return changes.length === backup.changes?.length ? backup : { ...backup, changes };
+  return { ...backup, changes };
+}
+
+function omitRevertedObjects(record: RollbackRecord, rollbacks: readonly Backup[]): RollbackRecord {
+  const ownRollbacks = rollbacks.filter(
+    (rollback) => rollback.kind !== 'Backup' && rollback.place === record.place,
+  );
+  const revertedObjects = new Set(ownRollbacks.flatMap(listWrittenObjects));
+  return {
+    ...record,
+    objects: record.objects.filter(({ object }) => !revertedObjects.has(object)),
+  };
 }
 
 /** Lists the backups of the other runs that concern the same systems, and that no rollback has undone. The newest comes first. */
 function listBackupsInEffect(history: RunHistory, observed: ObservedState): Backup[] {
-  const isElsewhere = createAddressTest(history, observed);
+  const isElsewhere = createOtherSystemCheck(history, observed);
   const runs = groupBy(
     sortBackupsByAge(history.otherBackups).toReversed(),
     ({ origin }) => origin?.run,
@@ -69,7 +98,7 @@ function listBackupsInEffect(history: RunHistory, observed: ObservedState): Back
 }
 
 /** Creates a test for whether a backup is of another system than the one that this command has connected to. */
-function createAddressTest(
+function createOtherSystemCheck(
   { backups, otherCluster }: RunHistory,
   observed: ObservedState,
 ): (backup: Backup) => boolean {
@@ -80,7 +109,14 @@ function createAddressTest(
     // Without `--other-cluster`, the address that a named run has recorded is taken to be another address of the same system.
     ...(otherCluster ? [] : backups.map(locate)),
   ];
+  const { etcd } = observed;
   return (backup) => {
+    if (
+      backup.kind === 'Backup' &&
+      etcd.state === 'read' &&
+      isProvablyFromEtcd(backup, etcd.value.keys)
+    )
+      return false;
     const { place, at } = locate(backup);
     const knownAddresses = addresses.filter((address) => address.place === place);
     return knownAddresses.length > 0 && knownAddresses.every((address) => address.at !== at);
@@ -110,8 +146,11 @@ export function reportReturnedValues(
   if (firstChange === undefined) return [];
 
   const objects = truncatedList([...new Set(omittedChanges.map(({ object }) => object))]);
-  const message = `The run was already rolled back, so its values were written again later. They stay in ${objects}.`;
-  const fix = suggestUndoingLaterWrites(omittedChanges, history, observed);
+  const rollbackIds = listRunIds(listEarlierRollbacks(history, observed));
+  const message = `The run was already rolled back by ${rollbackIds.join(' and ')}. These objects have changed again since, and are left as they are: ${objects}.`;
+  const commands = listCommandsForLaterWrites(omittedChanges, rollbackIds, history, observed);
+  const lines = new Map(commands.map((command) => [command.args.join(), onOwnLine(command)]));
+  const fix = advise`To undo those changes too, stop \`watch\` if it runs. Then run:${joinAdvice([...lines.values()])}`;
   return [
     {
       ...liveWarning('rollback-incomplete', firstChange.object, message, fix),
@@ -120,35 +159,39 @@ export function reportReturnedValues(
   ];
 }
 
-/** Suggests rolling back the later runs that wrote the objects, or else removing the leases. */
-function suggestUndoingLaterWrites(
+/** Lists the rollbacks of the later runs that wrote the objects, or else the commands that remove them. */
+function listCommandsForLaterWrites(
   changes: readonly Change[],
+  rollbackIds: readonly string[],
   history: RunHistory,
   observed: ObservedState,
-): Advice {
-  const namedRuns = history.backups.map(({ origin }) => origin?.run);
+): AdvisedCommand[] {
   const backups = listBackupsInEffect(history, observed);
-  const rollbackIndex = backups.findIndex(({ origin }) =>
-    origin?.undoes?.some((run) => namedRuns.includes(run)),
+  const laterBackups = backups.slice(
+    0,
+    backups.findIndex(({ origin }) => rollbackIds.includes(origin?.run ?? '')),
   );
-  const laterBackups = backups.slice(0, Math.max(rollbackIndex, 0));
   const folderArgs =
     history.backupDir === undefined ? [] : [formatShellOption('backup-dir', history.backupDir)];
+  const citeRestore = (runIds: readonly string[]) =>
+    citeCommand('restore', ...runIds.map(quoteShellWord), ...folderArgs);
 
   const commands = changes.flatMap((change) => {
-    const laterRun = laterBackups.find((backup) =>
+    const laterBackup = laterBackups.find((backup) =>
       listWrittenObjects(backup).includes(change.object),
-    )?.origin?.run;
-    if (laterRun !== undefined)
-      return citeCommand('restore', quoteShellWord(laterRun), ...folderArgs);
-    if (isNodeDeletion(change))
-      return citeCommand('remove', quoteShellWord(change.object), '--only', 'nodes');
+    );
+    if (laterBackup) return citeRestore(listRunIds([laterBackup]));
     const isLeaseDeletion = change.kind === 'lease' && change.action === 'delete';
     return isLeaseDeletion ? citeCommand('remove', quoteShellWord(change.object)) : [];
   });
-  if (commands.length === 0) return '';
-  const lines = new Map(commands.map((command) => [command.args.join(), onOwnLine(command)]));
-  return advise`To undo that too, first stop \`watch\` if it runs. Then run:${joinAdvice([...lines.values()])}`;
+  // Rolling back a run together with its rollbacks returns every object to its state before that run.
+  return commands.length === changes.length
+    ? commands
+    : [citeRestore([...listRunIds(history.backups), ...rollbackIds])];
+}
+
+export function listRunIds(backups: readonly Backup[]): string[] {
+  return [...new Set(backups.flatMap(({ origin }) => origin?.run ?? []))];
 }
 
 function listWrittenObjects(backup: Backup): string[] {

@@ -49,7 +49,7 @@ export function keepAnnotationsForLaterBigips(
   if (laterLeases.length === 0) {
     // The origin of a backup of etcd has been checked already.
     const isOtherEtcd = backups.etcdBackups.length === 0 && recorded.store !== etcd.at;
-    return isOtherEtcd ? addFindings(reportOtherEndpoints(recorded.store)) : plan;
+    return isOtherEtcd ? addFindings(reportOtherEndpoints(recorded.store, etcd.at)) : plan;
   }
 
   const message = `The annotations on the Nodes are not rolled back, because CIS may need them while a newer lease of a BIG-IP remains: ${truncatedList(laterLeases.map(({ name }) => name))}.`;

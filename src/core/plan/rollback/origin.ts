@@ -44,23 +44,38 @@ export function checkEtcdEndpoints(
   const movedBackups = backups.filter(
     ({ clusterId, store }) => clusterId === DEFAULT_ETCD_CLUSTER_ID && store !== etcd.at,
   );
-
-  const currentNodes = new Set(listNodes(keys));
-  for (const backup of movedBackups) {
-    const recordedNodes = listNodes(decodeEtcdBackup(backup, keys.snapshot.prefix));
-    const haveBothNodes = recordedNodes.length > 0 && currentNodes.size > 0;
-    if (haveBothNodes && !recordedNodes.some((node) => currentNodes.has(node))) {
-      throw createOtherNetworkError(backup, 'it has other endpoints, and none of the same nodes');
-    }
-  }
-  return [...new Set(movedBackups.map(({ store }) => store))].map(reportOtherEndpoints);
+  const foreignBackup = movedBackups.find((backup) => compareNodes(backup, keys) === 'different');
+  if (foreignBackup)
+    throw createOtherNetworkError(
+      foreignBackup,
+      'it has other endpoints, and none of the same nodes',
+    );
+  return [...new Set(movedBackups.map(({ store }) => store))].map((store) =>
+    reportOtherEndpoints(store, etcd.at),
+  );
 }
 
-/** @param recordedEtcd the description of the etcd that the run used */
-export function reportOtherEndpoints(recordedEtcd: string): Finding {
-  const message = `The run used ${recordedEtcd}. Cannot tell whether this command has reached the same etcd at other endpoints.`;
+/** Returns whether the cluster ID or the nodes' leases show that a backup is from this etcd, whatever its endpoints were. */
+export function isProvablyFromEtcd(backup: BackupDocument, keys: DecodedSnapshot): boolean {
+  if (describeOriginMismatch(backup, keys.snapshot) !== null) return false;
+  const hasUniqueId = backup.clusterId !== null && backup.clusterId !== DEFAULT_ETCD_CLUSTER_ID;
+  return hasUniqueId || compareNodes(backup, keys) === 'shared';
+}
+
+export function reportOtherEndpoints(recordedEtcd: string, currentEtcd: string): Finding {
+  const message = `The run used ${recordedEtcd}, but this command uses ${currentEtcd}. Cannot tell whether both are the same etcd.`;
   const fix = 'Check --endpoints and ETCDCTL_ENDPOINTS.';
   return { ...liveWarning('rollback-unverified', undefined, message, fix), place: 'etcd' };
+}
+
+function compareNodes(
+  backup: BackupDocument,
+  keys: DecodedSnapshot,
+): 'shared' | 'different' | 'unknown' {
+  const recordedNodes = listNodes(decodeEtcdBackup(backup, keys.snapshot.prefix));
+  const currentNodes = new Set(listNodes(keys));
+  if (recordedNodes.length === 0 || currentNodes.size === 0) return 'unknown';
+  return recordedNodes.some((node) => currentNodes.has(node)) ? 'shared' : 'different';
 }
 
 /** Identifies each node by its subnet and IP. Its MAC changes with a reboot. */

@@ -12,7 +12,7 @@ export interface SelectedBackups {
   readonly objects: readonly RollbackRecord[];
 }
 
-export function sortBackupsByKind(backups: readonly Backup[]): SelectedBackups {
+export function splitBackupsByKind(backups: readonly Backup[]): SelectedBackups {
   return {
     etcdBackups: backups.filter((backup) => backup.kind === 'Backup'),
     objects: backups.filter((backup) => backup.kind !== 'Backup'),

@@ -16,14 +16,20 @@ import { checkRemovedBigipLeases } from '../lease-warnings.ts';
 import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
-import { omitRevertedWrites, type RunHistory, reportReturnedValues } from './earlier-rollbacks.ts';
+import {
+  listEarlierRollbacks,
+  listRunIds,
+  omitRevertedWrites,
+  type RunHistory,
+  reportReturnedValues,
+} from './earlier-rollbacks.ts';
 import { decodeEtcdBackup, moveKeyToPrefix } from './etcd/decode-backup.ts';
 import { planEtcdRunRollback } from './etcd/run-rollback.ts';
 import { keepAnnotationsForLaterBigips } from './later-bigips.ts';
 import { planBigipNodeRollback } from './node-rollback.ts';
 import { alignLeasesWithRestoredTunnels, planObjectRollback } from './objects.ts';
 import { assertSameOrigin, checkEtcdEndpoints } from './origin.ts';
-import { type SelectedBackups, sortBackupsByKind } from './request.ts';
+import { type SelectedBackups, splitBackupsByKind } from './request.ts';
 import { warnIfStillDeclared } from './still-declared.ts';
 
 /** The rules with which a lease that a run has deleted or replaced is not brought back. */
@@ -38,25 +44,24 @@ const SKIPPED_LEASE_RULES: readonly RuleId[] = [
  * Plans the rollback of runs on BIG-IPs, Nodes and etcd.
  *
  * @param site null if there is no site file, which only the rollback of a BIG-IP needs
- * @returns the plan, and the IDs of those runs that no finished rollback has undone yet
+ * @returns the plan, and the IDs of the runs that it undoes. A run that a finished rollback has undone is not among them.
  */
 export function planRunRollback(
   request: RunHistory & SaveOptions,
   site: Site | null,
   observed: ObservedState,
-): { readonly plan: Plan; readonly openRuns: readonly string[] } {
-  const allBackups = sortBackupsByKind(request.backups);
+): { readonly plan: Plan; readonly undoes: readonly string[] } {
+  const allBackups = splitBackupsByKind(request.backups);
   if (!request.otherCluster) assertSameOrigin(allBackups, site, observed);
   const originWarnings = request.otherCluster
     ? []
     : checkEtcdEndpoints(allBackups.etcdBackups, observed);
 
-  const openBackups = omitRevertedWrites(request, observed);
-  const plan = planRecordedWrites(sortBackupsByKind(openBackups), request, site, observed);
-  const hasOmittedWrites = request.backups.some((backup) => !openBackups.includes(backup));
-  const fullPlan = hasOmittedWrites
-    ? planRecordedWrites(allBackups, request, site, observed)
-    : plan;
+  const earlierRollbacks = listEarlierRollbacks(request, observed);
+  const remainingBackups = omitRevertedWrites(request.backups, earlierRollbacks);
+  const plan = planRecordedWrites(splitBackupsByKind(remainingBackups), request, site, observed);
+  const fullPlan =
+    earlierRollbacks.length > 0 ? planRecordedWrites(allBackups, request, site, observed) : plan;
 
   const findings = [
     ...originWarnings,
@@ -66,7 +71,7 @@ export function planRunRollback(
   ];
   return {
     plan: warnIfStillDeclared({ ...plan, findings }, site, observed),
-    openRuns: [...new Set(openBackups.flatMap(({ origin }) => origin?.run ?? []))],
+    undoes: listRunIds(remainingBackups),
   };
 }
 
