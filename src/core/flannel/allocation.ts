@@ -6,7 +6,7 @@ import {
   subnetSize,
 } from '../../util/net/address.ts';
 import { toAddressSet } from '../../util/net/cidr.ts';
-import type { Lease } from './lease.ts';
+import { isNodeLease, type Lease } from './lease.ts';
 import {
   type AllocationRange,
   countAllocatableSubnets,
@@ -45,6 +45,22 @@ export function isBigipSubnetInRange(subnet: Subnet, range: AllocationRange): bo
 export function overlapsAllocationRange(subnet: Subnet, range: AllocationRange): boolean {
   if (subnet.family !== range.family || range.subnetMin > range.subnetMax) return false;
   return rangesOverlap(subnetRange(subnet), rangeAddresses(range));
+}
+
+/** Returns whether a lease has no TTL, and overlaps the allocation range of a network config. */
+export function isReservationInRange(lease: Lease, config: NetworkConfig | null): boolean {
+  const overlaps = (range: AllocationRange | null | undefined) =>
+    range && lease.subnets.some((subnet) => overlapsAllocationRange(subnet, range));
+  return !isNodeLease(lease) && [config?.ipv4, config?.ipv6].some(overlaps);
+}
+
+/** Returns whether a lease without TTL is outside the allocation range of `before`, and inside that of `after`. */
+export function isNewlyInRange(
+  lease: Lease,
+  before: NetworkConfig | null,
+  after: NetworkConfig | null,
+): boolean {
+  return !isReservationInRange(lease, before) && isReservationInRange(lease, after);
 }
 
 /** Counts the subnets in flannel's allocation range, and those among them that overlap none of `leasedSubnets`. */

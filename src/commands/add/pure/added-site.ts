@@ -14,12 +14,7 @@ import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/sit
 import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
-import {
-  checkSubnetIsExcluded,
-  checkWidenedRange,
-  getRequestedBounds,
-  proposeBounds,
-} from './allocation-range.ts';
+import { checkSubnetIsExcluded, getRequestedBounds, proposeBounds } from './allocation-range.ts';
 import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
 import { chooseSubnet, findSelfIpProblem } from './choose-subnet.ts';
@@ -128,7 +123,6 @@ function excludeBigipFromRange(
     warnings: [
       ...warnings.map(({ rule, message, fix }) => liveWarning(rule, undefined, message, fix)),
       ...(rangeFinding ? [rangeFinding] : []),
-      ...(oldRange ? checkWidenedRange(oldRange, newRange, otherLeases) : []),
     ],
     notes: [
       ...(isSubnetProposed

@@ -2,10 +2,7 @@
 
 import { formatRangeBounds } from '../../../core/allocation/capacity.ts';
 import { describeEnclosedSubnets } from '../../../core/allocation/range-findings.ts';
-import {
-  assessAllocationRange,
-  listNewlyIncludedReservations,
-} from '../../../core/allocation/verdict.ts';
+import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { RangeBounds } from '../../../core/flannel/range-text.ts';
@@ -68,17 +65,4 @@ export function checkSubnetIsExcluded(
     message,
     'Choose another subnet, or other values for --subnet-min and --subnet-max.',
   );
-}
-
-/** Warns about each lease without TTL, such as an HA peer's, that the requested range newly includes. */
-export function checkWidenedRange(
-  oldRange: AllocationRange,
-  newRange: AllocationRange,
-  otherLeases: readonly Lease[],
-): Finding[] {
-  return listNewlyIncludedReservations(oldRange, newRange, otherLeases).map(({ name, object }) => {
-    const message = `The new allocation range includes the lease ${name}, which has no TTL and may belong to another BIG-IP.`;
-    const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
-    return liveWarning(RULE, object, message, fix);
-  });
 }

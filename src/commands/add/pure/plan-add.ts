@@ -68,13 +68,17 @@ function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd)
   };
 }
 
-/** Leaves the instruction to restart flanneld to the remaining steps, and names other prefixes that have a network. */
+/** Leaves the instruction to restart flanneld to the remaining steps, and names flags and other prefixes instead of the site file. */
 function adaptFinding(finding: Finding, etcd: ObservedEtcd): Finding {
   if (finding.rule === 'flanneld-restart') {
     const message = "The new range needs a restart of each node's flanneld, one at a time.";
     const fix =
       'If docker.service requires flanneld.service, as on RHEL, Docker stops too. In that case, drain each node first.';
     return { ...finding, message, fix };
+  }
+  if (finding.rule === 'range-includes-bigip') {
+    const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
+    return { ...finding, fix };
   }
   const fix = finding.rule === 'new-network' ? suggestOtherPrefixes(etcd) : null;
   return fix === null ? finding : { ...finding, fix };

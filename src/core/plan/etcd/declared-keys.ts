@@ -1,6 +1,6 @@
 /** Plans the etcd keys that a site file describes: flannel's network config, and a reservation for each VXLAN BIG-IP. */
 
-import { overlapsAllocationRange } from '../../flannel/allocation.ts';
+import { isNewlyInRange, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
@@ -126,6 +126,7 @@ export function planConfigAndReservations(
     : [];
   const findings = [
     ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, bigipsNeedingOldLease),
+    ...(configChange ? checkWidenedRange(site, store, undeclared, changedKeys) : []),
     ...checkBigipsAreNotNodes(site.bigips, nodeReservations),
     ...checkFlanneldRestartNeeded(configChange, store, configRisks),
     ...checkNewNetwork(configChange, store),
@@ -247,6 +248,23 @@ function checkEtcdAfterChanges(
     ...checkStaleFdbEntries(site, store),
     ...checkReservationVnis(site, store, changedKeys),
   ];
+}
+
+/** Warns about each undeclared reservation, such as an HA peer's, that remains, and that the site's range newly includes. */
+function checkWidenedRange(
+  site: Site,
+  store: DecodedSnapshot,
+  undeclared: readonly StoredLease[],
+  changedKeys: ReadonlySet<string>,
+): Finding[] {
+  return undeclared
+    .filter(({ object }) => !changedKeys.has(object))
+    .filter((lease) => isNewlyInRange(lease, store.config, site.network.config))
+    .map(({ name, object }) => {
+      const message = `The new allocation range includes the lease ${name}, which has no TTL and may belong to another BIG-IP.`;
+      const fix = 'If it does, choose SubnetMin and SubnetMax so that they exclude it.';
+      return liveWarning('range-includes-bigip', object, message, fix);
+    });
 }
 
 /** Warns before a network config is written under an etcd prefix that has no keys yet, because the prefix may be misspelled. */

@@ -6,7 +6,7 @@
 import type { BackupDocument } from '../../../../generated/documents.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { overlapsAllocationRange } from '../../../flannel/allocation.ts';
+import { isNewlyInRange, isReservationInRange } from '../../../flannel/allocation.ts';
 import { diffConfigDocuments, parseConfigDocument } from '../../../flannel/compare-config.ts';
 import { isNodeLease } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
@@ -55,7 +55,8 @@ interface RecordedWrite extends KeyWrite {
 
 /**
  * Plans the rollback of runs, which are ordered from oldest to newest. New leases are deleted first, because flanneld deletes the
- * FDB entry of a MAC together with any lease that has it. The config comes last, so that the range never includes such a lease.
+ * FDB entry of a MAC together with any lease that has it. The config comes next to last: a wider range must not include a lease
+ * that is about to be deleted, and a reservation inside the current range must not return before the range is narrowed.
  *
  * @param tunnelMacs the MACs that a rollback itself writes to the leases of BIG-IPs
  */
@@ -81,7 +82,8 @@ export function planEtcdRunRollback(
     mayReplace: ({ object }) => restoredKeys.has(object),
     reportConflict,
   });
-  const rewrites = rewriteReservationsSharingMac(deleted, store).filter(
+  const deletedEarlier = listCreatedLeasesThatAreGone(leaseWrites, store);
+  const rewrites = rewriteReservationsSharingMac([...deleted, ...deletedEarlier], store).filter(
     ({ object }) => !restoredKeys.has(object),
   );
 
@@ -102,8 +104,15 @@ export function planEtcdRunRollback(
         )
       : [];
 
+  const needsNarrowerRange = (change: EtcdChange) =>
+    restorable.some(
+      (lease) => lease.object === change.object && isReservationInRange(lease, store.config),
+    );
+  const earlyCopies = copies.changes.filter((change) => !needsNarrowerRange(change));
+  const lateCopies = copies.changes.filter(needsNarrowerRange);
+
   return {
-    changes: [...removals, ...copies.changes, ...rewrites, ...configPlan.changes],
+    changes: [...removals, ...earlyCopies, ...rewrites, ...configPlan.changes, ...lateCopies],
     findings: [
       ...findings,
       ...conflicts,
@@ -144,6 +153,20 @@ function revertLeases(
       ...reportKeptNodeLeases(keptNodeLeases.map(({ key }) => key)),
     ],
   };
+}
+
+/** Lists the leases that the runs created, and that no longer exist. An interrupted rollback may have deleted them without its rewrites. */
+function listCreatedLeasesThatAreGone(
+  writes: readonly RecordedWrite[],
+  store: DecodedSnapshot,
+): readonly StoredLease[] {
+  const leases = writes.flatMap(({ key, value, before }) => {
+    const exists = [before, store].some(({ leases }) =>
+      leases.some(({ object }) => object === key),
+    );
+    return exists || value === null ? [] : { key, value, revision: '', expires: false, ttl: null };
+  });
+  return decodeSnapshot({ ...store.snapshot, leases }).leases;
 }
 
 /** Follows the writes to a lease backwards from its current value. A lease is undefined while its key does not exist. */
@@ -198,9 +221,10 @@ function checkRestoredReservationsInRange(
   configAfter: NetworkConfig | null,
   runs: readonly RecordedRun[],
 ): Finding[] {
-  const originalConfig = runs[0]?.before.config ?? null;
+  const findOriginalConfig = (lease: StoredLease) =>
+    runs.find(({ before }) => before.leases.includes(lease))?.before.config ?? null;
   return restored
-    .filter((lease) => isNewlyInRange(lease, originalConfig, configAfter))
+    .filter((lease) => isNewlyInRange(lease, findOriginalConfig(lease), configAfter))
     .map(({ name, object }) => {
       const message = `The allocation range has changed since the run, and now includes ${name}. If that lease is ever lost, flannel could allocate its subnet to a node.`;
       const fix = advise`After the rollback, narrow the range with ${ifAvailable('site file', citeCommand('apply'), citeCommand('add'))}.`;
@@ -270,21 +294,6 @@ function planConfigWithSafeRange(text: string, store: DecodedSnapshot): KeyPlan 
   const isUsable = merged.config !== null && listExposedReservations(merged).length === 0;
   if (otherFields.length === 0 || !isUsable) return planSkippingKey(warning);
   return { changes: planConfigRestore(merged, store).changes, findings: [warning] };
-}
-
-/** Returns whether a lease without TTL is outside the allocation range of `before`, and inside that of `after`. */
-function isNewlyInRange(
-  lease: StoredLease,
-  before: NetworkConfig | null,
-  after: NetworkConfig | null,
-): boolean {
-  return !isNodeLease(lease) && !isInRange(lease, before) && isInRange(lease, after);
-}
-
-function isInRange({ subnets }: StoredLease, config: NetworkConfig | null): boolean {
-  return [config?.ipv4, config?.ipv6].some(
-    (range) => range && subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
-  );
 }
 
 /** Returns the keys as they will be after the changes. Changed keys keep their revisions, so that a later change can be guarded. */
