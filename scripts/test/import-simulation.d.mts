@@ -1,1 +1,3 @@
-export function importSimulation(): Promise<typeof import('../../test/simulation/explore.ts')>;
+export function importSimulation<Exports = typeof import('../../test/simulation/explore.ts')>(
+  simulationFolder?: string,
+): Promise<Exports>;

@@ -15,9 +15,10 @@ const useReplacements = {
   },
 };
 
-export function importSimulation() {
+/** @param simulationFolder the folder whose explore.ts is the entry point */
+export function importSimulation(simulationFolder = 'test/simulation') {
   return withBundle(
-    { entryPoints: ['test/simulation/explore.ts'], plugins: [useReplacements] },
+    { entryPoints: [`${simulationFolder}/explore.ts`], plugins: [useReplacements] },
     (folder) => import(pathToFileURL(path.join(folder, 'explore.js')).href),
   );
 }

@@ -1,0 +1,76 @@
+/** Hand-written histories. Each lists the writes of its last command, so that it cannot pass without testing what its title says. */
+import type { Bigip, Command, Disturbance, History, Step } from './history.ts';
+
+const BIGIP: Bigip = { number: 0, subnet: 15, mac: 0 };
+const PEER: Bigip = { number: 1, subnet: 14, mac: 1 };
+
+const run = (command: Command, disturbance: Disturbance | null = null): Step => ({
+  command,
+  disturbance,
+});
+const add = (bigip: Bigip) =>
+  run({ type: 'add', bigip, omitsSubnet: false, range: {}, confirm: false });
+const restoreLatest = (disturbance: Disturbance | null = null) =>
+  run({ type: 'restore', runsBack: [0], confirm: false }, disturbance);
+const writePeerWithSameMac: Step = {
+  event: { type: 'write-lease', bigip: { ...PEER, mac: BIGIP.mac }, hasTtl: false },
+};
+
+interface Example extends History {
+  readonly lastWrites: readonly string[];
+}
+
+export const EXAMPLES: Readonly<Record<string, Example>> = {
+  'a rollback deletes the lease before it widens the range': {
+    bounds: {},
+    steps: [add(BIGIP), restoreLatest()],
+    lastWrites: ['10.244.15.0-24', 'config'],
+  },
+  'the rollback of a rollback narrows the range before it recreates the lease': {
+    bounds: {},
+    steps: [add(BIGIP), restoreLatest(), restoreLatest()],
+    lastWrites: ['config', '10.244.15.0-24'],
+  },
+  'a rollback rewrites the lease that shares its MAC with the deleted lease': {
+    bounds: { max: 7 },
+    steps: [add(BIGIP), writePeerWithSameMac, restoreLatest()],
+    lastWrites: ['10.244.15.0-24', '10.244.14.0-24'],
+  },
+  'a repeated rollback rewrites that lease, if the first attempt was killed after the deletion': {
+    bounds: { max: 7 },
+    steps: [
+      add(BIGIP),
+      writePeerWithSameMac,
+      restoreLatest({ write: 0, by: 'kill-after' }),
+      run({ type: 'restore', runsBack: [1], confirm: false }),
+    ],
+    lastWrites: ['10.244.14.0-24'],
+  },
+  'a rollback of two runs warns about a restored lease that was outside the range of its own run': {
+    bounds: {},
+    steps: [
+      add(BIGIP),
+      { event: { type: 'write-lease', bigip: { ...PEER, subnet: 8 }, hasTtl: false } },
+      { event: { type: 'edit-range', bounds: { max: 7 } } },
+      run({ type: 'remove', pick: 0, force: false, confirm: false }),
+      { event: { type: 'edit-range', bounds: { max: 11 } } },
+      run({ type: 'restore', runsBack: [0, 1], confirm: false }),
+    ],
+    lastWrites: ['10.244.15.0-24', '10.244.8.0-24'],
+  },
+  'apply warns if its range newly includes the lease of a BIG-IP that is not in the site file': {
+    bounds: { max: 7 },
+    steps: [
+      add({ ...PEER, subnet: 8 }),
+      run({
+        type: 'apply',
+        bigips: [BIGIP],
+        bounds: { max: 11 },
+        prune: false,
+        ignoresRange: false,
+        confirm: false,
+      }),
+    ],
+    lastWrites: ['config', '10.244.15.0-24'],
+  },
+};
