@@ -44,7 +44,7 @@ export async function applySite(
   );
 }
 
-export function createApplyJob(
+function createApplyJob(
   { site, only, planOptions, entries, force }: ApplyRequest,
   access: ProviderAccess,
   { runtime, options, formatRollback }: JobContext,
