@@ -48,7 +48,10 @@ describe('the summary of validate', () => {
   it('mentions a template beside a valid config', async () => {
     const template = WRITE_CONFIG.replace('10.244.0.0/16', '{{ network }}');
     expect(await validateInput(`${SCRIPT}${template}`)).toEndWith(0, {
-      stdout: ['Configs with template placeholders in 1 file were not checked.'],
+      stdout: [
+        '-:4: not checked: The configuration has template placeholders',
+        'Not checked: -:4.',
+      ],
     });
   });
 });

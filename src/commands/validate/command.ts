@@ -3,7 +3,7 @@ import { parseLenientSubnet } from '../../core/flannel/lenient-cidr.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { RuleId } from '../../core/model/finding.ts';
 import { parseIgnorableRule } from '../../core/site/ignore.ts';
-import { findEtcdWrites } from '../../core/validate/etcd-writes.ts';
+import { readScript } from '../../core/validate/shell/etcd-writes.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
   DRY_RUN_OPTION,
@@ -87,7 +87,7 @@ export const validateCommand = defineCommand({
     const paths = [flags.files ?? [], flags.file ?? []].flat();
     const checked = await validateFiles(
       paths.length > 0 ? paths : [chooseDefaultFile(flags.stdinFilename, runtime.cwd)],
-      { ...flags, rules: { reserved, ignore, release, readScript: findEtcdWrites } },
+      { ...flags, rules: { reserved, ignore, release, readScript } },
       runtime,
     );
     return reportValidation(checked, { reserved, ignore }, flags, runtime);

@@ -1,3 +1,4 @@
+import type { Span } from '../../util/syntax/ast.ts';
 import { createExcerpt, type Excerpt } from './source-map.ts';
 
 /** A JSON object that may be a network config, found in text that is neither JSON nor YAML. */
@@ -5,10 +6,17 @@ export interface ConfigInText {
   readonly excerpt: Excerpt;
   /** True if the preceding text, such as an `etcdctl put` command, shows that flannel will read the object. */
   readonly isIdentifiedByContext: boolean;
+  readonly isInComment: boolean;
 }
 
-/** Matches the start of a JSON object up to its first key. The key's quotes may be escaped with backslashes. */
-const OBJECT_START = /\{(?:[ \t\r\n]|\\\r?\n){0,200}(?:(?<slashes>\\*)"(?<key>\w*)|\})/g;
+/** The search ends after one object more than this, because each needs several kilobytes for its syntax tree and findings. */
+export const MAX_CONFIGS_IN_TEXT = 5000;
+
+/** Matches the start of a JSON object up to its first key. Its quotes and line breaks may be escaped with backslashes. */
+const OBJECT_START =
+  /\{(?:[ \t\r\n]|\\\r?\n|\\[nrt](?=(?:\\[nrt]|[ ]){0,50}\\")){0,200}(?:(?<slashes>\\*)"(?<key>\w*)|\})/g;
+
+const ESCAPED_BLANKS: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t' };
 
 const NETWORK_CONFIG_KEY = /^(?:Network|Subnet(?:Len|Min|Max)|Backend|EnableIPv[46]|IPv6\w+)$/;
 
@@ -32,11 +40,15 @@ export function startsWithNetworkConfig(text: string): boolean {
 }
 
 /** Finds possible network configs in a shell script, a systemd unit or any other plain text. */
-export function findNetworkConfigsInText(text: string): ConfigInText[] {
+export function findNetworkConfigsInText(
+  text: string,
+  isCommentedOut: (offset: number) => boolean,
+): ConfigInText[] {
   const mayHaveIntroduction = /\/config\b|net-conf\.json=/.test(text);
   const configs: ConfigInText[] = [];
   let scannedUpTo = 0;
   for (const { index: start, groups = {} } of text.matchAll(OBJECT_START)) {
+    if (configs.length > MAX_CONFIGS_IN_TEXT) break;
     if (start < scannedUpTo) continue;
     const precedingText = mayHaveIntroduction
       ? text.slice(Math.max(scannedUpTo, start - MAX_INTRODUCTION_LENGTH), start)
@@ -45,18 +57,34 @@ export function findNetworkConfigsInText(text: string): ConfigInText[] {
     const { slashes: backslashes = '', key: firstKey = '' } = groups;
     if (introduction === null && !NETWORK_CONFIG_KEY.test(firstKey)) continue;
 
-    const objectEnd = findObjectEnd(text, start, backslashes);
+    const isInComment = isCommentedOut(start);
+    // An object in a comment must not swallow the code on the next lines.
+    const limit = isInComment ? findArgumentEnd(text, start) : text.length;
+    const objectEnd = findObjectEnd(text.slice(0, limit), start, backslashes);
     // After an unterminated object, the start of the next one cannot be determined.
-    scannedUpTo = objectEnd ?? text.length;
-    const end = objectEnd ?? findArgumentEnd(text, start, introduction?.groups?.['quote']);
+    scannedUpTo = objectEnd ?? limit;
+    const end =
+      objectEnd ?? Math.min(limit, findArgumentEnd(text, start, introduction?.groups?.['quote']));
 
-    const json = text.slice(start, end).replace(/\\\r?\n/g, '');
-    const excerpt = backslashes
-      ? createExcerpt(json.replace(/\\(["\\$`])/g, '$1'), { start, end }, 'shell', text)
-      : createExcerpt(json, { start, end }, 'raw', text);
-    configs.push({ excerpt, isIdentifiedByContext: introduction !== null });
+    const excerpt = decodeJson(text, { start, end }, backslashes !== '');
+    configs.push({ excerpt, isIdentifiedByContext: introduction !== null, isInComment });
   }
   return configs;
+}
+
+/** @param isEscaped true if the JSON is in a double-quoted string of the shell or of a language such as Terraform */
+function decodeJson(text: string, { start, end }: Span, isEscaped: boolean): Excerpt {
+  const json = text.slice(start, end).replace(/\\\r?\n/g, '');
+  if (!isEscaped) return createExcerpt(json, { start, end }, 'raw', text);
+
+  const value = json.replace(
+    /\\(["\\$`nrt])/g,
+    (_, character: string) => ESCAPED_BLANKS[character] ?? character,
+  );
+  // The span of a double-quoted string includes one character at each end for its quotes.
+  return /\\[nrt]/.test(json)
+    ? createExcerpt(value, { start: start - 1, end: end + 1 }, 'double', text)
+    : createExcerpt(value, { start, end }, 'shell', text);
 }
 
 /** Returns the offset after the object's closing brace, or null if a brace or a quote is not closed. */

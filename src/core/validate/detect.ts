@@ -29,6 +29,7 @@ const NETWORK_KEY = /\b(?:IPv6)?Network\\*["']?\s*:/;
 const DISTINCTIVE_PAIRS = [
   [/["']network\\*["']\s*:/i, /["']backend\\*["']\s*:/i],
   [/\betcdctl\b/, /\/config\b/],
+  [/\bjsonencode\b/, /\bNetwork"?\s*=/],
   [/\bflannel["']?\s*:/, /\bbackend["']?\s*:/],
 ] as const;
 
@@ -91,6 +92,16 @@ function isFlannelSpecific(key: string, value: SourceNode): boolean {
 
   const type = getEffectiveValue(decodeBackendType(value).Type);
   return type !== undefined && (key === field || findBackendKeys(type) !== undefined);
+}
+
+export const SHELL_SHEBANG = /^#!.*sh\b/;
+
+export function isScriptFile(fileName: string, text: string): boolean {
+  return /\.(?:sh|bash|service)$/i.test(fileName) || SHELL_SHEBANG.test(text);
+}
+
+export function isTerraformFile(fileName: string): boolean {
+  return /\.tf$/i.test(fileName);
 }
 
 /** Returns whether a file is named `net-conf.json`, or has the default name of a site file. */

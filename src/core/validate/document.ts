@@ -2,7 +2,13 @@ import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast
 import { advise, asCommandLine, citeCommand, renderAdvice } from '../model/advice.ts';
 import { compareFindings, type FileFinding, fileError } from '../model/finding.ts';
 import { applyTextEdits } from '../site/text-edits.ts';
-import { hasNetworkConfigKey, hasWellKnownFileName, isIntendedAsConfig } from './detect.ts';
+import {
+  hasNetworkConfigKey,
+  hasWellKnownFileName,
+  isIntendedAsConfig,
+  isScriptFile,
+  isTerraformFile,
+} from './detect.ts';
 import {
   type EmbeddedConfig,
   findEmbeddedConfigs,
@@ -16,7 +22,12 @@ import {
   toSyntaxFindings,
 } from './lint.ts';
 import { isManifest } from './manifest.ts';
-import { listOmittedChecks, type OmittedCheck } from './omitted-checks.ts';
+import {
+  listOmittedChecks,
+  listUncheckedParts,
+  type OmittedCheck,
+  type UncheckedPart,
+} from './omitted-checks.ts';
 import { NON_NETWORK_CONFIG_KEY, type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
 import { createWholeTextExcerpt } from './source-map.ts';
 
@@ -33,6 +44,7 @@ export interface CheckedDocument extends LintResult {
   /** True if the file configures a flannel that stores its leases in Kubernetes. */
   readonly inKubernetes: boolean;
   readonly omittedChecks?: readonly OmittedCheck[];
+  readonly uncheckedParts?: readonly UncheckedPart[];
   readonly lines: LineIndex;
 }
 
@@ -45,13 +57,6 @@ const OTHER_FILE_EXTENSION = /\.(?!ya?ml$|json$|conf$)\w+$/i;
 
 /** The maximum number of passes of `validate --fix`. Several may be needed, because fixing one problem can reveal another. */
 const MAX_FIX_ROUNDS = 10;
-
-const TEMPLATE_ERROR = createNoConfigError(
-  'The network config in this file has template placeholders instead of values.',
-  renderAdvice(
-    advise`Validate the rendered output, for example with \`helm template . | ${asCommandLine(citeCommand('validate', '-'))}\`.`,
-  ),
-);
 
 const NO_CONFIG_MAP_ERROR = createNoConfigError(
   'This Kubernetes manifest has no ConfigMap with a net-conf.json key.',
@@ -80,10 +85,9 @@ export function checkDocument(
     source,
     options.readScript,
   );
-  const result =
-    configs.length > 0
-      ? checkConfigs(configs, options)
-      : checkUnrecognisedFile(text, fileName, source, options);
+  const result = configs.some(({ doubt }) => doubt !== 'comment')
+    ? checkConfigs(configs, options, suggestCheckingResult(fileName, text))
+    : checkUnrecognisedFile(text, fileName, source, options);
   return {
     ...result,
     lines: new LineIndex(text),
@@ -112,11 +116,40 @@ export function applyAutomaticFixes(text: string, fileName: string, options: Lin
   return currentText;
 }
 
-function checkConfigs(configs: readonly EmbeddedConfig[], options: LintOptions): CheckResult {
+/** Says how to validate a config that a file does not hold as literal text. */
+function suggestCheckingResult(fileName: string, text: string): string {
+  const validate = asCommandLine(citeCommand('validate', '-'));
+  if (isScriptFile(fileName, text) || isTerraformFile(fileName)) {
+    return renderAdvice(
+      advise`Pipe the resulting JSON or Helm values to \`${validate}\`, or move them to a file of their own.`,
+    );
+  }
+  const renderer = /\{\{.*\.Values\b/.test(text)
+    ? advise`, for example with \`helm template . | ${validate}\``
+    : advise` with \`${validate}\``;
+  return renderAdvice(advise`Validate the rendered output${renderer}.`);
+}
+
+/** @param uncheckedFix the advice for a file in which nothing could be checked */
+function checkConfigs(
+  allConfigs: readonly EmbeddedConfig[],
+  options: LintOptions,
+  uncheckedFix = '',
+): CheckResult {
+  const configs = allConfigs.filter(({ doubt }) => doubt !== 'comment');
   const results = configs.map((config) => lintEmbeddedConfig(config, options));
   const [firstConfig] = configs;
   const isStandalone = configs.length === 1 && firstConfig?.isWholeDocument;
-  const isTemplate = results.every((result) => result.isTemplate);
+  // A valid example in a comment has always let a script pass whose own config cannot be checked.
+  const isValidComment = (config: EmbeddedConfig) =>
+    config.doubt === 'comment' && !lintEmbeddedConfig(config, options).isTemplate;
+  const isTemplate =
+    results.every((result) => result.isTemplate) && !allConfigs.some(isValidComment);
+  const uncheckedParts = listUncheckedParts(configs, results);
+  const uncheckedErrors = uncheckedParts.slice(0, 1).map(({ span, reason }) => ({
+    ...createNoConfigError(`Nothing in this file could be checked. ${reason}`, uncheckedFix),
+    span,
+  }));
   const findings = results.flatMap((result) => result.findings);
   return {
     site: null,
@@ -127,7 +160,8 @@ function checkConfigs(configs: readonly EmbeddedConfig[], options: LintOptions):
     inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
     isTemplate,
     omittedChecks: listOmittedChecks(configs, results, options),
-    findings: isTemplate && findings.length === 0 ? [TEMPLATE_ERROR] : findings,
+    uncheckedParts,
+    findings: isTemplate && findings.length === 0 ? uncheckedErrors : findings,
     ignored: results.flatMap(({ ignored }) => ignored),
   };
 }
@@ -141,7 +175,9 @@ function checkUnrecognisedFile(
 ): CheckResult {
   const emptyResult = { site: null, draft: null, ignored: [], inKubernetes: false };
   const isIntended = isIntendedAsConfig(text, fileName);
-  if (!parsed.ok && (isIntended || !OTHER_FILE_EXTENSION.test(fileName))) {
+  // The syntax errors of a script as YAML would mean nothing.
+  const isCode = isScriptFile(fileName, text) || isTerraformFile(fileName);
+  if (!parsed.ok && !isCode && (isIntended || !OTHER_FILE_EXTENSION.test(fileName))) {
     const isNetworkConfig = language === 'json' && !NON_NETWORK_CONFIG_KEY.test(text);
     return {
       ...emptyResult,

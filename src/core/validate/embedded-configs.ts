@@ -11,24 +11,24 @@ import {
   type ObjectNode,
   type ParsedText,
   type SourceNode,
-  type Span,
 } from '../../util/syntax/ast.ts';
 import { parseJsonText } from '../../util/syntax/json.ts';
 import { requireSingleDocument } from '../../util/syntax/yaml.ts';
-import { findNetworkConfigsInText, startsWithNetworkConfig } from './configs-in-text.ts';
+import { startsWithNetworkConfig } from './configs-in-text.ts';
 import {
   looksLikeNetworkConfig,
   looksLikeSite,
   mayConcernFlannel,
-  mentionsNetworkConfigKeys,
+  SHELL_SHEBANG,
   type ValueContext,
 } from './detect.ts';
-import type { EtcdWrite } from './etcd-writes.ts';
+import type { Doubt } from './doubts.ts';
 import { isChartValues, renderChartConfig } from './helm-values.ts';
 import { isManifest, refersToFlannelConfigMap, usesKubeSubnetManager } from './manifest.ts';
 import { type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
+import { findConfigTexts, type ScriptReader, UNREAD_SCRIPT } from './script-configs.ts';
 import { listBigipLeaseSubnets } from './script-leases.ts';
-import type { ShellWord } from './shell-commands.ts';
+import type { EtcdWrite } from './shell/etcd-writes.ts';
 import { chainExcerptMappings, createScalarExcerpt, type Excerpt } from './source-map.ts';
 
 /** A site or a network config that was found in a file, at any depth. */
@@ -47,10 +47,11 @@ export interface EmbeddedConfig {
   readonly isForRecentFlannel?: boolean;
   /** The subnets of the BIG-IP leases that the same file writes to etcd. */
   readonly leaseSubnets?: readonly Subnet[];
+  /** Set if flannel may get something other than this text. */
+  readonly doubt?: Doubt | undefined;
+  /** True if the error in `parsed` comes from the shell's syntax, whatever the values of the variables are. */
+  readonly hasShellProblem?: boolean;
 }
-
-/** Finds the writes to etcd in a script. Only `validate` supplies one, so that other commands do not load the shell parser. */
-export type ScriptReader = (script: Excerpt) => EtcdWrite[];
 
 /** The context of a value that is searched for network configs: its key, its source text and what encloses it. */
 interface Scope {
@@ -76,16 +77,9 @@ const NET_CONF_NAME = /(?:^|[^\w])net-conf\.json$/;
 
 /** Matches the name of a file in a language with other quoting rules than the shell, such as Markdown, Terraform or Python. */
 const NON_SHELL_FILE_NAME = /(?<!Dockerfile)\.(?!(?:sh|bash|service|local)$)\w+$/i;
-const SHELL_SHEBANG = /^#!.*sh\b/;
 
 /** Matches one of flannel's etcd keys as an argument of a command. */
 const KEY_ARGUMENT = /\/(?:config|subnets\/\d\S{0,99})["']?\s/;
-
-/** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
-const FLANNEL_JSON = /^\s*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
-
-/** Matches the start of a JSON object whose quotes the shell has removed, or has left escaped. */
-const MISQUOTED_JSON = /^\s*\{\s*(?:\w|\\"|$)/;
 
 /** Matches Terraform and Packer variable files, whose arbitrary keys can resemble those of a network config. */
 export const VARIABLES_FILE_NAME = /\.(tf|tfvars|pkr|pkrvars)\.json$/i;
@@ -99,7 +93,7 @@ export function findEmbeddedConfigs(
   source: Excerpt,
   fileName: string,
   parsed: ParsedSource,
-  readScript: ScriptReader = () => [],
+  readScript: ScriptReader = () => UNREAD_SCRIPT,
 ): EmbeddedConfig[] {
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
   const writes: EtcdWrite[] = [];
@@ -112,15 +106,19 @@ export function findEmbeddedConfigs(
     inKubernetes: null,
     depth: 0,
     readScript: (script) => {
-      const scriptWrites = readScript(script);
-      for (const write of scriptWrites) writes.push(write);
-      return scriptWrites;
+      const reading = readScript(script);
+      for (const write of reading.writes) writes.push(write);
+      return reading;
     },
   });
 
   const configWrites = writes.filter(({ leaseName }) => leaseName === null);
   // The only config of a file belongs to its only write, also if it gets there through a here-document or a temporary file.
-  const soleWrite = configs.length === 1 && configWrites.length === 1 ? configWrites[0] : undefined;
+  const jsonConfigs = configs.filter(
+    ({ doubt, excerpt }) => doubt !== 'comment' && excerpt.text.includes('{'),
+  );
+  const soleWrite =
+    jsonConfigs.length === 1 && configWrites.length === 1 ? configWrites[0] : undefined;
   return configs.map((config) => {
     const write = soleWrite ?? configWrites.find(({ value }) => value === config.excerpt);
     return write
@@ -175,63 +173,22 @@ function isScript(roots: readonly SourceNode[], { source }: Scope): boolean {
   );
 }
 
-/** Finds the configs that commands write to etcd, as the shell passes them, and then any other config in the remaining text. */
 function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {
   const { source, name, depth } = scope;
   const mayBeShell =
     depth > 0 || !NON_SHELL_FILE_NAME.test(name) || SHELL_SHEBANG.test(source.text);
-  const writes = mayBeShell ? scope.readScript(source) : [];
-  const values = writes.flatMap(({ leaseName, value }) =>
-    leaseName === null && value ? [value] : [],
-  );
-  const jsonValues = new Map(
-    values
-      .filter(({ text }) => FLANNEL_JSON.test(text))
-      .map((value) => [locateOpeningBrace(value).start, value]),
-  );
-
-  // The span of a brace that is escaped for the shell starts with the backslash.
-  const braceOffsets = new Set(
-    [...jsonValues.values()].map(locateOpeningBrace).flatMap(({ start, end }) => [start, end - 1]),
-  );
-  const otherConfigs = findJsonObjectsInText(scope).filter(
-    ({ excerpt }) => !braceOffsets.has(locateOpeningBrace(excerpt).start),
-  );
-  // An unresolved value is probably one of the other configs. If there is none, the value is reported as not checked.
-  const unresolvedValues =
-    otherConfigs.length > 0 ? [] : values.filter(({ text }) => text.startsWith('$'));
-  const writtenValues = [...jsonValues.values(), ...unresolvedValues];
-  return [...writtenValues.map((value) => createConfigFromArgument(value, scope)), ...otherConfigs];
-}
-
-/** Returns the position in the file of a JSON object's first brace. It identifies an object that is found twice. */
-function locateOpeningBrace({ text, span }: Excerpt): Span {
-  const start = text.indexOf('{');
-  return span({ start, end: start + 1 });
-}
-
-function createConfigFromArgument(argument: ShellWord, scope: Scope): EmbeddedConfig {
-  const config = createConfigFromJsonText(argument, scope);
-  if (config.parsed.ok || !(argument.isSplit || MISQUOTED_JSON.test(argument.text))) return config;
-
-  const message = argument.isSplit
-    ? 'The shell splits it into several arguments.'
-    : 'After the shell has processed the quotes, its keys are not in double quotes.';
-  const fix = argument.isSplit
-    ? 'Put the JSON in single quotes, or the variable that holds it in double quotes.'
-    : `Put the JSON in single quotes, without backslashes: '{"Network": ...}'.`;
-  const span = { start: 0, end: argument.text.length };
-  return { ...config, parsed: { ok: false, problems: [{ span, message, fix }] } };
-}
-
-function findJsonObjectsInText(scope: Scope): EmbeddedConfig[] {
-  return findNetworkConfigsInText(scope.source.text).flatMap(
-    ({ excerpt, isIdentifiedByContext }) => {
-      const config = createConfigFromJsonText(chainExcerptMappings(scope.source, excerpt), scope);
-      const hasFlannelKeys = config.parsed.ok
-        ? looksLikeNetworkConfig(config.parsed.root, 'json')
-        : mentionsNetworkConfigKeys(excerpt.text);
-      return isIdentifiedByContext || hasFlannelKeys ? [config] : [];
+  const reading = mayBeShell ? scope.readScript(source) : UNREAD_SCRIPT;
+  return findConfigTexts(source, depth === 0 ? name : null, reading).map(
+    ({ excerpt, doubt, shellProblem }) => {
+      const config = { doubt, ...createConfigFromJsonText(excerpt, scope) };
+      if (shellProblem === undefined) return config;
+      const span = { start: 0, end: excerpt.text.length };
+      const { message, fix, isIndependentOfValues: hasShellProblem = false } = shellProblem;
+      return {
+        ...config,
+        hasShellProblem,
+        parsed: { ok: false, problems: [{ span, message, fix }] },
+      };
     },
   );
 }

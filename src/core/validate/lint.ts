@@ -20,7 +20,8 @@ import {
   type TextEdit,
 } from '../site/text-edits.ts';
 import { hasSiteApiVersion } from './detect.ts';
-import type { EmbeddedConfig, ScriptReader } from './embedded-configs.ts';
+import type { EmbeddedConfig } from './embedded-configs.ts';
+import type { ScriptReader } from './script-configs.ts';
 import { checkRangeExcludesScriptLeases } from './script-leases.ts';
 import type { Excerpt } from './source-map.ts';
 
@@ -49,7 +50,7 @@ export interface LintResult {
   readonly draft: Site | null;
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
-  /** True if the config cannot be validated because it has template placeholders instead of values. */
+  /** True if the config cannot be validated because it has template placeholders instead of values, or its errors are in doubt. */
   readonly isTemplate: boolean;
 }
 
@@ -121,9 +122,15 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const baseResult = { site: null, draft: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
+  if (config.doubt && errors.length > 0) return { ...baseResult, findings: [], isTemplate: true };
+
   const isCausedByPlaceholder = ({ span }: FileFinding) =>
     !parsed.ok || PLACEHOLDER.test(excerpt.text.slice(span?.start, span?.end));
-  if (PLACEHOLDER.test(excerpt.text) && errors.some(isCausedByPlaceholder)) {
+  if (
+    !config.hasShellProblem &&
+    PLACEHOLDER.test(excerpt.text) &&
+    errors.some(isCausedByPlaceholder)
+  ) {
     // Report only the errors that will remain, whatever values replace the placeholders.
     const definiteErrors = errors
       .filter((error) => !isCausedByPlaceholder(error))

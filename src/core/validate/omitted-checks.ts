@@ -1,29 +1,45 @@
+import type { Span } from '../../util/syntax/ast.ts';
+import { DOUBTS } from './doubts.ts';
 import type { EmbeddedConfig } from './embedded-configs.ts';
 import type { LintOptions, LintResult } from './lint.ts';
 
-/** The reason why a file was checked only in part. */
+/** The reason why a file's configs were not compared with a BIG-IP's subnet. */
 export type OmittedCheck =
   /** A network config for etcd was validated without `--bigip-subnet`, and its file writes no lease of a BIG-IP. */
   | 'subnet-not-given'
   /** Kubernetes allocates the subnets, so the network config cannot reserve one for a BIG-IP. */
-  | 'subnet-in-kubernetes'
-  /** Some of the file's configs have template placeholders instead of values. */
-  | 'template';
+  | 'subnet-in-kubernetes';
 
-/** Lists what the validation of one file's configs left out. */
+/** A place in a file at which flannel may get a config that was not checked. */
+export interface UncheckedPart {
+  readonly span: Span;
+  readonly reason: string;
+}
+
+/** Lists the checks that the validation of one file's configs left out. */
 export function listOmittedChecks(
   configs: readonly EmbeddedConfig[],
   results: readonly LintResult[],
   { reserved = [] }: LintOptions,
 ): OmittedCheck[] {
-  // A file with nothing but templates is already reported as skipped or invalid.
-  if (results.every(({ isTemplate }) => isTemplate)) return [];
-
   return configs.flatMap(({ kind, inKubernetes, leaseSubnets = [] }, index): OmittedCheck[] => {
-    if (results[index]?.isTemplate) return ['template'];
     // A site file lists the subnets of its BIG-IPs.
-    if (kind === 'site') return [];
+    if (results[index]?.isTemplate || kind === 'site') return [];
     if (inKubernetes) return ['subnet-in-kubernetes'];
     return reserved.length + leaseSubnets.length === 0 ? ['subnet-not-given'] : [];
   });
+}
+
+/** Lists the configs that could not be checked, and those that are valid as written but may be changed before flannel gets them. */
+export function listUncheckedParts(
+  configs: readonly EmbeddedConfig[],
+  results: readonly LintResult[],
+): UncheckedPart[] {
+  const parts = configs.flatMap(({ doubt, excerpt, parsed }, index) => {
+    if (doubt === undefined && !results[index]?.isTemplate) return [];
+    const { start } = parsed.ok ? parsed.root.span : { start: 0 };
+    const span = excerpt.span({ start, end: start + 1 });
+    return { span, reason: DOUBTS[doubt ?? 'placeholders'] };
+  });
+  return parts.toSorted((a, b) => a.span.start - b.span.start);
 }

@@ -7,7 +7,7 @@ import { parseLeaseKey } from '../flannel/lease-key.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import type { FileFinding } from '../model/finding.ts';
 import { createConfigLocation } from '../site/check-network.ts';
-import type { EtcdWrite } from './etcd-writes.ts';
+import type { EtcdWrite } from './shell/etcd-writes.ts';
 
 /**
  * Lists the subnets of the leases under a prefix that look like a BIG-IP's: they have a `VtepMAC` and no TTL. A node's reservation

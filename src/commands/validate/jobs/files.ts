@@ -3,6 +3,7 @@ import { CliError } from '../../../core/model/errors.ts';
 import { type FileFinding, fileError } from '../../../core/model/finding.ts';
 import { mayNeedValidation } from '../../../core/validate/detect.ts';
 import { type CheckedDocument, checkDocument } from '../../../core/validate/document.ts';
+import { DOUBTS } from '../../../core/validate/doubts.ts';
 import type { LintOptions } from '../../../core/validate/lint.ts';
 import {
   FileTooLargeError,
@@ -12,7 +13,7 @@ import {
 } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
-import type { ValidatedFile, ValidationResult } from '../output/report.ts';
+import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
 import { findTemplatesAndMarkdownFiles } from './unsearched-files.ts';
 
@@ -50,11 +51,13 @@ export async function validateFiles(
 ): Promise<CheckedFiles> {
   const files: ValidatedFile[] = [];
   const skippedFiles: SkippedFile[] = [];
+  const uncheckedLines: UncheckedLine[][] = [];
   let changedCount = 0;
   for (const foundFile of await findFiles(names, runtime.cwd, options.recursive ?? false)) {
     const checked = await checkFile(foundFile, options, runtime);
-    if (typeof checked === 'string') {
-      skippedFiles.push({ file: foundFile.file, reason: checked });
+    uncheckedLines.push(checked.uncheckedLines ?? []);
+    if ('skipReason' in checked) {
+      skippedFiles.push({ file: foundFile.file, reason: checked.skipReason });
       continue;
     }
     files.push(checked.file);
@@ -72,6 +75,7 @@ export async function validateFiles(
   return {
     files,
     skippedFiles,
+    uncheckedLines: uncheckedLines.flat(),
     unchecked: { templates: [...listSkipped('template'), ...templates], markdown },
     skipped: skippedFiles.length,
     templates: listSkipped('template').length,
@@ -94,7 +98,11 @@ async function checkFile(
   foundFile: FoundFile,
   options: ValidateFilesOptions,
   runtime: Runtime,
-): Promise<CheckedFile | FileSkipReason> {
+): Promise<
+  (CheckedFile | { readonly skipReason: FileSkipReason }) & {
+    readonly uncheckedLines?: UncheckedLine[];
+  }
+> {
   const { file } = foundFile;
   if ('problem' in foundFile) {
     const { problem } = foundFile;
@@ -111,8 +119,8 @@ async function checkFile(
 
   const isFromFolder = foundFile.from === 'folder';
   const text = await readTextOrError(file, runtime);
-  if (isFromFolder && text instanceof FileTooLargeError) return 'large';
-  if (isFromFolder && !mayBeFileToValidate(text, file)) return 'other';
+  if (isFromFolder && text instanceof FileTooLargeError) return { skipReason: 'large' };
+  if (isFromFolder && !mayBeFileToValidate(text, file)) return { skipReason: 'other' };
   if (text instanceof CliError) {
     const { message, fix } = text;
     return buildUnreadableResult(file, fileError('unreadable-file', '', message, fix), runtime);
@@ -121,7 +129,8 @@ async function checkFile(
   const name = file === '-' ? (options.stdinFilename ?? file) : file;
   const original = checkDocument(text, name, options.rules);
   const skipReason = isFromFolder ? findSkipReason(original) : null;
-  if (skipReason !== null) return skipReason;
+  if (skipReason !== null)
+    return { skipReason, uncheckedLines: listUncheckedLines(name, original) };
 
   const fixedText = options.fix
     ? await (await import('./fix.ts')).fixFile(file, name, text, options, runtime)
@@ -129,7 +138,21 @@ async function checkFile(
   const isFileUnchanged = fixedText === text || options.dryRun;
   const checked = isFileUnchanged ? original : checkDocument(fixedText, name, options.rules);
   const path = formatReportPath(name, runtime);
-  return { file: { ...checked, file: name, path }, isChanged: fixedText !== text };
+  return {
+    file: { ...checked, file: name, path },
+    isChanged: fixedText !== text,
+    uncheckedLines: listUncheckedLines(name, checked),
+  };
+}
+
+function listUncheckedLines(
+  file: string,
+  { uncheckedParts = [], isTemplate, findings, lines }: CheckedDocument,
+): UncheckedLine[] {
+  // A template that is not even valid YAML has no parts. Its first syntax error shows the line.
+  const wholeFile = isTemplate ? [{ span: findings[0]?.span, reason: DOUBTS.placeholders }] : [];
+  const parts = uncheckedParts.length > 0 ? uncheckedParts : wholeFile;
+  return parts.map(({ span, reason }) => ({ file, line: lines.at(span?.start ?? 0).line, reason }));
 }
 
 async function readTextOrError(file: string, runtime: Runtime): Promise<string | CliError> {

@@ -95,7 +95,7 @@ function addFileToCommands<F extends FileFinding>(finding: F, file: string): F {
 
 const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {
   other: 'not a flannel config or site file',
-  template: 'template',
+  template: 'nothing in it can be checked',
   large: 'too large',
 };
 

@@ -26,6 +26,7 @@ export function formatJsonReport(validation: ValidationResult): string {
     valid: files.every(isFreeOfErrors) && isFreeOfErrors({ findings: notices }),
     summary: summarizeValidation(validation),
     problems: notices.map((notice) => findingToJson(notice, null)),
+    unchecked: validation.uncheckedLines ?? [],
   };
   return `${formatJson(document, 2)}\n`;
 }

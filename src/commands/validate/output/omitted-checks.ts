@@ -1,9 +1,10 @@
 import type { OmittedCheck } from '../../../core/validate/omitted-checks.ts';
-import { pluralize } from '../../../util/wording.ts';
-import type { ValidatedFile } from './report.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
+import type { ValidationResult } from './report.ts';
 
 /** Returns the sentences of the summary that say what `validate` did not check. They are not warnings. */
-export function describeOmittedChecks(files: readonly ValidatedFile[]): string[] {
+export function describeOmittedChecks({ files, uncheckedLines = [] }: ValidationResult): string[] {
   const countFiles = (check: OmittedCheck) =>
     files.filter(({ omittedChecks }) => omittedChecks?.includes(check)).length;
   const describeUncheckedSubnet = (fileCount: number) =>
@@ -22,11 +23,9 @@ export function describeOmittedChecks(files: readonly ValidatedFile[]): string[]
       `${describeUncheckedSubnet(kubernetesFileCount)} (--bigip-subnet applies only to leases in etcd).`,
     );
   }
-  const templateFileCount = countFiles('template');
-  if (templateFileCount > 0) {
-    sentences.push(
-      `Configs with template placeholders in ${pluralize(templateFileCount, 'file')} were not checked.`,
-    );
-  }
+  const places = new Set(
+    uncheckedLines.map(({ file, line }) => escapeUnprintable(`${file}:${line}`)),
+  );
+  if (places.size > 0) sentences.push(`Not checked: ${truncatedList([...places])}.`);
   return sentences;
 }

@@ -18,13 +18,24 @@ export interface ValidatedFile {
   /** True if the file configures a flannel that stores its leases in Kubernetes. */
   readonly inKubernetes?: boolean;
   readonly omittedChecks?: readonly OmittedCheck[];
+  /** True if nothing in the file could be checked. */
+  readonly isTemplate?: boolean;
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
   /** Null if the file could not be read. */
   readonly lines: LineIndex | null;
 }
 
+/** A line at which flannel may get a config that was not checked. It is neither an error nor a warning. */
+export interface UncheckedLine {
+  readonly file: string;
+  readonly line: number;
+  readonly reason: string;
+}
+
 export interface ValidationResult {
+  /** The unchecked lines of the validated and the skipped files. */
+  readonly uncheckedLines?: readonly UncheckedLine[];
   readonly files: readonly ValidatedFile[];
   /** Findings about the command line rather than about a file. */
   readonly notices: readonly FileFinding[];
@@ -34,7 +45,7 @@ export interface ValidationResult {
   readonly fixable: number;
   /** The number of files that were found in folders but not checked. */
   readonly skipped: number;
-  /** The number of files that were skipped because they are templates. */
+  /** The number of files that were skipped because nothing in them could be checked, as in a template. */
   readonly templates?: number;
   /** The number of files that were skipped because they are too large to be a config. */
   readonly large?: number;

@@ -1,6 +1,7 @@
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import type { AdviceStyle, Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
 import { MAX_CONFIG_MIB } from '../../../util/syntax/ast.ts';
 import { pluralize } from '../../../util/wording.ts';
 import { describeOmittedChecks } from './omitted-checks.ts';
@@ -8,11 +9,21 @@ import { summarizeValidation, type ValidationResult } from './report.ts';
 
 /** Formats the text output of `validate`: each finding with its source line, followed by a summary. */
 export function formatTextReport(validation: ValidationResult, style: AdviceStyle): string {
-  const { files, notices } = validation;
+  const { files, notices, uncheckedLines = [] } = validation;
+  // A named file in which nothing could be checked has an error with the same reason.
+  const uncheckedFiles = new Set(
+    files.filter(({ isTemplate }) => isTemplate).map(({ file }) => file),
+  );
+  const notes = uncheckedLines
+    .filter(({ file }) => !uncheckedFiles.has(file))
+    .map(({ file, line, reason }) =>
+      wrapLine(escapeUnprintable(`${file}:${line}: not checked: ${reason}`), style, 4),
+    );
   return [
     ...files.flatMap(({ file, findings, lines }) =>
       findings.map((finding) => formatFileFinding(file, finding, lines, style)),
     ),
+    ...notes,
     ...notices.map((notice) => formatFileFinding(null, notice, null, style)),
     wrapLine(formatValidationSummary(validation, style), style, 2),
     '',
@@ -22,7 +33,7 @@ export function formatTextReport(validation: ValidationResult, style: AdviceStyl
 /** Formats the last line of `validate`, which counts the files and findings, and says what was not checked. */
 export function formatValidationSummary(validation: ValidationResult, style: Style): string {
   const counts = formatCounts(validation, style);
-  const omissions = describeOmittedChecks(validation.files);
+  const omissions = describeOmittedChecks(validation);
   return omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
 }
 
@@ -62,7 +73,7 @@ function formatVerdict(
 
 function describeSkippedFiles({ skipped, templates = 0, large = 0 }: ValidationResult): string {
   const reasons = [
-    ...(templates > 0 ? [pluralize(templates, 'template')] : []),
+    ...(templates > 0 ? [`${templates} not checked`] : []),
     ...(large > 0 ? [`${large} larger than ${MAX_CONFIG_MIB} MiB`] : []),
   ];
   return `${skipped} skipped${reasons.length > 0 ? ` (${reasons.join(', ')})` : ''}`;

@@ -15,7 +15,7 @@ export function explainUncheckedFiles({
     {
       kind: 'templates',
       files: templates,
-      fix: 'Render the templates, for example with `helm template`, and validate the output.',
+      fix: 'Validate the config that results from them.',
     },
     {
       kind: 'Markdown',

@@ -4,11 +4,11 @@ import {
   checkDocument,
   type LintOptions,
 } from '../../../../src/core/validate/document.ts';
-import { findEtcdWrites } from '../../../../src/core/validate/etcd-writes.ts';
+import { readScript } from '../../../../src/core/validate/shell/etcd-writes.ts';
 import { parseSubnet } from '../../../../src/util/net/address.ts';
 import { marked } from '../../marked.ts';
 
-const OPTIONS: LintOptions = { readScript: findEtcdWrites };
+const OPTIONS: LintOptions = { readScript };
 const CONFIG = '{"Network":"10.88.0.0/16", "Backend": {"Type": "vxlan"}}';
 const ESCAPED = CONFIG.replaceAll('"', '\\"');
 const COMPACT = ESCAPED.replaceAll(' ', '');

@@ -100,6 +100,7 @@ describe('the text of validate', () => {
 describe('the JSON of validate', () => {
   it('has every file with its findings, their places and what was ignored', async () => {
     expect(JSON.parse(await report('json'))).toEqual({
+      unchecked: [],
       files: [
         { file: 'good.json', kind: 'network-config', valid: true, problems: [], ignored: [] },
         {
@@ -201,7 +202,7 @@ describe('the JSON of validate', () => {
   it('is a document without files too, and indented as a whole', async () => {
     const empty = await report('json', {});
     expect(empty).toBe(
-      `{\n  "files": [],\n  "valid": true,\n  "summary": {\n    "files": 0,\n    "invalid": 0,\n    "errors": 0,\n    "warnings": 0,\n    "ignored": 0,\n    "mended": 0,\n    "mendable": 0,\n    "skipped": 0\n  },\n  "problems": []\n}\n`,
+      `{\n  "files": [],\n  "valid": true,\n  "summary": {\n    "files": 0,\n    "invalid": 0,\n    "errors": 0,\n    "warnings": 0,\n    "ignored": 0,\n    "mended": 0,\n    "mendable": 0,\n    "skipped": 0\n  },\n  "problems": [],\n  "unchecked": []\n}\n`,
     );
     const text = await report('json');
     expect(text).toBe(`${JSON.stringify(JSON.parse(text), null, 2)}\n`);

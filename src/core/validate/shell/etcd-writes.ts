@@ -1,14 +1,20 @@
 // Finds the network configs and leases that a script writes to etcd, with etcdctl or with curl.
 
-import { listShellCommands, type ShellCommand, type ShellWord } from './shell-commands.ts';
-import { type Excerpt, sliceExcerpt } from './source-map.ts';
+import type { ScriptReading } from '../script-configs.ts';
+import { type Excerpt, sliceExcerpt } from '../source-map.ts';
+import { createAlterationTest } from './altered-text.ts';
+import { listShellCommands, type ShellCommand } from './commands.ts';
+import { parseScript } from './parse-script.ts';
+import type { ShellWord } from './words.ts';
 
 export interface EtcdWrite {
   /** flannel's etcd prefix, without a leading slash. It may contain placeholders. */
   readonly prefix: string;
   /** The name of the key under `subnets/`, or null if the key is the network config. */
   readonly leaseName: string | null;
-  /** Undefined if the value comes from a file or a here-document. */
+  /** The words of the command. */
+  readonly words: readonly ShellWord[];
+  /** Undefined if the value is unknown, as when it comes from a file. */
   readonly value: ShellWord | undefined;
   /** True if the command sets a TTL, or has an unresolved argument that may set one. */
   readonly mayExpire: boolean;
@@ -16,17 +22,40 @@ export interface EtcdWrite {
 
 const FLANNEL_KEY = /^(?<prefix>.*)\/(?:config|subnets\/(?<leaseName>[^/]+))$/;
 const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
+const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
 /** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
 const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
 
-/** Lists the writes of flannel's keys in a shell script, systemd unit or Dockerfile. */
-export function findEtcdWrites(script: Excerpt): EtcdWrite[] {
-  return listShellCommands(script).flatMap((command) => {
+/** Reads a shell script, systemd unit or Dockerfile, and finds its writes of flannel's keys. */
+export function readScript(file: Excerpt): ScriptReading {
+  const script = parseScript(file);
+  const { commands, hereDocs } = listShellCommands(script);
+  const writes = joinBrokenLines(commands).flatMap((command) => {
     const isOnlyPrinted = /^(?:echo|printf)$/.test(command.words[0]?.text ?? '');
-    return isOnlyPrinted ? [] : (readEtcdctlWrite(command) ?? readCurlWrite(command) ?? []);
+    const write = isOnlyPrinted ? null : (readEtcdctlWrite(command) ?? readCurlWrite(command));
+    if (write === null) return [];
+    return command.mayEvaluate ? { ...write, value: undefined } : write;
   });
+  const unparsed =
+    script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
+  return { writes, hereDocs, unparsed, isAltered: createAlterationTest(script) };
+}
+
+/** Joins an etcdctl command with the line that was meant to continue it, so that the write is recognized, and can be reported. */
+function joinBrokenLines(commands: readonly ShellCommand[]): ShellCommand[] {
+  const joined: ShellCommand[] = [];
+  for (const command of commands) {
+    const words = joined.at(-1)?.words ?? [];
+    const isBroken =
+      words.at(-1)?.isBrokenContinuation &&
+      words.length < MAX_JOINED_WORDS &&
+      words.some(({ text }) => /etcdctl/i.test(text));
+    if (isBroken) joined.pop();
+    joined.push(isBroken ? { ...command, words: [...words, ...command.words] } : command);
+  }
+  return joined;
 }
 
 /** The name of the program is not required, because scripts often call etcdctl through a variable or a function. */
@@ -40,12 +69,12 @@ function readEtcdctlWrite({ words, input }: ShellCommand): EtcdWrite | null {
 
   const candidates = [...args.slice(keyIndex + 1), ...(input ? [input] : [])];
   const value =
-    candidates.find(({ text }) => /^\s*\{/.test(text)) ??
+    candidates.find(({ text }) => /^[\s‘’“”]*\{/.test(text)) ??
     candidates.find(({ text }) => text.startsWith('$'));
   const hasUnresolvedOption = args.some(
     (word) => word !== key && word !== value && word.text.startsWith('$'),
   );
-  return createWrite(key.text, value, hasUnresolvedOption || setsTtl(args));
+  return createWrite(key.text, words, value, hasUnresolvedOption || setsTtl(args));
 }
 
 function readCurlWrite({ words }: ShellCommand): EtcdWrite | null {
@@ -56,7 +85,7 @@ function readCurlWrite({ words }: ShellCommand): EtcdWrite | null {
   const nextField = field.text.search(/&\w+=/);
   const end = nextField < 0 ? field.text.length : nextField;
   const value = { ...field, ...sliceExcerpt(field, 'value='.length, end) };
-  return createWrite(key, value.text.startsWith('@') ? undefined : value, setsTtl(words));
+  return createWrite(key, words, value.text.startsWith('@') ? undefined : value, setsTtl(words));
 }
 
 function setsTtl(words: readonly ShellWord[]): boolean {
@@ -65,6 +94,7 @@ function setsTtl(words: readonly ShellWord[]): boolean {
 
 function createWrite(
   key: string,
+  words: readonly ShellWord[],
   value: ShellWord | undefined,
   mayExpire: boolean,
 ): EtcdWrite | null {
@@ -73,6 +103,7 @@ function createWrite(
   return {
     prefix: prefix.trim().split('/').filter(Boolean).join('/'),
     leaseName,
+    words,
     value,
     mayExpire,
   };

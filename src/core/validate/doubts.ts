@@ -1,0 +1,15 @@
+/** The reasons why flannel may get another config than the text in a file. */
+export const DOUBTS = {
+  placeholders: 'The configuration has template placeholders instead of values.',
+  unresolved: 'The value that this command writes is known only when the script runs.',
+  variable: 'The network config has a variable that the script may change.',
+  altered: 'The script may change this JSON before it uses it.',
+  unparsed:
+    'The script cannot be parsed from here on, so what the shell passes to etcdctl there is unknown.',
+  'helm-values': 'Helm builds the network config from these values.',
+  generated: 'Another program builds the network config from these values.',
+  'too-many': 'The file has too many network configs, so those from here on were not read.',
+  comment: 'The network config is commented out.',
+} as const;
+
+export type Doubt = keyof typeof DOUBTS;

@@ -1,0 +1,238 @@
+// Finds the network configs in a script or in other plain text. A value is an error only if it is certain. Anything else gets a doubt,
+// which withdraws its errors, and which the report names.
+
+import type { Span } from '../../util/syntax/ast.ts';
+import { parseJsonText } from '../../util/syntax/json.ts';
+import { findNetworkConfigsInText, MAX_CONFIGS_IN_TEXT } from './configs-in-text.ts';
+import {
+  isScriptFile,
+  isTerraformFile,
+  looksLikeNetworkConfig,
+  mentionsNetworkConfigKeys,
+} from './detect.ts';
+import type { Doubt } from './doubts.ts';
+import type { EtcdWrite } from './shell/etcd-writes.ts';
+import type { ShellWord } from './shell/words.ts';
+import { chainExcerptMappings, type Excerpt, sliceExcerpt } from './source-map.ts';
+
+/** What the shell parser has found in a script. */
+export interface ScriptReading {
+  readonly writes: readonly EtcdWrite[];
+  /** The here-documents, with their variables expanded. */
+  readonly hereDocs: readonly ShellWord[];
+  /** The start of the text that the parser gave up on, or null. */
+  readonly unparsed: Excerpt | null;
+  /** Returns whether the script may alter the text at this position in the file before it uses it. */
+  isAltered(span: Span): boolean;
+}
+
+/** Only `validate` supplies a reader, so that other commands do not load the shell parser. */
+export type ScriptReader = (script: Excerpt) => ScriptReading;
+
+export const UNREAD_SCRIPT: ScriptReading = {
+  writes: [],
+  hereDocs: [],
+  unparsed: null,
+  isAltered: () => false,
+};
+
+interface ShellProblem {
+  readonly message: string;
+  readonly fix: string;
+  /** True if no value of an unresolved variable could remove the problem. */
+  readonly isIndependentOfValues?: true;
+}
+
+/** A text that is, or stands for, a network config. */
+export interface ConfigText {
+  readonly excerpt: Excerpt;
+  readonly doubt?: Doubt | undefined;
+  /** Set if the shell passes something other than the JSON that the author meant. */
+  readonly shellProblem?: ShellProblem | undefined;
+}
+
+/** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
+const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
+
+/** Matches the start of a JSON object whose quotes the shell has removed, or has left escaped. */
+const MISQUOTED_JSON = /^\s*\{\s*(?:\w|\\"|$)/;
+
+/** Matches the start of a line up to a comment: unquoted characters, and quoted strings. */
+const COMMENT_START =
+  /^\s*(?:;|\/\/)|^(?:[^'"#\\]|(?<=\S)#|\\.|'[^']*'|"(?:[^"\\]|\\.)*")*(?<!\S)#/;
+const MAX_COMMENT_PREFIX_LENGTH = 1000;
+
+/** Matches the values of flannel's Helm chart. */
+const HELM_VALUE = /\bpodCidr(?:v6)?\b/g;
+
+/** Matches a config in the syntax of Terraform or jq, in which keys need no quotes. */
+const GENERATED_CONFIG =
+  /(?<![\w$])["']?(?:IPv6)?Network["']?\s*[:=][\s\S]{0,500}?\b(?:Backend|SubnetLen|SubnetM(?:in|ax))["']?\s*[:=]/g;
+
+/**
+ * Finds the configs that commands write to etcd, as the shell passes them, and then any other config in the remaining text.
+ *
+ * @param fileName null if the text is a string inside a document
+ */
+export function findConfigTexts(
+  source: Excerpt,
+  fileName: string | null,
+  reading: ScriptReading,
+): ConfigText[] {
+  // Another program may fill in `'$NAME'` if the script is a template, or lies inside a document.
+  const isPlainScript =
+    fileName !== null && !/\.(?:j2|jinja2?|\w*tpl|\w*tmpl|template|erb|in)\b/.test(fileName);
+  const writtenConfigs = reading.writes
+    .filter(({ leaseName }) => leaseName === null)
+    .flatMap((write) => describeWrite(write, isPlainScript));
+
+  // In Markdown, `#` starts a heading, or stands for root's prompt.
+  const hasComments = !/\.(?:md|markdown|txt)$/i.test(fileName ?? '');
+  const otherConfigs = [...reading.hereDocs, source].flatMap((text) =>
+    findJsonObjects(text, reading, hasComments),
+  );
+  const configs = removeDuplicates([...writtenConfigs, ...otherConfigs]);
+
+  const { unparsed } = reading;
+  const mayHideWrite =
+    unparsed !== null &&
+    (/etcdctl/.test(source.text) ||
+      (configs.length > 0 && isScriptFile(fileName ?? '', source.text)));
+  return [
+    ...configs,
+    ...(mayHideWrite ? [{ excerpt: unparsed, doubt: 'unparsed' as const }] : []),
+    ...(fileName === null ? [] : findGeneratedConfigs(source, fileName, configs.length > 0)),
+  ];
+}
+
+/** Returns the value of a write of the key `config`. Returns none if that key belongs to another program. */
+function describeWrite({ words, value }: EtcdWrite, isPlainScript: boolean): ConfigText[] {
+  const [program] = words.filter(({ text }) => text !== 'sudo');
+  if (value === undefined) {
+    const usesEtcd = words.some(({ text }) => /etcd|\/v2\/keys/i.test(text));
+    return program && usesEtcd ? [{ excerpt: program, doubt: 'unresolved' }] : [];
+  }
+
+  // Any other program than etcdctl may pass the word to another shell.
+  if (value.isUnexpandedVariable && isPlainScript && /(?:^|\/)etcdctl$/.test(program?.text ?? '')) {
+    const message = `The shell does not expand a variable in single quotes, so etcdctl gets the text ${value.text}.`;
+    return [
+      {
+        excerpt: value,
+        shellProblem: {
+          message,
+          fix: 'Put the variable in double quotes.',
+          isIndependentOfValues: true,
+        },
+      },
+    ];
+  }
+  const brokenLine = words
+    .slice(0, Math.max(words.indexOf(value), 0))
+    .find((word) => word.isBrokenContinuation);
+  if (brokenLine && (value.text.startsWith('$') || FLANNEL_JSON.test(value.text))) {
+    const message =
+      'A space follows the backslash, so the command ends on this line, and etcdctl does not get the value.';
+    return [
+      {
+        excerpt: brokenLine,
+        shellProblem: { message, fix: 'Remove the space after the backslash.' },
+      },
+    ];
+  }
+
+  if (value.text.startsWith('$')) return [{ excerpt: value, doubt: 'unresolved' }];
+  if (!FLANNEL_JSON.test(value.text)) return [];
+  return [
+    {
+      excerpt: value,
+      doubt: value.isUncertain ? 'variable' : undefined,
+      shellProblem: explainMisquotedJson(value),
+    },
+  ];
+}
+
+function explainMisquotedJson({ text, isSplit }: ShellWord): ShellProblem | undefined {
+  if (/^\s*[‘’“”]/.test(text)) {
+    const message =
+      'It is enclosed in typographic quotes, which the shell does not treat as quotes.';
+    return {
+      message,
+      fix: `Replace them with straight single quotes: '{"Network": ...}'.`,
+      isIndependentOfValues: true,
+    };
+  }
+  if (parseJsonText(text).ok) return undefined;
+  if (isSplit) {
+    const fix = 'Put the JSON in single quotes, or the variable that holds it in double quotes.';
+    return { message: 'The shell splits it into several arguments.', fix };
+  }
+  if (!MISQUOTED_JSON.test(text)) return undefined;
+  const message = 'After the shell has processed the quotes, its keys are not in double quotes.';
+  return {
+    message,
+    fix: `Put the JSON in single quotes, without backslashes: '{"Network": ...}'.`,
+  };
+}
+
+function findJsonObjects(
+  source: ShellWord,
+  reading: ScriptReading,
+  hasComments: boolean,
+): ConfigText[] {
+  const isCommentedOut = (offset: number) => hasComments && isInComment(source.text, offset);
+  return findNetworkConfigsInText(source.text, isCommentedOut).flatMap(
+    ({ excerpt: inner, isIdentifiedByContext, isInComment }, index) => {
+      const excerpt = chainExcerptMappings(source, inner);
+      if (index === MAX_CONFIGS_IN_TEXT) return { excerpt, doubt: 'too-many' };
+      const parsed = parseJsonText(excerpt.text);
+      const hasFlannelKeys = parsed.ok
+        ? looksLikeNetworkConfig(parsed.root, 'json')
+        : mentionsNetworkConfigKeys(excerpt.text);
+      if (!isIdentifiedByContext && !hasFlannelKeys) return [];
+
+      if (isInComment) return { excerpt, doubt: 'comment' };
+      if (reading.isAltered(excerpt.span({ start: 0, end: excerpt.text.length })))
+        return { excerpt, doubt: 'altered' };
+      return { excerpt, doubt: source.isUncertain ? 'variable' : undefined };
+    },
+  );
+}
+
+function isInComment(text: string, offset: number): boolean {
+  const precedingText = text.slice(Math.max(offset - MAX_COMMENT_PREFIX_LENGTH, 0), offset);
+  return COMMENT_START.test(precedingText.slice(precedingText.lastIndexOf('\n') + 1));
+}
+
+/** Keeps the first of the configs that start at the same brace. The span of a brace that is escaped starts with the backslash. */
+function removeDuplicates(configs: readonly ConfigText[]): ConfigText[] {
+  const knownOffsets = new Set<number>();
+  return configs.filter(({ excerpt }) => {
+    const offset = Math.max(excerpt.text.indexOf('{'), 0);
+    const { start, end } = excerpt.span({ start: offset, end: offset + 1 });
+    if (knownOffsets.has(start)) return false;
+    knownOffsets.add(start).add(end - 1);
+    return true;
+  });
+}
+
+/** Finds the first place at which a script or Terraform file has Helm or another program build the config. */
+function findGeneratedConfigs(
+  source: Excerpt,
+  fileName: string,
+  hasOtherConfigs: boolean,
+): ConfigText[] {
+  const { text } = source;
+  if (!isScriptFile(fileName, text) && !isTerraformFile(fileName)) return [];
+  const findFirst = (pattern: RegExp, doubt: Doubt): ConfigText[] => {
+    for (const { index } of text.matchAll(pattern)) {
+      if (!isInComment(text, index))
+        return [{ excerpt: sliceExcerpt(source, index, index + 1), doubt }];
+    }
+    return [];
+  };
+  return [
+    ...(/flannel/i.test(text) ? findFirst(HELM_VALUE, 'helm-values') : []),
+    ...(hasOtherConfigs ? [] : findFirst(GENERATED_CONFIG, 'generated')),
+  ];
+}
