@@ -87,6 +87,31 @@ describe('an error is reported if it is certain', () => {
       '[host-bits]',
     ],
     ['a number sign in a string', 'a.sh', `echo "step # 1" && ${PUT} '${BAD}'\n`, '[host-bits]'],
+    [
+      'a manifest that mentions awk',
+      'a.sh',
+      `kubectl apply -f - <<'EOF'\n# see \`man\`\nargs: [awk x]\nconf: '${BAD}'\nEOF\n`,
+      '[host-bits]',
+    ],
+    [
+      'another edit in the same function',
+      'a.sh',
+      `main() {\necho '${BAD}' > n.json\nsed -i s/a/b/ hosts\n}\nmain\n`,
+      '[host-bits]',
+    ],
+    [
+      'a log message',
+      'a.sh',
+      `log() { printf '[%s]\\n' "$1"; }\necho '${BAD}' > n.json\nlog "wrote n.json"\n`,
+      '[host-bits]',
+    ],
+    [
+      'read and an unrelated tr',
+      'a.sh',
+      `read -r -d '' C <<EOF\n${BAD}\nEOF\nX=$(tr -d x < f)\n`,
+      '[host-bits]',
+    ],
+    ['jq as a check', 'a.sh', `echo '${BAD}' > n.json\njq . n.json > /dev/null\n`, '[host-bits]'],
     ['a script with an archive', 'a.sh', `${PUT} "${GOOD}"\nexit\n)(\n`, 'not in double quotes'],
     [
       'a Terraform string',
@@ -106,6 +131,12 @@ describe('a script that is valid as written still passes with --strict', () => {
       `load() { . ./env; }\nC='${GOOD}'\nload\n${PUT} "$C"\n`,
       'a.sh:2: not checked',
     ],
+    [
+      "another program's key",
+      `C='{"a":1}'\n${PUT} '${GOOD}'\netcdctl put /shop/config '$C'\n`,
+      'all valid',
+    ],
+    ['nothing but a comment', `# ${PUT} '${GOOD}'\n`, 'a.sh:1: not checked'],
     ['jq', `echo '${GOOD}' | jq -c . | ${PUT}\n`, 'a.sh:1: not checked'],
     [
       'an archive',
@@ -140,6 +171,15 @@ describe('a script that is valid as written still passes with --strict', () => {
   });
 });
 
+it('--fix does not edit JSON that sed may rely on', async () => {
+  const script = `echo '${GOOD.replace('Backend', 'backend')}' | sed s/backend/Backend/ | ${PUT}\n`;
+  const cwd = temporaryFolder({ 'a.sh': script });
+  expect(await runCliFast(['validate', '--fix', 'a.sh'], { cwd })).toEndWith(0, {
+    stdout: ['[key-case]'],
+  });
+  expect(readFileSync(`${cwd}/a.sh`, 'utf8')).toBe(script);
+});
+
 describe('a file in which nothing can be checked', () => {
   const FILES = {
     'envsubst.sh': `envsubst <<'EOF' | ${PUT}\n${GOOD.replace('10.244.0.0/16', 'NET')}\nEOF\n`,
@@ -148,6 +188,8 @@ describe('a file in which nothing can be checked', () => {
       'locals {\n  value = jsonencode({ Network = var.cidr, Backend = { Type = "vxlan" } })\n}\n',
     'release.tf':
       'resource "helm_release" "flannel" {\n  set {\n    name = "podCidr"\n    value = "10.0.0.0/61"\n  }\n}\n',
+    'format.tf': `value = format("{\\n ${GOOD.slice(1).replace('10.244.0.0/16', '%s').replaceAll('"', '\\"')}", var.cidr)\n`,
+    'minimal.tf': 'value = jsonencode({ Network = "10.244.0.0/16" })\n',
     'helm.sh': readSample('other/helm-values.sh'),
   };
 

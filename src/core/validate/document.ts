@@ -85,9 +85,21 @@ export function checkDocument(
     source,
     options.readScript,
   );
-  const result = configs.some(({ doubt }) => doubt !== 'comment')
-    ? checkConfigs(configs, options, suggestCheckingResult(fileName, text))
-    : checkUnrecognisedFile(text, fileName, source, options);
+  // A config in a comment is ignored. If it is valid, it still lets a file pass in which nothing else can be checked.
+  const activeConfigs = configs.filter(({ doubt }) => doubt !== 'comment');
+  const cannotBeChecked = (config: EmbeddedConfig) =>
+    lintEmbeddedConfig(config, options).isUnchecked;
+  const comments = configs.filter(({ doubt }) => doubt === 'comment');
+  const example =
+    comments.length > 0 && activeConfigs.every(cannotBeChecked)
+      ? comments.find((config) => !cannotBeChecked(config))
+      : undefined;
+  const selectedConfigs = example ? [...activeConfigs, example] : activeConfigs;
+
+  const result =
+    selectedConfigs.length > 0
+      ? checkConfigs(selectedConfigs, options, suggestCheckingResult(fileName, text))
+      : checkUnrecognisedFile(text, fileName, source, options);
   return {
     ...result,
     lines: new LineIndex(text),
@@ -132,19 +144,14 @@ function suggestCheckingResult(fileName: string, text: string): string {
 
 /** @param uncheckedFix the advice for a file in which nothing could be checked */
 function checkConfigs(
-  allConfigs: readonly EmbeddedConfig[],
+  configs: readonly EmbeddedConfig[],
   options: LintOptions,
   uncheckedFix = '',
 ): CheckResult {
-  const configs = allConfigs.filter(({ doubt }) => doubt !== 'comment');
   const results = configs.map((config) => lintEmbeddedConfig(config, options));
   const [firstConfig] = configs;
   const isStandalone = configs.length === 1 && firstConfig?.isWholeDocument;
-  // A valid example in a comment has always let a script pass whose own config cannot be checked.
-  const isValidComment = (config: EmbeddedConfig) =>
-    config.doubt === 'comment' && !lintEmbeddedConfig(config, options).isTemplate;
-  const isTemplate =
-    results.every((result) => result.isTemplate) && !allConfigs.some(isValidComment);
+  const isUnchecked = results.every((result) => result.isUnchecked);
   const uncheckedParts = listUncheckedParts(configs, results);
   const uncheckedErrors = uncheckedParts.slice(0, 1).map(({ span, reason }) => ({
     ...createNoConfigError(`Nothing in this file could be checked. ${reason}`, uncheckedFix),
@@ -158,10 +165,10 @@ function checkConfigs(
     kind: isStandalone ? DOCUMENT_KINDS[firstConfig.kind] : 'manifest',
     isRecognised: true,
     inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
-    isTemplate,
+    isUnchecked,
     omittedChecks: listOmittedChecks(configs, results, options),
     uncheckedParts,
-    findings: isTemplate && findings.length === 0 ? uncheckedErrors : findings,
+    findings: isUnchecked && findings.length === 0 ? uncheckedErrors : findings,
     ignored: results.flatMap(({ ignored }) => ignored),
   };
 }
@@ -183,7 +190,7 @@ function checkUnrecognisedFile(
       ...emptyResult,
       kind: isNetworkConfig ? 'network-config' : null,
       isRecognised: isIntended,
-      isTemplate: TEMPLATE_TAG.test(text),
+      isUnchecked: TEMPLATE_TAG.test(text),
       findings: toSyntaxFindings(parsed, isNetworkConfig),
     };
   }
@@ -200,7 +207,7 @@ function checkUnrecognisedFile(
     ...emptyResult,
     kind: isKubernetesManifest ? 'manifest' : null,
     isRecognised,
-    isTemplate: false,
+    isUnchecked: false,
     findings: [isKubernetesManifest ? NO_CONFIG_MAP_ERROR : UNKNOWN_FILE_ERROR],
   };
 }

@@ -1,7 +1,7 @@
-/** The reasons why flannel may get another config than the text in a file. */
+/** The reasons why a text in a file may not be the config that flannel gets. */
 export const DOUBTS = {
   placeholders: 'The configuration has template placeholders instead of values.',
-  unresolved: 'The value that this command writes is known only when the script runs.',
+  unresolved: 'Cannot tell which JSON this command writes.',
   variable: 'The network config has a variable that the script may change.',
   altered: 'The script may change this JSON before it uses it.',
   unparsed:

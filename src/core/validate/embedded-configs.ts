@@ -50,7 +50,7 @@ export interface EmbeddedConfig {
   /** Set if flannel may get something other than this text. */
   readonly doubt?: Doubt | undefined;
   /** True if the error in `parsed` comes from the shell's syntax, whatever the values of the variables are. */
-  readonly hasShellProblem?: boolean;
+  readonly isIndependentOfValues?: boolean;
 }
 
 /** The context of a value that is searched for network configs: its key, its source text and what encloses it. */
@@ -183,10 +183,10 @@ function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {
       const config = { doubt, ...createConfigFromJsonText(excerpt, scope) };
       if (shellProblem === undefined) return config;
       const span = { start: 0, end: excerpt.text.length };
-      const { message, fix, isIndependentOfValues: hasShellProblem = false } = shellProblem;
+      const { message, fix, isIndependentOfValues = false } = shellProblem;
       return {
         ...config,
-        hasShellProblem,
+        isIndependentOfValues,
         parsed: { ok: false, problems: [{ span, message, fix }] },
       };
     },

@@ -51,7 +51,7 @@ export interface LintResult {
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
   /** True if the config cannot be validated because it has template placeholders instead of values, or its errors are in doubt. */
-  readonly isTemplate: boolean;
+  readonly isUnchecked: boolean;
 }
 
 /**
@@ -93,7 +93,7 @@ function mapFindingToFilePositions(
 }
 
 function lintSite({ parsed, excerpt: { text } }: EmbeddedConfig, options: LintOptions): LintResult {
-  const emptyResult = { site: null, draft: null, ignored: [], isTemplate: false };
+  const emptyResult = { site: null, draft: null, ignored: [], isUnchecked: false };
   if (!parsed.ok) return { ...emptyResult, findings: toSyntaxFindings(parsed, false) };
   const { root } = parsed;
   if (hasTooManyValues(root)) return { ...emptyResult, findings: [createTooManyValuesError(root)] };
@@ -104,10 +104,10 @@ function lintSite({ parsed, excerpt: { text } }: EmbeddedConfig, options: LintOp
   const locatedFindings = hasSiteApiVersion(root)
     ? attachEdits(findings, { root, network, text })
     : findings;
-  const isTemplate = findings.some(
+  const isUnchecked = findings.some(
     ({ severity, span }) => severity === 'error' && span && lineHasTemplateTag(text, span.start),
   );
-  return { ...emptyResult, ...siteResult, findings: locatedFindings, isTemplate };
+  return { ...emptyResult, ...siteResult, findings: locatedFindings, isUnchecked };
 }
 
 function lineHasTemplateTag(text: string, offset: number): boolean {
@@ -122,12 +122,12 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const baseResult = { site: null, draft: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
-  if (config.doubt && errors.length > 0) return { ...baseResult, findings: [], isTemplate: true };
+  if (config.doubt && errors.length > 0) return { ...baseResult, findings: [], isUnchecked: true };
 
   const isCausedByPlaceholder = ({ span }: FileFinding) =>
     !parsed.ok || PLACEHOLDER.test(excerpt.text.slice(span?.start, span?.end));
   if (
-    !config.hasShellProblem &&
+    !config.isIndependentOfValues &&
     PLACEHOLDER.test(excerpt.text) &&
     errors.some(isCausedByPlaceholder)
   ) {
@@ -135,7 +135,7 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
     const definiteErrors = errors
       .filter((error) => !isCausedByPlaceholder(error))
       .map(({ edits: _, ...error }) => error);
-    return { ...baseResult, findings: definiteErrors, isTemplate: definiteErrors.length === 0 };
+    return { ...baseResult, findings: definiteErrors, isUnchecked: definiteErrors.length === 0 };
   }
 
   // With leases in Kubernetes, drop the findings that apply only to etcd. Dropping them before --ignore is processed would make an
@@ -143,7 +143,13 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const applicableFindings = inKubernetes
     ? findings.filter(({ appliesOnlyToEtcd }) => !appliesOnlyToEtcd)
     : findings;
-  return { ...baseResult, findings: applicableFindings, isTemplate: false };
+  // An edit could change what the script makes of the text, as when `sed` then no longer matches.
+  const withoutEdits = applicableFindings.map(({ edits: _, ...finding }) => finding);
+  return {
+    ...baseResult,
+    findings: config.doubt ? withoutEdits : applicableFindings,
+    isUnchecked: false,
+  };
 }
 
 function runNetworkRules(

@@ -24,7 +24,7 @@ export function listOmittedChecks(
 ): OmittedCheck[] {
   return configs.flatMap(({ kind, inKubernetes, leaseSubnets = [] }, index): OmittedCheck[] => {
     // A site file lists the subnets of its BIG-IPs.
-    if (results[index]?.isTemplate || kind === 'site') return [];
+    if (results[index]?.isUnchecked || kind === 'site') return [];
     if (inKubernetes) return ['subnet-in-kubernetes'];
     return reserved.length + leaseSubnets.length === 0 ? ['subnet-not-given'] : [];
   });
@@ -36,7 +36,7 @@ export function listUncheckedParts(
   results: readonly LintResult[],
 ): UncheckedPart[] {
   const parts = configs.flatMap(({ doubt, excerpt, parsed }, index) => {
-    if (doubt === undefined && !results[index]?.isTemplate) return [];
+    if (doubt === undefined && !results[index]?.isUnchecked) return [];
     const { start } = parsed.ok ? parsed.root.span : { start: 0 };
     const span = excerpt.span({ start, end: start + 1 });
     return { span, reason: DOUBTS[doubt ?? 'placeholders'] };

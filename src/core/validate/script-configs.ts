@@ -1,7 +1,6 @@
 // Finds the network configs in a script or in other plain text. A value is an error only if it is certain. Anything else gets a doubt,
 // which withdraws its errors, and which the report names.
 
-import type { Span } from '../../util/syntax/ast.ts';
 import { parseJsonText } from '../../util/syntax/json.ts';
 import { findNetworkConfigsInText, MAX_CONFIGS_IN_TEXT } from './configs-in-text.ts';
 import {
@@ -11,20 +10,9 @@ import {
   mentionsNetworkConfigKeys,
 } from './detect.ts';
 import type { Doubt } from './doubts.ts';
-import type { EtcdWrite } from './shell/etcd-writes.ts';
+import type { EtcdWrite, ScriptReading } from './shell/etcd-writes.ts';
 import type { ShellWord } from './shell/words.ts';
 import { chainExcerptMappings, type Excerpt, sliceExcerpt } from './source-map.ts';
-
-/** What the shell parser has found in a script. */
-export interface ScriptReading {
-  readonly writes: readonly EtcdWrite[];
-  /** The here-documents, with their variables expanded. */
-  readonly hereDocs: readonly ShellWord[];
-  /** The start of the text that the parser gave up on, or null. */
-  readonly unparsed: Excerpt | null;
-  /** Returns whether the script may alter the text at this position in the file before it uses it. */
-  isAltered(span: Span): boolean;
-}
 
 /** Only `validate` supplies a reader, so that other commands do not load the shell parser. */
 export type ScriptReader = (script: Excerpt) => ScriptReading;
@@ -54,6 +42,11 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
+const FLANNEL_PREFIX = /network|flannel/i;
+
+/** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
+const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;
+
 /** Matches the start of a JSON object whose quotes the shell has removed, or has left escaped. */
 const MISQUOTED_JSON = /^\s*\{\s*(?:\w|\\"|$)/;
 
@@ -64,6 +57,9 @@ const MAX_COMMENT_PREFIX_LENGTH = 1000;
 
 /** Matches the values of flannel's Helm chart. */
 const HELM_VALUE = /\bpodCidr(?:v6)?\b/g;
+
+/** Matches a config that Terraform encodes. */
+const ENCODED_CONFIG = /\bjsonencode\s*\([\s\S]{0,500}?\b(?:IPv6)?Network"?\s*[=:]/g;
 
 /** Matches a config in the syntax of Terraform or jq, in which keys need no quotes. */
 const GENERATED_CONFIG =
@@ -106,41 +102,21 @@ export function findConfigTexts(
 }
 
 /** Returns the value of a write of the key `config`. Returns none if that key belongs to another program. */
-function describeWrite({ words, value }: EtcdWrite, isPlainScript: boolean): ConfigText[] {
-  const [program] = words.filter(({ text }) => text !== 'sudo');
+function describeWrite(write: EtcdWrite, isPlainScript: boolean): ConfigText[] {
+  const { prefix, words, value } = write;
   if (value === undefined) {
+    const [program] = words;
     const usesEtcd = words.some(({ text }) => /etcd|\/v2\/keys/i.test(text));
-    return program && usesEtcd ? [{ excerpt: program, doubt: 'unresolved' }] : [];
+    const readsInput = words.at(-1)?.text.endsWith('/config');
+    return program && usesEtcd && (readsInput || FLANNEL_PREFIX.test(prefix))
+      ? [{ excerpt: program, doubt: 'unresolved' }]
+      : [];
   }
 
-  // Any other program than etcdctl may pass the word to another shell.
-  if (value.isUnexpandedVariable && isPlainScript && /(?:^|\/)etcdctl$/.test(program?.text ?? '')) {
-    const message = `The shell does not expand a variable in single quotes, so etcdctl gets the text ${value.text}.`;
-    return [
-      {
-        excerpt: value,
-        shellProblem: {
-          message,
-          fix: 'Put the variable in double quotes.',
-          isIndependentOfValues: true,
-        },
-      },
-    ];
-  }
-  const brokenLine = words
-    .slice(0, Math.max(words.indexOf(value), 0))
-    .find((word) => word.isBrokenContinuation);
-  if (brokenLine && (value.text.startsWith('$') || FLANNEL_JSON.test(value.text))) {
-    const message =
-      'A space follows the backslash, so the command ends on this line, and etcdctl does not get the value.';
-    return [
-      {
-        excerpt: brokenLine,
-        shellProblem: { message, fix: 'Remove the space after the backslash.' },
-      },
-    ];
-  }
-
+  const lostValue =
+    (isPlainScript ? reportUnexpandedVariable(value, write) : null) ??
+    reportBrokenLine(value, words);
+  if (lostValue !== null) return [lostValue];
   if (value.text.startsWith('$')) return [{ excerpt: value, doubt: 'unresolved' }];
   if (!FLANNEL_JSON.test(value.text)) return [];
   return [
@@ -150,6 +126,45 @@ function describeWrite({ words, value }: EtcdWrite, isPlainScript: boolean): Con
       shellProblem: explainMisquotedJson(value),
     },
   ];
+}
+
+function reportUnexpandedVariable(
+  value: ShellWord,
+  { prefix, words }: EtcdWrite,
+): ConfigText | null {
+  const { unexpandedValue } = value;
+  if (
+    unexpandedValue === undefined ||
+    !(FLANNEL_JSON.test(unexpandedValue) || FLANNEL_PREFIX.test(prefix))
+  )
+    return null;
+  // A program other than etcdctl may pass the word to another shell.
+  const program = words.find(({ text }) => text !== 'sudo');
+  if (!/(?:^|\/)etcdctl$/.test(program?.text ?? '')) return null;
+
+  const message = `The shell does not expand a variable in single quotes, so etcdctl gets the text ${value.text}.`;
+  return {
+    excerpt: value,
+    shellProblem: {
+      message,
+      fix: 'Put the variable in double quotes.',
+      isIndependentOfValues: true,
+    },
+  };
+}
+
+function reportBrokenLine(value: ShellWord, words: readonly ShellWord[]): ConfigText | null {
+  const precedingWords = words.slice(0, Math.max(words.indexOf(value), 0));
+  const backslash = precedingWords.find((word) => word.isBrokenContinuation);
+  if (backslash === undefined || !(value.text.startsWith('$') || FLANNEL_JSON.test(value.text)))
+    return null;
+
+  const message =
+    'A space follows the backslash, so the command ends on this line, and etcdctl does not get the value.';
+  return {
+    excerpt: backslash,
+    shellProblem: { message, fix: 'Remove the space after the backslash.' },
+  };
 }
 
 function explainMisquotedJson({ text, isSplit }: ShellWord): ShellProblem | undefined {
@@ -191,12 +206,19 @@ function findJsonObjects(
         : mentionsNetworkConfigKeys(excerpt.text);
       if (!isIdentifiedByContext && !hasFlannelKeys) return [];
 
-      if (isInComment) return { excerpt, doubt: 'comment' };
-      if (reading.isAltered(excerpt.span({ start: 0, end: excerpt.text.length })))
-        return { excerpt, doubt: 'altered' };
-      return { excerpt, doubt: source.isUncertain ? 'variable' : undefined };
+      return { excerpt, doubt: isInComment ? 'comment' : findDoubt(inner, source, reading) };
     },
   );
+}
+
+/** @param json a JSON object whose positions refer to `source` */
+function findDoubt(json: Excerpt, source: ShellWord, reading: ScriptReading): Doubt | undefined {
+  if (FORMAT_PLACEHOLDER.test(json.text)) return 'placeholders';
+  const span = json.span({ start: 0, end: json.text.length });
+  const isMisquoted =
+    reading !== UNREAD_SCRIPT && /[‘’“”]/.test(source.text.charAt(span.start - 1));
+  if (isMisquoted || reading.isAltered(source.span(span))) return 'altered';
+  return source.isUncertain ? 'variable' : undefined;
 }
 
 function isInComment(text: string, offset: number): boolean {
@@ -233,6 +255,8 @@ function findGeneratedConfigs(
   };
   return [
     ...(/flannel/i.test(text) ? findFirst(HELM_VALUE, 'helm-values') : []),
-    ...(hasOtherConfigs ? [] : findFirst(GENERATED_CONFIG, 'generated')),
+    ...[ENCODED_CONFIG, ...(hasOtherConfigs ? [] : [GENERATED_CONFIG])]
+      .flatMap((pattern) => findFirst(pattern, 'generated'))
+      .slice(0, 1),
   ];
 }

@@ -147,12 +147,17 @@ async function checkFile(
 
 function listUncheckedLines(
   file: string,
-  { uncheckedParts = [], isTemplate, findings, lines }: CheckedDocument,
+  { uncheckedParts = [], isUnchecked, findings, lines }: CheckedDocument,
 ): UncheckedLine[] {
   // A template that is not even valid YAML has no parts. Its first syntax error shows the line.
-  const wholeFile = isTemplate ? [{ span: findings[0]?.span, reason: DOUBTS.placeholders }] : [];
+  const wholeFile = isUnchecked ? [{ span: findings[0]?.span, reason: DOUBTS.placeholders }] : [];
   const parts = uncheckedParts.length > 0 ? uncheckedParts : wholeFile;
-  return parts.map(({ span, reason }) => ({ file, line: lines.at(span?.start ?? 0).line, reason }));
+  const uncheckedLines = parts.map(({ span, reason }) => ({
+    file,
+    line: lines.at(span?.start ?? 0).line,
+    reason,
+  }));
+  return uncheckedLines.filter(({ line }, index) => line !== uncheckedLines[index - 1]?.line);
 }
 
 async function readTextOrError(file: string, runtime: Runtime): Promise<string | CliError> {
@@ -171,7 +176,7 @@ function mayBeFileToValidate(text: string | CliError, file: string): boolean {
 
 function findSkipReason(checked: CheckedDocument): FileSkipReason | null {
   if (!checked.isRecognised) return 'other';
-  return checked.isTemplate ? 'template' : null;
+  return checked.isUnchecked ? 'template' : null;
 }
 
 function buildUnreadableResult(file: string, finding: FileFinding, runtime: Runtime): CheckedFile {

@@ -19,7 +19,7 @@ export interface ValidatedFile {
   readonly inKubernetes?: boolean;
   readonly omittedChecks?: readonly OmittedCheck[];
   /** True if nothing in the file could be checked. */
-  readonly isTemplate?: boolean;
+  readonly isUnchecked?: boolean;
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
   /** Null if the file could not be read. */

@@ -12,7 +12,7 @@ export function formatTextReport(validation: ValidationResult, style: AdviceStyl
   const { files, notices, uncheckedLines = [] } = validation;
   // A named file in which nothing could be checked has an error with the same reason.
   const uncheckedFiles = new Set(
-    files.filter(({ isTemplate }) => isTemplate).map(({ file }) => file),
+    files.filter(({ isUnchecked }) => isUnchecked).map(({ file }) => file),
   );
   const notes = uncheckedLines
     .filter(({ file }) => !uncheckedFiles.has(file))

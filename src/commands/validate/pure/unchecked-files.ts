@@ -1,3 +1,4 @@
+import { isScriptFile, isTerraformFile } from '../../../core/validate/detect.ts';
 import { truncatedList } from '../../../util/wording.ts';
 
 /** The files in a folder that may contain flannel configuration, but that `validate --recursive` does not check. */
@@ -11,11 +12,17 @@ export function explainUncheckedFiles({
   templates,
   markdown,
 }: UncheckedFiles): { readonly message: string; readonly fix: string } | null {
+  const isCode = (file: string) => isScriptFile(file, '') || isTerraformFile(file);
   const groups = [
     {
+      kind: 'scripts whose values are not certain',
+      files: templates.filter(isCode),
+      fix: 'Validate the config that the scripts produce.',
+    },
+    {
       kind: 'templates',
-      files: templates,
-      fix: 'Validate the config that results from them.',
+      files: templates.filter((file) => !isCode(file)),
+      fix: 'Render the templates, and validate the output.',
     },
     {
       kind: 'Markdown',

@@ -80,7 +80,7 @@ function listNestedCommands(text: ShellWord, depth: number): ShellCommand[] {
   const adapt = (word: ShellWord) => ({
     ...word,
     isUncertain: word.isUncertain || text.isUncertain === true,
-    isUnexpandedVariable: false,
+    unexpandedValue: undefined,
   });
   return listShellCommands(script, depth + 1).commands.map(({ words, input, mayEvaluate }) => ({
     words: words.map(adapt),

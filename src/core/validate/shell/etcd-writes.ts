@@ -1,6 +1,6 @@
 // Finds the network configs and leases that a script writes to etcd, with etcdctl or with curl.
 
-import type { ScriptReading } from '../script-configs.ts';
+import type { Span } from '../../../util/syntax/ast.ts';
 import { type Excerpt, sliceExcerpt } from '../source-map.ts';
 import { createAlterationTest } from './altered-text.ts';
 import { listShellCommands, type ShellCommand } from './commands.ts';
@@ -18,6 +18,17 @@ export interface EtcdWrite {
   readonly value: ShellWord | undefined;
   /** True if the command sets a TTL, or has an unresolved argument that may set one. */
   readonly mayExpire: boolean;
+}
+
+/** What the shell parser has found in a script. */
+export interface ScriptReading {
+  readonly writes: readonly EtcdWrite[];
+  /** The here-documents, with their variables expanded. */
+  readonly hereDocs: readonly ShellWord[];
+  /** The start of the text that the parser gave up on, or null. */
+  readonly unparsed: Excerpt | null;
+  /** Returns whether the script may alter the text at this position in the file before it uses it. */
+  isAltered(span: Span): boolean;
 }
 
 const FLANNEL_KEY = /^(?<prefix>.*)\/(?:config|subnets\/(?<leaseName>[^/]+))$/;

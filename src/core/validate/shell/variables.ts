@@ -21,8 +21,9 @@ const UNFILLED_VALUE = /^(?:[A-Z_@%][A-Z\d_@%]*)?$/;
 
 const ASSIGNING_OPERATOR = /^(?:\+\+|--|(?:[-+*/%&|^]|<<|>>)?=)$/;
 
-/** Matches the name and the first argument of a command that may set the variables that it mentions. `declare -n` creates an alias. */
-const SETTING_COMMAND = /^(?:(?:let|mapfile|readarray|read|trap) |(?:declare|local|typeset) -\w*n)/;
+/** Matches the name and the first argument of a command that may set the variables that it mentions. `declare` can convert a value, or create an alias. */
+const SETTING_COMMAND =
+  /^(?:(?:let|mapfile|readarray|read|trap) |(?:declare|local|typeset) -\w*[nilu])/;
 
 const CONDITIONS: readonly string[] = ['AndOr', 'If', 'Case'];
 
@@ -84,7 +85,7 @@ export class ShellVariables {
   }
 
   /** Returns the value of a part such as `$NAME` or `${NAME}`, or undefined if it is not known. */
-  find(part: WordPart): Excerpt | undefined {
+  find(part: Pick<WordPart, 'text'>): Excerpt | undefined {
     return this.findVariable(part)?.value;
   }
 
@@ -124,7 +125,7 @@ export class ShellVariables {
     }
   }
 
-  private findVariable(part: WordPart): Variable | undefined {
+  private findVariable(part: Pick<WordPart, 'text'>): Variable | undefined {
     if (this.#expandedLength > MAX_EXPANDED_LENGTH) return undefined;
     return this.#variables.get(parseVariableName(part.text) ?? '');
   }

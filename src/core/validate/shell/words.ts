@@ -16,8 +16,8 @@ export interface ShellWord extends Excerpt {
   readonly isSplit?: boolean;
   /** True if `text` has the value of a variable that may have changed. */
   readonly isUncertain?: boolean;
-  /** True for a variable of the script in single quotes, which the shell does not expand. */
-  readonly isUnexpandedVariable?: boolean;
+  /** Set for a variable of the script in single quotes, which the shell does not expand. It is that variable's value, or empty if unknown. */
+  readonly unexpandedValue?: string | undefined;
   /** True for a backslash and a space at the end of a line. They end the command instead of continuing it. */
   readonly isBrokenContinuation?: boolean;
 }
@@ -65,7 +65,10 @@ export function readArgument(argument: CommandArgument, script: Script): ShellWo
   const followingText = source.text.slice(argument.end, argument.end + 80);
   return {
     isUncertain,
-    isUnexpandedVariable: isScript && variables.isAssigned(parseVariableName(quotedText) ?? ''),
+    unexpandedValue:
+      isScript && variables.isAssigned(parseVariableName(quotedText) ?? '')
+        ? (variables.find({ text: quotedText })?.text ?? '')
+        : undefined,
     isBrokenContinuation:
       isScript && /^\\[ \t]$/.test(argument.text) && /^[ \t]*\n/.test(followingText),
     ...joinExcerpts(pieces),

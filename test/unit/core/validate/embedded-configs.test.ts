@@ -184,9 +184,9 @@ describe('a config with placeholders', () => {
   it.each(['{{ pod_cidr }}', '$(POD_CIDR)', '$POD_CIDR', '<pod network>'])(
     'is a template despite %s, unless it has an unrelated error',
     (network) => {
-      expect(checkDocument(of(network, 'vxlan'), 'x.yml').isTemplate).toBe(true);
-      const { isTemplate, findings } = checkDocument(of(network, 'vxlann'), 'x.yml');
-      expect([isTemplate, findings.map(({ path }) => path)]).toEqual([false, ['/Backend/Type']]);
+      expect(checkDocument(of(network, 'vxlan'), 'x.yml').isUnchecked).toBe(true);
+      const { isUnchecked, findings } = checkDocument(of(network, 'vxlann'), 'x.yml');
+      expect([isUnchecked, findings.map(({ path }) => path)]).toEqual([false, ['/Backend/Type']]);
     },
   );
 });

@@ -57,7 +57,7 @@ describe('a config is valid if etcdctl receives valid JSON', () => {
       `curl -XPUT http://etcd:2379/v2/keys/plant/config -d 'value=${CONFIG}&prevExist=false'`,
     ],
   ])('with %s', (_, text) => {
-    expect(check(text)).toMatchObject({ findings: [], isTemplate: false, isRecognised: true });
+    expect(check(text)).toMatchObject({ findings: [], isUnchecked: false, isRecognised: true });
     expect(listFindings(text.replace('10.88.0.0', '10.88.4.1'))).toEqual(['error host-bits']);
   });
 
@@ -84,7 +84,7 @@ describe('a config is valid if etcdctl receives valid JSON', () => {
     ['main.yml', `- shell: >\n    etcdctl set \\\n    /plant/config \\\n    '${CONFIG}'\n`],
     ['user-data', `#cloud-config\nruncmd:\n  - '${SET} ''${CONFIG}'''\n`],
   ])('in %s: %j', (name, text) => {
-    expect(check(text, name)).toMatchObject({ findings: [], isTemplate: false });
+    expect(check(text, name)).toMatchObject({ findings: [], isUnchecked: false });
     expect(listFindings(text.replace('10.88.0.0', '10.88.4.1'), name)).toEqual(['error host-bits']);
   });
 });
@@ -141,13 +141,13 @@ describe('text that cannot be resolved is not checked', () => {
     `[ -n "$CI" ] && NET=skip\n${SET} '{"Network":"'$NET'"}'`,
     `NET=none true\n${SET} '{"Network":"'$NET'"}'`,
   ])('%j', (text) => {
-    expect(check(text).isTemplate).toBe(true);
+    expect(check(text).isUnchecked).toBe(true);
   });
 
   it('also if variables double their length a hundred times', () => {
     const doubling = Array.from({ length: 100 }, (_, n) => `V${n + 1}=$V${n}$V${n}\n`).join('');
     for (const first of ['x', '']) {
-      expect(check(`V0=${first}\n${doubling}${SET} '{"Network":"'$V100$NET'"}'`).isTemplate).toBe(
+      expect(check(`V0=${first}\n${doubling}${SET} '{"Network":"'$V100$NET'"}'`).isUnchecked).toBe(
         true,
       );
     }
