@@ -52,7 +52,9 @@ it.each([
   ['2001:db8::9.80', { address: '2001:db8::9', port: 80 }],
 ])('reads the destination %s', async (destination, expected) => {
   const { readMonitors } = await connect({ destination });
-  expect(await readMonitors()).toEqual([{ path: MONITOR, type: 'http', ...expected }]);
+  expect(await readMonitors()).toEqual([
+    { path: MONITOR, type: 'http', needsReply: false, ...expected },
+  ]);
 });
 
 it.each([
@@ -66,6 +68,7 @@ it.each([
   ['GET http://user:secret@shop/up#secret HTTP/1.0', 'GET /up shop'],
   ['GET https://shop?secret', 'GET / shop'],
   ['GET /up;jsessionid=secret', 'GET /up'],
+  ['GET /status&apikey=secret HTTP/1.1', 'GET /status'],
   [String.raw`GET /up\x0d\x0aCookie:secret`, 'GET /up'],
   ['GET /\u001b[2J\u202e', 'GET /%1B[2J%E2%80%AE'],
   ['GET http://user:sec/ret@shop/', ''],
@@ -76,6 +79,27 @@ it.each([
   const [monitor] = (await readMonitors()) ?? [];
   expect(Object.values(monitor?.request ?? {}).join(' ')).toBe(expected);
 });
+
+it.each([
+  ['http', String.raw`GET /health\r\nHost: HTTP/1.1\r\n`, 'no-version'],
+  ['https', 'GET /health', 'no-version'],
+  ['http', 'HTTP GET /', 'no-request'],
+  ['http', '/', 'no-request'],
+  ['http', String.raw`GET /health HTTP/1.0\r\n\r\n`, undefined],
+  ['http', String.raw`PROPFIND /files HTTP/1.1\r\n\r\n`, undefined],
+  ['http', 'OPTIONS * HTTP/1.1', undefined],
+  ['http', '', undefined],
+  ['http2', 'GET /', undefined],
+  ['tcp', 'PING', undefined],
+])(
+  'in a monitor of the type %s, the send string %j has the defect %s',
+  async (type, send, defect) => {
+    const { bigip, readMonitors } = await connect();
+    putMonitor(bigip, type, '/Common/custom', { send });
+    putPool(bigip, '/k8s/Shared/web', MEMBERS, '/Common/custom');
+    expect((await readMonitors())?.map(({ sendDefect }) => sendDefect)).toEqual([defect]);
+  },
+);
 
 describe('the requests for monitors', () => {
   it('are none for built-in monitors', async () => {
@@ -93,7 +117,7 @@ describe('the requests for monitors', () => {
     }
     expect(await readMonitors()).toHaveLength(51);
     expect(listRequests()).toEqual([
-      expect.stringContaining('http?$select=fullPath,destination,send&'),
+      expect.stringContaining('http?$select=fullPath,destination,send,recv&'),
     ]);
   });
 
@@ -108,10 +132,28 @@ describe('the requests for monitors', () => {
 
     putMonitor(bigip, 'inband', '/Common/passive');
     putPool(bigip, '/Common/new', MEMBERS, '/Common/passive');
-    expect(await readMonitors()).toContainEqual({ path: '/Common/passive', type: 'inband' });
+    expect(await readMonitors()).toContainEqual({
+      path: '/Common/passive',
+      type: 'inband',
+      needsReply: false,
+    });
 
     await clock.sleep(ELEVEN_MINUTES_MS);
-    expect(await readMonitors()).toContainEqual({ path: MONITOR, type: 'http', port: 10254 });
+    expect(await readMonitors()).toContainEqual({
+      path: MONITOR,
+      type: 'http',
+      port: 10254,
+      needsReply: false,
+    });
+  });
+
+  it('are repeated after ten minutes even if the pools are read every minute', async () => {
+    const { clock, readMonitors, listRequests } = await connect();
+    for (let minute = 0; minute <= 15; minute++) {
+      await readMonitors();
+      await clock.sleep(60_000);
+    }
+    expect(listRequests()).toHaveLength(2);
   });
 
   it('do not delay a caller that stops waiting for the policies', async () => {
@@ -167,8 +209,8 @@ it('keeps the credentials of monitors out of support bundles, reports and logs',
   const bundle = await readSupportBundle('case.tar.gz', setup.folder);
   const request = { method: 'GET', path: '/up', host: 'shop' };
   const monitors = [
-    { path: MONITOR, type: 'http', request },
-    { path: '/Common/redis', type: 'tcp' },
+    { path: MONITOR, type: 'http', request, needsReply: true },
+    { path: '/Common/redis', type: 'tcp', needsReply: false },
     { path: '/Common/echo', type: 'udp', needsReply: true },
   ];
   expect(bundle.bigips[0]?.[1]).toMatchObject({ value: { device: { monitors } } });

@@ -90,7 +90,7 @@ describe('doctor --bigip and doctor trace', () => {
       verdict: { traffic: 'lost' },
       pools: [{ problem: 'stale' }],
     });
-    expect(text).not.toContain('right context');
+    expect(text).not.toContain('Is this the right Kubernetes context?');
     expect(trace).toEndWith(2, { stdout: ['/retail/web/web_pool'] });
   });
 

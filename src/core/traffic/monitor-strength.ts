@@ -42,9 +42,13 @@ export class MonitorIndex {
 
   /** Lists the monitors of a member whose definitions were read. */
   list(member: PoolMember): readonly Monitor[] {
-    const paths = this.findRule(member)?.monitors ?? [];
-    const monitors = paths.flatMap((path) => this.#monitors.get(path) ?? []);
+    const monitors = this.listPaths(member).flatMap((path) => this.#monitors.get(path) ?? []);
     return monitors.filter(({ isPresumed }) => !isPresumed);
+  }
+
+  /** Lists the full paths of all monitors of a member, including those that were not read. */
+  listPaths(member: PoolMember): readonly string[] {
+    return this.findRule(member)?.monitors ?? [];
   }
 
   weigh(member: PoolMember): MonitorStrength {
@@ -64,7 +68,7 @@ export class MonitorIndex {
 
   /** Returns whether no monitor sends anything to the member, so that its path cannot be why the member is down. */
   testsOnlyOtherAddresses(member: PoolMember): boolean {
-    const paths = this.findRule(member)?.monitors ?? [];
+    const paths = this.listPaths(member);
     const isElsewhere = (path: string) =>
       weighMonitor(this.#monitors.get(path), member).monitorKind === 'other-address';
     return paths.length > 0 && paths.every(isElsewhere);

@@ -173,6 +173,11 @@ export class Traffic {
     return this.#getMonitorIndex().list(member);
   }
 
+  /** Returns whether a monitor of the member was not read, so that its kind is only assumed. */
+  hasUnreadMonitor(member: PoolMember): boolean {
+    return this.listMonitors(member).length < this.#getMonitorIndex().listPaths(member).length;
+  }
+
   /** Returns whether it is certain that no monitor sends anything to the member. */
   monitorsOnlyOtherAddresses(member: PoolMember): boolean {
     return this.#getMonitorIndex().testsOnlyOtherAddresses(member);
@@ -183,7 +188,8 @@ export class Traffic {
     const status = this.#getHttpStatuses().get(formatMemberKey(member));
     if (status === undefined) return null;
     const path = this.findPath(toCanonicalIP(member.address));
-    return path?.routeDoubt || path?.cause === 'no-path' ? null : status;
+    const isCutOff = path?.cause === 'no-path' || path?.evidence.unansweredPing === 'lost';
+    return path?.routeDoubt || isCutOff ? null : status;
   }
 
   /**

@@ -13,6 +13,9 @@ import {
 
 export const BIGIP_DENIAL = 'The BIG-IP denied the request.';
 
+/** It has no receive string, so it stays up with any reply. */
+export const HTTP_MONITOR: Monitor = { path: '/Common/http', type: 'http', needsReply: false };
+
 export function observePools(world: World, unit: Unit): Partial<DeviceState> {
   const { bigipAccess } = world.setup;
   const isVisible = ({ pool }: { pool: string }) =>
@@ -50,7 +53,7 @@ export function observePools(world: World, unit: Unit): Partial<DeviceState> {
 
 function listMonitors(application: WorldApplication): Monitor[] {
   return [
-    application.hasMonitor && { path: '/Common/tcp', type: 'tcp' },
+    application.hasMonitor && HTTP_MONITOR,
     application.hasIcmpMonitor && { path: '/Common/gateway_icmp', type: 'gateway-icmp' },
     application.hasInbandMonitor && { path: '/Common/inband', type: 'inband' },
   ].filter((monitor) => monitor !== false);

@@ -6,7 +6,7 @@ import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../src/core/model/kube-node.ts';
 import { createReading } from '../../../src/core/model/reading.ts';
-import type { ObservedState } from '../../../src/core/model/state.ts';
+import type { DownReason, ObservedState } from '../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../src/core/model/state.ts';
 import type { Site } from '../../../src/core/site/site.ts';
 import type { ProviderSet } from '../../../src/engine/providers.ts';
@@ -24,8 +24,8 @@ import {
 } from '../../unit/snapshots.ts';
 import { DENIALS, observeCis, observeCisResources, observeServices } from './observe-cluster.ts';
 import { getUnitAddresses, observeDevice } from './observe-device.ts';
-import { BIGIP_DENIAL } from './observe-pools.ts';
-import { readCounters, sendPing } from './requests.ts';
+import { BIGIP_DENIAL, HTTP_MONITOR } from './observe-pools.ts';
+import { readCounters, runMonitors, sendPing } from './requests.ts';
 import { type Unit, usesTunnel, type World } from './world.ts';
 
 /** Returns what `watch` and `list` can read. They send no pings, and read no counters. */
@@ -89,7 +89,7 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
       ),
       failure: canPing ? null : DENIALS.canPing,
     }),
-    readMemberStatistics: async ({ forTraffic }) => {
+    readMemberStatistics: async ({ forTraffic, forDownReasons }) => {
       const pools = world.applications
         .filter(({ pool }) => forTraffic.includes(pool))
         .map((application) => ({
@@ -110,10 +110,28 @@ function fakeBigip(world: World, unit: Unit): Pick<BigipProvider, 'ping' | 'read
           })),
         ],
         replyingPools: pools.filter(({ hasAnyReply }) => hasAnyReply).map(({ pool }) => pool),
-        downReasons: [],
+        downReasons: listOldStatuses(world, unit, [...forTraffic, ...forDownReasons]),
       };
     },
   };
+}
+
+/** A member that has stopped answering can have the status of its last successful check as its only reason. */
+function listOldStatuses(world: World, unit: Unit, pools: readonly string[]): DownReason[] {
+  const text = `${HTTP_MONITOR.path}: Response Code: 200`;
+  return world.applications
+    .filter(({ pool, hasMonitor }) => hasMonitor && pools.includes(pool))
+    .flatMap((application) =>
+      application.members
+        .filter((member) => runMonitors(world, unit, application, member) === 'down')
+        .map(({ address, port }) => ({
+          pool: application.pool,
+          address,
+          port,
+          cause: 'member-monitor',
+          text,
+        })),
+    );
 }
 
 const KUBERNETES_NETWORK = { Network: '10.244.0.0/16', Backend: { Type: 'vxlan' } };

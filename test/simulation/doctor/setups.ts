@@ -85,6 +85,11 @@ export function generateSetup(seed: number): Setup {
     hasIdleResets,
     hasIcmpMonitors: hasIcmpMonitors === true && members === 'monitored',
     hasInbandMonitor: seed % 2 === 0 && members === 'unmonitored',
+    // Without pings, nothing tells the old status of a monitor with a receive string from a current one.
+    ...(members === 'monitored' &&
+      !hasIcmpMonitors && {
+        oldStatusFrom: setup.mayPing && seed % 2 === 0 ? 'strict-monitor' : 'lenient-monitor',
+      }),
     poolSelection: hasClients || hasIdleResets ? 'default-pool' : undefined,
   };
   return {

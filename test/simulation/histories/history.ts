@@ -13,6 +13,8 @@ export interface SiteOptions {
   readonly hasIcmpMonitors?: boolean;
   /** Whether the pool of `unmonitored` pods has an inband monitor, which sends nothing and only watches the connections of clients. */
   readonly hasInbandMonitor?: boolean;
+  /** Pods that are down show the status of their last successful check. Only a strict monitor has a receive string. */
+  readonly oldStatusFrom?: 'lenient-monitor' | 'strict-monitor';
   /** Whether clients use the pods through the active unit, so that its counters grow. */
   readonly hasClients?: boolean;
   /** True if the units count resets of idle connections towards the pods that get no requests. */

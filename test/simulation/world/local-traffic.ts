@@ -19,6 +19,9 @@ export interface Servers {
   readonly foreignServer: ForeignServer | null;
 }
 
+const HTTP_MONITOR = '/Common/web_http';
+const OLD_STATUS = `${HTTP_MONITOR}:  Response Code: 200 @2026/01/05 10:00:00.`;
+
 interface Pool {
   readonly name: string;
   readonly port: number;
@@ -49,6 +52,13 @@ export class LocalTraffic {
     this.otherClusterMonitors = createMonitors(true);
     this.#pools = this.#listPools();
     if (options.hasInbandMonitor) putMonitor(objects, 'inband', '/Common/inband');
+    if (options.oldStatusFrom)
+      putMonitor(
+        objects,
+        'http',
+        HTTP_MONITOR,
+        options.oldStatusFrom === 'strict-monitor' ? { recv: '200' } : {},
+      );
     if (options.poolSelection) this.#createVirtualServers();
   }
 
@@ -74,7 +84,7 @@ export class LocalTraffic {
 
   /** Copies the members and their states into the simulator. That is slow, so it is done only before the pools are read. */
   updatePools(entries: Entries, isActive: boolean): void {
-    const { hasClients, hasIcmpMonitors, hasInbandMonitor } = this.options;
+    const { hasClients, hasIcmpMonitors, hasInbandMonitor, oldStatusFrom } = this.options;
     if (!this.#arePoolsOutdated && !hasClients) return;
     this.#arePoolsOutdated = false;
     for (const { name, port, routeDomain, listMembers } of this.#pools) {
@@ -82,11 +92,14 @@ export class LocalTraffic {
         address: addRouteDomain(member.address, routeDomain),
         port,
         state: member.state,
+        ...(name === 'web' && oldStatusFrom && { downReason: OLD_STATUS }),
         ...(name === 'web' && this.#describeClientTraffic(member, entries, isActive)),
       }));
       const monitor = hasInbandMonitor
         ? '/Common/inband'
-        : hasIcmpMonitors && '/Common/gateway_icmp';
+        : hasIcmpMonitors
+          ? '/Common/gateway_icmp'
+          : oldStatusFrom && HTTP_MONITOR;
       this.objects.put('ltm/pool', {
         name,
         members,

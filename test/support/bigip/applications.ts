@@ -7,7 +7,7 @@ interface TestMember {
   readonly address: string;
   readonly port?: number;
   /** By default, the member has no monitor. `user-down` means forced offline. */
-  readonly state?: 'up' | 'down' | 'checking' | 'user-down';
+  readonly state?: 'up' | 'down' | 'checking' | 'user-down' | 'inband-down' | 'fqdn-up';
   readonly isDisabled?: boolean;
   /** The `status.statusReason` in the member's statistics. The default is the BIG-IP's usual text for the state. */
   readonly downReason?: string;

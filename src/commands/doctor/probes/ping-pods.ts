@@ -127,7 +127,9 @@ async function measureTrafficAndPingPods({
   const hasUnansweredPing = Object.values(answers).includes(false);
   if (!hasUnansweredPing) return firstRound;
 
-  const followUpIPs = selectFollowUpPings(selectTargets(firstRound), firstRound);
+  // An HTTP status in a reason may be old, so it must not prevent the pings that would show that.
+  const targetsAfterPings = selectTargets({ ...firstRound, downReasons: [] });
+  const followUpIPs = selectFollowUpPings(targetsAfterPings, firstRound);
   const secondRound = await provider.ping(followUpIPs, routeDomain);
   return { ...firstRound, answers: { ...secondRound.answers, ...answers } };
 }

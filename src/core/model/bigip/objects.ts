@@ -95,6 +95,8 @@ export interface PoolMember {
   readonly port?: number;
   /** Present if the member has a monitor whose first result is still pending. */
   readonly isChecking?: true;
+  /** The `state` of the member if flannel-bigip does not know its meaning. The member then counts as unmonitored. */
+  readonly unknownState?: string;
   /** Present if an administrator has forced the member offline, so that it gets no new connections. */
   readonly isForcedOffline?: true;
   /** Present if the member is disabled (`session user-disabled`), but not forced offline. Absent in support bundles up to 0.6. */
@@ -128,8 +130,10 @@ export interface Monitor {
   readonly port?: number;
   /** Present if the send string is an HTTP request. Its query, other headers and body are dropped, because they can hold credentials. */
   readonly request?: { readonly method: string; readonly path: string; readonly host?: string };
-  /** Present if a UDP monitor has a receive string. */
-  readonly needsReply?: true;
+  /** Present if the send string of an HTTP or HTTPS monitor lacks the HTTP version, or is not a request at all. */
+  readonly sendDefect?: 'no-version' | 'no-request';
+  /** Whether the monitor has a receive string. Absent if that is unknown. Support bundles of 0.10 have only `true`, for UDP monitors. */
+  readonly needsReply?: boolean;
   /** Present if the monitor could not be read, and only its name suggests its type. */
   readonly isPresumed?: true;
 }

@@ -129,7 +129,10 @@ export class EvidenceScale {
     if (proof === 'pings' && routeDoubt === 'unknown-host')
       return { ...evidence, proof: null, caveat: 'unknown-responder' };
     // An HTTP status outweighs silent neighbours and unanswered pings, but not a wrong route: the monitor may test another address.
-    if (monitor !== 'up' && routeDoubt === null && this.hasPodSentHttpStatus(members))
+    // Nor does it outweigh pings that only these pods ignore, because the status may be older than the fault.
+    const mayTrustStatus =
+      routeDoubt === null && !(unansweredPing === 'lost' && this.hasPodLostPing(pingedIPs));
+    if (monitor !== 'up' && mayTrustStatus && this.hasPodSentHttpStatus(members))
       return { proof: proof ?? 'monitors', monitor: null, members: [], unansweredPing: null };
     if (monitor === 'down' && this.arePodsAtFault(evidence.members))
       return { ...evidence, monitor: null, members: [] };
@@ -139,6 +142,13 @@ export class EvidenceScale {
     if (hasOtherEvidence || !members.some(provesPath)) return evidence;
     const kinds = members.filter(provesPath).map(({ monitorKind }) => monitorKind);
     return { ...evidence, proof: 'monitors', weakMonitors: [...new Set(kinds)] };
+  }
+
+  /** A flannel interface does not count, because it is expected to reply even if no other one was pinged. */
+  private hasPodLostPing(pingedIPs: readonly string[]): boolean {
+    return pingedIPs.some(
+      (ip) => !this.isFlannelDevice(ip) && this.isPodExpectedAt(ip) && this.shouldReply(ip),
+    );
   }
 
   private hasPodSentHttpStatus(members: readonly Member[]): boolean {

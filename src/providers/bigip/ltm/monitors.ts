@@ -9,15 +9,17 @@ import type { RestObject } from '../reply.ts';
 import { monitorsUrl } from '../urls.ts';
 
 /** The common built-in monitors, which cannot be modified. */
-const BUILT_IN_MONITORS = indexByPath([
-  { path: '/Common/gateway_icmp', type: 'gateway-icmp' },
-  { path: '/Common/http', type: 'http', request: { method: 'GET', path: '/' } },
-  { path: '/Common/https', type: 'https', request: { method: 'GET', path: '/' } },
-  { path: '/Common/inband', type: 'inband' },
-  { path: '/Common/tcp', type: 'tcp' },
-  { path: '/Common/tcp_half_open', type: 'tcp-half-open' },
-  { path: '/Common/udp', type: 'udp' },
-]);
+const BUILT_IN_MONITORS = indexByPath(
+  ['gateway-icmp', 'http', 'https', 'inband', 'tcp', 'tcp-half-open', 'udp'].map((type) => ({
+    path: `/Common/${type.replaceAll('-', '_')}`,
+    type,
+    ...(type.startsWith('http') && {
+      request: { method: 'GET', path: '/' },
+      sendDefect: 'no-version',
+    }),
+    needsReply: false,
+  })),
+);
 
 const MONITOR_LIFETIME_MS = 600_000;
 
@@ -26,10 +28,10 @@ const FIELDS_BY_TYPE: Readonly<Record<string, readonly string[]>> = {
   udp: ['destination', 'recv'],
   'gateway-icmp': ['destination'],
   inband: [],
-  http: ['destination', 'send'],
-  tcp: ['destination', 'send'],
-  https: ['destination', 'send'],
-  http2: ['destination', 'send'],
+  http: ['destination', 'send', 'recv'],
+  tcp: ['destination', 'send', 'recv'],
+  https: ['destination', 'send', 'recv'],
+  http2: ['destination', 'send', 'recv'],
   'tcp-half-open': ['destination'],
   external: ['destination'],
 };
@@ -132,14 +134,25 @@ function presumeMonitor(path: string, listedTypes: ReadonlySet<string>): Monitor
 }
 
 function parseMonitor(body: RestObject, type: string): Monitor {
-  const request = parseRequest(getStringField(body, 'send'));
+  const hasString = (field: string) => !['', 'none'].includes(getStringField(body, field));
+  const send = getStringField(body, 'send');
+  const request = parseRequest(send);
+  const isHttp1 = type === 'http' || type === 'https';
+  const hasDefect = isHttp1 && hasString('send') && !startsWithVersionedRequest(send);
   return {
     path: getStringField(body, 'fullPath'),
     type,
     ...parseDestination(getStringField(body, 'destination')),
     ...(request && { request }),
-    ...(!['', 'none'].includes(getStringField(body, 'recv')) && { needsReply: true }),
+    ...(hasDefect && { sendDefect: request ? 'no-version' : 'no-request' }),
+    needsReply: hasString('recv'),
   };
+}
+
+/** Accepts any method and target, including those that `parseRequest` drops. */
+function startsWithVersionedRequest(send: string): boolean {
+  const requestLine = send.split(LINE_BREAK).find((line) => line !== '') ?? '';
+  return /^\S+ +\S+ +HTTP\/\d/.test(requestLine);
 }
 
 /** Parses a destination such as `*:*`, `*:10254`, `10.1.1.5%2:http` or `fd00::5.80`. */
@@ -159,8 +172,8 @@ function parseRequest(send: string): NonNullable<Monitor['request']> | null {
   // A password with a slash in it would pass for a host and a path.
   if (authority !== undefined && rest.includes('@')) return null;
 
-  // A semicolon may start a session ID, and a backslash an escaped question mark or line break.
-  const path = rest.replace(/[?#;\\].*/, '').replace(/\p{C}/gu, encodeCharacter) || '/';
+  // A semicolon or an ampersand may start a session ID or a key, and a backslash an escaped question mark or line break.
+  const path = rest.replace(/[?#;&\\].*/, '').replace(/\p{C}/gu, encodeCharacter) || '/';
   const headers = lines.slice(0, lines.includes('') ? lines.indexOf('') : undefined);
   const hostHeader = headers.find((line) => /^host:/i.test(line))?.slice('host:'.length);
   const [host] =

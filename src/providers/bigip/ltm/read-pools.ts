@@ -17,6 +17,9 @@ const MONITOR_RESULT_BY_STATE = new Map<string, PoolMember['monitored']>([
   ['address-down', 'down'],
 ]);
 
+/** These states report neither a monitor's result nor a fault. `fqdn-up` may mean only that the member's name resolves. */
+const STATES_WITHOUT_RESULT = ['', 'unchecked', 'checking', 'user-down', 'fqdn-up'];
+
 type PolicyRead = () => Promise<readonly Named<Policy>[] | null>;
 
 /** Decides how long to wait for the read of the LTM policies and the monitors, and which policies to use instead. */
@@ -139,6 +142,7 @@ function parsePoolMember(member: RestObject, pool: string, defaultDomain: number
   const isForcedOffline = state === 'user-down';
   // A member that is forced offline has the same `session` as a disabled one.
   const isDisabled = getStringField(member, 'session') === 'user-disabled' && !isForcedOffline;
+  const isStateKnown = MONITOR_RESULT_BY_STATE.has(state) || STATES_WITHOUT_RESULT.includes(state);
   const port = parseMemberPort(getStringField(member, 'name'));
   const inheritsMonitors = ['', 'default'].includes(getStringField(member, 'monitor').trim());
   return {
@@ -147,6 +151,7 @@ function parsePoolMember(member: RestObject, pool: string, defaultDomain: number
     monitored: MONITOR_RESULT_BY_STATE.get(state) ?? null,
     ...(port === null ? {} : { port }),
     ...(state === 'checking' ? { isChecking: true } : {}),
+    ...(isStateKnown ? {} : { unknownState: state.replace(/[^\w -]/g, '?') }),
     ...(isForcedOffline ? { isForcedOffline } : {}),
     ...(isDisabled ? { isDisabled } : {}),
     ...(inheritsMonitors ? {} : { monitorRule: parseMonitorRule(member) }),

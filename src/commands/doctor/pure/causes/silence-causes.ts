@@ -11,7 +11,7 @@ import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { describeMonitors } from '../fixes/test-member.ts';
+import { describeMonitors, describeSendDefects } from '../fixes/test-member.ts';
 import type { SilentTarget } from './silent-targets.ts';
 import {
   describeDistantEndpoints,
@@ -150,19 +150,20 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
     hint: describePolicies,
   },
   {
+    title: "The monitor's send string is malformed",
+    explains: ({ malformedMonitors, cannotConnect }) =>
+      malformedMonitors.length > 0 && !cannotConnect,
+    weigh: ({ targets }) => supportedIf(targets.some(({ answersPings }) => answersPings !== false)),
+    hint: ({ targets }) =>
+      describeSendDefects(targets.flatMap(({ malformedMonitors }) => malformedMonitors)) ?? '',
+  },
+  {
     title: 'The pods do not answer the monitor',
     explains: (target, traffic) =>
       failsOnPort(target) && !(target.isPoolUpElsewhere && forwardsToEveryPod(target, traffic)),
     weigh: ({ targets }) =>
       supportedIf(!pointsToNodes(targets) && targets.some(({ answersPings }) => answersPings)),
-    hint: ({ targets, traffic }) =>
-      [
-        "Check that they listen on the monitored port, and not only on 127.0.0.1, and that the pool's monitor expects their response.",
-        ...describeMonitors(
-          targets.flatMap(({ member }) => member ?? []),
-          traffic,
-        ),
-      ].join(' '),
+    hint: describePortChecks,
   },
   {
     title: 'A firewall blocks the port',
@@ -287,6 +288,19 @@ function listPolicies(target: SilentTarget, { cluster }: Traffic): string[] | nu
   const namespace = getNamespace(target);
   const names = namespace === undefined ? null : cluster.listIngressPolicies(namespace);
   return names?.map((name) => `${namespace}/${name}`) ?? null;
+}
+
+/** Neither TLS nor the response matters to a monitor that cannot connect. */
+function describePortChecks({ targets, traffic }: Silence): string {
+  const portCheck = 'Check that they listen on the monitored port, and not only on 127.0.0.1';
+  const members = targets.flatMap(({ member, cannotConnect }) =>
+    cannotConnect ? [] : (member ?? []),
+  );
+  if (members.length === 0) return `${portCheck}.`;
+  return [
+    `${portCheck}, and that the pool's monitor expects their response.`,
+    ...describeMonitors(members, traffic),
+  ].join(' ');
 }
 
 function describePolicies({ targets, traffic }: Silence): string {

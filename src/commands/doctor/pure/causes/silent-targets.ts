@@ -1,18 +1,22 @@
 // Collects what the observations say about each pod or node port that does not respond. The table in `silence-causes.ts` reads it.
 
 import { stripRouteDomainAndMask } from '../../../../core/model/bigip/addresses.ts';
+import type { Monitor } from '../../../../core/model/bigip/objects.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
+import { isConnectionFailure } from '../../../../core/traffic/http-status.ts';
 import {
   formatMemberKey,
   hasAnsweredMonitor,
   isMarkedDown,
   isOnlyPinged,
+  provesPath,
   provesPort,
 } from '../../../../core/traffic/member-state.ts';
 import { testsOtherAddress } from '../../../../core/traffic/monitor-strength.ts';
 import type { Member, Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
+import { once } from '../../../../util/once.ts';
 import { nameNodeOfMember } from '../report/application-wording.ts';
 
 export interface SilentTarget {
@@ -28,6 +32,10 @@ export interface SilentTarget {
   readonly member: Member | null;
   /** The port of this address that a monitor tests. Null if the monitors only ping the address, or send nothing to it. 0 means any port. */
   readonly monitoredPort: number | null;
+  /** True if the BIG-IP gives a failed connection as the only reason why the member is down. */
+  readonly cannotConnect: boolean;
+  /** The monitors whose malformed send string can be why they fail: they have a receive string, and are up nowhere. */
+  readonly malformedMonitors: readonly Monitor[];
   /** The result of the ping to this address, or else to the pool's other down members if they agree. Undefined without either. */
   readonly answersPings: boolean | undefined;
   /** True if some packets get through: to a pod on the node if the target is a pod, and otherwise to the node's own address. */
@@ -76,6 +84,16 @@ export function describeDownMembers(
   const membersByPool = groupBy(members, ({ pool }) => pool);
   const describeNode = createNodeDescriber(traffic);
   const getIP = ({ address }: Member) => stripRouteDomainAndMask(address);
+  const reasons = traffic.options.pings?.downReasons ?? [];
+  const unconnectedKeys = new Set(reasons.filter(isConnectionFailure).map(formatMemberKey));
+  const getPassingMonitors = once(
+    () =>
+      new Set(
+        traffic.device.members.filter(provesPath).flatMap((member) => traffic.listMonitors(member)),
+      ),
+  );
+  const mayFailOnSendString = (monitor: Monitor) =>
+    monitor.sendDefect && monitor.needsReply && !getPassingMonitors().has(monitor);
 
   return pools.flatMap((pool) => {
     const downMembers = membersByPool.get(pool.path) ?? [];
@@ -100,6 +118,8 @@ export function describeDownMembers(
         service: pool.service?.name ?? traffic.cluster.findPod(ip)?.service,
         member,
         monitoredPort: findMonitoredPort(member, traffic),
+        cannotConnect: unconnectedKeys.has(formatMemberKey(member)),
+        malformedMonitors: traffic.listMonitors(member).filter(mayFailOnSendString),
         answersPings,
         ...node,
         isNodeReached: node.isNodeReached || answersPings === true,
@@ -118,6 +138,8 @@ export function describeSilentPod(ip: string, node: string, { cluster }: Traffic
     service: cluster.findPod(ip)?.service,
     member: null,
     monitoredPort: null,
+    cannotConnect: false,
+    malformedMonitors: [],
     answersPings: false,
     isNodeReached: false,
     doNeighboursRespond: false,

@@ -21,6 +21,11 @@ const OPTIONS_BY_SAFE_METHOD: ReadonlyMap<string, readonly string[]> = new Map([
   ['OPTIONS', ['-X', 'OPTIONS']],
 ]);
 
+const SEND_DEFECTS = {
+  'no-version': { problem: 'has no HTTP version', addedByCurl: 'an HTTP version' },
+  'no-request': { problem: 'is not an HTTP request', addedByCurl: 'a valid request' },
+};
+
 const TYPES_WITHOUT_TCP = /icmp|udp|dns|radius|snmp|inband/;
 
 /** Suggests a `curl` command for a target that has not lost a ping. Suggests `tcpdump` if a ping was lost, or if `curl` cannot test the target. */
@@ -67,7 +72,7 @@ export function suggestMonitorRequests(member: Member, traffic: Traffic): string
 }
 
 function suggestRequest(
-  { type, address, port, request }: Omit<Monitor, 'path'>,
+  { type, address, port, request, sendDefect }: Omit<Monitor, 'path'>,
   member: Member,
   traffic: Traffic,
 ): string | null {
@@ -79,13 +84,14 @@ function suggestRequest(
   const path = request?.path.startsWith('/') ? request.path : '/';
   const url = `${type === 'https' ? 'https' : 'http'}://${host}:${targetPort}${path}`;
   const methodOptions = OPTIONS_BY_SAFE_METHOD.get(request?.method ?? 'GET');
+  const mayLackHost = traffic.findHttpStatus(member) === 400 && !sendDefect;
   const words = [
     ...(routeDomain === 0 ? [] : ['rdexec', String(routeDomain)]),
     ...['curl', '-v', '-m', '5'],
     ...(type === 'https' ? ['-k'] : []),
     ...(/[[\]{}]/.test(url) ? ['--globoff'] : []),
     ...(methodOptions ?? []),
-    ...(request ? listHostOptions(request.host, traffic.findHttpStatus(member)) : []),
+    ...(request ? listHostOptions(request.host, mayLackHost) : []),
     url,
   ];
 
@@ -94,13 +100,25 @@ function suggestRequest(
   const introduction = request
     ? `To repeat the monitor's request, ${place}${caveat}`
     : `To test the port, ${place}. "Connected" shows that the port is open, even if it does not speak HTTP`;
-  return `${introduction}:\n  ${words.map(quoteShellWord).join(' ')}`;
+  return `${introduction}${describeDifference(sendDefect)}:\n  ${words.map(quoteShellWord).join(' ')}`;
+}
+
+function describeDifference(sendDefect: Monitor['sendDefect']): string {
+  if (!sendDefect) return '';
+  return `. Unlike the monitor, curl sends ${SEND_DEFECTS[sendDefect].addedByCurl}, so it may succeed where the monitor fails`;
 }
 
 /** An empty value removes the header that `curl` would add. HTTP/1.0 allows that, but would hide why a monitor gets status 400. */
-function listHostOptions(host: string | undefined, status: number | null): string[] {
+function listHostOptions(host: string | undefined, mayLackHost: boolean): string[] {
   if (host) return ['-H', `Host: ${host}`];
-  return [...(status === 400 ? [] : ['--http1.0']), '-H', 'Host:'];
+  return [...(mayLackHost ? [] : ['--http1.0']), '-H', 'Host:'];
+}
+
+/** Says what is wrong with the first malformed send string, and how to correct it. Returns null if no monitor has one. */
+export function describeSendDefects(monitors: readonly Monitor[]): string | null {
+  const monitor = monitors.find(({ sendDefect }) => sendDefect);
+  if (!monitor?.sendDefect) return null;
+  return `The send string of ${monitor.path} ${SEND_DEFECTS[monitor.sendDefect].problem}, and many servers reject that. Use the form "GET /PATH HTTP/1.1\\r\\nHost: HOST\\r\\nConnection: close\\r\\n\\r\\n".`;
 }
 
 /** Returns a sentence with the type and the request of each of the members' first few monitors. */

@@ -114,7 +114,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence & IgnoreI
     rows: [...rows, ...listUnpublishedRows(diagnosis)],
     healthyRows: allRows.filter(({ state }) => state === 'ok'),
     notes: [
-      ...describeHealthyPools(healthyGroups.flat(), healthyGroups.length, rows.length > 0),
+      ...describeHealthyPools(healthyGroups.flat(), rows.length > 0, diagnosis),
       ...describeIgnoredItems(diagnosis),
       ...askAboutContext(diagnosis),
     ],
@@ -153,11 +153,19 @@ function nameUnitsUnlessAll(names: readonly string[], { trafficByBigip }: TableI
 
 function describeHealthyPools(
   rows: readonly PoolRow[],
-  count: number,
   hasOtherPools: boolean,
+  { trafficByBigip }: TableInput,
 ): string[] {
+  const paths = new Set(rows.map(({ pool }) => pool));
+  const count = paths.size;
   if (count === 0) return [];
   const pools = pluralize(count, hasOtherPools ? 'other pool' : 'pool');
+  const hasUnknownState = [...trafficByBigip.values()].some(({ clusterMembers }) =>
+    clusterMembers.some(({ pool, unknownState }) => unknownState && paths.has(pool)),
+  );
+  if (hasUnknownState)
+    return [`No problem was found in ${pools}, but some members are in an unknown state.`];
+
   const members = rows.every((row) => row.serving === row.members)
     ? 'members'
     : 'available members';

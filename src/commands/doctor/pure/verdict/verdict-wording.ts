@@ -1,6 +1,7 @@
 /** Builds the sentences of the verdict. */
 
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
+import { provesPath } from '../../../../core/traffic/member-state.ts';
 import type { MonitorKind } from '../../../../core/traffic/monitor-strength.ts';
 import { type Destination, isInMaintenance } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -120,6 +121,17 @@ export function describeWeakEvidence(units: readonly Traffic[]): string[] {
       const nodes = [...new Set(group.map(({ node }) => node))];
       return `The only evidence for ${truncatedList(nodes)} is ${description}.`;
     });
+}
+
+export function describeUnreadMonitors(units: readonly Traffic[]): string[] {
+  const members = units.flatMap((unit) =>
+    unit.clusterMembers.filter((member) => provesPath(member) && unit.hasUnreadMonitor(member)),
+  );
+  const paths = [...new Set(members.map(({ pool }) => pool))];
+  if (paths.length === 0) return [];
+  return [
+    `The kind of monitor is assumed for ${truncatedList(paths)}, because the monitors could not be read.`,
+  ];
 }
 
 export function describeUntestedPorts(units: readonly Traffic[], input: VerdictInput): string[] {

@@ -28,6 +28,7 @@ import {
   describeMissingPools,
   describePossiblePools,
   describeRisk,
+  describeUnreadMonitors,
   describeUnselectedEvidence,
   describeUntestedPorts,
   describeVerification,
@@ -123,6 +124,7 @@ function summarizeTraffic(input: VerdictInput): Verdict {
 function describeLimitsOfEvidence(units: readonly Traffic[], input: VerdictInput): string[] {
   return [
     ...describeWeakEvidence(units),
+    ...describeUnreadMonitors(units),
     ...describeUntestedPorts(units, input),
     ...describeUnselectedEvidence(input),
   ];

@@ -2,6 +2,7 @@
 
 import { type Advice, joinAdvice } from '../../../../../core/model/advice.ts';
 import type { DownReason } from '../../../../../core/model/state.ts';
+import { parseHttpStatus } from '../../../../../core/traffic/http-status.ts';
 import { formatMemberKey, provesPath } from '../../../../../core/traffic/member-state.ts';
 import {
   hasUnusedNodePort,
@@ -14,7 +15,7 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import { adviseOnSilence } from '../../causes/silence-advice.ts';
 import { collectClosedNodePorts, describeDownMembers } from '../../causes/silent-targets.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { suggestMonitorRequests } from '../../fixes/test-member.ts';
+import { describeSendDefects, suggestMonitorRequests } from '../../fixes/test-member.ts';
 import { describeMissingPodNodes, describeUnusedNodePorts } from './node-members.ts';
 import { adviseOnOutdatedPools } from './outdated-pools.ts';
 import { WRONG_PORT_ADVICE } from './pool-members.ts';
@@ -37,7 +38,7 @@ export function suggestFixForDownMembers(
   const paragraphs = [...membersByStatus].flatMap(([status, group]) =>
     status === null
       ? []
-      : [adviseOnHttpStatus(status, group), ...suggestRepeatingRequest(group, traffic)],
+      : [adviseOnHttpStatus(status, group, traffic), ...suggestRepeatingRequest(group, traffic)],
   );
   if (paragraphs.length > 0 && otherMembers.length > 0)
     paragraphs.push(
@@ -70,13 +71,19 @@ function selectMembersExplainedByStatus(
 }
 
 /** A monitor can have a destination of its own, so the advice does not claim that the members themselves answer. */
-function adviseOnHttpStatus(status: number, members: readonly Member[]): string {
+function adviseOnHttpStatus(status: number, members: readonly Member[], traffic: Traffic): string {
+  if (status < 400)
+    return `The monitor of ${formatAddresses(members)} reports HTTP status ${status}. Check that the monitor's receive string matches the response. If it does, the status is from an earlier check, and the members may have stopped answering.`;
+
   const observation = `The monitor of ${formatAddresses(members)} gets HTTP status ${status}, so the monitored address and port answer.`;
   if (status >= 500)
     return `${observation} The application reports an error. Check its logs, and the services that it depends on.`;
-  if (status >= 400)
-    return `${observation} The application rejects the monitor's request. Check the monitor's send string for a wrong path or a missing Host header.`;
-  return `${observation} Check that the monitor's receive string matches the response.`;
+
+  const monitors = members.flatMap((member) => traffic.listMonitors(member));
+  const defects = status === 400 ? describeSendDefects(monitors) : null;
+  return defects === null
+    ? `${observation} The application rejects the monitor's request. Check the monitor's send string for a wrong path or a missing Host header.`
+    : `${observation} ${defects}`;
 }
 
 function suggestRepeatingRequest([member]: readonly Member[], traffic: Traffic): string[] {
@@ -99,9 +106,14 @@ function adviseOnOtherReasons(
 
   return [
     ...adviseOnNodeMonitor(nodeMonitorReasons),
-    ...(monitorReason ? [`The BIG-IP gives this reason: "${monitorReason.text}"`] : []),
+    ...(monitorReason ? [quoteReason(monitorReason)] : []),
     ...(otherMembers.length > 0 ? adviseOnFailedMonitors(otherMembers, traffic, context) : []),
   ];
+}
+
+function quoteReason({ text }: DownReason): string {
+  const caveat = parseHttpStatus(text) === null ? '' : '. The status may be from an earlier check.';
+  return `The BIG-IP gives this reason: "${text}"${caveat}`;
 }
 
 function adviseOnNodeMonitor(reasons: readonly DownReason[]): string[] {

@@ -14,6 +14,7 @@ import type { NodePaths } from '../../../../../core/traffic/paths/paths.ts';
 import type { Member, Pool, PoolState } from '../../../../../core/traffic/pools/pools.ts';
 import { listDownNodes, type Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_NOTHING, packetLossOn } from '../../findings.ts';
@@ -25,12 +26,13 @@ import { reportPossiblePools, reportUnreadServices } from './possible-pools.ts';
 
 const CHECK_ID = 'bigip-pools';
 
-const OTHER_STATE_LABELS: readonly (readonly [MemberState, string])[] = [
+const OTHER_STATE_LABELS: readonly (readonly [MemberState | 'unknown', string])[] = [
   ['down', 'down'],
   ['disabled', 'disabled'],
   ['forced-offline', 'forced offline'],
   ['checking', 'being checked'],
   ['unmonitored', 'without a monitor'],
+  ['unknown', 'in an unknown state'],
 ];
 
 /** Reports the health of a BIG-IP's pools, including each pool and each node whose members are all down. */
@@ -45,6 +47,7 @@ export function checkPoolHealth(traffic: Traffic, context: CheckContext): void {
 
   reportDownNodes(applications, traffic, context);
   reportPoolProblems(applications, traffic, context);
+  reportUnknownStates(traffic, context);
   reportPoolsWithoutMonitorResults(traffic, context);
   reportUnmatchedNodeMembers(traffic, context);
   reportUpMembers(traffic, context);
@@ -103,6 +106,19 @@ function reportDownNodes(
   }
 }
 
+function reportUnknownStates({ bigip, clusterMembers }: Traffic, { report }: CheckContext): void {
+  const affectedMembers = clusterMembers.filter(({ unknownState }) => unknownState);
+  for (const [state, members] of groupBy(affectedMembers, ({ unknownState }) => unknownState)) {
+    const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
+    report.warn(CHECK_ID, {
+      message: `${bigip.name} reports the state "${state}" for ${addresses} in ${formatPoolsOfMembers(members)}. flannel-bigip does not know this state, and counts such members as unmonitored.`,
+      subjects: [bigip.name],
+      pools: [...new Set(members.map(({ pool }) => pool))],
+      advice: `To see whether the members are available, run this on ${bigip.name}:\n  tmsh show ltm pool ${quoteShellWord(members[0]?.pool ?? '')} members`,
+    });
+  }
+}
+
 function reportPoolsWithoutMonitorResults(traffic: Traffic, { report }: CheckContext): void {
   const { name: bigipName } = traffic.bigip;
   const checkingPools = listPoolNames(traffic, 'checking');
@@ -129,7 +145,9 @@ function reportUpMembers(traffic: Traffic, { report }: CheckContext): void {
   const { name: bigipName } = traffic.bigip;
   const pools = traffic.clusterPools.filter(({ isRetired }) => !isRetired);
   const members = pools.flatMap(({ clusterMembers }) => clusterMembers);
-  const membersByState = groupBy(members, ({ state }) => state);
+  const membersByState = groupBy(members, ({ state, unknownState }) =>
+    unknownState ? 'unknown' : state,
+  );
   const upMembers = members.filter(provesPath);
   if (upMembers.length === 0) return;
 
@@ -165,6 +183,7 @@ function describeIgnoredPools({ pools }: Traffic): string {
 function listPoolNames({ clusterPools }: Traffic, state: PoolState): string[] {
   return clusterPools
     .filter((pool) => pool.state === state && !pool.isRetired)
+    .filter(({ clusterMembers }) => !clusterMembers.some(({ unknownState }) => unknownState))
     .map(({ path }) => path);
 }
 

@@ -107,7 +107,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     const message = `${bigipName} gets no reply from any pod on ${formatNodeNames(lost)}.`;
     reportLoss(lost, message, adviseOn(lost, suggestFixForSilentNodes(lost, pings)));
   } else if (reachable.length > 0) {
-    const message = `${bigipName}: ${describeReachablePods(reachable, targets.length)}`;
+    const message = `${bigipName}: ${describeReachablePods(reachable, targets.length)}${describeAssumption(reachable, traffic)}`;
     report.confirm('bigip-to-pods', { message, subjects });
   } else if (silent.length > 0 && unattributed.length === 0) {
     const locatedFix = areNodesSilent(silent, pings) ? adviseOnSilentNodeNetwork(traffic) : null;
@@ -229,6 +229,16 @@ function reportUntestedNodes(
   const message =
     failure === null ? advise`${summary}. ${explanation}. ${hint}` : `${summary}: ${failure}`;
   report.skip('bigip-to-pods', { message, subjects: [bigipName] });
+}
+
+function describeAssumption(reachable: readonly ProbeTarget[], traffic: Traffic): string {
+  const restsOnUnreadMonitors = ({ evidence: { proof, monitor, members } }: ProbeTarget) =>
+    proof === 'monitors' &&
+    monitor === 'up' &&
+    members.every((member) => traffic.hasUnreadMonitor(member));
+  return reachable.some(restsOnUnreadMonitors)
+    ? '. Some monitors could not be read, and are assumed to test the pods'
+    : '';
 }
 
 function describeReachablePods(reachable: readonly ProbeTarget[], nodeCount: number): string {

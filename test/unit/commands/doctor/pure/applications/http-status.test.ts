@@ -59,7 +59,7 @@ describe('a pool whose members all fail their monitor', () => {
     const { text, fix } = diagnoseDownPool(reason);
     expect(text).toContain('No pod on node-11, node-12 is up');
     expect(fix).toContain('A host firewall');
-    expect(fix?.replace(reason, NO_CONNECTION)).toBe(diagnoseDownPool(NO_CONNECTION).fix);
+    expect(fix?.replace(reason, DEADLINE)).toBe(diagnoseDownPool(DEADLINE).fix);
   });
 
   it('does not blame the network for pings that the answering pods ignore', () => {
