@@ -44,6 +44,17 @@ describe('a login', () => {
   });
 
   it.each([
+    ['right', {}, 'because the password has expired. Change the password', 'BIGIP_USERNAME'],
+    ['wrong', { BIGIP_PASSWORD: 'wrong' }, 'Check BIGIP_USERNAME', 'expired'],
+  ])('is tried once with the %s password after it has expired', async (_, env, part, absent) => {
+    const bigip = await startSimulator({ isPasswordExpired: true });
+    const { code, stderr } = await new BigIpSite([bigip]).run(DIFF_BIGIPS, { env });
+    expect([code, bigip.requests.length]).toEqual([1, 1]);
+    expect(stderr).toContain(part);
+    expect(stderr).not.toContain(absent);
+  });
+
+  it.each([
     [
       {},
       'rejected the user name or password. Check BIGIP_USERNAME and BIGIP_PASSWORD. The login is not retried, because repeated failures lock the user out.',

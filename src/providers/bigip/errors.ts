@@ -5,6 +5,7 @@ import {
   describeConnectionFailure,
   type NetworkFailureKind,
   quoteUnknownFailure,
+  REFUSED_FAILURE,
 } from '../../util/net/errors.ts';
 
 export type DeviceErrorKind =
@@ -39,6 +40,12 @@ export class DeviceError extends CliError {
 const USE_FINGERPRINT_FIX =
   'If you connect through an SSH tunnel or another address, set management.fingerprint instead of management.ca. With --bigip, use fingerprint= instead of ca=.';
 
+/** Returns a sentence about the other usual management port if the URL has port 443, and nothing otherwise. */
+export function suggestOtherPort(url: string): string[] {
+  if (new URL(url).port !== '') return [];
+  return ['A BIG-IP with one network interface, as in a public cloud, listens on port 8443.'];
+}
+
 /** Converts a low-level connection error into a `DeviceError` that states the cause and a fix. */
 export function explainDeviceConnectionError(url: string, error: unknown): DeviceError {
   if (error instanceof DeviceError) return error;
@@ -59,8 +66,10 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
     clientCertificateFix: 'Configure the BIG-IP to accept clients without a certificate.',
   };
   const { message, fix } = describeConnectionFailure(server, failure);
-  const fullFix = failure.kind === 'tls-name' ? `${fix} ${USE_FINGERPRINT_FIX}` : fix;
-  return new DeviceError(failure.kind, message, { fix: fullFix, cause: error });
+  const fixes = [fix];
+  if (failure.kind === 'tls-name') fixes.push(USE_FINGERPRINT_FIX);
+  if (failure === REFUSED_FAILURE) fixes.push(...suggestOtherPort(url));
+  return new DeviceError(failure.kind, message, { fix: fixes.join(' '), cause: error });
 }
 
 /** Returns whether an error means that the BIG-IP denied the request to this user, or withheld a part of the result. */

@@ -168,6 +168,11 @@ function classifyUnauthorized(
     const message = `${bigipAtHost} accepted the login, but rejected the token for ${operation}.${detail}`;
     return permanentFailure('refused-token', message, 'Run the command again.');
   }
+  if (deviceMessage.startsWith('Authentication failed: Password expired')) {
+    const message = `${bigipAtHost} rejected the login, because the password has expired.`;
+    const fix = "Change the password in the BIG-IP's web interface, and then use the new one.";
+    return permanentFailure('refused-login', message, fix);
+  }
   // Do not quote the BIG-IP's usual response, which adds nothing to the message below.
   const extraDetail = deviceMessage === 'Authentication failed' ? '' : detail;
   const message = `${bigipAtHost} rejected the user name or password.${extraDetail}`;

@@ -72,7 +72,7 @@ const NAME_FAILURE: KnownFailure = {
     "Connect with a name that the certificate lists, or add the name that you used to the certificate's subject alternative names.",
 };
 
-const REFUSED_FAILURE: KnownFailure = {
+export const REFUSED_FAILURE: KnownFailure = {
   pattern: /ECONNREFUSED/i,
   kind: 'unreachable',
   explanation: 'the connection was refused',

@@ -56,6 +56,7 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   selfSigned: false,
   certificate: 'server',
   noTokens: false,
+  isPasswordExpired: false,
   port: 0,
   isAnswering: () => true,
   hasOnboarding: false,

@@ -65,6 +65,9 @@ export class Sessions {
     if (!isKnownUser || body['password'] !== (reader?.['password'] ?? password)) {
       throw wrongPasswordError();
     }
+    // Only the start of this message is known from a real device.
+    if (this.settings.isPasswordExpired)
+      throw restError(401, 'Authentication failed: Password expired. Set a new password.');
     if (this.tokens.size >= MAX_TOKENS_PER_USER) {
       throw restError(400, `Bad Request: user ${user} has reached maximum active login tokens`);
     }

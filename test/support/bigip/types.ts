@@ -113,6 +113,8 @@ export interface BigIpOptions {
   readonly certificate?: 'server' | 'misnamed' | 'expired';
   /** Disables token authentication, so that the login path returns 404. */
   readonly noTokens?: boolean;
+  /** Rejects a login with the right password, because that password has expired. */
+  readonly isPasswordExpired?: boolean;
   readonly port?: number;
   /**
    * Decides whether an address, including its route domain, replies to `util ping`. By default all

@@ -15,7 +15,11 @@ import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { DeviceAccess } from '../../../providers/bigip/connection.ts';
-import { DeviceError, type DeviceErrorKind } from '../../../providers/bigip/errors.ts';
+import {
+  DeviceError,
+  type DeviceErrorKind,
+  suggestOtherPort,
+} from '../../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../../providers/bigip/provider.ts';
 import type { Answers, DiscoveredBigip } from '../pure/answers.ts';
 import { type DeviceDetails, extractDeviceDetails } from '../pure/discovered-bigip.ts';
@@ -91,7 +95,7 @@ export class BigipDiscovery {
   async findConnectionError(address: string): Promise<string | null> {
     const url = parseManagementUrl(address);
     if (url === null || this.flags.offline) return null;
-    return (await this.fetchCertificate(url)) === null ? `No BIG-IP responds at ${url}.` : null;
+    return (await this.fetchCertificate(url)) === null ? describeSilentUrl(url) : null;
   }
 
   private listBigipsToRead(answers: Answers) {
@@ -121,7 +125,7 @@ export class BigipDiscovery {
     const { insecure = false } = this.flags;
     const certificate = await this.fetchCertificate(url);
     if (certificate === null) {
-      this.warnUnreadable(`No BIG-IP responds at ${url}.`);
+      this.warnUnreadable(describeSilentUrl(url));
       return null;
     }
     if (insecure) this.providers.warnInsecure('this BIG-IP', url, this.runtime);
@@ -249,4 +253,8 @@ export class BigipDiscovery {
     const text = advise`warning: Cannot detect the addresses of this BIG-IP. ${cause}`;
     writeAdvice(this.runtime.stderr, text, this.runtime);
   }
+}
+
+function describeSilentUrl(url: string): string {
+  return [`No BIG-IP responds at ${url}.`, ...suggestOtherPort(url)].join(' ');
 }
