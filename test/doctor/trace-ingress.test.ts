@@ -25,14 +25,20 @@ import {
 const CART_URL = `https://${HOST}/cart`;
 const CONTROLLER_POOL = '/k8s/Shared/nginx_8080_shop';
 const CONTROLLER_PODS = ['10.244.11.7', '10.244.12.7'];
+const CONTROLLER_IP = '10.96.0.80';
+const EXTERNAL_IP = '192.0.2.81';
+const OTHER_CLUSTER_IP = '10.96.0.81';
 const OTHER_ADDRESS = '192.0.2.99';
 const GATEWAY_API_PATH = '/apis/gateway.networking.k8s.io/v1';
 
 /** A virtual server leads to the controller `nginx`. `web` has a ready pod, `dead` an unready one, and `idle` none. */
 async function createSite(objects: readonly object[]) {
   const scene = await createScene();
-  scene.addService('nginx', CONTROLLER_PODS);
-  scene.addService('web', ['10.244.13.5']);
+  scene.addService('nginx', CONTROLLER_PODS, {
+    clusterIP: CONTROLLER_IP,
+    externalIPs: [EXTERNAL_IP],
+  });
+  scene.addService('web', ['10.244.13.5'], { clusterIP: OTHER_CLUSTER_IP });
   scene.addService('dead', ['10.244.13.6'], { conditions: { '10.244.13.6': { ready: false } } });
   scene.addService('leaving', ['10.244.13.8'], {
     conditions: { '10.244.13.8': { ready: false, terminating: true } },
@@ -199,6 +205,127 @@ describe('an Ingress whose status has the address', () => {
   });
 });
 
+describe('an Ingress whose status has other addresses than the virtual server', () => {
+  const withAddress = [CART_URL, '--address', VIP];
+  const NODE_IPS = ['10.1.10.11', '10.1.10.12'];
+  const ingressAt = (ips: readonly string[], service: string) => ({
+    ...ingressOf({ '/': service }),
+    status: { loadBalancer: { ingress: ips.map((ip) => ({ ip })) } },
+  });
+
+  it.each([
+    ["the controller's cluster IP", [CONTROLLER_IP]],
+    ["the controller's external IP", [EXTERNAL_IP]],
+  ])('is followed with %s, even without --address', async (_, ips) => {
+    for (const args of [[CART_URL], withAddress]) {
+      await expectTrace(await createSite([ingressAt(ips, 'web')]), args, 0, '✓ Service shop/web');
+      await expectTrace(await createSite([ingressAt(ips, 'dead')]), args, 2, '✗ Service shop/dead');
+    }
+  });
+
+  it.each([
+    ['web', 0, '✓ Service shop/web'],
+    ['dead', 2, '✗ Service shop/dead'],
+  ])(
+    'is followed to %s with the addresses of Nodes only by --address',
+    async (name, code, part) => {
+      const scene = await createSite([ingressAt(NODE_IPS, name)]);
+      await expectTrace(scene, [CART_URL], 2, 'pass its address in --address');
+      await expectTrace(scene, withAddress, code, part);
+    },
+  );
+
+  it.each([
+    ['the cluster IP of another Service', [OTHER_CLUSTER_IP]],
+    ['an unknown address beside those of Nodes', [...NODE_IPS, OTHER_ADDRESS]],
+  ])('is not followed with %s', async (_, ips) => {
+    const scene = await createSite([ingressAt(ips, 'dead')]);
+    await expectTrace(scene, withAddress, 0, 'did not follow Ingress/shop/front');
+  });
+
+  it('is broken although the BIG-IP selects the pool by the host', async () => {
+    const scene = await createSite([ingressAt([CONTROLLER_IP], 'dead')]);
+    selectControllerByHost(scene);
+    expect(await expectTrace(scene, [CART_URL], 2)).not.toContain('may be the application');
+  });
+
+  it("only warns if another Service shares the address, and so may be the controller's", async () => {
+    const sharer = serviceOf('sharer', { externalIPs: [EXTERNAL_IP] });
+    const scene = await createSite([sharer, ingressAt([EXTERNAL_IP], 'dead')]);
+    selectControllerByHost(scene);
+    await expectTrace(scene, [CART_URL], 0, 'may be the application', '! Service shop/dead');
+  });
+
+  it('does not pass through a virtual server that sends only another host to the controller', async () => {
+    const other = {
+      ...ingressOf({ '/': 'web' }, { host: 'b.example.test', address: CONTROLLER_IP }),
+    };
+    const scene = await createSite([other]);
+    selectControllerByHost(scene);
+    await expectTrace(scene, ['https://b.example.test/'], 2, 'is known to lead there');
+  });
+
+  it('is followed in a support bundle', async () => {
+    const scene = await createSite([ingressAt([CONTROLLER_IP], 'dead')]);
+    await scene.run('bundle', 'case.tar.gz');
+    const { stdout } = await scene.setup.run([
+      'doctor',
+      'trace',
+      CART_URL,
+      '--from',
+      'case.tar.gz',
+    ]);
+    expect(stdout).toContain('shop/dead has no ready pod');
+  });
+});
+
+describe('a Service of an Ingress in a cluster without CIS', () => {
+  async function createSiteWithoutCis(ingress: object) {
+    const scene = await createSite([ingress]);
+    scene.api.deployments.length = 0;
+    return scene;
+  }
+
+  it.each([
+    [
+      'shop/web',
+      '/cart',
+      'Service shop/web is behind the ingress controller of Ingress/shop/front',
+    ],
+    ['shop/web', '/cart(/|$)(.*)', 'is behind the ingress controller'],
+    ['Ingress/shop/front', '/cart', 'Ingress/shop/front belongs to an ingress controller'],
+  ])('gets a command that traces the URL, for %s at %s', async (target, rulePath, part) => {
+    const scene = await createSiteWithoutCis(ingressOf({ [rulePath]: 'web' }));
+    const text = await expectTrace(scene, [target], 2, part, `doctor trace http://${HOST}/cart --`);
+    expect(text).not.toMatch(/CIS|not published/);
+
+    const { urlCommand } = JSON.parse(
+      (await scene.setup.doctor(['trace', target, '-o', 'json'])).stdout,
+    );
+    const { code, stdout } = await scene.setup.run(urlCommand.split(' ').slice(1));
+    expect([code, stdout.includes('Behind the ingress controller')], urlCommand).toEqual([0, true]);
+  });
+
+  it('gets a command for the same support bundle', async () => {
+    const scene = await createSiteWithoutCis(ingressOf({ '/': 'web' }));
+    await scene.run('bundle', 'case.tar.gz');
+    const { stdout } = await scene.setup.run([
+      'doctor',
+      'trace',
+      'shop/web',
+      '--from',
+      'case.tar.gz',
+    ]);
+    expect(stdout).toContain(`doctor trace http://${HOST}/ --from case.tar.gz`);
+  });
+
+  it('is still reported as unpublished if the Ingress asks for CIS', async () => {
+    const scene = await createSiteWithoutCis(ingressOf({ '/': 'web' }, { className: 'f5' }));
+    const text = await expectTrace(scene, ['shop/web'], 2, 'Ingress/shop/front is not published');
+    expect(text).not.toContain('ingress controller');
+  });
+});
+
 describe('an HTTPRoute whose Gateway has the address', () => {
   const route = (...args: Parameters<typeof httpRouteOf>) => [gatewayOf(), httpRouteOf(...args)];
   const toWeb = [ruleOf('/', { web: 1 })];
@@ -294,6 +421,67 @@ describe('an HTTPRoute whose Gateway has the address', () => {
       'has a backend that is not a Service',
     ],
   ])('that %s', expectCase);
+
+  describe('beside a rejected route', () => {
+    const rejectedAt = (rulePath: string) =>
+      httpRouteOf([ruleOf(rulePath, { web: 1 })], { name: 'new', parents: [rejected] });
+    const WARNING =
+      '! Route A less specific route gets the request, because Gateway shop/edge has not accepted HTTPRoute/shop/new';
+
+    it.each<Case>([
+      ['has a longer path', [...route(toWeb), rejectedAt('/cart')], 0, WARNING],
+      [
+        'has a more specific host',
+        [...route(toWeb, { hostnames: [] }), rejectedAt('/')],
+        0,
+        WARNING,
+      ],
+      [
+        'hides a dead backend',
+        [...route(toDead), rejectedAt('/')],
+        2,
+        'shop/dead has no ready pod',
+      ],
+      [
+        'alone fits the path',
+        [...route([ruleOf('/api', { web: 1 })]), rejectedAt('/cart')],
+        2,
+        '✗ Route Gateway',
+      ],
+    ])('that %s', expectCase);
+
+    it.each(['/', '/cart', '/cart/other'])(
+      'decides without a warning if that has the path %s',
+      async (rulePath) => {
+        const scene = await createSite([
+          ...route([ruleOf('/cart', { web: 1 })]),
+          rejectedAt(rulePath),
+        ]);
+        expect(await expectTrace(scene, [CART_URL], 0, '✓ Service shop/web')).not.toContain(
+          'shop/new',
+        );
+      },
+    );
+  });
+
+  it.each([
+    [toWeb, 0, 'The hop through HTTPRoute/shop/front was not checked completely'],
+    [toDead, 2, 'shop/dead has no ready pod'],
+  ])('is not checked without a status, but its backend is (%#)', async (rules, code, part) => {
+    const scene = await createSite([gatewayOf(), { ...httpRouteOf(rules), status: undefined }]);
+    await expectTrace(scene, [CART_URL], code, 'Not checked: the route has no status', part);
+  });
+
+  it.each([
+    ['ListenerSet', HOST, 0, 'does not read the ListenerSet of HTTPRoute/shop/team'],
+    ['XListenerSet', HOST, 0, 'does not read the ListenerSet of HTTPRoute/shop/team'],
+    ['ListenerSet', 'other.example.test', 2, 'shop/dead has no ready pod'],
+  ])('is a dead catch-all beside the route of a %s for %s', async (kind, host, code, part) => {
+    const team = httpRouteOf(toWeb, { name: 'team', hostnames: [host], parents: [] });
+    const spec = { ...team.spec, parentRefs: [{ kind, name: 'team' }] };
+    const scene = await createSite([...route(toDead, { hostnames: [] }), { ...team, spec }]);
+    await expectTrace(scene, [CART_URL, '--address', VIP], code, part);
+  });
 
   it('is followed on any port on which the Gateway listens', async () => {
     const listener = { name: 'alt', port: 8443, protocol: 'HTTPS' };

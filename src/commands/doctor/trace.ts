@@ -1,3 +1,4 @@
+import { type Advice, asCommandLine, citeCommand } from '../../core/model/advice.ts';
 import { EXIT, usageError } from '../../core/model/errors.ts';
 import { parseDestination } from '../../core/traffic/requests/destination.ts';
 import { hasClusterWithoutSite } from '../../engine/connect/nodes.ts';
@@ -7,6 +8,7 @@ import { defineOutputOption, SITE_FILE_OPTION } from '../../io/command-line/opti
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
 import { writeLine } from '../../io/output/runtime.ts';
 import { detectStyle } from '../../io/output/terminal/style.ts';
+import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import {
   BIGIP_OPTION,
   type DiagnosisFlags,
@@ -135,7 +137,10 @@ async function traceThroughBigip(
 ): Promise<boolean> {
   const { stdout, env, formatAdvice } = context.runtime;
   const diagnosis = mapDiagnosisAdvice(await runDiagnosis(flags, context), formatAdvice);
-  const plainTrace = traceApplication(diagnosis, target, flags.address);
+  const traced = traceApplication(diagnosis, target, flags.address);
+  const plainTrace = traced.urlToTrace
+    ? { ...traced, urlCommand: formatAdvice(citeTraceOf(traced.urlToTrace, flags)) }
+    : traced;
   const trace = flags.probe
     ? addProbeResults(
         plainTrace,
@@ -147,6 +152,15 @@ async function traceThroughBigip(
   if (flags.output === 'json') await writeDocument(stdout, 'json', traceToJson(trace, diagnosis));
   else writeLine(stdout, formatTrace(trace, diagnosis, detectStyle(stdout, env), { canProbe }));
   return trace.ok;
+}
+
+/** `formatAdvice` repeats the flags for the site file and the connections, but neither --bigip nor --from. */
+function citeTraceOf(url: string, { bigip = [], from }: TraceFlags): Advice {
+  const sourceFlags =
+    from === undefined
+      ? bigip.map((value) => formatShellOption('bigip', value))
+      : [formatShellOption('from', from)];
+  return asCommandLine(citeCommand('doctor trace', quoteShellWord(url), ...sourceFlags));
 }
 
 async function traceWithoutBigip(

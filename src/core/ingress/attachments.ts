@@ -58,6 +58,16 @@ export function listAttachments(
   });
 }
 
+/** Selects the attachments that match the host most specifically. */
+export function selectByHost<Item extends Attachment>(attachments: readonly Item[]): Item[] {
+  const bestRank = Math.max(...attachments.map(({ hostRank }) => hostRank));
+  return attachments.filter(({ hostRank }) => hostRank === bestRank);
+}
+
+export function omitRejected<Item extends Attachment>(attachments: readonly Item[]): Item[] {
+  return attachments.filter(({ parent }) => !parent?.rejection);
+}
+
 export function namesHost({ rules, kind }: WebRoute, host: string): boolean {
   return rules.some(({ hosts }) => rankHosts(hosts, host, kind) > ANY_HOST);
 }

@@ -6,6 +6,9 @@ import type { Gateway, RouteParent, WebRoute, WebRule } from '../model/web-route
 
 export const GATEWAY_API_GROUP = 'gateway.networking.k8s.io';
 
+/** The second kind is the experimental form of the first. */
+const LISTENER_SET_KINDS = ['ListenerSet', 'XListenerSet'];
+
 const PATH_TYPES: ReadonlyMap<string, WebRule['pathType']> = new Map([
   ['Exact', 'exact'],
   ['PathPrefix', 'prefix'],
@@ -31,7 +34,11 @@ export function readGateway(gateway: unknown): Gateway {
 export function readHttpRoute(route: unknown): WebRoute {
   const { name, namespace } = readQualifiedName(route);
   const hosts = readTexts(route, 'spec', 'hostnames');
-  const parents = readList(route, 'spec', 'parentRefs')
+  const references = readList(route, 'spec', 'parentRefs');
+  const hasListenerSet = references.some((reference) =>
+    LISTENER_SET_KINDS.includes(readText(reference, 'kind') ?? ''),
+  );
+  const parents = references
     .flatMap((reference) => readParent(reference, namespace) ?? [])
     .map((parent) => ({ ...parent, ...readParentStatus(route, parent, namespace) }));
   const rules = orDefault(readList(route, 'spec', 'rules')).flatMap((rule) =>
@@ -40,7 +47,7 @@ export function readHttpRoute(route: unknown): WebRoute {
       ...readRule(rule, match, namespace),
     })),
   );
-  return { kind: 'HTTPRoute', name, parents, rules };
+  return { kind: 'HTTPRoute', name, parents, ...(hasListenerSet && { hasListenerSet }), rules };
 }
 
 /** An absent list of rules or matches stands for one entry, whose fields all have their defaults. */
@@ -64,15 +71,21 @@ function readParentStatus(
   route: unknown,
   { gateway, sectionName, port }: RouteParent,
   namespace: string,
-): Pick<RouteParent, 'rejection' | 'unresolvedReference'> {
+): Pick<RouteParent, 'hasNoStatus' | 'rejection' | 'unresolvedReference'> {
   const generation = readInteger(route, 'metadata', 'generation');
-  const conditions = readList(route, 'status', 'parents')
+  const allConditions = readList(route, 'status', 'parents')
     .filter((status) => {
       const other = readParent(readField(status, 'parentRef'), namespace);
       return other?.gateway === gateway && other.sectionName === sectionName && other.port === port;
     })
-    .flatMap((status) => readList(status, 'conditions'))
-    .filter((condition) => readInteger(condition, 'observedGeneration') === generation);
+    .flatMap((status) => readList(status, 'conditions'));
+  const hasStatus = allConditions.some(
+    (condition) =>
+      readText(condition, 'type') === 'Accepted' && readText(condition, 'status') !== 'Unknown',
+  );
+  const conditions = allConditions.filter(
+    (condition) => readInteger(condition, 'observedGeneration') === generation,
+  );
 
   // Several controllers can report on one parent, such as a Gateway's former controller.
   const explainFalseCondition = (type: string) => {
@@ -82,6 +95,7 @@ function readParentStatus(
     return readText(reports[0], 'message') ?? readText(reports[0], 'reason') ?? 'no reason given';
   };
   return {
+    ...(!hasStatus && { hasNoStatus: true }),
     rejection: explainFalseCondition('Accepted'),
     unresolvedReference: explainFalseCondition('ResolvedRefs'),
   };

@@ -1,7 +1,7 @@
 // Finds the rule that an ingress controller applies to a path, as far as Kubernetes and the Gateway API define it.
 
 import type { WebRule } from '../model/web-route.ts';
-import type { Attachment } from './attachments.ts';
+import { type Attachment, omitRejected, selectByHost } from './attachments.ts';
 
 export type Obstacle =
   | NonNullable<WebRule['obstacle']>
@@ -24,15 +24,44 @@ const REGULAR_EXPRESSION_CHARACTER = /[*+?()[\]{}|^$\\]/;
 const NO_MATCH = -2;
 const DEFAULT_RULE = -1;
 
-/** @param attachments must match the host equally well */
+/** A Gateway does not apply a route that it has rejected, so such a route is selected only if no other one fits. */
 export function selectRule(attachments: readonly Attachment[], path: string): RuleSelection {
-  const notChecked = (obstacle: Obstacle, affected: readonly Attachment[]): RuleSelection => ({
-    outcome: 'not-checked',
-    attachments: affected,
-    obstacle,
-  });
-  if (new Set(attachments.map(({ controller }) => controller)).size > 1)
-    return notChecked('several-resources', attachments);
+  const closest = selectByHost(attachments);
+  const applied = selectByHost(omitRejected(attachments));
+  const rivals = [...new Set([...closest, ...applied])];
+  if (new Set(rivals.map(({ controller }) => controller)).size > 1)
+    return notChecked('several-resources', rivals);
+
+  const selection = selectByPath(applied, path);
+  return selection.outcome === 'no-rule' ? selectByPath(closest, path) : selection;
+}
+
+/** Lists the rejected routes that fit a request more specifically than the route that gets it instead. */
+export function listBypassedRejections(
+  attachments: readonly Attachment[],
+  path: string,
+): Attachment[] {
+  const rankRules = ({ rules }: Attachment) =>
+    Math.max(...rules.map((rule) => rankPath(rule, path)));
+  const fitting = attachments.filter((attachment) => rankRules(attachment) > NO_MATCH);
+  const applied = selectByHost(omitRejected(attachments)).filter((attachment) =>
+    fitting.includes(attachment),
+  );
+  const outranks = (rejected: Attachment, other: Attachment) =>
+    rejected.hostRank === other.hostRank
+      ? rankRules(rejected) > rankRules(other)
+      : rejected.hostRank > other.hostRank;
+  return applied.length === 0
+    ? []
+    : fitting.filter((candidate) => applied.every((other) => outranks(candidate, other)));
+}
+
+function notChecked(obstacle: Obstacle, attachments: readonly Attachment[]): RuleSelection {
+  return { outcome: 'not-checked', attachments, obstacle };
+}
+
+/** @param attachments must match the host equally well */
+function selectByPath(attachments: readonly Attachment[], path: string): RuleSelection {
   const withExpressions = attachments.filter(({ rules }) => rules.some(mayBeRegularExpression));
   if (withExpressions.length > 0) return notChecked('regular-expression', withExpressions);
 
@@ -42,7 +71,7 @@ export function selectRule(attachments: readonly Attachment[], path: string): Ru
   const bestRank = Math.max(DEFAULT_RULE, ...candidates.map(({ rank }) => rank));
   const winners = candidates.filter(({ rank }) => rank === bestRank);
   // A route can have several parents on one Gateway, and one that is accepted is enough.
-  const winner = winners.find(({ attachment }) => !attachment.parent?.rejection) ?? winners[0];
+  const winner = winners.find(({ attachment }) => !attachment.parent?.hasNoStatus) ?? winners[0];
   if (winner === undefined) return { outcome: 'no-rule', attachments };
 
   const { attachment, rule } = winner;

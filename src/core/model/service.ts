@@ -5,6 +5,8 @@ export interface KubeService {
   /** The Service, as `NAMESPACE/NAME`. */
   readonly name: string;
   readonly ports: readonly KubeServicePort[];
+  /** Absent for a headless Service, and in bundles from flannel-bigip 0.10 and earlier. */
+  readonly clusterIPs?: readonly string[];
   /** The IP addresses in the Service's `status.loadBalancer` and `spec.externalIPs`. Absent if there are none. */
   readonly loadBalancerIPs?: readonly string[];
   /** Present with `externalTrafficPolicy: Local`, which closes the node ports on each node without a pod of the Service. */

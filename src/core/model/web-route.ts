@@ -19,6 +19,8 @@ export interface WebRoute {
   readonly addresses?: readonly string[];
   /** The Gateways of an HTTPRoute. */
   readonly parents?: readonly RouteParent[];
+  /** Present if an HTTPRoute also attaches to a ListenerSet, which adds listeners to a Gateway. ListenerSets are not read. */
+  readonly hasListenerSet?: true;
   readonly rules: readonly WebRule[];
 }
 
@@ -46,6 +48,8 @@ export interface RouteParent {
   /** The name of a listener, if the route attaches only to that one. */
   readonly sectionName?: string | undefined;
   readonly port?: number | undefined;
+  /** Present if the Gateway has never accepted or rejected the route. */
+  readonly hasNoStatus?: true;
   /** The Gateway's explanation, if it reports `Accepted: False` for the route's current generation. */
   readonly rejection?: string | undefined;
   /** The Gateway's explanation, if it reports `ResolvedRefs: False` for the route's current generation. */

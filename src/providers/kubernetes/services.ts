@@ -18,6 +18,9 @@ const AS3_PRIORITY_LABEL = 'cis.f5.com/as3-pool-member-priorityGroup';
 export function parseKubeService({ metadata, spec, status }: V1Service): KubeService | null {
   if (spec?.type === 'ExternalName') return null;
 
+  const clusterIPs = (spec?.clusterIPs ?? [spec?.clusterIP ?? 'None']).filter(
+    (ip) => ip !== 'None',
+  );
   const ingressIPs = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip || []);
   const loadBalancerIPs = [...new Set([...ingressIPs, ...(spec?.externalIPs ?? [])])];
   const poolPathParts = AS3_POOL_LABELS.map((label) => metadata?.labels?.[label]);
@@ -29,6 +32,7 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
   return {
     name: `${metadata?.namespace ?? 'default'}/${metadata?.name}`,
     ports: (spec?.ports ?? []).map(parseServicePort),
+    ...(clusterIPs.length > 0 ? { clusterIPs } : {}),
     ...(loadBalancerIPs.length > 0 ? { loadBalancerIPs } : {}),
     ...(spec?.externalTrafficPolicy === 'Local' ? { isTrafficPolicyLocal: true } : {}),
     ...(poolPathParts.every(Boolean) ? { labelledPool: `/${poolPathParts.join('/')}` } : {}),

@@ -18,6 +18,8 @@ interface SceneOptions {
 }
 
 interface ServiceOptions {
+  readonly clusterIP?: string;
+  readonly externalIPs?: string[];
   readonly nodePort?: number;
   readonly isLocal?: boolean;
   readonly targetPorts?: readonly number[];
@@ -99,7 +101,7 @@ function buildCis(url: string, { cisReplicas = 1, cisArgs = [] }: SceneOptions) 
 function buildServiceWithPods(
   name: string,
   podIPs: readonly string[],
-  { nodePort, isLocal, targetPorts = [8080], conditions = {} }: ServiceOptions,
+  { nodePort, isLocal, targetPorts = [8080], conditions = {}, ...addresses }: ServiceOptions,
 ) {
   const ports = targetPorts.map((targetPort, index) => ({
     name: `port-${index}`,
@@ -110,6 +112,7 @@ function buildServiceWithPods(
   }));
   const service = serviceOf(name, {
     ports,
+    ...addresses,
     ...(nodePort && { type: 'NodePort', externalTrafficPolicy: isLocal ? 'Local' : 'Cluster' }),
   });
   const slice = sliceOf(

@@ -23,6 +23,10 @@ export function formatTrace(
   style: Style,
   { canProbe = false }: { readonly canProbe?: boolean } = {},
 ): string {
+  // The hops and advice of an unpublished resource would be about CIS, which the application does not use.
+  if (trace.urlCommand !== undefined)
+    return `${formatScope(diagnosis, style)}\n\n${formatConclusion(trace, [], style)}`;
+
   const parts = [
     formatScope(diagnosis, style),
     ...trace.pools.map((pool) => formatTracedPool(pool, trace, style)),
@@ -106,9 +110,14 @@ function formatConclusion(
 
 /** The commands are not wrapped, so that they can be copied. */
 function formatRequestHint(
-  { curlCommands, probes }: Pick<Trace, 'curlCommands' | 'probes'>,
+  { curlCommands, probes, urlCommand }: Pick<Trace, 'curlCommands' | 'probes' | 'urlCommand'>,
   possibleProbes: readonly Probe[],
 ): string[] {
+  if (urlCommand !== undefined)
+    return [
+      'To follow a request through the ingress controller, run:',
+      `  ${escapeUnprintable(urlCommand)}`,
+    ];
   if (probes?.length === 0)
     return [
       'No client request was sent, because the trace has no virtual server with a known address.',

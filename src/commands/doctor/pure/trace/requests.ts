@@ -4,7 +4,7 @@
 import type { Listener, Selection } from '../../../../core/traffic/requests/selection.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import { isUnpublished, type PublicationResult } from '../publications/results.ts';
+import { isMeantForCis, isUnpublished, type PublicationResult } from '../publications/results.ts';
 import type { WebTarget } from './web-target.ts';
 
 export interface TracedRequest {
@@ -55,6 +55,12 @@ function listPools(result: PublicationResult, traffic: Traffic): readonly string
   return unselectedPools
     .filter(({ services }) => services.includes(publication.service ?? ''))
     .map(({ path }) => path);
+}
+
+export function isForOtherController({ result }: TracedRequest): boolean {
+  return (
+    result !== null && !isMeantForCis(result.publication) && result.match?.state !== 'published'
+  );
 }
 
 /** A resource for another controller or BIG-IP counts as missing, unless this BIG-IP is known to serve it. */

@@ -11,7 +11,7 @@ import {
 } from '../../../../core/traffic/requests/destination.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Observations } from '../check.ts';
-import { evaluatePublications, isMeantForCis } from '../publications/results.ts';
+import { evaluatePublications } from '../publications/results.ts';
 import {
   listPaths,
   listServiceNames,
@@ -19,7 +19,8 @@ import {
   type NamedObject,
   type TargetSources,
 } from './known-targets.ts';
-import { type DeclaredRequest, listDeclaredRequests } from './requests.ts';
+import { type DeclaredRequest, isForOtherController, listDeclaredRequests } from './requests.ts';
+import { findServicesAt } from './routes/status-addresses.ts';
 import { findRoutesOfHost } from './routes/traced-routes.ts';
 import { type ResolvedTarget, selectPools, type TraceSubject } from './subject.ts';
 import {
@@ -27,7 +28,7 @@ import {
   createMissingListenerError,
   createUnknownTargetError,
 } from './target-errors.ts';
-import { filterByHost, findWebRequests } from './web-requests.ts';
+import { filterByHost, findControllerRequests, findWebRequests } from './web-requests.ts';
 import { formatWebTarget, parseWebTarget, type WebTarget } from './web-target.ts';
 
 /** The arguments of `doctor trace`. */
@@ -129,6 +130,14 @@ function resolveWebTarget(
   });
   if (requests.length > 0) return { subject, requests, webTarget };
 
+  const controllers = routeAddresses
+    .map((address) => findServicesAt([address], sources.observed))
+    .flatMap((owners) => (owners.length === 1 ? owners : []));
+  const controllerRequests = units.flatMap((unit) =>
+    findControllerRequests(webTarget, unit, controllers),
+  );
+  if (controllerRequests.length > 0) return { subject, requests: controllerRequests, webTarget };
+
   // The resources that CIS might publish also include OpenShift's Routes, and the Ingresses in a support bundle of an earlier release.
   const readRoutes = new Set(sources.observed.webRoutes?.routes.map(formatRoute));
   const otherResources = filterByHost(webTarget, declared.filter(isForOtherController))
@@ -137,10 +146,6 @@ function resolveWebTarget(
   const unjoinedResources = [...new Set([...routes.map(formatRoute), ...otherResources])];
   if (unjoinedResources.length === 0 || webTarget.address) return null;
   return { subject, requests, webTarget, unjoinedResources };
-}
-
-function isForOtherController({ result: { publication, match } }: DeclaredRequest): boolean {
-  return !isMeantForCis(publication) && match?.state !== 'published';
 }
 
 /** Virtual servers that share an address are one application if they have the same pools. One without a pool, such as a redirect, is left out. */

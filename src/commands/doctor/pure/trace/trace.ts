@@ -15,6 +15,7 @@ import {
 import type { ProbeResult } from './probe/probe-result.ts';
 import type { TracedRequest } from './requests.ts';
 import { followRoutes } from './routes/route-verdict.ts';
+import { referToUrl } from './routes/service-behind-controller.ts';
 import type { TracedRoute } from './routes/traced-routes.ts';
 import { startsFromRequests, type TraceSubject } from './subject.ts';
 import { resolveTarget } from './target.ts';
@@ -40,6 +41,10 @@ export interface Trace extends TraceVerdict {
   /** The results of `doctor` that explain the problems of `pools`. */
   readonly causes: readonly Check[];
   readonly curlCommands: readonly string[];
+  /** Present if the subject has no pool because it is behind an ingress controller. */
+  readonly urlToTrace?: string;
+  /** The command that traces `urlToTrace`, with the flags of this run. */
+  readonly urlCommand?: string;
   /** Like `ok`, but only for the hops up to the pools' members. A failed probe does not show which hop is broken. */
   readonly areHopsOk: boolean;
   /** The results of `--probe`. Absent without that flag. */
@@ -77,13 +82,16 @@ export function traceApplication(
   const causes = pools
     .filter(({ isIdleInSplit }) => !isIdleInSplit)
     .flatMap(({ application, traffic }) => findCauses(application, traffic.bigip.name, diagnosis));
+  const hasNoPool = pools.length === 0 && untracedNotes.length === 0;
+  const referral = hasNoPool ? referToUrl(target.subject, requests, diagnosis) : null;
   const verdict = target.unjoinedResources
     ? rejectUnjoinedHost(target.unjoinedResources, units)
-    : decideTraceVerdict(findings, units, untracedNotes);
+    : (referral?.verdict ?? decideTraceVerdict(findings, units, untracedNotes));
   const { notes: routeNotes, ...routeResult } = followRoutes(target, pools, verdict, diagnosis);
   return {
     ...findings,
     ...routeResult,
+    ...(referral && { urlToTrace: referral.url }),
     areHopsOk: verdict.ok,
     causes: diagnosis.checks.filter((check) => causes.includes(check)),
     notes: [

@@ -45,6 +45,23 @@ export function findWebRequests(
   return foreignMatches.length > 0 ? foreignMatches : undeclaredRequests;
 }
 
+/** Finds the requests that a virtual server sends to the Service of an ingress controller, although nothing names the virtual server. */
+export function findControllerRequests(
+  target: WebTarget,
+  traffic: Traffic,
+  controllerServices: readonly string[],
+): TracedRequest[] {
+  const pools = traffic.ownPools.filter(({ services }) =>
+    services.some((service) => controllerServices.includes(service)),
+  );
+  const routeAddresses = pools
+    .flatMap(({ virtualServers }) => virtualServers)
+    .flatMap(({ destination }) => parseDestination(destination ?? '')?.ip ?? []);
+  return findWebRequests({ ...target, routeAddresses }, traffic, []).filter((request) =>
+    pools.some(({ path }) => request.pools.includes(path)),
+  );
+}
+
 function isAtAddress({ result, listener }: DeclaredRequest, { address }: WebTarget): boolean {
   if (address === undefined) return true;
   return listener

@@ -4,7 +4,7 @@ import { findServicePort } from '../../../../../core/cis/publication.ts';
 import { type Attachment, formatRoute } from '../../../../../core/ingress/attachments.ts';
 import type { Obstacle, RuleSelection } from '../../../../../core/ingress/select-rule.ts';
 import type { ObservedState } from '../../../../../core/model/state.ts';
-import type { WebBackend, WebRoute } from '../../../../../core/model/web-route.ts';
+import type { WebBackend, WebRoute, WebRule } from '../../../../../core/model/web-route.ts';
 import type { ServiceIndex } from '../../../../../core/traffic/pools/service-index.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckStatus } from '../../check.ts';
@@ -48,24 +48,36 @@ export function listRouteHops(
 
   const { attachment, rule } = selection;
   const { route, parent } = attachment;
-  if (parent?.rejection) {
-    const text = `Gateway ${parent.gateway} has not accepted ${formatRoute(route)}: ${parent.rejection}`;
-    return [{ label, status: 'fail', text }];
-  }
+  if (parent?.rejection) return [{ label, status: 'fail', text: describeRejection(attachment) }];
 
-  const match = rule.pathType === 'default' ? 'default backend' : rule.path;
-  const summary = `${formatRoute(route)}: ${match}${parent ? `, on Gateway ${parent.gateway}` : ''}`;
-  const routeHop: RouteHop = parent?.unresolvedReference
-    ? {
-        label,
-        status: 'warn',
-        text: `${summary}. A reference is not resolved, which may concern another path: ${parent.unresolvedReference}`,
-      }
-    : { label, status: 'pass', text: summary };
   const serviceHops = rule.backends.map(
     (backend): RouteHop => ({ label: 'Service', ...checkBackend(backend, route, readings) }),
   );
-  return [routeHop, ...serviceHops];
+  return [{ label, ...checkRoute(attachment, rule) }, ...serviceHops];
+}
+
+export function warnOfBypassedRejection(attachment: Attachment): RouteHop {
+  const text = `A less specific route gets the request, because ${describeRejection(attachment)}`;
+  return { label: 'Route', status: 'warn', text };
+}
+
+function describeRejection({ route, parent }: Attachment): string {
+  return `Gateway ${parent?.gateway} has not accepted ${formatRoute(route)}: ${parent?.rejection}`;
+}
+
+function checkRoute({ route, parent }: Attachment, rule: WebRule): Omit<RouteHop, 'label'> {
+  const match = rule.pathType === 'default' ? 'default backend' : rule.path;
+  const summary = `${formatRoute(route)}: ${match}${parent ? `, on Gateway ${parent.gateway}` : ''}`;
+  if (parent?.unresolvedReference) {
+    const text = `${summary}. A reference is not resolved, which may concern another path: ${parent.unresolvedReference}`;
+    return { status: 'warn', text };
+  }
+  return parent?.hasNoStatus
+    ? {
+        status: 'skip',
+        text: `${summary}. Not checked: the route has no status that says whether the Gateway accepts it`,
+      }
+    : { status: 'pass', text: summary };
 }
 
 export function listRouteNames(attachments: readonly Attachment[]): string[] {

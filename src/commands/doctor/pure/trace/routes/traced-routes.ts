@@ -8,15 +8,29 @@ import {
   formatRoute,
   listAttachments,
   namesHost,
+  omitRejected,
+  selectByHost,
 } from '../../../../../core/ingress/attachments.ts';
-import { type RuleSelection, selectRule } from '../../../../../core/ingress/select-rule.ts';
+import {
+  listBypassedRejections,
+  type RuleSelection,
+  selectRule,
+} from '../../../../../core/ingress/select-rule.ts';
 import { getReadValue } from '../../../../../core/model/reading.ts';
 import type { WebRoute, WebRoutes, WebRule } from '../../../../../core/model/web-route.ts';
 import { ServiceIndex, toCanonicalIP } from '../../../../../core/traffic/pools/service-index.ts';
+import { truncatedList } from '../../../../../util/wording.ts';
 import { isMeantForCis } from '../../publications/results.ts';
 import type { TargetSources } from '../known-targets.ts';
 import { DEFAULT_PORTS } from '../web-target.ts';
-import { listRouteHops, listRouteNames, type RouteHop } from './route-hops.ts';
+import {
+  type BackendReadings,
+  listRouteHops,
+  listRouteNames,
+  type RouteHop,
+  warnOfBypassedRejection,
+} from './route-hops.ts';
+import { areAllNodeAddresses, findServicesAt } from './status-addresses.ts';
 
 /** A request as it leaves a virtual server for a pool. */
 export interface ForwardedRequest {
@@ -41,6 +55,14 @@ export interface TracedRoute {
   readonly hops: readonly RouteHop[];
 }
 
+interface JoinedAttachment extends Attachment {
+  /**
+   * `own-service`: the status has an address that only the pool's Service has, which proves that the pool is the controller.
+   * `address`: the status has an address that other applications may share. `link`: only the request's link joins the two.
+   */
+  readonly joinedBy: 'own-service' | 'address' | 'link';
+}
+
 const UNCERTAIN_CONTROLLER: RouteHop = {
   label: 'Controller',
   status: 'skip',
@@ -56,21 +78,7 @@ export function traceRoutes(
   const slices = getReadValue(sources.observed.serviceSlices);
   const readings = { ...sources.observed, endpoints: slices ? new ServiceIndex(slices) : null };
 
-  const routes = requests.flatMap((request) => {
-    const attachments = joinAttachments(request, sources);
-    return listPaths(request, attachments).map((path): TracedRoute => {
-      const selection = selectJoinedRule(request, attachments, path);
-      const hops = listRouteHops(selection, path, readings);
-      return {
-        resources: listRouteNames(
-          selection.outcome === 'selected' ? [selection.attachment] : selection.attachments,
-        ),
-        hops: request.isSelectedByHost
-          ? [UNCERTAIN_CONTROLLER, ...hops.map(reduceToWarning)]
-          : hops,
-      };
-    });
-  });
+  const routes = requests.flatMap((request) => traceRequest(request, sources, readings));
   return [...new Map(routes.map((route) => [JSON.stringify(route), route])).values()];
 }
 
@@ -109,21 +117,70 @@ function omitCisIngresses({
   return { routes: routes.filter((route) => !cisResources.has(formatRoute(route))), gateways };
 }
 
-function joinAttachments(request: ForwardedRequest, sources: TargetSources): Attachment[] {
-  const { host, port, link } = request;
-  const isLinked = link !== null;
-  const joined = listAttachments(omitCisIngresses(sources), host, port).filter((attachment) =>
-    attachment.addresses.length > 0
-      ? hasAddress(attachment, request) && (isLinked || servesPort(attachment, request))
-      : isLinked && attachment.hostRank > ANY_HOST,
+function traceRequest(
+  request: ForwardedRequest,
+  sources: TargetSources,
+  readings: BackendReadings,
+): TracedRoute[] {
+  const webRoutes = omitCisIngresses(sources);
+  const joined = listAttachments(webRoutes, request.host, request.port).flatMap(
+    (attachment) => joinAttachment(attachment, request, sources) ?? [],
   );
-  const bestRank = Math.max(...joined.map(({ hostRank }) => hostRank));
-  const attachments = joined.filter(({ hostRank }) => hostRank === bestRank);
-  return attachments.some(({ rules }) => leadsToPool(rules, request)) ? [] : attachments;
+  const rivals = [...selectByHost(joined), ...selectByHost(omitRejected(joined))];
+  const listenerSetRoutes = webRoutes.routes.filter(
+    (route) => route.hasListenerSet && namesHost(route, request.host),
+  );
+  if ([...rivals, ...listenerSetRoutes].some(({ rules }) => leadsToPool(rules, request))) return [];
+
+  if (listenerSetRoutes.length > 0 && (joined.length > 0 || request.link !== null)) {
+    const resources = listenerSetRoutes.map(formatRoute);
+    const text = `Not checked: the trace does not read the ListenerSet of ${truncatedList(resources)}`;
+    return [{ resources, hops: [{ label: 'Route', status: 'skip', text }] }];
+  }
+
+  return listPaths(request, rivals).map((path) => {
+    const selection = selectJoinedRule(request, joined, path);
+    const selected =
+      selection.outcome === 'selected' ? [selection.attachment] : selection.attachments;
+    const rejections = listBypassedRejections(joined, path);
+    const hops = [
+      ...rejections.map(warnOfBypassedRejection),
+      ...listRouteHops(selection, path, readings),
+    ];
+    const isController = joined.some(
+      (attachment) => attachment.joinedBy === 'own-service' && selected.includes(attachment),
+    );
+    return {
+      resources: listRouteNames(selected),
+      hops:
+        request.isSelectedByHost && !isController
+          ? [UNCERTAIN_CONTROLLER, ...hops.map(reduceToWarning)]
+          : hops,
+    };
+  });
 }
 
-function hasAddress({ addresses }: Attachment, { address }: ForwardedRequest): boolean {
-  return addresses.map(toCanonicalIP).includes(address);
+/** Returns null if nothing shows that the request arrives at the attachment's controller. */
+function joinAttachment(
+  attachment: Attachment,
+  request: ForwardedRequest,
+  { observed }: TargetSources,
+): JoinedAttachment | null {
+  const { addresses, hostRank } = attachment;
+  const isLinked = request.link !== null;
+  const isHostNamed = hostRank > ANY_HOST;
+  const isWebPort = isLinked || servesPort(attachment, request);
+  const joinIf = (isJoined: boolean, joinedBy: JoinedAttachment['joinedBy']) =>
+    isJoined ? { ...attachment, joinedBy } : null;
+  if (addresses.map(toCanonicalIP).includes(request.address)) return joinIf(isWebPort, 'address');
+
+  const owners = findServicesAt(addresses, observed);
+  const isBehindPool = (service: string) => request.services.includes(service);
+  if (owners.some(isBehindPool))
+    return owners.every(isBehindPool)
+      ? joinIf(isWebPort || isHostNamed, 'own-service')
+      : joinIf(isWebPort, 'address');
+  return joinIf(isLinked && isHostNamed && areAllNodeAddresses(addresses, observed), 'link');
 }
 
 /** An address in a status says nothing about its other ports, on which other applications may listen. */
@@ -139,16 +196,17 @@ function listPaths({ path }: ForwardedRequest, attachments: readonly Attachment[
 /** An IngressLink names no class, so it does not say which of several resources its controller applies. */
 function selectJoinedRule(
   request: ForwardedRequest,
-  attachments: readonly Attachment[],
+  joined: readonly JoinedAttachment[],
   path: string,
 ): RuleSelection {
+  const attachments = selectByHost(omitRejected(joined));
   const isAmbiguous =
     request.link === 'ingress-link' &&
     listRouteNames(attachments).length > 1 &&
-    !attachments.every((attachment) => hasAddress(attachment, request));
+    attachments.some(({ joinedBy }) => joinedBy === 'link');
   return isAmbiguous
     ? { outcome: 'not-checked', attachments, obstacle: 'several-resources' }
-    : selectRule(attachments, path);
+    : selectRule(joined, path);
 }
 
 function reduceToWarning(hop: RouteHop): RouteHop {
