@@ -29,6 +29,7 @@ import {
   type TrafficOptions,
 } from './paths/paths.ts';
 import { listIgnoredPools } from './pools/ignored-pools.ts';
+import { createEvidenceLookup } from './pools/member-evidence.ts';
 import { listPoolDifferences, type PoolDifference } from './pools/pool-differences.ts';
 import { evaluatePools, hasOnlyNodeMembers, type Member, type Pool } from './pools/pools.ts';
 import { toCanonicalIP } from './pools/service-index.ts';
@@ -344,7 +345,13 @@ export class Traffic {
       this.#getHttpStatuses(),
       this.#getMonitorIndex(),
     );
-    return { bigip, device, cluster, scale, members, options };
+    const listOneWayMembers = () => {
+      const findEvidence = createEvidenceLookup(this);
+      return this.clusterPools.flatMap((pool) =>
+        pool.clusterMembers.filter((member) => findEvidence(member, pool).clientLoss === 'certain'),
+      );
+    };
+    return { bigip, device, cluster, scale, members, listOneWayMembers, options };
   });
 
   readonly #getPaths = once(() => {

@@ -12,7 +12,7 @@ import { addRoutesToRows } from '../../../src/commands/list/pure/node-routes.ts'
 import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/commands/watch/page.ts';
 import type { Clock } from '../../../src/util/clock.ts';
-import { listOutcomes } from './verdict-properties.ts';
+import { listOutcomes, warnsAboutDefaultRoute } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
 
 export const CLOCK = { now: () => new Date(0) } as Clock;
@@ -83,7 +83,9 @@ export function checkList(world: World, { site, observed }: Observations, diagno
     const node = findNodeOfAddress(world, subnet.replace('/24', ''));
     const fault = world.units.find(({ name }) => name === bigip)?.pathFaults.get(node?.id ?? 0);
     const isListedAsBroken = state === 'missing' || state === 'wrong';
-    if (fault !== 'detour' && isListedAsBroken !== (fault !== undefined))
+    const isUnverified =
+      (state === 'unknown' || state === 'down') && warnsAboutDefaultRoute(diagnosis);
+    if (fault !== 'detour' && !isUnverified && isListedAsBroken !== (fault !== undefined))
       return `list disagrees with the world: ${bigip} ${subnet} is ${state}`;
 
     const members = (diagnosis.applications.get(bigip) ?? [])
@@ -104,7 +106,9 @@ export function checkInvariance(before: Diagnosis, after: Diagnosis): string[] {
   );
   const summarize = ({ verdict: { traffic, atRisk }, checks }: Diagnosis) =>
     JSON.stringify({ traffic, atRisk, ok: isHealthy(checks) });
-  return hasPool && summarize(before) !== summarize(after)
+  // An added node with a route shows that the default route is not the intended path.
+  const isDoubtResolved = warnsAboutDefaultRoute(before) && !isHealthy(after.checks);
+  return hasPool && !isDoubtResolved && summarize(before) !== summarize(after)
     ? [`additions change the verdict: ${summarize(before)} becomes ${summarize(after)}`]
     : [];
 }

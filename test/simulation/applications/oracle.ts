@@ -20,7 +20,9 @@ import {
   findNodeOfAddress,
   isPodAddress,
   isPodReady,
+  TARGET_PORT,
   type Unit,
+  usesTunnel,
   type World,
   type WorldApplication,
   type WorldMember,
@@ -102,6 +104,39 @@ export function listCutOffNodes(world: World, unit: Unit): number[] {
   return world.nodes
     .filter(({ id, isReady }) => isReady && !hasPathToPods(world, unit, id))
     .map(({ id }) => id);
+}
+
+/**
+ * Returns whether a unit looks like one whose router knows the pod subnets: no unit has a route to any node, an inband monitor is
+ * up, and at most one ready pod is down, which may be broken itself.
+ */
+export function mayRelyOnDefaultRoute(world: World, unit: Unit): boolean {
+  const { setup, units, nodes, applications } = world;
+  const showsNeedForRoutes =
+    usesTunnel(setup) ||
+    (setup.paths === 'cis-routes' && setup.canReadCis) ||
+    units.some(({ pathFaults }) => nodes.some(({ id }) => pathFaults.get(id) !== 'missing'));
+  if (!setup.hasDefaultRoute || setup.paths === 'bgp' || showsNeedForRoutes) return false;
+
+  const results = applications
+    .filter(({ exposure, isDeployed }) => exposure === 'pods' && isDeployed)
+    .flatMap((application) =>
+      application.members.map((member) => ({
+        address: member.address,
+        isReady: application.pods.some(
+          (pod) => pod.ip === member.address && isPodReady(world, pod),
+        ),
+        hasTargetPort: member.port === TARGET_PORT,
+        result: runMonitors(world, unit, application, member),
+      })),
+    );
+  const downPods = results.filter(
+    ({ result, isReady, hasTargetPort }) => result === 'down' && isReady && hasTargetPort,
+  );
+  return (
+    results.some(({ result }) => result === 'up') &&
+    new Set(downPods.map(({ address }) => address)).size <= 1
+  );
 }
 
 /** Returns whether a member is enabled, and Kubernetes promises a ready pod behind it. */
@@ -199,7 +234,8 @@ function revealError(scene: Scene, member: WorldMember, error: RequestError): Fa
   );
   if (isUnreadyPod && world.setup.canReadSlices) return revealUnreadyMember(scene, error);
 
-  const revealed = REVEAL_BY_ERROR[error](scene, member);
+  const mayRouterForward = error === 'no-path' && mayRelyOnDefaultRoute(world, unit);
+  const revealed = mayRouterForward ? 'nothing' : REVEAL_BY_ERROR[error](scene, member);
   if (!isMarkedDown || revealed === 'loss') return revealed;
 
   // Without the Service, a node port that is down looks like one that `externalTrafficPolicy: Local` closes.

@@ -3,7 +3,13 @@
 import { isHealthy } from '../../../src/commands/doctor/pure/check.ts';
 import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { listPoolRows, type PoolRow } from '../../../src/commands/doctor/pure/report/pool-table.ts';
-import { type Failure, listCutOffNodes, type Outcome, sendClientRequests } from './oracle.ts';
+import {
+  type Failure,
+  listCutOffNodes,
+  mayRelyOnDefaultRoute,
+  type Outcome,
+  sendClientRequests,
+} from './oracle.ts';
 import { hasAnsweredMonitor, runMonitors } from './requests.ts';
 import {
   findNodeOfAddress,
@@ -35,6 +41,8 @@ export function checkVerdict(world: World, diagnosis: Diagnosis): string[] {
   if (isLost && outcomes.length > 0 && !outcomes.some((outcome) => mayBeLost(world, outcome)))
     violations.push('false loss');
 
+  violations.push(...checkDefaultRoute(world, outcomes, diagnosis));
+
   const hasCutOffNode = world.units.some((unit) => listRevealedCutOffNodes(world, unit).length > 0);
   const isFailoverUnsafe = outcomesByUnit.flat().some((outcome) => reveals(outcome, 'loss'));
   const mustFail = isLost || hasCutOffNode || isFailoverUnsafe;
@@ -50,6 +58,25 @@ export function checkVerdict(world: World, diagnosis: Diagnosis): string[] {
     outcomesByUnit.flat().some((outcome) => mayBeLost(world, outcome));
   if (!mayFail && (!isHealthy(checks) || verdict.atRisk)) violations.push('false alarm');
   return violations;
+}
+
+/** If requests get lost behind a default route that nothing tests, the report may be unsure, but must say so. */
+function checkDefaultRoute(
+  world: World,
+  outcomes: readonly Outcome[],
+  diagnosis: Diagnosis,
+): string[] {
+  const hasNoPath = outcomes.some(({ failures }) =>
+    failures.some(({ reason }) => reason === 'no-path'),
+  );
+  if (!hasNoPath || !mayRelyOnDefaultRoute(world, world.units[0] as Unit)) return [];
+  if (diagnosis.verdict.traffic === 'verified') return ['untested default route is verified'];
+  const isReported = !isHealthy(diagnosis.checks) || warnsAboutDefaultRoute(diagnosis);
+  return isReported ? [] : ['untested default route without a warning'];
+}
+
+export function warnsAboutDefaultRoute({ checks }: Diagnosis): boolean {
+  return checks.some(({ message }) => message.includes('or the routes to the pods are missing'));
 }
 
 /** Checks the row of each application on each unit in the table of pools. */
@@ -122,7 +149,8 @@ export function listRevealedCutOffNodes(world: World, unit: Unit): number[] {
       members.every(({ address }) => pods.some(({ ip }) => ip === address)),
   );
   // The BIG-IP does not list its learned routes.
-  return hasPodPool && world.setup.paths !== 'bgp' ? listCutOffNodes(world, unit) : [];
+  const mayHaveHiddenPaths = world.setup.paths === 'bgp' || mayRelyOnDefaultRoute(world, unit);
+  return hasPodPool && !mayHaveHiddenPaths ? listCutOffNodes(world, unit) : [];
 }
 
 /** Returns whether a new pod on some Ready node would be cut off, now or after another node's reboot. */

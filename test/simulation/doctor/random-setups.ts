@@ -34,7 +34,13 @@ async function checkSetup(
     const report = `Seed ${seed}: ${JSON.stringify(setup)}\nLost pods: [${diagnosis.lostPods}]\n$ ${argv.join(' ')}\n${output}`;
     // A failure to read a system would satisfy the first half of the property without any diagnosis.
     expect.soft(/First failure: \w+-reachable/.test(output), report).toBe(false);
-    if (truth !== 'untestable') expect.soft(exitCode, report).toBe(truth === 'lost' ? 2 : 0);
+    // An inband monitor and unanswered pings look the same whether or not the default route leads to the pods.
+    const admitsDoubt =
+      setup.site.hasInbandMonitor &&
+      output.includes('or the routes to the pods are missing') &&
+      output.includes('Traffic is not verified');
+    if (truth !== 'untestable' && !(truth === 'lost' && admitsDoubt))
+      expect.soft(exitCode, report).toBe(truth === 'lost' ? 2 : 0);
     if (truth !== 'lost') expect.soft(output.includes('Traffic is lost'), report).toBe(false);
     const { hasClients, members } = setup.site;
     if (hasClients && members === 'unmonitored' && diagnosis.doesActiveUnitLosePods)

@@ -48,7 +48,11 @@ function listSilentServices(traffic: Traffic, applications: readonly Application
     .toSorted((a, b) => a.servingCount - b.servingCount)
     .flatMap(({ pool, members }) =>
       members
-        .filter(({ problem }) => SILENCE_PROBLEMS.includes(problem))
+        .filter(
+          ({ member, problem }) =>
+            SILENCE_PROBLEMS.includes(problem) ||
+            traffic.findPath(toCanonicalIP(member.address))?.mayBeLearned,
+        )
         .filter(({ member }) => traffic.findHttpStatus(member) === null)
         .flatMap(({ member }) => pool.services.concat(findService(member.address))),
     );

@@ -4,7 +4,6 @@ import {
   parseRouteDestination,
   stripRouteDomainAndMask,
 } from '../../../core/model/bigip/addresses.ts';
-import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { StaticRoute } from '../../../core/model/bigip/objects.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { getObservedDevice } from '../../../core/model/state.ts';
@@ -13,6 +12,7 @@ import { viewCluster } from '../../../core/plan/nodes/node-reservations.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../core/site/site.ts';
 import type { ClusterView } from '../../../core/traffic/cluster-view.ts';
 import type { PathState } from '../../../core/traffic/paths/path-state.ts';
+import { hasPeerWithPodRoutes } from '../../../core/traffic/paths/route-doubts.ts';
 import { isReached } from '../../../core/traffic/routing/reachability.ts';
 import { Traffic } from '../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
@@ -63,7 +63,7 @@ export function addRoutesToRows(
 ): readonly RoutedLease[] {
   const cluster = viewCluster(observed, site);
   const routes = routedBigips(site).flatMap((bigip) => {
-    return listRoutes(cluster, getObservedDevice(observed, bigip.name), bigip);
+    return listRoutes(cluster, observed, bigip);
   });
 
   // Two Nodes may have the same subnet, so the routes are indexed by both lease and subnet.
@@ -78,15 +78,19 @@ export function addRoutesToRows(
   });
 }
 
-/** @param device null if the BIG-IP was not read */
 function listRoutes(
   cluster: ClusterView,
-  device: DeviceState | null,
+  observed: ObservedState,
   bigip: RoutedBigIp,
 ): { readonly lease: Lease; readonly route: ListedRoute }[] {
   const { leases, site } = cluster;
+  const device = getObservedDevice(observed, bigip.name);
   const currentRoutes: readonly CurrentRoute[] = device
-    ? renderPaths(new Traffic(bigip, device, cluster))
+    ? renderPaths(
+        new Traffic(bigip, device, cluster, {
+          hasPeerWithPodRoutes: hasPeerWithPodRoutes(device, cluster, observed),
+        }),
+      )
     : listServedSubnets(leases, bigip).map((served) => ({
         ...served,
         nextHop: null,

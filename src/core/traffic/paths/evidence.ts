@@ -43,8 +43,11 @@ export interface Evidence {
   readonly weakMonitors?: readonly MonitorKind[];
 }
 
-/** Why a weak monitor or a ping may mislead. `dropped`: the packets have no path. `unknown-host`: the next hop is not a node. */
-export type RouteDoubt = 'dropped' | 'unknown-host';
+/**
+ * Why a weak monitor or a ping may mislead. `dropped`: the packets have no path. `unknown-host`: the next hop is not a node.
+ * `unverified`: the packets follow the default route, and nothing shows whether they arrive.
+ */
+export type RouteDoubt = 'dropped' | 'unknown-host' | 'unverified';
 
 /** Returns whether something responds at a destination's addresses, even if it may belong to another cluster. */
 export function hasAnyResponse({ proof, caveat }: Evidence): boolean {
@@ -136,6 +139,9 @@ export class EvidenceScale {
       return { proof: proof ?? 'monitors', monitor: null, members: [], unansweredPing: null };
     if (monitor === 'down' && this.arePodsAtFault(evidence.members))
       return { ...evidence, monitor: null, members: [] };
+
+    if (routeDoubt === 'unverified' && unansweredPing === 'silent')
+      return { ...evidence, unansweredPing: 'unconfirmed' };
 
     const hasOtherEvidence =
       proof !== null || monitor !== null || unansweredPing === 'lost' || routeDoubt !== null;

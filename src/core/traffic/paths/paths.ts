@@ -10,7 +10,7 @@ import type { StaticRoute } from '../../model/bigip/objects.ts';
 import type { BigipPingResults } from '../../model/state.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { hasAnsweredMonitor, isMarkedDown } from '../member-state.ts';
+import { hasAnsweredMonitor, haveSeveralAddresses, isMarkedDown } from '../member-state.ts';
 import { groupMembersBySubnet } from '../members-by-subnet.ts';
 import type { PoolMemory } from '../pools/pool-memory.ts';
 import type { Member } from '../pools/pools.ts';
@@ -24,6 +24,8 @@ import {
 import { createMaintainerLookup, type PathMaintainer } from './path-maintainer.ts';
 import { decidePathStatus, type Passage, type PathStatus } from './path-state.ts';
 import {
+  findUnverifiedDefaultRoutes,
+  hasSpecificRoute,
   selectTracesToUnknownHosts,
   selectTracesToUntestedRouters,
   selectUnprovenDefaultTraces,
@@ -45,6 +47,8 @@ export interface SubnetPath extends Destination, Reachability {
   /** The reason to doubt the members that are up. Null if the configuration explains how they are reached. */
   readonly doubt: MonitorDoubt | null;
   readonly routeDoubt: RouteDoubt | null;
+  /** True if the path is missing, but other nodes' pods respond without a static route, so that this subnet may need none either. */
+  readonly mayBeLearned: boolean;
   /** Null if the path does not exist. */
   readonly maintainer: PathMaintainer | null;
 }
@@ -66,6 +70,8 @@ export interface TrafficOptions extends PoolMemory {
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
   readonly hasWrongTunnelSettings?: boolean;
+  /** True if the BIG-IP's HA peer has static routes to pod subnets, which this unit probably needs too. */
+  readonly hasPeerWithPodRoutes?: boolean;
   /** True if the network routes pod addresses itself, as in a cloud VPC, so that the BIG-IP's routes say nothing about the paths. */
   readonly areRoutesIrrelevant?: boolean;
 }
@@ -77,6 +83,8 @@ export interface PathInput {
   readonly scale: EvidenceScale;
   /** The members that count as evidence. */
   readonly members: readonly Member[];
+  /** Lists the members whose counters show that clients get no reply. */
+  readonly listOneWayMembers: () => readonly Member[];
   readonly options: TrafficOptions;
 }
 
@@ -95,6 +103,11 @@ export function isPathMissing(path: Reachability & Pick<SubnetPath, 'carriesPack
   return !isReached(path) && !path.carriesPackets;
 }
 
+/** Returns whether a path follows the default route, and nothing shows whether it works. */
+export function isPathUnverified({ routeDoubt }: Pick<SubnetPath, 'routeDoubt'>): boolean {
+  return routeDoubt === 'unverified';
+}
+
 export function evaluateSubnetPaths(
   traces: readonly Reachability[],
   input: PathInput,
@@ -110,23 +123,34 @@ export function evaluateSubnetPaths(
   const hasReplied = (trace: Reachability) =>
     (membersByTrace.get(trace) ?? []).some(hasAnsweredMonitor) ||
     (pingedIPsByTrace.get(trace) ?? []).some((ip) => scale.hasResponded(ip));
+  const listMembers = (trace: Reachability) => membersByTrace.get(trace) ?? [];
+  const showsLoss = (group: readonly Reachability[]) => {
+    const groupMembers = new Set(group.flatMap(listMembers));
+    const pingedIPs = group.flatMap((trace) => pingedIPsByTrace.get(trace) ?? []);
+    const evidence = scale.weigh([...groupMembers], pingedIPs, null, 'dropped');
+    // A single member that is down says nothing about the path, because its pod may be broken.
+    return (
+      haveSeveralAddresses(evidence.members) ||
+      evidence.unansweredPing === 'lost' ||
+      input.listOneWayMembers().some((member) => groupMembers.has(member))
+    );
+  };
+  const untestedTraces = selectTracesToUntestedRouters(traces, hasReplied, listMembers);
+  const unverifiedRoutes = findUnverifiedDefaultRoutes(traces, untestedTraces, showsLoss, input);
   const unprovenTraces = new Set([
     ...selectUnprovenDefaultTraces(traces, hasReplied),
-    ...selectTracesToUntestedRouters(
-      traces,
-      hasReplied,
-      (trace) => membersByTrace.get(trace) ?? [],
-    ),
+    ...untestedTraces,
   ]);
   const tracesToUnknownHosts = new Set(selectTracesToUnknownHosts(traces));
   const findRouteDoubt = (trace: Reachability, doubt: MonitorDoubt | null): RouteDoubt | null => {
     if (input.options.areRoutesIrrelevant) return null;
     if (tracesToUnknownHosts.has(trace)) return 'unknown-host';
+    if (unverifiedRoutes.has(trace)) return 'unverified';
     return doubt === 'broken' || unprovenTraces.has(trace) ? 'dropped' : null;
   };
 
   const rows = traces.map((observedTrace) => {
-    const subnetMembers = membersByTrace.get(observedTrace) ?? [];
+    const subnetMembers = listMembers(observedTrace);
     const pingedIPs = pingedIPsByTrace.get(observedTrace) ?? [];
     const doubt = findMonitorDoubt(
       observedTrace,
@@ -137,7 +161,17 @@ export function evaluateSubnetPaths(
     const evidence = scale.weigh(subnetMembers, pingedIPs, doubt, routeDoubt);
     const isLost = evidence.unansweredPing === 'lost';
     const areMonitorsRefuted = isLost || unprovenTraces.has(observedTrace);
-    const trace = areMonitorsRefuted ? discardPathKnownFromMonitors(observedTrace) : observedTrace;
+    const widerRoute = unverifiedRoutes.get(observedTrace);
+    let trace = observedTrace;
+    if (widerRoute)
+      trace = {
+        ...trace,
+        reaches: 'all',
+        viaObjects: [widerRoute.path],
+        missing: null,
+        widerRoute,
+      };
+    else if (areMonitorsRefuted) trace = discardPathKnownFromMonitors(trace);
 
     const hasReply = evidence.proof !== null || pingedIPs.some((ip) => scale.hasResponded(ip));
     const carriesPackets = hasReply && !isLost && coversWholeSubnet(trace, subnetMembers, scale);
@@ -146,8 +180,15 @@ export function evaluateSubnetPaths(
   });
 
   const doesAnyPodRespond = rows.some(({ evidence }) => hasAnyResponse(evidence));
+  const learnedFamilies = new Set(
+    rows
+      .filter((row) => row.carriesPackets && !hasSpecificRoute(row))
+      .map(({ subnet }) => subnet.family),
+  );
   return rows.map((row) => ({
     node: row.lease.name,
+    mayBeLearned:
+      isPathMissing(row) && !hasSpecificRoute(row) && learnedFamilies.has(row.subnet.family),
     isNodeReady: cluster.isNodeReady(row.lease.name),
     maintainer: findMaintainer(row, isPathMissing(row)),
     ...row,
@@ -201,13 +242,14 @@ export function evaluateNodePaths(
 }
 
 function findPassage(
-  paths: readonly (Reachability & Pick<SubnetPath, 'carriesPackets'>)[],
+  paths: readonly (Reachability & Pick<SubnetPath, 'carriesPackets' | 'routeDoubt'>)[],
   { areRoutesIrrelevant }: TrafficOptions,
 ): Passage {
   const missingPaths = paths.filter(isPathMissing);
   const isBlocked = missingPaths.some(({ missing }) => missing?.reason !== 'no-pod-entry');
   if (isBlocked && !areRoutesIrrelevant) return 'blocked';
-  return paths.length === 0 || missingPaths.length > 0 ? 'untraced' : 'open';
+  const isTraced = paths.length > 0 && missingPaths.length === 0 && !paths.some(isPathUnverified);
+  return isTraced ? 'open' : 'untraced';
 }
 
 /** If the configuration reaches only some addresses of a subnet, one address that responds proves nothing about the others. */

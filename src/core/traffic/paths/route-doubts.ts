@@ -2,10 +2,25 @@
 // a pod of another cluster with the same pod network replies to a ping like one of ours.
 
 import { groupBy } from '../../../util/group-by.ts';
-import { isDefaultRoute } from '../../model/bigip/addresses.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { isDefaultRoute, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { scopeToSite } from '../../site/route-domain.ts';
+import type { BigIp } from '../../site/site.ts';
+import type { ClusterView } from '../cluster-view.ts';
 import { hasPassedMonitor, provesPath } from '../member-state.ts';
 import type { Member } from '../pools/pools.ts';
 import type { Reachability } from '../routing/reachability.ts';
+import { listOwnedRoutes } from '../site-objects.ts';
+
+interface RoutingInput {
+  readonly bigip: BigIp;
+  readonly device: DeviceState;
+  readonly cluster: ClusterView;
+  readonly options: { readonly hasPeerWithPodRoutes?: boolean };
+}
 
 /** Selects the traces whose next hop is no node of this cluster. A next hop that serves several nodes is taken for a router. */
 export function selectTracesToUnknownHosts(traces: readonly Reachability[]): Reachability[] {
@@ -49,6 +64,58 @@ export function selectTracesToUntestedRouters(
     const members = group.flatMap(listMembers);
     return members.some(provesPath) && !members.some(hasPassedMonitor) ? group : [];
   });
+}
+
+/**
+ * Picks out the address families in which the default route may be the intended path, because no pod subnet has another route. Returns
+ * their traces, each with that route.
+ *
+ * @param untestedTraces the result of `selectTracesToUntestedRouters`
+ * @param showsLoss returns whether an observation speaks against the path that some traces share
+ */
+export function findUnverifiedDefaultRoutes(
+  traces: readonly Reachability[],
+  untestedTraces: readonly Reachability[],
+  showsLoss: (traces: readonly Reachability[]) => boolean,
+  { bigip, device, cluster, options }: RoutingInput,
+): ReadonlyMap<Reachability, Named<StaticRoute>> {
+  if (untestedTraces.length === 0 || bigip.mode !== 'static-routes') return new Map();
+  const { site, state } = cluster;
+  const expectsRoutes =
+    options.hasPeerWithPodRoutes ||
+    listOwnedRoutes(device, site).length > 0 ||
+    (storesSubnetsInKubernetes(site) && state.cisDeployments?.some((cis) => cis.makesRoutes));
+  // A site with routes for one address family may leave the other family to the router.
+  if (expectsRoutes && !traces.some(hasSpecificRoute)) return new Map();
+
+  const families = [...groupBy(traces, ({ subnet }) => subnet.family)];
+  return new Map(
+    families.flatMap(([family, group]) => {
+      const route = untestedTraces.find(({ subnet }) => subnet.family === family)?.widerRoute;
+      if (!route || group.some(hasSpecificRoute) || showsLoss(group)) return [];
+      return group.map((trace) => [trace, route] as const);
+    }),
+  );
+}
+
+export function hasPeerWithPodRoutes(
+  { peers }: DeviceState,
+  cluster: ClusterView,
+  observed: ObservedState,
+): boolean {
+  return cluster.site.bigips.some((bigip) => {
+    const device = getObservedDevice(observed, bigip.name);
+    if (device === null || !peers.some(({ hostname }) => hostname === device.hostname))
+      return false;
+    const { routes } = scopeToSite(device, cluster.site, bigip.name);
+    return routes.some(({ network }) => cluster.findLease(stripRouteDomainAndMask(network)));
+  });
+}
+
+/** Returns whether a static route other than the default route, or a self IP, matches some of a subnet's addresses. */
+export function hasSpecificRoute({ viaObjects, widerRoute }: Reachability): boolean {
+  const defaultRoute = widerRoute && isDefaultRoute(widerRoute.network) ? widerRoute.path : null;
+  return viaObjects.some((path) => path !== defaultRoute);
 }
 
 /** Returns null if the configuration shows where the packets end. */

@@ -7,8 +7,9 @@
 //   Counters grow towards the member  If clients try to connect, they get no answer, whatever monitors and pings show.
 
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import type { ClusterView } from '../cluster-view.ts';
 import { formatMemberKey, hasAnsweredMonitor, provesPort } from '../member-state.ts';
-import type { Traffic } from '../traffic.ts';
+import type { TrafficOptions } from '../paths/paths.ts';
 import { allowsDirectReturn, usesSnat } from './pool-usage.ts';
 import type { Member, Pool } from './pools.ts';
 import { toCanonicalIP } from './service-index.ts';
@@ -24,9 +25,10 @@ export interface MemberEvidence {
   readonly clientLoss: 'certain' | 'suspected' | 'contradicted' | null;
 }
 
-export function createEvidenceLookup(
-  traffic: Traffic,
-): (member: Member, pool: Pool) => MemberEvidence {
+export function createEvidenceLookup(traffic: {
+  readonly cluster: ClusterView;
+  readonly options: TrafficOptions;
+}): (member: Member, pool: Pool) => MemberEvidence {
   const { pings } = traffic.options;
   const oneWayByKey = new Map(
     pings?.oneWayMembers?.map((member) => [formatMemberKey(member), member]),
@@ -44,7 +46,7 @@ export function createEvidenceLookup(
 
   const findClientLoss = (member: Member, pool: Pool): MemberEvidence['clientLoss'] => {
     const oneWay = findOneWay(member);
-    if (oneWay === undefined || !expectsReplies(member, pool, traffic)) return null;
+    if (oneWay === undefined || !expectsReplies(member, pool, traffic.cluster)) return null;
     // The counters do not tell requests from resets of idle connections, nor which virtual server a packet came through.
     if (oneWay.hasOnlyOldConnections || pool.virtualServers.some(allowsDirectReturn))
       return 'suspected';
@@ -62,7 +64,7 @@ export function createEvidenceLookup(
 }
 
 /** A UDP application, such as syslog, may never reply. The Service decides only if no virtual server names the protocol. */
-function expectsReplies({ port }: Member, pool: Pool, { cluster }: Traffic): boolean {
+function expectsReplies({ port }: Member, pool: Pool, cluster: ClusterView): boolean {
   const { path, service, virtualServers } = pool;
   const enabledServers = virtualServers.filter(({ isEnabled }) => isEnabled);
   if (enabledServers.length > 0 && enabledServers.every(allowsDirectReturn)) return false;

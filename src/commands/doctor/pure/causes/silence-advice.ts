@@ -38,6 +38,14 @@ export function adviseOnLocatedSilence(silence: Silence, advice: Advice): Advice
   return joinAdvice([observedCause, advice, tests].flat(), '\n');
 }
 
+/** Names the network policies that may block the targets, or says that there is none. */
+export function describePolicyCauses(silence: Silence): string[] {
+  const causes = SILENCE_CAUSES.filter(({ isPolicy }) => isPolicy);
+  return causes
+    .flatMap((cause) => evaluateCause(cause, silence)?.text ?? [])
+    .map((text) => `Possible cause: ${text}`);
+}
+
 /** Returns null if the cause is ruled out for every target. */
 function evaluateCause(
   cause: SilenceCause,

@@ -27,13 +27,17 @@ export interface Silence {
   readonly servingPool: Pool | undefined;
 }
 
-/** `certain`: the fault itself was observed. `supported`: an observation points to it. `unlikely`: one points away from it. */
-export const LIKELIHOODS = ['certain', 'supported', 'possible', 'unlikely'] as const;
+/**
+ * `certain`: the fault itself was observed. `likely`: any other cause would need several faults at once. `supported`: an observation points
+ * to it. `unlikely`: one points away from it.
+ */
+export const LIKELIHOODS = ['certain', 'likely', 'supported', 'possible', 'unlikely'] as const;
 
 type Likelihood = (typeof LIKELIHOODS)[number];
 
 export interface SilenceCause {
   readonly title: string;
+  readonly isPolicy?: true;
   /** Returns false if the site cannot have this fault. */
   readonly fitsSite?: (traffic: Traffic) => boolean;
   /** Returns false if an observation rules the cause out for one target. */
@@ -140,6 +144,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'A network policy blocks the BIG-IP',
+    isPolicy: true,
     explains: (target, traffic) =>
       mayPolicyApply(target) && listPolicies(target, traffic)?.length !== 0,
     weigh: ({ targets, traffic }) =>
@@ -168,6 +173,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: 'A firewall blocks the port',
     explains: (target) => !isPod(target),
+    weigh: ({ targets }) => (doOnlyPingsReachNodes(targets) ? 'likely' : 'possible'),
     hint: ({ targets }) =>
       `Allow ${formatDistinct(targets.map(namePort))} from the BIG-IP to ${formatNodes(targets)}, in the host firewall and in security groups.`,
   },
@@ -193,6 +199,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'A policy of the CNI plugin blocks the BIG-IP',
+    isPolicy: true,
     explains: (target, traffic) =>
       mayPolicyApply(target) && listPolicies(target, traffic)?.length === 0,
     weigh: () => 'unlikely',
@@ -213,6 +220,18 @@ function pointsToNodes(targets: readonly SilentTarget[]): boolean {
   const suspects = targets.filter((target) => target.isNodeReached && !target.doNeighboursRespond);
   const ofWorkingPools = suspects.filter(({ isPoolUpElsewhere }) => isPoolUpElsewhere);
   return affectsSeveralServices(suspects) || differOnOneNode(ofWorkingPools, ({ ip }) => ip);
+}
+
+/** Returns whether several nodes reply to pings, while the node ports of several Services are silent on every node. */
+function doOnlyPingsReachNodes(targets: readonly SilentTarget[]): boolean {
+  const isSilentEverywhere = (target: SilentTarget) =>
+    !target.isPoolUpElsewhere && !target.doesNodePortAnswer && target.answersPings !== false;
+  return (
+    new Set(targets.map(({ node }) => node)).size > 1 &&
+    affectsSeveralServices(targets) &&
+    targets.every(isSilentEverywhere) &&
+    targets.some(({ answersPings }) => answersPings)
+  );
 }
 
 function affectsSeveralServices(targets: readonly SilentTarget[]): boolean {

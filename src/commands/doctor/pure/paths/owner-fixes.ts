@@ -115,9 +115,9 @@ function adviseOnCisRoutes(context: CheckContext): Advice {
     : [`${checklist} Then look for errors in its log:`, ...commands].join('\n');
 }
 
-function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
+export function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
   const { routeDomain } = resolveDeviceNames(bigip);
-  return `The BIG-IP learns its routes from a routing protocol. Check that these nodes advertise their subnets, and that the sessions with them are established. To list the learned routes, run this command on the BIG-IP:\n  imish -r ${routeDomain} -e 'show ip route'`;
+  return `Check that these nodes advertise their subnets to the routing protocol, and that the sessions with them are established. To list the learned routes, run this command on the BIG-IP:\n  imish -r ${routeDomain} -e 'show ip route'`;
 }
 
 /** Builds the tmsh commands that point a manual route at each subnet's node. New routes go into the folder of the existing ones. */

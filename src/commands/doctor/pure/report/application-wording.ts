@@ -74,7 +74,12 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
 
   const descriptions: Record<PoolProblem, () => string> = {
-    'no-path': () => `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
+    'no-path': () =>
+      affected.every(
+        ({ address }) => traffic.findPath(stripRouteDomainAndMask(address))?.mayBeLearned,
+      )
+        ? `No route to ${nodes()}, or the packets are dropped`
+        : `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
     'node-silent': () => describeSilentNodes(affected, traffic),
     obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () => {

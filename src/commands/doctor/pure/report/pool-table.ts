@@ -2,6 +2,7 @@
 
 import { formatResource } from '../../../../core/cis/publication.ts';
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
+import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import {
@@ -165,6 +166,8 @@ function describeHealthyPools(
   );
   if (hasUnknownState)
     return [`No problem was found in ${pools}, but some members are in an unknown state.`];
+  if ([...trafficByBigip.values()].some((traffic) => traffic.paths.some(isPathUnverified)))
+    return [`No problem was found in ${pools}, but the path to the pods is not verified.`];
 
   const members = rows.every((row) => row.serving === row.members)
     ? 'members'

@@ -3,6 +3,7 @@
 import { findUnexpectedClusterId } from '../../../../core/leases/cluster-id.ts';
 import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
+import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { type Check, CIS_CHECKS, findFirstFailure } from '../check.ts';
@@ -146,6 +147,10 @@ function explainMissingEvidence(units: readonly Traffic[], input: VerdictInput):
   const unitsWithoutPools = units.filter(({ device }) => findUnreadPart(device, 'pools'));
   if (unitsWithoutPools.length > 0)
     return `doctor could not read all pools of ${listNames(unitsWithoutPools)}`;
+
+  const unverifiedUnits = units.filter(({ paths }) => paths.some(isPathUnverified));
+  if (unverifiedUnits.length > 0)
+    return `nothing shows whether the default route of ${listNames(unverifiedUnits)} leads to the pods`;
 
   const untestedUnits = units.filter((traffic) => !hasEvidence(traffic));
   if (untestedUnits.length === 0)

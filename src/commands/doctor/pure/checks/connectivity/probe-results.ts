@@ -125,9 +125,9 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
   reportUnattributedReplies(bigipName, unattributed, report);
 
-  const unconfirmed = reachable.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
+  const unconfirmed = targets.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
-    const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path broke in the last 16 seconds and the monitors have not noticed yet`;
+    const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path is broken and the monitors have not noticed yet`;
     report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
   }
 }

@@ -56,6 +56,7 @@ import {
 } from '../../paths/pod-paths.ts';
 import { describeWrongGateway } from '../../paths/wrong-gateway.ts';
 import { CHECK_ID_BY_RESOURCE_KIND, listDriftChanges } from '../bigip/drift.ts';
+import { describeLearnedRoutes } from './learned-routes.ts';
 
 const RUN_WATCH_ADVICE = advise`Run ${citeCommand('watch')} as a service to update the ARP entries automatically. A node gets a new VTEP MAC at each reboot.`;
 
@@ -108,7 +109,7 @@ export function checkNodeReachability(
     for (const [isRestored, lostPaths] of groupBy(checkPaths, (path) =>
       restoredByApply.has(path),
     )) {
-      const details = {
+      const details = describeLearnedRoutes(lostPaths, analysis) ?? {
         ...describeUnreachablePods(lostPaths, analysis),
         ...suggestFixForUnreachablePods(id, lostPaths, isRestored, analysis, context),
       };

@@ -1,15 +1,25 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
 
 import { advise } from '../../../../../core/model/advice.ts';
+import type { Named, StaticRoute } from '../../../../../core/model/bigip/objects.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
-import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
+import {
+  isInMaintenance,
+  isPathMissing,
+  isPathUnverified,
+  type SubnetPath,
+} from '../../../../../core/traffic/paths/paths.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import type { CheckContext } from '../../check-context.ts';
+import type { CheckDetails } from '../../findings.ts';
 import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
+import { suggestRealRequests } from '../../fixes/probe-command.ts';
 import { describeRouteTakeover } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { describePathOwner } from '../../paths/path-owner.ts';
 import { formatPathDestinations } from '../../paths/pod-paths.ts';
+import { formatPools } from '../connectivity/pool-members.ts';
 
 export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
   const { bigip, owner, paths, missingPaths } = analysis;
@@ -58,16 +68,22 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
 
 /**
  * Names the less specific routes, such as a /16 or the default route, that carry traffic to pods. They cause a warning only if
- * flannel-bigip maintains the routes.
+ * flannel-bigip maintains the routes, or if nothing has tested them.
  */
 export function reportWiderRoutes(
-  { bigip: { name }, owner, paths, plan }: PathAnalysis,
+  { bigip: { name }, owner, paths, plan, traffic }: PathAnalysis,
   { report }: CheckContext,
 ): void {
   const warnedRoutes =
     owner === 'flannel-bigip' ? plan.findings.filter(({ rule }) => rule === 'wider-route') : [];
   for (const [route, routePaths] of groupBy(paths, ({ widerRoute }) => widerRoute)) {
-    if (route === undefined || warnedRoutes.some(({ object }) => object === route.path)) continue;
+    if (route === undefined) continue;
+    if (routePaths.some(isPathUnverified)) {
+      report.warn('bigip-routes', describeUnverifiedRoute(route, routePaths, traffic));
+      continue;
+    }
+
+    if (warnedRoutes.some(({ object }) => object === route.path)) continue;
     const details = {
       rule: 'wider-route',
       message: `${name} reaches the pods on ${formatPathDestinations(routePaths)} through the route ${formatRouteWithNextHop(route)}, which is maintained manually.`,
@@ -76,4 +92,24 @@ export function reportWiderRoutes(
     if (owner === 'flannel-bigip') report.warn('bigip-routes', details);
     else report.confirm('bigip-routes', details);
   }
+}
+
+function describeUnverifiedRoute(
+  route: Named<StaticRoute>,
+  paths: readonly SubnetPath[],
+  traffic: Traffic,
+): CheckDetails {
+  const { name } = traffic.bigip;
+  const poolPaths = new Set(paths.flatMap(({ members }) => members.map(({ pool }) => pool)));
+  const pool = traffic.clusterPools.find(({ path }) => poolPaths.has(path));
+  const test = pool ? advise`\nTo find out now, ${suggestRealRequests(pool, traffic)}` : '';
+  const pingNote = paths.some(({ evidence }) => evidence.unansweredPing !== null)
+    ? ' The pods do not reply to pings, but a network policy may block those.'
+    : '';
+  return {
+    message: `${name} sends the traffic for the pods on ${formatPathDestinations(paths)} through the route ${formatRouteWithNextHop(route)}, and that path is not verified for ${formatPools([...poolPaths])}. Either the router forwards the traffic to the pods, or the routes to the pods are missing and requests fail.`,
+    subjects: [name],
+    pools: [...poolPaths],
+    advice: advise`The members that are up have only inband monitors or monitors of another address, which can stay up without a path.${pingNote} Add a TCP or HTTP monitor of the members to a pool.${test}`,
+  };
 }

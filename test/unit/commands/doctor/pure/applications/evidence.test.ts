@@ -220,7 +220,7 @@ describe('a missing route', () => {
       undefined,
       /^CIS maintains.*kubectl -n f5 logs deployment\/cis\nAlternatively, run `flannel-bigip apply`.*watch` must then run/s,
     ],
-    ['dynamic routing', BGP, undefined, /show ip route'\nAlternatively/],
+    ['dynamic routing', BGP, undefined, /show ip route'$/],
     [
       'a person',
       { routes: [manualRoute(11)] },

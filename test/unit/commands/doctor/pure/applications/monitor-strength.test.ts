@@ -148,7 +148,7 @@ describe.each([
     ],
     ['verified', 'answered', { answers: { '10.244.11.2': true } }],
     ['lost', 'lost', { answers: { '10.244.11.2': false, '10.244.12.2': false } }],
-  ])('leaves traffic through the default route %s if pings are %s', (expected, _, pings) => {
+  ])('leaves traffic %s if the routes of CIS are gone, and pings are %s', (expected, _, pings) => {
     const parts = buildParts(rule, members(WEB_PODS, 'up'), {
       device: { routes: [DEFAULT_ROUTE] },
       pings,

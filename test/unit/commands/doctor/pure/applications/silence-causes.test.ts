@@ -227,6 +227,19 @@ describe('node ports', () => {
     expect(fix).toMatch(/curl .*10\.1\.10\.12:30080\/$/);
   });
 
+  it.each([
+    ['a firewall', 'all nodes', [], true, PORT_FILTER],
+    ['kube-proxy', 'two of three nodes', [13], true, KUBE_PROXY],
+    ['the network', 'nodes that ignore pings', [], false, 'The BIG-IP does not reach the node'],
+  ])('blames %s first if all node ports are silent on %s', (_, __, upNodes, hasReplied, cause) => {
+    const { causes } = advise({
+      ...site([...nodePorts(upNodes), ...nodePorts(upNodes, { pool: API_POOL, port: 30081 })]),
+      pings: pingDownMember('10.1.10.11', hasReplied),
+      observed: { ingressPolicies: [{ namespace: 'shop', names: ['allow-web'] }] },
+    });
+    expect(causes[0]).toBe(cause);
+  });
+
   it('does not blame kube-proxy if another node port of the node is up', () => {
     const { causes } = advise(site([...nodePorts([11, 13]), ...WORKING_API]));
     expect(causes).toEqual([POLICY, PORT_FILTER]);
