@@ -53,16 +53,21 @@ export function ipv4Subnet(lease: Pick<Lease, 'subnets'> | undefined): Subnet | 
   return findByFamily(4, lease?.subnets ?? []);
 }
 
+/** Returns whether a lease's value could be decoded. If not, the value is the reason. */
+export function isReadableLeaseValue(value: Lease['value']): value is LeaseValue {
+  return typeof value !== 'string';
+}
+
 /** Returns whether flannel-bigip could parse both the subnet in a lease's key and the lease's JSON value. */
 export function isReadableLease<L extends Lease>(
   lease: L,
 ): lease is L & { readonly value: LeaseValue } {
-  return lease.subnets.length > 0 && typeof lease.value !== 'string';
+  return lease.subnets.length > 0 && isReadableLeaseValue(lease.value);
 }
 
 /** Returns the node addresses in a lease's `PublicIP` and `PublicIPv6` fields, or none if its value is invalid. */
 export function leasePublicIPs({ value }: Pick<Lease, 'value'>): readonly Address[] {
-  return typeof value === 'string' ? [] : value.publicIPs;
+  return isReadableLeaseValue(value) ? value.publicIPs : [];
 }
 
 /** Returns whether a lease belongs to a running node, as opposed to being a reservation. */
@@ -194,5 +199,5 @@ function decodeVxlanData(node: SourceNode | undefined): { mac: string | null; vn
 
 /** Returns the IPv4 VTEP MAC of a lease, or null if the lease has none or is unreadable. */
 export function getLeaseVtepMac({ value }: Lease): string | null {
-  return typeof value === 'string' ? null : value.vtepMAC;
+  return isReadableLeaseValue(value) ? value.vtepMAC : null;
 }

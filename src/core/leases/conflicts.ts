@@ -5,7 +5,7 @@ import {
   subnetRange,
   subnetsOverlap,
 } from '../../util/net/address.ts';
-import { ipv4Subnet, type LeaseValue } from '../flannel/lease.ts';
+import { ipv4Subnet, isReadableLeaseValue, type LeaseValue } from '../flannel/lease.ts';
 import type { StoredLease } from '../flannel/snapshot.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 
@@ -94,7 +94,7 @@ function checkDuplicateField<T>(
   const firstLeaseByValue = new Map<T, StoredLease>();
   const findings: LeaseFinding[] = [];
   for (const lease of leases) {
-    const value = typeof lease.value === 'string' ? null : getField(lease.value);
+    const value = isReadableLeaseValue(lease.value) ? getField(lease.value) : null;
     if (value == null) continue;
 
     const firstLease = firstLeaseByValue.get(value);

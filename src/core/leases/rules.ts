@@ -11,7 +11,13 @@ import {
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { keepsSubnetOnRestart } from '../flannel/allocation.ts';
 import { describeLimitExceededByLease } from '../flannel/exceeded-limits.ts';
-import { isNodeLease, isReadableLease, type LeaseValue, leasePublicIPs } from '../flannel/lease.ts';
+import {
+  isNodeLease,
+  isReadableLease,
+  isReadableLeaseValue,
+  type LeaseValue,
+  leasePublicIPs,
+} from '../flannel/lease.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import type { DecodedSnapshot, StoredLease } from '../flannel/snapshot.ts';
 import {
@@ -109,7 +115,7 @@ function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
     // The impact in this message applies to flannel v0.12.0 to v0.28.9.
     return [createFlanneldBreakingError('key-unreadable', message, remediation, 'every-node')];
   }
-  if (typeof lease.value === 'string') {
+  if (!isReadableLeaseValue(lease.value)) {
     const exceededLimit = describeLimitExceededByLease(lease);
     if (exceededLimit !== null) {
       const fix = 'Remove the fields that flannel does not use from the lease.';
@@ -249,7 +255,7 @@ function checkConflictsWithNodeLease(
   config: NetworkConfig | null,
 ): Finding[] {
   const { ipv4, ipv6 } = bigip;
-  const value = typeof nodeLease.value === 'string' ? null : nodeLease.value;
+  const value = isReadableLeaseValue(nodeLease.value) ? nodeLease.value : null;
   const sharedSubnet = findBigipSubnetHeldByNode(nodeLease, bigip);
   const sharesPublicIP = hasBigipPublicIP(nodeLease, [bigip]);
   const sharedMac = [ipv4.vtepMAC, ipv6?.vtepMAC].find(

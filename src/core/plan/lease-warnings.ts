@@ -1,7 +1,12 @@
 // Nodes send their replies to a BIG-IP according to its lease. These warnings concern changes to that lease whose effect on the
 // BIG-IP cannot be checked. They are not risks, because scripts make such changes with `--yes`, but the prompt repeats them.
 
-import { isNodeLease, isReadableLease, type Lease } from '../flannel/lease.ts';
+import {
+  isNodeLease,
+  isReadableLease,
+  isReadableLeaseValue,
+  type Lease,
+} from '../flannel/lease.ts';
 import { findBigipForLease } from '../leases/bigip-lease.ts';
 import { getObservedLeases } from '../leases/leases.ts';
 import type { Change } from '../model/change.ts';
@@ -67,7 +72,7 @@ export function checkUnverifiedMacChanges(
 }
 
 function findMacChange({ value }: Lease, { ipv4, ipv6 }: TunnelBigIp) {
-  if (typeof value === 'string') return undefined;
+  if (!isReadableLeaseValue(value)) return undefined;
   return [
     { current: value.vtepMAC, desired: ipv4.vtepMAC },
     { current: value.vtepMACv6, desired: ipv6?.vtepMAC },

@@ -3,6 +3,7 @@ import { overlapsAllocationRange } from '../../../core/flannel/allocation.ts';
 import {
   isNodeLease,
   isReadableLease,
+  isReadableLeaseValue,
   type Lease,
   type LeaseValue,
 } from '../../../core/flannel/lease.ts';
@@ -132,7 +133,7 @@ function formatSubnetInFamily(family: 4 | 6, subnets: readonly Subnet[]): string
 
 /** Builds the columns that come from a lease's value. `nodeAddresses` are shown if the value has no public IP. */
 function buildVtepColumns(value: LeaseValue | string, nodeAddresses: readonly Address[]) {
-  if (typeof value === 'string') return EMPTY_ROW;
+  if (!isReadableLeaseValue(value)) return EMPTY_ROW;
   const { publicIPs, backendType, vtepMAC, vtepMACv6, vni } = value;
   const addresses = [...publicIPs, ...nodeAddresses];
   const ipv4 = findByFamily(4, addresses);
@@ -171,7 +172,7 @@ function checkListedLease(lease: Lease, bigipName: string | null, cni?: CniName)
     const message = `Node ${object} has no pod subnet, so pods cannot start on it.`;
     return [liveError('node-without-subnet', object, message)];
   }
-  if (typeof value === 'string') {
+  if (!isReadableLeaseValue(value)) {
     const message = `flannel does not use the podCIDR of Node ${object}, because ${value}.`;
     return [liveWarning('node-without-flannel', object, message)];
   }

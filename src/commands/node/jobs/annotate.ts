@@ -1,3 +1,4 @@
+import { isReadableLeaseValue } from '../../../core/flannel/lease.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { CliError, type ExitCode } from '../../../core/model/errors.ts';
 import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.ts';
@@ -86,7 +87,7 @@ async function describePendingFlanneldStep({
 
   const isPublished = leases.some(
     (lease) =>
-      typeof lease.value !== 'string' &&
+      isReadableLeaseValue(lease.value) &&
       formatLeasePublicIP(lease) === device.local &&
       lease.value.vtepMAC === device.mac,
   );

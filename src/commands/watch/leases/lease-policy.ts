@@ -1,5 +1,5 @@
 /** Decides whether `watch` restores the lease of a BIG-IP in etcd. */
-import { isNodeLease } from '../../../core/flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue } from '../../../core/flannel/lease.ts';
 import {
   type DecodedSnapshot,
   formatEtcdPrefix,
@@ -160,7 +160,7 @@ function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {
 }
 
 function isLeaseInSync({ stored, value }: StoredLease, bigip: TunnelBigIp): boolean {
-  return !stored.expires && typeof value !== 'string' && matchesReservation(value, bigip);
+  return !stored.expires && isReadableLeaseValue(value) && matchesReservation(value, bigip);
 }
 
 /** Explains why a BIG-IP's lease does not fit the network config in etcd, or returns null. Writing such a lease could crash flanneld. */

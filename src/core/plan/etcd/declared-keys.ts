@@ -3,7 +3,7 @@
 import { isNewlyInRange, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
-import { isNodeLease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import {
   type DecodedSnapshot,
@@ -197,7 +197,7 @@ function planReservation(
 
   const isEquivalent =
     current !== undefined &&
-    typeof current.value !== 'string' &&
+    isReadableLeaseValue(current.value) &&
     matchesReservation(current.value, bigip);
   const isInSync = isEquivalent && !current.stored.expires && !awaitsTunnel;
   if (isInSync && !options.rewrite) return [];
@@ -350,7 +350,7 @@ function reportReservationNotInSiteFile(
 }
 
 function getLeaseVni({ value }: StoredLease): number | null {
-  return typeof value === 'string' ? null : value.vni;
+  return isReadableLeaseValue(value) ? value.vni : null;
 }
 
 function checkReservationVnis(
@@ -372,7 +372,7 @@ function checkReservationVnis(
 function checkStaleFdbEntries(site: Site, store: DecodedSnapshot): Finding[] {
   return vxlanBigips(site).flatMap((bigip) => {
     const lease = store.leases.find((candidate) => hasReservationKey(candidate, bigip));
-    if (lease === undefined || typeof lease.value === 'string') return [];
+    if (lease === undefined || !isReadableLeaseValue(lease.value)) return [];
     // The plan does not overwrite a node's lease.
     if (isNodeLease(lease) && !isBigipLease(lease, bigip)) return [];
 

@@ -6,7 +6,12 @@ import {
   type FieldChange,
   parseConfigDocument,
 } from '../../flannel/compare-config.ts';
-import { isNodeLease, isReadableLease, parseLeaseDocument } from '../../flannel/lease.ts';
+import {
+  isNodeLease,
+  isReadableLease,
+  isReadableLeaseValue,
+  parseLeaseDocument,
+} from '../../flannel/lease.ts';
 import {
   configKey,
   type DecodedSnapshot,
@@ -51,7 +56,7 @@ function chooseCreateUpdateOrDelete(isDeleted: boolean, exists: boolean): EtcdCh
 /** Returns a lease's value as parsed JSON, or as raw text if flannel cannot read it. */
 export function decodeLeaseDocument(lease: StoredLease): unknown {
   const { value } = lease.stored;
-  return typeof lease.value === 'string' ? value : parseLeaseDocument(value);
+  return isReadableLeaseValue(lease.value) ? parseLeaseDocument(value) : value;
 }
 
 /** Lists the fields in which two lease values differ. Nested fields have dotted names, such as `BackendData.VtepMAC`. */

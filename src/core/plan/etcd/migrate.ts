@@ -6,7 +6,7 @@
 import { formatSubnet } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { describeConfigLimit, isRejectedByFlannel } from '../../flannel/exceeded-limits.ts';
-import { ipv4Subnet, isNodeLease } from '../../flannel/lease.ts';
+import { ipv4Subnet, isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { formatLeaseArgument } from '../../leases/rules.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
@@ -222,7 +222,7 @@ export function assessCutover(
 ): CutoverStatus {
   const nodes = from.live.leases.filter(isNodeLease).flatMap((lease): CutoverNode[] => {
     const subnet = ipv4Subnet(lease);
-    if (subnet === null || typeof lease.value === 'string') return [];
+    if (subnet === null || !isReadableLeaseValue(lease.value)) return [];
 
     const node = { subnet: formatSubnet(subnet), publicIP: formatLeasePublicIP(lease) };
     const newLease = to.live.leases.find(({ name }) => name === lease.name);

@@ -5,7 +5,7 @@ import {
   parseSubnet,
 } from '../../../util/net/address.ts';
 import { isAssignableMac } from '../../../util/net/mac.ts';
-import type { Lease } from '../../flannel/lease.ts';
+import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import { findLink, type HostState } from '../../model/host.ts';
@@ -32,7 +32,7 @@ export function buildLeaseEntries(
   host: Pick<HostState, 'links'>,
 ): LeaseEntries[] {
   const { value, subnets } = lease;
-  if (typeof value === 'string' || value.backendType !== 'vxlan') return [];
+  if (!isReadableLeaseValue(value) || value.backendType !== 'vxlan') return [];
   return subnets.flatMap((subnet) => {
     const { family } = subnet;
     const mac = family === 4 ? value.vtepMAC : value.vtepMACv6;

@@ -1,5 +1,6 @@
 import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
+import { isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import type { ConfiguredDevice, FamilyName } from './pinned-device.ts';
 
@@ -30,7 +31,7 @@ export function extractPinMacSettings({
     device: { port: effectiveVxlanPort(config), gbp, mtu: hasMtu ? mtu - VXLAN_OVERHEAD : null },
     findLeaseMac(family, addresses) {
       for (const { value } of leases) {
-        if (typeof value === 'string') continue;
+        if (!isReadableLeaseValue(value)) continue;
         const publicIP = findByFamily(family === 'ipv4' ? 4 : 6, value.publicIPs);
         if (publicIP === null || !addresses.includes(addressToString(publicIP))) continue;
         return family === 'ipv4' ? value.vtepMAC : value.vtepMACv6;

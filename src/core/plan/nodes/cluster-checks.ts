@@ -10,7 +10,14 @@ import { BACKEND_DATA, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts'
 import { DEFAULT_VNI } from '../../flannel/backends.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { describeLimitExceededByValue } from '../../flannel/exceeded-limits.ts';
-import { isNodeLease, type Lease, leasePublicIPs, parseBackendData } from '../../flannel/lease.ts';
+import {
+  getLeaseVtepMac,
+  isNodeLease,
+  isReadableLeaseValue,
+  type Lease,
+  leasePublicIPs,
+  parseBackendData,
+} from '../../flannel/lease.ts';
 import {
   evaluateNetworkConfig,
   isVxlan,
@@ -178,7 +185,7 @@ function checkConfigMapBackend(site: Site, observed: ObservedState): Finding[] {
 /** Warns about nodes that a tunnel cannot reach because they use a backend other than vxlan. */
 function checkNodeBackends(leases: readonly Lease[], site: Site): Finding[] {
   const annotatedNodes = leases.flatMap(({ object, value }) =>
-    typeof value === 'string' ? [] : [{ name: object, backend: value.backendType ?? 'none' }],
+    isReadableLeaseValue(value) ? [{ name: object, backend: value.backendType ?? 'none' }] : [],
   );
   const otherNodes = annotatedNodes.filter(({ backend }) => backend !== 'vxlan');
   // If no node uses vxlan, `checkNodesRunVxlan` rejects the tunnel as a whole.
@@ -271,7 +278,7 @@ function checkDuplicateVteps(leases: readonly Lease[], { network }: Site): Findi
   const buildPublicIpFix = () =>
     "Start flanneld with --iface set to the interface that has the node's IP.";
 
-  const getMac = ({ value }: Lease) => (typeof value === 'string' ? '' : (value.vtepMAC ?? ''));
+  const getMac = (lease: Lease) => getLeaseVtepMac(lease) ?? '';
   // The annotation must be removed too, because flanneld reuses the MAC in it since v0.24.1.
   const buildMacFix = (node: string) =>
     [
@@ -315,7 +322,7 @@ export function checkCniMatchesCluster(
   // flannel uses podCIDRs, so every `cni` value that routes by podCIDR works on a flannel cluster.
   if (CNI_DRIVERS[cni].usesNodePodCidr && otherCni === 'flannel') return null;
   // If a Node is missing flannel's annotations, another check already reports that.
-  if (cni === 'flannel' && leases.some(({ value }) => typeof value === 'string')) return null;
+  if (cni === 'flannel' && leases.some(({ value }) => !isReadableLeaseValue(value))) return null;
 
   const exception = describeHarmlessCniMismatch(cni, otherCni, pods);
   const message = `The Nodes indicate that the CNI plugin is ${otherCni}, but the site file specifies ${cni === 'flannel' ? 'flannel' : `cni: ${cni}`}.`;

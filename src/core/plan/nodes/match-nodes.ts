@@ -5,7 +5,13 @@ import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { isAssignableMac } from '../../../util/net/mac.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
-import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import {
+  getLeaseVtepMac,
+  isNodeLease,
+  isReadableLeaseValue,
+  type Lease,
+  leasePublicIPs,
+} from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
@@ -102,7 +108,7 @@ export function matchNodesToLeases(
 /** Extracts the VTEP address and MAC from a VXLAN lease. Returns null if either is missing or invalid. */
 export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
   const { object, name, value } = lease;
-  if (typeof value === 'string' || value.backendType !== 'vxlan') return null;
+  if (!isReadableLeaseValue(value) || value.backendType !== 'vxlan') return null;
   const publicIP = formatLeasePublicIP(lease);
   const { vtepMAC: mac } = value;
   if (publicIP === null || mac === null || !isAssignableMac(mac)) return null;
@@ -110,7 +116,7 @@ export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
 }
 
 function reportUnusableLease(node: string, { name, value }: Lease): Finding {
-  const isVxlanLease = typeof value !== 'string' && value.backendType === 'vxlan';
+  const isVxlanLease = isReadableLeaseValue(value) && value.backendType === 'vxlan';
   const defect = isVxlanLease ? 'has no valid VTEP MAC' : 'is not for the vxlan backend';
   const message = `Node ${node} cannot be annotated, because its lease ${name} ${defect}.`;
   const fix = `Restart flanneld on ${node}, which then writes its lease again.`;
@@ -251,9 +257,7 @@ export function createLeaseLookupByNode(
       if (ipMatches.length > 0) return ipMatches;
     }
 
-    leasesByMac ??= groupBy(leases, ({ value }) =>
-      typeof value === 'string' ? '' : (value.vtepMAC ?? ''),
-    );
+    leasesByMac ??= groupBy(leases, (lease) => getLeaseVtepMac(lease) ?? '');
     const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
     const macMatches = (mac && leasesByMac.get(mac)) || [];
     // Cloned machines can share a MAC, so only a unique match counts.

@@ -11,7 +11,12 @@ import {
   sameAddress,
 } from '../../../util/net/address.ts';
 import { once } from '../../../util/once.ts';
-import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import {
+  getLeaseVtepMac,
+  isReadableLeaseValue,
+  type Lease,
+  leasePublicIPs,
+} from '../../flannel/lease.ts';
 import { listLeaseNodeAddresses, listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import {
@@ -283,7 +288,7 @@ export class PacketTracer {
 
   private traceThroughTunnel(mac: string, lease: Lease, viaObjects: readonly string[]): Trace {
     const { value } = lease;
-    const isReadable = typeof value !== 'string';
+    const isReadable = isReadableLeaseValue(value);
     if (isReadable && value.vtepMAC !== mac) {
       const missing = {
         target: 'arp-entry',

@@ -1,3 +1,4 @@
+import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { hasReservationKey } from '../../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../../core/leases/leases.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
@@ -195,7 +196,7 @@ function listReasonsForState(
 function buildNodeBox(node: TopologyNode, { site, localNode }: Diagnosis): NodeBox {
   const { name, ip, lease, links, state, isNotReady } = node;
   const usesVxlan = vxlanBigips(site).length > 0;
-  const vtepMAC = usesVxlan && typeof lease.value !== 'string' ? lease.value.vtepMAC : null;
+  const vtepMAC = usesVxlan ? getLeaseVtepMac(lease) : null;
   const subnets = truncatedList(lease.subnets.map(formatSubnet), 2);
 
   const details = [

@@ -1,6 +1,11 @@
 // Without a site file, `doctor ping` learns about a BIG-IP from the lease that contains its self IP.
 
-import { ipv4Subnet, isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
+import {
+  ipv4Subnet,
+  isNodeLease,
+  isReadableLeaseValue,
+  type Lease,
+} from '../../../../core/flannel/lease.ts';
 import type { DecodedSnapshot } from '../../../../core/flannel/snapshot.ts';
 import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
 import { advise, citeCommand, nameCommand } from '../../../../core/model/advice.ts';
@@ -61,7 +66,7 @@ function describeLeasedBigip(selfIP: string, lease: Lease | undefined): TunnelBi
     );
   }
 
-  const value = typeof lease.value === 'string' ? null : lease.value;
+  const value = isReadableLeaseValue(lease.value) ? lease.value : null;
   const publicIP = findByFamily(4, value?.publicIPs ?? []);
   if (value?.backendType !== 'vxlan' || value.vtepMAC === null || publicIP === null) {
     throw new CliError(

@@ -3,7 +3,7 @@
 import { ALL_BACKEND_KEYS } from '../../../../core/flannel/backends.ts';
 import { CONFIG_FIELDS } from '../../../../core/flannel/config-fields.ts';
 import { foldKey, indexByFoldedKey } from '../../../../core/flannel/go-decode.ts';
-import { ipv4Subnet, isNodeLease } from '../../../../core/flannel/lease.ts';
+import { ipv4Subnet, isNodeLease, isReadableLeaseValue } from '../../../../core/flannel/lease.ts';
 import { formatLeaseKey } from '../../../../core/flannel/lease-key.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../../core/flannel/snapshot.ts';
 import { checkLeases } from '../../../../core/leases/rules.ts';
@@ -181,7 +181,7 @@ function listSortedReservations(etcdState: DecodedSnapshot): StoredLease[] {
 function convertLeaseToEntry({ name: leaseKey, subnets, value }: StoredLease, name: string) {
   const [subnet, ipv6Subnet] = subnets;
   if (subnet === undefined) return 'The lease key contains no subnet.';
-  if (typeof value === 'string') return value;
+  if (!isReadableLeaseValue(value)) return value;
   const canonicalKey = formatLeaseKey(subnets);
   if (leaseKey !== canonicalKey)
     return `The lease key is not in flannel's format, which would be ${canonicalKey}.`;

@@ -11,7 +11,7 @@ import {
   subnetRange,
 } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import type { Lease } from '../../../flannel/lease.ts';
+import { isReadableLeaseValue, type Lease } from '../../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { collectLeftoverNames } from '../../../leases/leftover-nodes.ts';
 import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
@@ -68,7 +68,7 @@ export class GatewayFinder {
    */
   findGateway(lease: Lease, subnet: Subnet, currentGateway: Address | null): GatewayResult {
     const { object, value } = lease;
-    if (typeof value === 'string') return null;
+    if (!isReadableLeaseValue(value)) return null;
     const subnetGateway = this.bigip.gateways.get(formatSubnet(subnet));
     if (subnetGateway !== undefined) return subnetGateway;
 

@@ -5,7 +5,7 @@ import {
   parseAddress,
   type Subnet,
 } from '../../../../util/net/address.ts';
-import { isNodeLease, type Lease } from '../../../flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue, type Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import {
   isRoutableSubnet,
@@ -233,7 +233,7 @@ function buildDesiredRoutes(
       );
   }
 
-  const leasesWithoutFlannel = leases.filter(({ value }) => typeof value === 'string');
+  const leasesWithoutFlannel = leases.filter(({ value }) => !isReadableLeaseValue(value));
   if (storesSubnetsInKubernetes(site) && leasesWithoutFlannel.length > 0) {
     findings.push(createNodesWithoutFlannelWarning(bigip, leasesWithoutFlannel, site));
   }

@@ -1,3 +1,4 @@
+import { getLeaseVtepMac } from '../../../flannel/lease.ts';
 import { findBigipForLease } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../leases/leases.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
@@ -8,7 +9,6 @@ export function findBigipsWithStaleLeaseMac(observed: ObservedState, site: Site)
   return (getObservedLeases(observed, site) ?? []).flatMap((lease) => {
     const name = findBigipForLease(lease, site.bigips)?.name ?? '';
     const tunnelMac = getObservedDevice(observed, name)?.mac ?? null;
-    const leaseMac = typeof lease.value === 'string' ? null : lease.value.vtepMAC;
-    return tunnelMac === null || tunnelMac === leaseMac ? [] : [name];
+    return tunnelMac === null || tunnelMac === getLeaseVtepMac(lease) ? [] : [name];
   });
 }

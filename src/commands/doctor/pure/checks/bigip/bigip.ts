@@ -1,5 +1,5 @@
 import { DEFAULT_VXLAN_PORT } from '../../../../../core/flannel/backends.ts';
-import type { Lease } from '../../../../../core/flannel/lease.ts';
+import { getLeaseVtepMac, type Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
 import {
@@ -218,7 +218,7 @@ function reportFdbRecordsWithoutLease(
   leases: readonly Lease[],
   report: Report,
 ): void {
-  const leaseMacs = new Set(leases.map(({ value }) => typeof value !== 'string' && value.vtepMAC));
+  const leaseMacs = new Set(leases.map(getLeaseVtepMac));
   const unknown = fdb.filter(({ mac, description }) => description === null && !leaseMacs.has(mac));
   if (unknown.length === 0) return;
 

@@ -1,3 +1,4 @@
+import { isReadableLeaseValue } from '../../../../../core/flannel/lease.ts';
 import { createSubnetLookup } from '../../../../../core/leases/pod-placement.ts';
 import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
 import { scopeToRouteDomain } from '../../../../../core/model/bigip/device-state.ts';
@@ -37,7 +38,7 @@ function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {
   return arp.flatMap(({ ipAddress, macAddress: mac }) => {
     const address = stripRouteDomainAndMask(ipAddress);
     const path = findPath(address);
-    if (path === undefined || typeof path.lease.value === 'string') return [];
+    if (path === undefined || !isReadableLeaseValue(path.lease.value)) return [];
     const { vtepMAC, vtepMACv6 } = path.lease.value;
     const nodeMac = path.subnet.family === 6 ? vtepMACv6 : vtepMAC;
     return nodeMac === null || nodeMac === mac ? [] : { address, mac, nodeMac, path };
