@@ -38,7 +38,7 @@ const REMOVALS: Record<string, (input: Observations) => Observations> = {
       pods: createFailedReading(DENIED),
     },
   }),
-  deployments: (input) => ({ ...input, cisCalls: DENIED }),
+  deployments: (input) => ({ ...input, cisDeployments: createFailedReading(DENIED) }),
   log: (input) => ({ ...input, cisLogs: undefined }),
 };
 const INPUTS = Object.keys(REMOVALS);

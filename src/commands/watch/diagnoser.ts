@@ -1,4 +1,5 @@
 import type { Advice } from '../../core/model/advice.ts';
+import { createReading } from '../../core/model/reading.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 import type { Site } from '../../core/site/site.ts';
 import { listFormerPodNodes } from '../../core/traffic/applications.ts';
@@ -26,7 +27,7 @@ export function createDiagnoser(formatAdvice: (advice: Advice) => string, clock:
         findings: [],
         pings: new Map(),
         poolMemories: new Map(poolMemories),
-        cisCalls: observed.cisDeployments ?? [],
+        cisDeployments: createReading(observed.cisDeployments ?? []),
         takenAt: clock.now().toISOString(),
         cisVersion: site.kubernetes.cisVersion ?? null,
       };

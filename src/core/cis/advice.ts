@@ -2,11 +2,8 @@
 
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { CIS_IMAGES } from '../model/cis.ts';
-import {
-  type KnownCis,
-  listCisDeployments,
-  listCisDeploymentsUsingTunnel,
-} from './known-deployments.ts';
+import { listReadItems } from '../model/reading.ts';
+import { type KnownCis, listCisDeploymentsUsingTunnel } from './known-deployments.ts';
 import { getCisBehavior } from './releases.ts';
 
 export const FIND_CIS_COMMAND = `kubectl get deployments -A -o wide | grep -E '${CIS_IMAGES.join('|')}'`;
@@ -19,9 +16,9 @@ export const CIS_START_WARNING =
 export const RESTART_CIS_HINT = `Find the namespace and name of its Deployment with the first command, and use them in the second:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE rollout restart deployment/NAME`;
 
 /** Recommends starting CIS for a tunnel to which CIS has written nothing. Returns null if the cluster is known to have a CIS Deployment. */
-export function recommendCisStart(tunnel: string, { cisCalls }: KnownCis): string | null {
+export function recommendCisStart(tunnel: string, { cisDeployments }: KnownCis): string | null {
   const advice = `Start CIS with --flannel-name=${quoteShellWord(tunnel)} and --pool-member-type=cluster, and expose a Service through it.`;
-  if (typeof cisCalls !== 'string') return cisCalls.length === 0 ? advice : null;
+  if (cisDeployments.state === 'read') return cisDeployments.value.length === 0 ? advice : null;
   return `${advice} If CIS is already running, check its arguments and its log. To find its Deployment, run:\n  ${FIND_CIS_COMMAND}`;
 }
 
@@ -32,8 +29,8 @@ export function recommendCisStart(tunnel: string, { cisCalls }: KnownCis): strin
  *
  * @returns commands if the Deployment is known, and otherwise advice on how to find it
  */
-export function recommendCisRestart(tunnel: string, { cisVersion, cisCalls }: KnownCis) {
-  const deployments = listCisDeployments(cisCalls);
+export function recommendCisRestart(tunnel: string, { cisVersion, cisDeployments }: KnownCis) {
+  const deployments = listReadItems(cisDeployments);
   const tunnelDeployments = listCisDeploymentsUsingTunnel(tunnel, deployments);
   const [first] = tunnelDeployments;
   if (first === undefined) {

@@ -1,12 +1,12 @@
 /** Lists the Deployments of Container Ingress Services (CIS) that were found in the cluster. */
 
 import type { CisDeployment } from '../model/cis.ts';
+import type { RequestedReading } from '../model/reading.ts';
 
 export interface KnownCis {
   /** The CIS version, such as `2.16.1`. Null if unknown. */
   readonly cisVersion: string | null;
-  /** The CIS Deployments in the cluster. A string explains why they could not be read. */
-  readonly cisCalls: readonly CisDeployment[] | string;
+  readonly cisDeployments: RequestedReading<readonly CisDeployment[]>;
 }
 
 /** Lists the CIS Deployments whose `--flannel-name` is the tunnel with this full path. */
@@ -17,9 +17,9 @@ export function listCisDeploymentsUsingTunnel(
   return deployments.filter((cis) => cis.tunnel?.replace(/^(?!\/)/, '/Common/') === tunnel);
 }
 
-/** Returns an empty list if the CIS Deployments could not be read. */
-export function listCisDeployments(cisCalls: KnownCis['cisCalls']): readonly CisDeployment[] {
-  return typeof cisCalls === 'string' ? [] : cisCalls;
+/** Returns whether the CIS Deployments were read, and there are none. */
+export function isCisAbsent(deployments: KnownCis['cisDeployments']): boolean {
+  return deployments.state === 'read' && deployments.value.length === 0;
 }
 
 /** Returns whether a namespace whose Deployments were not read may have another CIS. */

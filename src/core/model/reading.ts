@@ -18,13 +18,16 @@ export type Reading<T> =
     }
   | { readonly state: 'not-requested' };
 
+/** The outcome of a read that is always attempted, so it has either a value or a reason. */
+export type RequestedReading<T> = Exclude<Reading<T>, { readonly state: 'not-requested' }>;
+
 export const NOT_REQUESTED = { state: 'not-requested' } as const;
 
-export function createReading<T>(value: T): Reading<T> {
+export function createReading<T>(value: T): RequestedReading<T> {
   return { state: 'read', value };
 }
 
-export function createFailedReading(why: string): Reading<never> {
+export function createFailedReading(why: string): RequestedReading<never> {
   return { state: 'failed', why };
 }
 

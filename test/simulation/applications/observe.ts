@@ -5,7 +5,7 @@ import type { Observations } from '../../../src/commands/doctor/pure/check.ts';
 import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../src/core/model/kube-node.ts';
-import { createReading } from '../../../src/core/model/reading.ts';
+import { createFailedReading, createReading } from '../../../src/core/model/reading.ts';
 import type { DownReason, ObservedState } from '../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../src/core/model/state.ts';
 import type { Site } from '../../../src/core/site/site.ts';
@@ -52,7 +52,9 @@ export function observeWorld(world: World): Observations {
     findings: [],
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion: cisDeployments?.[0]?.version ?? null,
-    cisCalls: cisDeployments ?? DENIALS.canReadCis,
+    cisDeployments: cisDeployments
+      ? createReading(cisDeployments)
+      : createFailedReading(DENIALS.canReadCis),
   };
 }
 

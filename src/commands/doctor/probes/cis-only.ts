@@ -19,15 +19,15 @@ export async function observeCisOnly(
   scope: ReadScope,
 ): Promise<Observations> {
   const observed = await addServices(providers, tolerateDeniedNodes(await providers.read()), scope);
-  const cisCalls = await readCisDeployments(providers, observed);
-  const cisResources = await readCisResources(providers, observed, cisCalls, scope.namespace);
+  const cisDeployments = await readCisDeployments(providers, observed);
+  const cisResources = await readCisResources(providers, observed, cisDeployments, scope.namespace);
   const takenAt = providers.runtime.clock.now().toISOString();
   return {
     site,
     findings: [],
     observed,
     pings: new Map(),
-    cisCalls,
+    cisDeployments,
     cisResources,
     cisVersion: null,
     takenAt,

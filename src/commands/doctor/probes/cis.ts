@@ -2,10 +2,9 @@
 // collects the resources of other ingress controllers.
 
 import { formatDeploymentName } from '../../../core/cis/deployment.ts';
-import { listCisDeployments } from '../../../core/cis/known-deployments.ts';
 import { listNamespaceLabelKeys, mayWatchKind } from '../../../core/cis/watchers.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
-import { listReadItems } from '../../../core/model/reading.ts';
+import { createFailedReading, createReading, listReadItems } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
   getKubernetesProvider,
@@ -18,32 +17,32 @@ import { listCisOfOutdatedPools } from '../pure/checks/connectivity/outdated-poo
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { listCisLogsToRead } from '../pure/publications/results.ts';
 
-/** Reads the CIS Deployments from the cluster. If that is not possible, it returns the reason as a phrase that follows a colon. */
 export async function readCisDeployments(
   providers: ProviderSet,
   observed: ObservedState,
-): Promise<Observations['cisCalls']> {
+): Promise<Observations['cisDeployments']> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
-  if (observed.nodes.state !== 'read' || kubernetes === null) return [];
-  if (observed.cisDeployments !== undefined) return observed.cisDeployments;
+  if (observed.nodes.state !== 'read' || kubernetes === null) return createReading([]);
+  if (observed.cisDeployments !== undefined) return createReading(observed.cisDeployments);
 
   try {
-    return await providers.waitWithProgress(kubernetes, kubernetes.listCisDeployments());
+    const listing = kubernetes.listCisDeployments();
+    return createReading(await providers.waitWithProgress(kubernetes, listing));
   } catch (error) {
-    return explainListError('deployments', error);
+    return createFailedReading(await explainListError('deployments', error));
   }
 }
 
 export async function readCisResources(
   providers: ProviderSet,
   observed: ObservedState,
-  cisCalls: Observations['cisCalls'],
+  cisDeployments: Observations['cisDeployments'],
   namespace?: string,
 ): Promise<CisResources | undefined> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
   if (observed.nodes.state !== 'read' || kubernetes === null) return undefined;
 
-  const deployments = listCisDeployments(cisCalls);
+  const deployments = listReadItems(cisDeployments);
   const needsNamespaces = listNamespaceLabelKeys(deployments).length > 0;
   const resources = await providers.waitWithProgress(
     kubernetes,

@@ -102,12 +102,12 @@ export async function diagnoseLive(
 
     // The resources also show who owns a pool. `doctor ping`, which passes its own targets, does not check pools.
     const needsResources = checksCis || (hasReadBigip(observed) && !pingOptions.targets);
-    const cisCalls = await readCisDeployments(providers, observed);
+    const cisDeployments = await readCisDeployments(providers, observed);
     const cisResources = needsResources
-      ? await readCisResources(providers, observed, cisCalls)
+      ? await readCisResources(providers, observed, cisDeployments)
       : undefined;
 
-    const readings = { site, observed, cisCalls, cisResources, ignoredNames: flags.ignore };
+    const readings = { site, observed, cisDeployments, cisResources, ignoredNames: flags.ignore };
     const pingOutcome = await pingPodsFromBigips(providers, readings, pingOptions.targets, trace);
     return {
       ...readings,

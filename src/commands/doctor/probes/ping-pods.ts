@@ -57,7 +57,7 @@ export async function pingPodsFromBigips(
   providers: ProviderSet,
   observations: Pick<
     Observations,
-    'site' | 'observed' | 'cisCalls' | 'cisResources' | 'ignoredNames'
+    'site' | 'observed' | 'cisDeployments' | 'cisResources' | 'ignoredNames'
   >,
   requestedTargets: readonly TraceTarget[] = [],
   trace: TraceQuery | null = null,

@@ -38,7 +38,7 @@ interface AssessmentInput
   extends ImpactContext,
     Pick<
       CheckContext,
-      'isSiteDerived' | 'publications' | 'applications' | 'cisCalls' | 'cisResources'
+      'isSiteDerived' | 'publications' | 'applications' | 'cisDeployments' | 'cisResources'
     > {
   /** Selects checks and providers, as `--only` does. */
   readonly isSelected: ProviderFilter;

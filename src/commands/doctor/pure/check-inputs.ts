@@ -1,5 +1,6 @@
 // The inputs that the steps in `check-table.ts` can need. Each is either a value, or the reason why the checks cannot run.
 
+import { isCisAbsent } from '../../../core/cis/known-deployments.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
@@ -162,16 +163,17 @@ function requirePingSource({ site, localNode }: DiagnosisBasis): Input<HostNode>
   };
 }
 
-function requireCisDeployments({ cisCalls }: DiagnosisBasis): Input<readonly CisDeployment[]> {
-  if (typeof cisCalls !== 'string') return { value: cisCalls };
-  return { skip: { message: `Cannot read the CIS Deployments: ${cisCalls}` } };
+function requireCisDeployments({
+  cisDeployments,
+}: DiagnosisBasis): Input<readonly CisDeployment[]> {
+  if (cisDeployments.state === 'read') return { value: cisDeployments.value };
+  return { skip: { message: `Cannot read the CIS Deployments: ${cisDeployments.why}` } };
 }
 
-function requireCisInUse({ cisCalls, publications, observed }: DiagnosisBasis): Input<null> {
+function requireCisInUse({ cisDeployments, publications, observed }: DiagnosisBasis): Input<null> {
   if (observed.nodes.state !== 'read') return markNotApplicable('The cluster was not read');
 
-  const isCisAbsent = typeof cisCalls !== 'string' && cisCalls.length === 0;
-  return isCisAbsent && !publications.some(({ isRelevant }) => isRelevant)
+  return isCisAbsent(cisDeployments) && !publications.some(({ isRelevant }) => isRelevant)
     ? markNotApplicable('No CIS Deployment, and no resource for CIS, was found')
     : AVAILABLE;
 }

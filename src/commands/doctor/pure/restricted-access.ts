@@ -28,9 +28,9 @@ const DEPENDENT_CHECKS: Readonly<Record<OptionalPart, readonly CheckId[]>> = {
 
 /** Marks the pools of each BIG-IP as unread if its account cannot see the partition of CIS. */
 export function markHiddenPools(observations: Observations): Observations {
-  const { site, observed, cisCalls } = observations;
+  const { site, observed, cisDeployments } = observations;
   const cluster = {
-    ...(typeof cisCalls !== 'string' && { cisDeployments: cisCalls }),
+    ...(cisDeployments.state === 'read' && { cisDeployments: cisDeployments.value }),
     ...observed,
   };
   const bigips = new Map(observed.bigips);

@@ -25,7 +25,10 @@ import { listDeclaredPublications } from './publications/results.ts';
 export type SiteTraffic = ReadonlyMap<string, Traffic>;
 
 interface TrafficInput
-  extends Pick<Observations, 'cisCalls' | 'cisResources' | 'ignoredNames' | 'trafficBeforePings'> {
+  extends Pick<
+    Observations,
+    'cisDeployments' | 'cisResources' | 'ignoredNames' | 'trafficBeforePings'
+  > {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
@@ -36,7 +39,7 @@ export function modelSiteTraffic(
   {
     site,
     observed,
-    cisCalls,
+    cisDeployments,
     cisResources,
     ignoredNames,
     pings,
@@ -46,9 +49,10 @@ export function modelSiteTraffic(
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
-  const deployments = typeof cisCalls === 'string' ? {} : { cisDeployments: cisCalls };
+  const deployments =
+    cisDeployments.state === 'read' ? { cisDeployments: cisDeployments.value } : {};
   const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
-  const publications = listDeclaredPublications({ observed, cisCalls, cisResources });
+  const publications = listDeclaredPublications({ observed, cisDeployments, cisResources });
   return new Map(
     site.bigips.flatMap((bigip) => {
       const device = getObservedDevice(observed, bigip.name);

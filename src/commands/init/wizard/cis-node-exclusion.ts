@@ -5,6 +5,7 @@ import { createLeaseLookupByAddress } from '../../../core/leases/pod-placement.t
 import { resolveSite } from '../../../core/leases/resolve-site.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { createReading } from '../../../core/model/reading.ts';
 import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import {
   findNodesUnusedByCis,
@@ -39,8 +40,8 @@ export async function readCisUsage(
  */
 export function predictNodesUnusedByCis(facts: InitFacts): ReadonlySet<string> {
   const { cluster, bigipsByUrl } = facts;
-  const cisCalls = cluster?.cisUsage?.cisDeployments ?? [];
-  if (cluster === null || listCisNodeSelectors(cisCalls).length === 0) return new Set();
+  const cisDeployments = cluster?.cisUsage?.cisDeployments ?? [];
+  if (cluster === null || listCisNodeSelectors(cisDeployments).length === 0) return new Set();
 
   const skipped = { state: 'skipped', why: 'Not needed' } as const;
   const nodes = { state: 'read', at: 'Kubernetes', value: cluster.nodes } as const;
@@ -53,7 +54,8 @@ export function predictNodesUnusedByCis(facts: InitFacts): ReadonlySet<string> {
     ignoresPods: true,
   } as const;
   const site = buildPlaceholderSite(cluster);
-  const { nodeNames = [] } = findNodesUnusedByCis({ site, observed, cisCalls }) ?? {};
+  const { nodeNames = [] } =
+    findNodesUnusedByCis({ site, observed, cisDeployments: createReading(cisDeployments) }) ?? {};
 
   const findLease = createLeaseLookupByAddress(listNodeLeases(facts));
   const members = [...bigipsByUrl.values()].flatMap(({ device }) => device?.members ?? []);
@@ -75,7 +77,7 @@ export function excludeNodesUnusedByCis(
   const exclusion = findNodesUnusedByCis({
     site: resolveSite(site, observed),
     observed,
-    cisCalls: cisDeployments,
+    cisDeployments: createReading(cisDeployments),
   });
   if (exclusion === null) return newSite;
 

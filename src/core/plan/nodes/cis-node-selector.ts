@@ -4,12 +4,14 @@
  */
 
 import { truncatedList } from '../../../util/wording.ts';
-import { type KnownCis, listCisDeployments } from '../../cis/known-deployments.ts';
+import type { KnownCis } from '../../cis/known-deployments.ts';
 import { filterManagedNodes, isMachineNode } from '../../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { advise } from '../../model/advice.ts';
 import type { Plan } from '../../model/change.ts';
+import type { CisDeployment } from '../../model/cis.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
+import { listReadItems } from '../../model/reading.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { listNegatedRequirements, parseLabelSelector } from '../../site/label-selector.ts';
 import type { Site } from '../../site/site.ts';
@@ -19,7 +21,7 @@ import { Traffic } from '../../traffic/traffic.ts';
 
 export const HOSTNAME_LABEL = 'kubernetes.io/hostname';
 
-interface SelectorInput extends Pick<KnownCis, 'cisCalls'> {
+interface SelectorInput extends Pick<KnownCis, 'cisDeployments'> {
   readonly site: Site;
   readonly observed: ObservedState;
 }
@@ -32,8 +34,7 @@ interface NodeExclusion {
 }
 
 /** Lists the node selectors of the CIS Deployments. The list is empty if any Deployment uses every Node, or if none is known. */
-export function listCisNodeSelectors(deployments: KnownCis['cisCalls']): readonly string[] {
-  if (typeof deployments === 'string') return [];
+export function listCisNodeSelectors(deployments: readonly CisDeployment[]): readonly string[] {
   const selectors = deployments.flatMap(({ nodeSelector }) => nodeSelector ?? []);
   return selectors.length === deployments.length ? [...new Set(selectors)] : [];
 }
@@ -43,8 +44,8 @@ export function listCisNodeSelectors(deployments: KnownCis['cisCalls']): readonl
  * matches exactly those Nodes.
  */
 export function findNodesUnusedByCis(input: SelectorInput): NodeExclusion | null {
-  const { site, observed, cisCalls } = input;
-  const cisSelectors = listCisNodeSelectors(cisCalls);
+  const { site, observed, cisDeployments } = input;
+  const cisSelectors = listCisNodeSelectors(listReadItems(cisDeployments));
   // `ignoreNodes` would not help if the leases are in etcd, because an ignored Node's lease still gets a route.
   if (cisSelectors.length === 0 || !storesSubnetsInKubernetes(site)) return null;
 
@@ -69,8 +70,12 @@ export function findNodesUnusedByCis(input: SelectorInput): NodeExclusion | null
 }
 
 /** Returns the names of the nodes that run a pod which is a pool member on one of the site's BIG-IPs. */
-function findNodesWithPodMembers({ site, observed, cisCalls }: SelectorInput): ReadonlySet<string> {
-  const state = { cisDeployments: listCisDeployments(cisCalls), ...observed };
+function findNodesWithPodMembers({
+  site,
+  observed,
+  cisDeployments,
+}: SelectorInput): ReadonlySet<string> {
+  const state = { cisDeployments: listReadItems(cisDeployments), ...observed };
   const cluster = new ClusterView(site, getObservedLeases(observed, site) ?? [], state);
   const members = site.bigips.flatMap((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
@@ -118,7 +123,7 @@ export function addIgnoreNodesAdvice(plan: Plan, input: SelectorInput): Plan {
 
   const { nodeNames, ignoreNodes } = exclusion;
   const leftOutNames = new Set(nodeNames);
-  const cisSelectors = listCisNodeSelectors(input.cisCalls).join(' and ');
+  const cisSelectors = listCisNodeSelectors(listReadItems(input.cisDeployments)).join(' and ');
   const offer = advise`CIS ignores ${truncatedList(nodeNames)}, because it runs with --node-label-selector ${cisSelectors}. ${suggestSiteEdit({ ignoreNodes }, 'kubernetes')}`;
   const findings = plan.findings.map((finding) => {
     const { rule, nodes = [], fix = '' } = finding;

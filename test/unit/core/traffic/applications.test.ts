@@ -105,7 +105,7 @@ function diagnoseShop({ device, members, standby, answers = {}, ...cluster }: Ch
     findings: [],
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion: CIS.version,
-    cisCalls: [CIS],
+    cisDeployments: createReading([CIS]),
   };
   return diagnose(observations);
 }

@@ -1,18 +1,17 @@
-import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { stripUnusedLabels } from '../../../../core/cis/used-labels.ts';
 import { listNamespaceLabelKeys } from '../../../../core/cis/watchers.ts';
 import type { CisResources, Labels } from '../../../../core/model/cis-resource.ts';
-import { mapReading, type Reading } from '../../../../core/model/reading.ts';
+import { listReadItems, mapReading, type Reading } from '../../../../core/model/reading.ts';
 import type { KubeService } from '../../../../core/model/service.ts';
 import type { Observations } from '../check.ts';
 
 /** Returns the Services and the resources of CIS for a support bundle, with only the labels that a check uses. */
 export function stripLabelsForBundle({
   observed: { services },
-  cisCalls,
+  cisDeployments,
   cisResources,
 }: Observations): { services: Reading<readonly KubeService[]>; cisResources?: CisResources } {
-  const deployments = listCisDeployments(cisCalls);
+  const deployments = listReadItems(cisDeployments);
   const strip = <T extends { readonly labels?: Labels }>(objects: readonly T[]) =>
     stripUnusedLabels(objects, deployments, cisResources?.resources ?? []);
 

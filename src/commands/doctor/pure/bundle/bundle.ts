@@ -2,6 +2,7 @@ import { MANAGED_ANNOTATIONS } from '../../../../core/flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../../../../core/flannel/snapshot.ts';
 import { AKS_LABEL } from '../../../../core/leases/clouds.ts';
 import { isVirtualKubeletNode } from '../../../../core/leases/from-nodes.ts';
+import type { CisDeployment } from '../../../../core/model/cis.ts';
 import type { CisResources } from '../../../../core/model/cis-resource.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Finding } from '../../../../core/model/finding.ts';
@@ -19,8 +20,10 @@ import {
   explainFailedReading,
   getReadValue,
   isFromExport,
+  listReadItems,
   NOT_REQUESTED,
   type Reading,
+  type RequestedReading,
 } from '../../../../core/model/reading.ts';
 import type { KubeService } from '../../../../core/model/service.ts';
 import {
@@ -98,7 +101,7 @@ export interface SupportBundleRecord {
   /** Holds the warning that the cluster may be unsupported. Bundles from flannel-bigip 0.5 and earlier omit this field. */
   readonly clusterWarning?: Finding;
   /** Holds the CIS Deployments and their arguments, or the reason why they were not read. */
-  readonly cisCalls: Observations['cisCalls'];
+  readonly cisCalls: readonly CisDeployment[] | string;
   readonly host: RecordedResult<HostState>;
   /** Lists the checks that cannot pass, because flannel-bigip 0.1 wrote the bundle and did not record all the data that they need. */
   readonly unread?: readonly CheckId[];
@@ -124,8 +127,8 @@ export function createBundleRecord(
   secrets: readonly string[],
   derivation?: Derivation,
 ): SupportBundleRecord {
-  const { site, observed, pings, takenAt, cisVersion, cisCalls } = observations;
-  const labelKeys = listUsedLabelKeys(site, cisCalls);
+  const { site, observed, pings, takenAt, cisVersion, cisDeployments } = observations;
+  const labelKeys = listUsedLabelKeys(site, cisDeployments);
   const { services, cisResources } = stripLabelsForBundle(observations);
   const flannelConfig = getReadValue(observed.flannelConfig);
   const record: SupportBundleRecord = {
@@ -145,7 +148,7 @@ export function createBundleRecord(
       encodeReadResult(result, (value) => value),
     ]),
     pings: [...pings],
-    cisCalls,
+    cisCalls: cisDeployments.state === 'read' ? cisDeployments.value : cisDeployments.why,
     nodes: encodeReadResult(observed.nodes, (nodes) =>
       nodes.map((node) => stripUnrelatedMetadata(node, labelKeys)),
     ),
@@ -180,9 +183,12 @@ function encodeReading<Field extends keyof OptionalReadings, T extends object>(
   return stored === null ? {} : ({ [field]: stored } as Record<Field, T | string>);
 }
 
-function decodeReading<T extends object>(stored: T | string | undefined): Reading<T> {
-  if (stored === undefined) return NOT_REQUESTED;
+export function decodeReading<T extends object>(stored: T | string): RequestedReading<T> {
   return typeof stored === 'string' ? createFailedReading(stored) : createReading(stored);
+}
+
+function decodeOptionalReading<T extends object>(stored: T | string | undefined): Reading<T> {
+  return stored === undefined ? NOT_REQUESTED : decodeReading(stored);
 }
 
 function encodeReadResult<T, Encoded>(
@@ -207,9 +213,9 @@ function encodeReadResult<T, Encoded>(
 /** Lists the Node labels that a bundle must keep: the label of AKS, and those in `ignoreNodes` or in a node selector of CIS. */
 function listUsedLabelKeys(
   { kubernetes: { ignoreNodes } }: Observations['site'],
-  cisDeployments: Observations['cisCalls'],
+  cisDeployments: Observations['cisDeployments'],
 ): readonly string[] {
-  const cisSelectors = listCisNodeSelectors(cisDeployments);
+  const cisSelectors = listCisNodeSelectors(listReadItems(cisDeployments));
   return [
     AKS_LABEL,
     ...[...cisSelectors, ignoreNodes ?? ''].flatMap(listSelectorKeys),
@@ -276,14 +282,14 @@ function decodeOptionalReadings(record: SupportBundleRecord): OptionalReadings {
   const services = decodeReading(record.services ?? notIncluded);
   return {
     ...NO_OPTIONAL_READINGS,
-    pods: decodeReading(record.pods),
+    pods: decodeOptionalReading(record.pods),
     serviceSlices:
       areSlicesFromExport && slices.state === 'read' ? { ...slices, isFromExport: true } : slices,
     services:
       areServicesDenied && services.state === 'failed'
         ? { ...services, state: 'denied' }
         : services,
-    waysOut: decodeReading(record.waysOut),
+    waysOut: decodeOptionalReading(record.waysOut),
     flannelConfig: flannelConfig === undefined ? NOT_REQUESTED : createReading(flannelConfig),
   };
 }

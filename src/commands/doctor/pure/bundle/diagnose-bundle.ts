@@ -4,7 +4,7 @@ import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Observations } from '../check.ts';
 import { diagnoseDerivedSite } from '../derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
-import { decodeObservedState, type SupportBundleRecord } from './bundle.ts';
+import { decodeObservedState, decodeReading, type SupportBundleRecord } from './bundle.ts';
 
 /**
  * Runs the checks of `doctor` on the observations in a support bundle.
@@ -17,7 +17,7 @@ export function diagnoseSupportBundle(
   { site, findings, ignoredNames }: Pick<Observations, 'site' | 'findings' | 'ignoredNames'>,
   isSelected: ProviderFilter,
 ): Diagnosis<Advice> {
-  const { takenAt, cisVersion, cisCalls, cisResources, derivation } = record;
+  const { takenAt, cisVersion, cisResources, derivation } = record;
   try {
     const pings = new Map(record.pings);
     const observed = decodeObservedState(record);
@@ -28,7 +28,7 @@ export function diagnoseSupportBundle(
       pings,
       takenAt,
       cisVersion,
-      cisCalls,
+      cisDeployments: decodeReading(record.cisCalls),
       cisResources,
       ignoredNames,
     };

@@ -3,7 +3,6 @@
  * second.
  */
 
-import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
 import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
 import { type Advice, advise, citeCommand, joinAdvice } from '../../../../core/model/advice.ts';
@@ -14,6 +13,7 @@ import {
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import { getParentFolder } from '../../../../core/model/bigip/full-paths.ts';
 import { isCisRoute } from '../../../../core/model/bigip/objects.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import { GatewayFinder, isGatewayAddress } from '../../../../core/plan/bigip/routes/gateways.ts';
 import {
   buildDeviceStep,
@@ -98,7 +98,7 @@ function explainWrongCisSubnets(
 }
 
 function adviseOnCisRoutes(context: CheckContext): Advice {
-  const deployments = listCisDeployments(context.cisCalls);
+  const deployments = listReadItems(context.cisDeployments);
   const routeWriters = deployments.filter(({ makesRoutes }) => makesRoutes);
   if (deployments.length > 0 && routeWriters.length === 0) {
     return guardCisStartOnSite(

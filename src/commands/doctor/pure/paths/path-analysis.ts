@@ -3,6 +3,7 @@
 import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
 import type { DeviceChange, Plan } from '../../../../core/model/change.ts';
 import { type Finding, isBlocking } from '../../../../core/model/finding.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import { simulateChanges } from '../../../../core/plan/bigip/simulate.ts';
 import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
 import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
@@ -42,7 +43,7 @@ export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext
     (path) => isPathMissing(path) && !isInMaintenance(traffic.nodes.get(path.node) ?? path),
   );
   const restoredByApply = selectPathsRestoredByPlan(candidates, traffic, plan);
-  const deployments = typeof context.cisCalls === 'string' ? [] : context.cisCalls;
+  const deployments = listReadItems(context.cisDeployments);
   const tunnelDeployments = device.tunnel
     ? listCisDeploymentsUsingTunnel(device.tunnel.path, deployments)
     : [];

@@ -2,6 +2,7 @@
 
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { listRoutingProtocols } from '../../../../core/model/bigip/device-state.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
 import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
 import { listOwnedRoutes } from '../../../../core/traffic/site-objects.ts';
@@ -15,7 +16,7 @@ import type { Observations } from '../check.ts';
  */
 export function findPathOwner(
   { bigip, device, paths }: Traffic,
-  { site, cisCalls, isSiteDerived }: Observations,
+  { site, cisDeployments, isSiteDerived }: Observations,
 ): PathMaintainer {
   if (listOwnedRoutes(device, site).length > 0) return 'flannel-bigip';
 
@@ -30,8 +31,7 @@ export function findPathOwner(
   // CIS reads the pod subnets from Kubernetes, so it cannot write the routes if flannel stores them in etcd.
   const doesCisWriteRoutes =
     storesSubnetsInKubernetes(site) &&
-    typeof cisCalls !== 'string' &&
-    cisCalls.some(({ makesRoutes }) => makesRoutes);
+    listReadItems(cisDeployments).some(({ makesRoutes }) => makesRoutes);
   if (bigip.mode === 'static-routes' && doesCisWriteRoutes) return 'cis';
   return isSiteDerived && protocols.length > 0 ? 'dynamic-routing' : 'flannel-bigip';
 }

@@ -6,7 +6,7 @@ import {
   preventsPublication,
 } from '../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
-import { listCisDeployments, mayHaveUnreadCis } from '../../../../core/cis/known-deployments.ts';
+import { mayHaveUnreadCis } from '../../../../core/cis/known-deployments.ts';
 import {
   formatResource,
   isNameOfResource,
@@ -15,7 +15,7 @@ import {
 import { type CisCluster, listPublications } from '../../../../core/cis/publications.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
-import { getReadValue } from '../../../../core/model/reading.ts';
+import { getReadValue, listReadItems } from '../../../../core/model/reading.ts';
 import type { PublicationMatch } from '../../../../core/traffic/requests/publication-match.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Observations } from '../check.ts';
@@ -40,7 +40,7 @@ export interface PublicationResult {
 
 type DeclaredInput = Pick<
   Observations,
-  'cisResources' | 'cisLogs' | 'cisCalls' | 'observed' | 'ignoredNames'
+  'cisResources' | 'cisLogs' | 'cisDeployments' | 'observed' | 'ignoredNames'
 >;
 
 /** Lists what the cluster asks CIS to publish. The list is empty if the resources were not read, as in `watch`. */
@@ -52,13 +52,13 @@ export function listDeclaredPublications(input: DeclaredInput): readonly Publica
 function viewCisCluster({
   cisResources,
   cisLogs,
-  cisCalls,
+  cisDeployments,
   observed,
 }: DeclaredInput): CisCluster | null {
   if (cisResources === undefined) return null;
   return {
     resources: cisResources,
-    deployments: listCisDeployments(cisCalls),
+    deployments: listReadItems(cisDeployments),
     services: getReadValue(observed.services),
     logs: cisLogs,
   };
@@ -192,9 +192,9 @@ export function listResourceNames(results: readonly PublicationResult[]): string
 /** Lists the resources that show no problem, but that only a CIS whose Deployment was not read can watch. */
 export function listResourcesOfUnreadCis(
   results: readonly PublicationResult[],
-  cisCalls: Observations['cisCalls'],
+  cisDeployments: Observations['cisDeployments'],
 ): string[] {
-  if (!mayHaveUnreadCis(listCisDeployments(cisCalls))) return [];
+  if (!mayHaveUnreadCis(listReadItems(cisDeployments))) return [];
   return listResourceNames(
     results.filter(({ publication, cause }) => publication.watchers.length === 0 && cause === null),
   );

@@ -69,7 +69,7 @@ export function resolveTarget(
 export function listTargetPools(
   query: TraceQuery,
   units: readonly Traffic[],
-  readings: Pick<Observations, 'observed' | 'cisCalls' | 'cisResources'>,
+  readings: Pick<Observations, 'observed' | 'cisDeployments' | 'cisResources'>,
 ): string[] {
   try {
     const publications = evaluatePublications(readings, units);

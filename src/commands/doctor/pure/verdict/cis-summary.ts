@@ -1,7 +1,7 @@
 /** Words the parts of the verdict that rest on the cluster alone: what its resources show, and which of them were not read. */
 
-import { listCisDeployments } from '../../../../core/cis/known-deployments.ts';
 import { mayWatchConfigMaps } from '../../../../core/cis/watchers.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { isCheckApplicable } from '../check.ts';
 import {
@@ -30,7 +30,7 @@ export function summarizeResources(input: VerdictInput): string[] {
 }
 
 function countProblems(input: VerdictInput): string[] {
-  const { publications, cisResources, cisCalls } = input;
+  const { publications, cisResources, cisDeployments } = input;
   const results = publications.filter(({ isRelevant }) => isRelevant);
   const scope = cisResources?.namespace ? ` in the namespace ${cisResources.namespace}` : '';
   if (results.length === 0) {
@@ -51,14 +51,14 @@ function countProblems(input: VerdictInput): string[] {
     const verb = suspect.length === 1 ? 'has' : 'have';
     sentences.push(`${subject} ${verb} a problem: ${truncatedList(suspect)}.`);
   }
-  const unwatched = listResourcesOfUnreadCis(results, cisCalls);
+  const unwatched = listResourcesOfUnreadCis(results, cisDeployments);
   if (unwatched.length > 0)
     sentences.push(
       `Cannot tell whether a CIS watches ${truncatedList(unwatched)}, because ${PARTIAL_CIS_LIST}.`,
     );
   if (sentences.length > 0) return sentences;
 
-  return listCisDeployments(cisCalls).length > 0
+  return listReadItems(cisDeployments).length > 0
     ? [`The cluster shows no problem with ${total}.`]
     : [`Cannot tell whether a CIS watches ${total}, because no CIS Deployment is visible.`];
 }
@@ -75,22 +75,22 @@ export function describeUncheckedProblems({ publications }: VerdictInput): strin
 
 /** Many sites run no CIS, so beside a BIG-IP the unread resources are named only if the cluster shows that it uses CIS. */
 export function describeUnreadCisInputs(input: VerdictInput): string[] {
-  const { checks, cisCalls, publications } = input;
+  const { checks, cisDeployments, publications } = input;
   const isChecked = checks.some(
     (check) => check.id === 'cis-publications' && isCheckApplicable(check),
   );
   const usesCis =
-    listCisDeployments(cisCalls).length > 0 || publications.some(({ isRelevant }) => isRelevant);
+    listReadItems(cisDeployments).length > 0 || publications.some(({ isRelevant }) => isRelevant);
   return isChecked && usesCis ? formatUnreadInputs(listUnreadInputs(input)) : [];
 }
 
 function listUnreadInputs(input: VerdictInput): string[] {
-  const { cisResources, cisCalls, observed } = input;
+  const { cisResources, cisDeployments, observed } = input;
   if (cisResources === undefined) return [];
 
   const kinds = cisResources.unread.map(({ kind }) => kind);
   return [
-    ...(typeof cisCalls === 'string' ? ['the CIS Deployments'] : []),
+    ...(cisDeployments.state === 'read' ? [] : ['the CIS Deployments']),
     ...(observed.services.state === 'read' ? [] : ['the Services']),
     ...(mayUseConfigMaps(input) ? ['AS3 ConfigMaps'] : []),
     ...(kinds.length > 0 ? [`the resources of the kind ${kinds.join(', ')}`] : []),
@@ -98,9 +98,9 @@ function listUnreadInputs(input: VerdictInput): string[] {
 }
 
 /** A CIS for Ingresses or Routes also watches ConfigMaps by default. The ConfigMaps count only if AS3 labels exist, or if that CIS watches no other resource. */
-function mayUseConfigMaps({ cisCalls, publications }: VerdictInput): boolean {
+function mayUseConfigMaps({ cisDeployments, publications }: VerdictInput): boolean {
   const hasAs3Labels = publications.some(({ publication }) => publication.poolPath !== undefined);
-  const instances = listCisDeployments(cisCalls);
+  const instances = listReadItems(cisDeployments);
   if (instances.length === 0) return hasAs3Labels;
 
   return instances

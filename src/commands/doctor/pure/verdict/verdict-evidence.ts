@@ -20,7 +20,7 @@ import { isServedByLowerPriority } from '../report/application-wording.ts';
 export interface VerdictInput
   extends Pick<
     CheckContext,
-    'site' | 'observed' | 'trafficByBigip' | 'publications' | 'cisCalls' | 'cisResources'
+    'site' | 'observed' | 'trafficByBigip' | 'publications' | 'cisDeployments' | 'cisResources'
   > {
   /** The results that `--only` selects. */
   readonly checks: readonly Check<unknown>[];

@@ -104,7 +104,7 @@ export function observeApplications(parts: ApplicationParts): Observations {
       routingProtocols: {},
       ...device,
     },
-    cisCalls: [deployment],
+    cisDeployments: createReading([deployment]),
     pings: new Map([['bigip-1', { answers: {}, drops: null, failure: null, ...pings }]]),
     observed: {
       cisDeployments: [deployment],

@@ -1,5 +1,6 @@
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
@@ -94,7 +95,7 @@ export function diagnoseHaSite({ mode, nodeCount = 3, lostNodes = [], standby }:
     findings: [],
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion: null,
-    cisCalls: [],
+    cisDeployments: createReading([]),
   };
   return diagnose(observations);
 }

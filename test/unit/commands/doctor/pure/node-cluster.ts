@@ -70,7 +70,7 @@ export function observeCluster(parts: ClusterParts): Observations {
     pings: new Map(),
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion: null,
-    cisCalls: [],
+    cisDeployments: createReading([]),
     ...overrides,
     observed: {
       ...NO_OPTIONAL_READINGS,

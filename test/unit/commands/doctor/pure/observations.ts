@@ -11,6 +11,7 @@ import { type CheckFinding, Report } from '../../../../../src/commands/doctor/pu
 import { buildFlannelAnnotations } from '../../../../../src/core/flannel/annotations.ts';
 import type { DecodedSnapshot, StoredKey } from '../../../../../src/core/flannel/snapshot.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
+import type { CisDeployment } from '../../../../../src/core/model/cis.ts';
 import { CliError, EXIT } from '../../../../../src/core/model/errors.ts';
 import type { HostState, Link, PacketTrace } from '../../../../../src/core/model/host.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
@@ -173,7 +174,7 @@ export interface Parts {
   readonly host?: ObservedState['host'];
   readonly bigip?: ReadResult<DeviceState>;
   readonly cisVersion?: string | null;
-  readonly cisCalls?: Observations['cisCalls'];
+  readonly cisDeployments?: readonly CisDeployment[];
   readonly cisResources?: Observations['cisResources'];
   readonly site?: Site;
   readonly findings?: Observations['findings'];
@@ -187,7 +188,7 @@ export interface Parts {
 
 /** A running CIS, and a resource that it has published. */
 export const PARTS_WITH_CIS = {
-  cisCalls: [
+  cisDeployments: [
     {
       name: 'cis',
       version: '2.16.1',
@@ -244,7 +245,7 @@ export function diagnoseSite(parts: Parts = {}) {
     pings: new Map([['bigip-1', { answers, drops: null, failure: null, ...parts.pings }]]),
     takenAt: '2026-01-02T03:04:05.000Z',
     cisVersion,
-    cisCalls: parts.cisCalls ?? [],
+    cisDeployments: createReading(parts.cisDeployments ?? []),
     cisResources: parts.cisResources,
     observed: {
       ...NO_OPTIONAL_READINGS,

@@ -2,6 +2,7 @@
 
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { createReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
@@ -51,7 +52,7 @@ export function evaluateOpenShift(
     site,
     observed,
     takenAt,
-    cisCalls: [],
+    cisDeployments: createReading([]),
     pings: new Map(),
     findings: [],
     cisVersion: null,

@@ -279,7 +279,11 @@ it("keeps the command in a fix as data in doctor, so that it gets the user's fla
 
   const { checks } = diagnose({
     ...{ site: PAIR, observed, findings: [], pings: new Map() },
-    ...{ takenAt: '2026-01-02T03:04:05.000Z', cisVersion: '2.16.1', cisCalls: [] },
+    ...{
+      takenAt: '2026-01-02T03:04:05.000Z',
+      cisVersion: '2.16.1',
+      cisDeployments: createReading([]),
+    },
   });
 
   const { advice = '' } = checks.find(({ rule }) => rule === 'no-way-back') ?? {};

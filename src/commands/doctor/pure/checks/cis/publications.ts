@@ -1,9 +1,8 @@
 /** Reports the resources that ask CIS for something that the BIG-IP does not do. Every cluster has leftover resources, so this check only warns. */
 
-import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { formatResource } from '../../../../../core/cis/publication.ts';
 import type { CisResources } from '../../../../../core/model/cis-resource.ts';
-import { explainFailedReading } from '../../../../../core/model/reading.ts';
+import { explainFailedReading, listReadItems } from '../../../../../core/model/reading.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -24,14 +23,14 @@ const CHECK_ID = 'cis-publications';
 const MAX_WARNINGS_PER_CAUSE = 5;
 
 export function checkPublications(cisResources: CisResources, context: CheckContext): void {
-  const { publications, cisCalls, observed, trafficByBigip, report } = context;
+  const { publications, cisDeployments, observed, trafficByBigip, report } = context;
   const results = publications.filter(({ isRelevant }) => isRelevant);
 
   for (const [reason, unread] of groupBy(cisResources.unread, ({ reason }) => reason)) {
     const kinds = unread.map(({ kind }) => kind).join(', ');
     report.skip(CHECK_ID, {
       message: `${kinds} resources were not checked: ${reason}`,
-      advice: suggestGrantingReads(unread, cisResources, listCisDeployments(cisCalls)),
+      advice: suggestGrantingReads(unread, cisResources, listReadItems(cisDeployments)),
       isAside: true,
     });
   }
@@ -123,7 +122,7 @@ function reportUncheckedResults(
 
 function reportRemainingResults(
   results: readonly PublicationResult[],
-  { cisCalls, publications, report }: CheckContext,
+  { cisDeployments, publications, report }: CheckContext,
 ): void {
   const published = results.filter(({ match }) => match?.state === 'published');
   if (results.length === 0) {
@@ -133,8 +132,8 @@ function reportRemainingResults(
     report.pass(CHECK_ID, `${count} published on ${listBigipNames(published).join(', ')}`);
   } else if (results.every(({ match }) => match === null)) {
     const count = pluralize(listResourceNames(results).length, 'resource');
-    const isCisVisible = typeof cisCalls !== 'string' && cisCalls.length > 0;
-    const unwatched = listResourcesOfUnreadCis(results, cisCalls);
+    const isCisVisible = listReadItems(cisDeployments).length > 0;
+    const unwatched = listResourcesOfUnreadCis(results, cisDeployments);
     if (unwatched.length > 0) {
       const message = `Cannot tell whether a CIS watches ${truncatedList(unwatched)}, because ${PARTIAL_CIS_LIST}`;
       report.skip(CHECK_ID, { message, isAside: true });

@@ -1,9 +1,12 @@
 /** Reports pools whose members differ from the pods of their Service. */
 
-import { listCisDeployments } from '../../../../../core/cis/known-deployments.ts';
 import { type Advice, advise, joinAdvice } from '../../../../../core/model/advice.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
-import { explainFailedReading, isFromExport } from '../../../../../core/model/reading.ts';
+import {
+  explainFailedReading,
+  isFromExport,
+  listReadItems,
+} from '../../../../../core/model/reading.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { PoolDifference } from '../../../../../core/traffic/pools/pool-differences.ts';
 import { hasOnlyNodeMembers, type Member } from '../../../../../core/traffic/pools/pools.ts';
@@ -129,7 +132,7 @@ function describePoolComparison(
 /** With Antrea's NodePortLocal, each pod has its own port on its node, so a pool has one member for each pod. */
 function compareLocalNodePorts(traffic: Traffic, context: CheckContext): Outcome[] {
   const { clusterPools, cluster } = traffic;
-  const types = listCisDeployments(context.cisCalls).map(({ poolMemberType }) => poolMemberType);
+  const types = listReadItems(context.cisDeployments).map(({ poolMemberType }) => poolMemberType);
   if (types.length === 0 || types.some((type) => type !== 'nodeportlocal')) return [];
 
   const sentences = clusterPools.flatMap(({ path, service, clusterMembers }) => {
@@ -155,7 +158,7 @@ export function suggestMovingMembersToRouteDomain(siteDomain: number): string {
 
 function summarizeMatchingPools(
   traffic: Traffic,
-  { cisCalls, publications, applications }: CheckContext,
+  { cisDeployments, publications, applications }: CheckContext,
 ): Outcome {
   const { pools, clusterPools, ownPools } = traffic;
   // `bigip-pools` reports these pools.
@@ -199,7 +202,7 @@ function summarizeMatchingPools(
       message: 'CIS runs in multi-cluster mode, and no pool has a member in this cluster',
     };
   if (!pools.some(({ isIgnored }) => isIgnored))
-    return listCisDeployments(cisCalls).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
+    return listReadItems(cisDeployments).length > 0 ? NO_POOLS_FROM_CIS : NO_POOLS;
   return { status: 'skip', message: 'no pools of this cluster, apart from ignored ones' };
 }
 

@@ -4,6 +4,7 @@ import { usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
 import { type Advice, advise } from '../../../../../core/model/advice.ts';
 import { parseRouteDomain } from '../../../../../core/model/bigip/addresses.ts';
 import { AUDITOR_ADVICE } from '../../../../../core/model/bigip/restricted-access.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
 import { isMarkedDown } from '../../../../../core/traffic/member-state.ts';
@@ -261,14 +262,13 @@ function adviseOnEmptyPools(
   context: CheckContext,
 ): string {
   const { cluster } = traffic;
-  const { cisCalls } = context;
+  const deployments = listReadItems(context.cisDeployments);
   const pools = applications.map(({ pool }) => pool);
   const strayMembers = describeMembersWithoutNode(pools, traffic);
   if (strayMembers !== null)
     return `${strayMembers} ${adviseOnOutdatedPools(pools, traffic, context)}`;
 
-  const isNodePortMode =
-    typeof cisCalls !== 'string' && cisCalls.length > 0 && cisCalls.every(usesNodesAsMembers);
+  const isNodePortMode = deployments.length > 0 && deployments.every(usesNodesAsMembers);
   const services = applications.flatMap(
     ({ pool }) => cluster.getServiceDirectory().get(pool.service?.name ?? '') ?? [],
   );

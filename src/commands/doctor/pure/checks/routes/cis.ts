@@ -5,6 +5,7 @@ import { CNI_DRIVERS, FALLBACK_CNI } from '../../../../../core/cni/registry.ts';
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
 import { inferCniFromNodes } from '../../../../../core/model/kube-node.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import type { TunnelBigIp } from '../../../../../core/site/site.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
@@ -22,7 +23,7 @@ import { findPathOwner } from '../../paths/path-owner.ts';
  * @param hasPendingBigipChanges true if `apply` must run before CIS stops maintaining its own routes or ARP entries
  */
 export function checkCisArguments(hasPendingBigipChanges: boolean, context: CheckContext): void {
-  const { cisCalls: deployments, trafficByBigip, report } = context;
+  const { cisDeployments, trafficByBigip, report } = context;
   if (trafficByBigip.size === 0) {
     report.skip('nodes-cis', {
       message: 'Not checked, because no BIG-IP was read',
@@ -30,11 +31,12 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
     });
     return;
   }
-  if (typeof deployments === 'string') {
-    report.skip('nodes-cis', `Cannot read the CIS arguments: ${deployments}`);
+  if (cisDeployments.state !== 'read') {
+    report.skip('nodes-cis', `Cannot read the CIS arguments: ${cisDeployments.why}`);
     return;
   }
 
+  const deployments = cisDeployments.value;
   const isMaintainedByCis = [...trafficByBigip.values()].some(
     (traffic) => findPathOwner(traffic, context) === 'cis',
   );
@@ -104,10 +106,10 @@ export function checkCisTunnelFlag(
   { device: { tunnel }, missingPaths }: PathAnalysis,
   context: CheckContext,
 ): void {
-  const { cisCalls, report } = context;
-  if (!cis || tunnel === null || missingPaths.length > 0 || typeof cisCalls === 'string') return;
-  if (cisCalls.length === 0 || listCisDeploymentsUsingTunnel(tunnel.path, cisCalls).length > 0)
-    return;
+  const { report } = context;
+  const deployments = listReadItems(context.cisDeployments);
+  if (!cis || tunnel === null || missingPaths.length > 0 || deployments.length === 0) return;
+  if (listCisDeploymentsUsingTunnel(tunnel.path, deployments).length > 0) return;
 
   report.warn('nodes-cis', {
     message: `No CIS Deployment runs with --flannel-name=${tunnel.path}, so nothing in the cluster updates the FDB records and ARP entries on ${name}.`,

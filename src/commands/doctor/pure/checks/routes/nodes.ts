@@ -1,7 +1,4 @@
-import {
-  listCisDeployments,
-  listCisDeploymentsUsingTunnel,
-} from '../../../../../core/cis/known-deployments.ts';
+import { listCisDeploymentsUsingTunnel } from '../../../../../core/cis/known-deployments.ts';
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
 import {
   BACKEND_DATA,
@@ -15,6 +12,7 @@ import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
@@ -100,8 +98,8 @@ function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
 }
 
 /** Returns whether the site file or a CIS Deployment says that CIS manages a tunnel. Nothing else reads the annotations of the Nodes. */
-function doesCisReadAnnotations({ site, cisCalls, trafficByBigip }: CheckContext): boolean {
-  const deployments = listCisDeployments(cisCalls);
+function doesCisReadAnnotations({ site, cisDeployments, trafficByBigip }: CheckContext): boolean {
+  const deployments = listReadItems(cisDeployments);
   return vxlanBigips(site).some(({ name, cis }) => {
     if (cis) return true;
     const tunnelPath = trafficByBigip.get(name)?.device.tunnel?.path;

@@ -2,6 +2,7 @@
 
 import { advise } from '../../../../../core/model/advice.ts';
 import type { Named, StaticRoute } from '../../../../../core/model/bigip/objects.ts';
+import { listReadItems } from '../../../../../core/model/reading.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
 import {
   isInMaintenance,
@@ -23,7 +24,8 @@ import { formatPools } from '../connectivity/pool-members.ts';
 
 export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext): void {
   const { bigip, owner, paths, missingPaths } = analysis;
-  const { report, cisCalls } = context;
+  const { report } = context;
+  const deployments = listReadItems(context.cisDeployments);
   const { name } = bigip;
   if (missingPaths.length > 0) return;
 
@@ -34,9 +36,7 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   const subnets = hasIdleNodeWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
   const summary = `${name}: ${subnets} has a route. ${describePathOwner(owner, analysis.traffic)}`;
   const hasCisStoppedWriting =
-    typeof cisCalls !== 'string' &&
-    cisCalls.length > 0 &&
-    !cisCalls.some(({ makesRoutes }) => makesRoutes);
+    deployments.length > 0 && !deployments.some(({ makesRoutes }) => makesRoutes);
 
   if (owner === 'cis' && paths.some(({ usesTunnel }) => usesTunnel)) {
     report.pass(

@@ -2,13 +2,13 @@
 
 import { type PublicationCause, preventsPublication } from '../../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../../core/cis/deployment.ts';
-import { mayHaveUnreadCis } from '../../../../../core/cis/known-deployments.ts';
+import { isCisAbsent, mayHaveUnreadCis } from '../../../../../core/cis/known-deployments.ts';
 import {
   formatResource,
   type Publication,
   wasNamespaceRead,
 } from '../../../../../core/cis/publication.ts';
-import { explainFailedReading } from '../../../../../core/model/reading.ts';
+import { explainFailedReading, listReadItems } from '../../../../../core/model/reading.ts';
 import type { ServiceIndex } from '../../../../../core/traffic/pools/service-index.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckStatus } from '../../check.ts';
@@ -28,7 +28,8 @@ export interface ClusterHop {
   readonly text: string;
 }
 
-export interface ClusterReadings extends Pick<Diagnosis, 'observed' | 'cisCalls' | 'cisResources'> {
+export interface ClusterReadings
+  extends Pick<Diagnosis, 'observed' | 'cisDeployments' | 'cisResources'> {
   /** Null if the EndpointSlices were not read. */
   readonly endpoints: ServiceIndex | null;
 }
@@ -86,19 +87,19 @@ export function countReadyPods({ service }: Publication, { endpoints }: ClusterR
   return endpoints?.listPods(service ?? '').filter(({ isReady }) => isReady).length ?? 0;
 }
 
-function checkWatchers(publication: Publication, { cisCalls }: ClusterReadings): HopResult {
+function checkWatchers(publication: Publication, { cisDeployments }: ClusterReadings): HopResult {
   const { watchers, resource } = publication;
   if (watchers.length > 0) {
     const names = truncatedList(watchers.map(formatDeploymentName));
     return { status: 'pass', text: `Watched by ${names}` };
   }
-  if (typeof cisCalls !== 'string' && cisCalls.length === 0)
+  if (isCisAbsent(cisDeployments))
     return { status: 'warn', text: 'This cluster has no CIS Deployment' };
-  if (typeof cisCalls !== 'string' && mayHaveUnreadCis(cisCalls))
+  if (mayHaveUnreadCis(listReadItems(cisDeployments)))
     return { status: 'skip', text: `Not checked: ${PARTIAL_CIS_LIST}` };
 
   const reason =
-    typeof cisCalls === 'string' ? cisCalls : `nothing shows that the ${resource.kind} is for CIS`;
+    explainFailedReading(cisDeployments) ?? `nothing shows that the ${resource.kind} is for CIS`;
   const sentences = [`Not checked: ${reason}`, ...pointToMissingLabels([{ publication }])];
   return { status: 'skip', text: sentences.join('. ') };
 }

@@ -1,5 +1,6 @@
 // In a cluster without CIS, an Ingress belongs to an ingress controller. Its Service needs no pool, so only its URL can be traced.
 
+import { isCisAbsent } from '../../../../../core/cis/known-deployments.ts';
 import type { CisResource } from '../../../../../core/model/cis-resource.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { Diagnosis } from '../../diagnose.ts';
@@ -16,14 +17,16 @@ const EXPRESSION_SUFFIX = /\.?[*+?([{|$\\].*/;
 export function referToUrl(
   subject: TraceSubject,
   requests: readonly TracedRequest[],
-  { cisCalls }: Pick<Diagnosis, 'cisCalls'>,
+  { cisDeployments }: Pick<Diagnosis, 'cisDeployments'>,
 ): { verdict: TraceVerdict; url: string } | null {
   const results = requests.flatMap(({ result }) => result ?? []);
   const request = requests.find(({ host }) => host !== null) ?? requests[0];
   // If the Deployments were not read, a CIS may exist, and may take an Ingress that has no class.
   const isControllerIngress = ({ kind, className, annotatedClass }: CisResource) =>
     kind === 'Ingress' &&
-    (typeof cisCalls === 'string' ? Boolean(className ?? annotatedClass) : cisCalls.length === 0);
+    (cisDeployments.state === 'read'
+      ? isCisAbsent(cisDeployments)
+      : Boolean(className ?? annotatedClass));
   const isBehindController =
     requests.every(isForOtherController) &&
     results.every(({ publication }) => isControllerIngress(publication.resource));

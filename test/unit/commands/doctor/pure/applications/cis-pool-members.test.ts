@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../../src/core/model/state.ts';
 import { extractCisDeployments } from '../../../../../../src/providers/kubernetes/workloads.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
@@ -15,7 +16,7 @@ const site = buildSite({
 
 /** Runs `nodes-cis` for a cluster with one CIS Deployment for each container. */
 function checkCis(...containers: { args?: string[]; command?: string[] }[]) {
-  const cisCalls = containers.flatMap((container, index) => {
+  const cisDeployments = containers.flatMap((container, index) => {
     const cis = { name: 'cis', image: 'f5networks/k8s-bigip-ctlr:2.18.1', ...container };
     return extractCisDeployments({
       metadata: { namespace: 'f5', name: `cis-${index}` },
@@ -29,7 +30,7 @@ function checkCis(...containers: { args?: string[]; command?: string[] }[]) {
   const { checks } = diagnose({
     site,
     observed,
-    cisCalls,
+    cisDeployments: createReading(cisDeployments),
     takenAt,
     pings: new Map(),
     findings: [],

@@ -108,8 +108,8 @@ describe('routes that work', () => {
       { routes: NODES.map(cisRoute) },
       [{ ...ROUTING_CIS, makesRoutes: false }],
     ],
-  ])('are reported with their owner: %s', (text, status, state, cisCalls) => {
-    const diagnosis = diagnoseRouted(state, { cisCalls });
+  ])('are reported with their owner: %s', (text, status, state, cisDeployments) => {
+    const diagnosis = diagnoseRouted(state, { cisDeployments });
     expect(routeChecks(diagnosis)).toMatchObject([
       { status, message: expect.stringContaining(text) },
     ]);
@@ -239,7 +239,7 @@ describe('a missing route', () => {
   ])('is sent to its owner: %s', (owner, state, commands, advice) => {
     const { checks } = diagnoseRouted(
       { ...state, members },
-      { ...lostOn12, cisCalls: owner === 'CIS' ? [ROUTING_CIS] : [] },
+      { ...lostOn12, cisDeployments: owner === 'CIS' ? [ROUTING_CIS] : [] },
     );
     const failure = findFirstFailure(checks);
     expect(idsOf(checks, 'fail')).toEqual(['bigip-routes']);
@@ -341,7 +341,7 @@ describe('a tunnel that differs from the site file', () => {
     const { checks } = diagnoseSite({
       bigip,
       host: NOT_READ,
-      cisCalls: cisWithoutFlag,
+      cisDeployments: cisWithoutFlag,
       silent: ALL_ADDRESSES,
     });
     expect(idsOf(checks, 'fail')).toEqual(['bigip-fdb']);
@@ -376,8 +376,8 @@ describe('a tunnel that differs from the site file', () => {
     const failures = diagnoseSite({ site }).checks.filter(({ status }) => status === 'fail');
     expect(failures.at(-1)?.message).toContain('New pods will be unreachable');
 
-    const cisCalls = [{ ...ROUTING_CIS, makesRoutes: false, tunnel: 'fl-tunnel' }];
-    expect(idsOf(diagnoseSite({ site, cisCalls }).checks, 'fail')).toEqual([]);
+    const cisDeployments = [{ ...ROUTING_CIS, makesRoutes: false, tunnel: 'fl-tunnel' }];
+    expect(idsOf(diagnoseSite({ site, cisDeployments }).checks, 'fail')).toEqual([]);
   });
 });
 

@@ -170,7 +170,10 @@ it.each([
   const cis = { namespace: 'f5', name: 'cis', version: null, tunnel: null, agent: null };
   const { checks } = diagnoseDevice(
     { members: pool(addresses, 'down') },
-    { serviceSlices: createReading([slice([C])]), cisCalls: [{ ...cis, makesRoutes: false }] },
+    {
+      serviceSlices: createReading([slice([C])]),
+      cisDeployments: [{ ...cis, makesRoutes: false }],
+    },
   );
   const { status, advice = '' } = checks.find(({ id }) => id === 'bigip-pools') ?? {};
   expect(status).toBe('fail');

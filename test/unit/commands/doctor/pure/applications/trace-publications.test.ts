@@ -102,7 +102,7 @@ function trace(target: string, shop: Shop = {}) {
       ...withRules(CART_RULE, WEB_RULE),
       ...shop.device,
     },
-    cisCalls: cis,
+    cisDeployments: createReading(cis),
     cisResources: {
       resources: resources.filter((resource) => resource !== null),
       unread: shop.unread ?? [],

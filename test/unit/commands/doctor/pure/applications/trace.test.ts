@@ -297,7 +297,7 @@ describe('the verdict of doctor trace', () => {
 describe('the causes that doctor trace shows', () => {
   it("leave out another application's failure", () => {
     const device = { ...WITHOUT_ROUTE_TO_API, emptyPools: ['/k8s/Shared/db_pool'] };
-    const diagnosis = diagnoseShop({ device, cisCalls: [CIS] });
+    const diagnosis = diagnoseShop({ device, cisDeployments: createReading([CIS]) });
     expect(traceApplication(diagnosis, 'shop/api').causes).toMatchObject([{ id: 'bigip-routes' }]);
     expect(traceApplication(diagnosis, 'shop/db').causes).toMatchObject([
       { id: 'bigip-pools', message: expect.stringContaining('has no member') },
@@ -307,7 +307,7 @@ describe('the causes that doctor trace shows', () => {
   it('include a failure whose message has no room to name the pool', () => {
     const names = ['a', 'b', 'c', 'd'];
     const diagnosis = diagnoseShop({
-      cisCalls: [CIS],
+      cisDeployments: createReading([CIS]),
       podIPs: Object.fromEntries(names.map((name, index) => [name, [`10.244.1.${20 + index}`]])),
       device: { emptyPools: names.map((name) => `/k8s/Shared/${name}_pool`) },
     });

@@ -46,7 +46,7 @@ const CLUSTER = {
     flannelNode(13, labelled(13, { zone: 'a2', gpu: 'yes', batch: '' }), { ip: '10.1.77.13' }),
   ],
   device: { routes: [routeTo(11)], members: [member('10.244.11.5')] },
-  cisCalls: selecting('edge=yes'),
+  cisDeployments: createReading(selecting('edge=yes')),
 };
 
 it.each([
@@ -75,14 +75,16 @@ describe('the selector for the Nodes that CIS leaves out', () => {
     ['edge=typo', undefined],
     ['$(SELECTOR)', undefined],
   ])('is the opposite of %s', (selector, expected) => {
-    expect(choose({ cisCalls: selecting(selector) })).toBe(expected);
+    expect(choose({ cisDeployments: createReading(selecting(selector)) })).toBe(expected);
   });
 
   it('spares the Nodes that a second CIS or a pool uses', () => {
-    expect(choose({ cisCalls: [...CLUSTER.cisCalls, ...cisWith()] })).toBeUndefined();
-    expect(choose({ cisCalls: [...CLUSTER.cisCalls, ...selecting('zone=b')] })).toBe(
-      'edge!=yes,zone!=b',
-    );
+    expect(
+      choose({ cisDeployments: createReading([...selecting('edge=yes'), ...cisWith()]) }),
+    ).toBeUndefined();
+    expect(
+      choose({ cisDeployments: createReading([...selecting('edge=yes'), ...selecting('zone=b')]) }),
+    ).toBe('edge!=yes,zone!=b');
     expect(choose({ device: { members: [member('10.244.12.5', 'down')] } })).toBe(
       'kubernetes.io/hostname in (node-13)',
     );
@@ -109,7 +111,9 @@ describe('nodes in another network', () => {
   });
 
   it('are offered ignoreNodes without a selector if CIS has none', () => {
-    const failure = findFirstFailure(diagnoseCluster({ ...CLUSTER, cisCalls: cisWith() }).checks);
+    const failure = findFirstFailure(
+      diagnoseCluster({ ...CLUSTER, cisDeployments: createReading(cisWith()) }).checks,
+    );
     expect(failure?.advice).toMatch(/^Create a self IP.*kubernetes\.ignoreNodes\.$/);
   });
 

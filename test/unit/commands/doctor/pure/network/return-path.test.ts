@@ -86,7 +86,7 @@ function runChecks(observed: ObservedState, answers: Record<string, boolean> = {
     takenAt,
     findings: [],
     cisVersion: null,
-    cisCalls: [],
+    cisDeployments: createReading([]),
   };
   return diagnose(seen).checks;
 }

@@ -243,11 +243,11 @@ describe('a BIG-IP with static routes', () => {
     ['--static-routing-mode', { makesRoutes: true }, 'warn'],
   ])('checks a CIS that runs with %s', (_what, args, status) => {
     const nodes = read([kubeNode(11)]);
-    const cisCalls = [{ ...call, ...args }];
+    const cisDeployments = [{ ...call, ...args }];
     const { checks } = diagnoseSite({
       ...parts,
       nodes,
-      cisCalls,
+      cisDeployments,
       bigip: read({ ...UNCONFIGURED_DEVICE, routes }),
     });
     expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({ status });
@@ -265,8 +265,13 @@ describe('a BIG-IP with static routes', () => {
       'Run `flannel-bigip apply` first. Then restart CIS without --flannel-name and with --agent=as3.',
     ],
   ])('suggests a single restart of a CIS that used a tunnel, %s', (_what, bigip, advice) => {
-    const cisCalls = [{ ...call, tunnel: 'fl-tunnel', agent: 'cccl' }];
-    const { checks } = diagnoseSite({ ...parts, nodes: read([kubeNode(11)]), cisCalls, bigip });
+    const cisDeployments = [{ ...call, tunnel: 'fl-tunnel', agent: 'cccl' }];
+    const { checks } = diagnoseSite({
+      ...parts,
+      nodes: read([kubeNode(11)]),
+      cisDeployments,
+      bigip,
+    });
     expect(checks.find(({ id }) => id === 'nodes-cis')).toMatchObject({
       status: 'warn',
       advice: `${advice}\n${CIS_START_WARNING}`,

@@ -735,8 +735,8 @@ describe('Node annotations, taints and readiness', () => {
       ['uses another tunnel', '/Common/other', {}, []],
     ])('checks the annotations only as needed if a CIS Deployment %s', (_, tunnel, parts, ids) => {
       const cis = { name: 'cis', version: '2.16.1', agent: 'as3', makesRoutes: false };
-      const cisCalls = [{ ...cis, tunnel: tunnel ?? null, poolMemberType: 'cluster' }];
-      expect(idsOf(listNodeProblems({ ...parts, cisCalls }), 'fail')).toEqual(ids);
+      const cisDeployments = [{ ...cis, tunnel: tunnel ?? null, poolMemberType: 'cluster' }];
+      expect(idsOf(listNodeProblems({ ...parts, cisDeployments }), 'fail')).toEqual(ids);
     });
   });
 });
