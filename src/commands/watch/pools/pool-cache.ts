@@ -1,6 +1,11 @@
 import { parseAddressAsRange } from '../../../core/model/bigip/addresses.ts';
 import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../core/model/bigip/objects.ts';
+import {
+  createFailedReading,
+  createReading,
+  type RequestedReading,
+} from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import {
@@ -23,12 +28,12 @@ export class PoolCache {
   /** The latest read of each pool that was read individually. */
   readonly #singlePools = new Map<string, { readId: number; members: readonly PoolMember[] }>();
 
-  /** The pools, or a sentence that explains why they are unknown. After a failure, only a read of all pools makes them known again. */
-  get pools(): PoolListing | string {
+  /** The reason for a failure is a sentence. After a failure, only a read of all pools makes them known again. */
+  get pools(): RequestedReading<PoolListing> {
     const { readId, listing } = this.#all;
     // A read that has exceeded its time limit counts as failed until its result arrives.
-    if (this.#failure.readId > readId) return this.#failure.reason;
-    if (this.#singlePools.size === 0) return listing;
+    if (this.#failure.readId > readId) return createFailedReading(this.#failure.reason);
+    if (this.#singlePools.size === 0) return createReading(listing);
 
     // The pools keep their order. Otherwise, a message that lists members would change with each poll, and be logged again.
     const membersByPool = new Map<string, readonly PoolMember[]>([
@@ -37,7 +42,7 @@ export class PoolCache {
       ...[...this.#singlePools].map(([pool, { members }]) => [pool, members] as const),
     ]);
     const emptyPools = [...membersByPool.keys()].filter((pool) => !membersByPool.get(pool)?.length);
-    return { ...listing, members: [...membersByPool.values()].flat(), emptyPools };
+    return createReading({ ...listing, members: [...membersByPool.values()].flat(), emptyPools });
   }
 
   /** Returns the `readId` with which the result of the read must be recorded. */
@@ -70,14 +75,10 @@ export class PoolCache {
   }
 }
 
-/**
- * Adds pools to the session's observed state, which has none.
- *
- * @param poolsByBigip the pools of some BIG-IPs, or sentences that explain why they are unknown
- */
+/** Adds the pools of some BIG-IPs to the session's observed state, which has none. */
 export function addPools(
   observed: ObservedState,
-  poolsByBigip: Iterable<readonly [string, PoolListing | string]>,
+  poolsByBigip: Iterable<readonly [string, RequestedReading<PoolListing>]>,
 ): ObservedState {
   const bigips = new Map(observed.bigips);
   for (const [name, pools] of poolsByBigip) {
@@ -85,9 +86,9 @@ export function addPools(
     if (result?.state !== 'read') continue;
     const { poolsUnknownBecause: _, arePoolsPending: __, ...bigip } = result.value;
     const value =
-      typeof pools === 'string'
-        ? { ...bigip, poolsUnknownBecause: pools }
-        : { ...bigip, device: { ...bigip.device, ...pools } };
+      pools.state === 'read'
+        ? { ...bigip, device: { ...bigip.device, ...pools.value } }
+        : { ...bigip, poolsUnknownBecause: pools.why };
     bigips.set(name, { ...result, value });
   }
   return { ...observed, bigips };
@@ -101,8 +102,8 @@ export function getPoolReadFailure(observed: ObservedState, bigipName: string): 
 }
 
 /** Returns whether pools were listed by an account that is not known to see all partitions. */
-export function mayOmitPartitions(pools: PoolListing | string): boolean {
-  return typeof pools === 'object' && pools.partitionAccess !== undefined;
+export function mayOmitPartitions(pools: PoolListing | null): boolean {
+  return pools?.partitionAccess !== undefined;
 }
 
 /** Several decisions use the same read of the pools, and parsing thousands of members takes longer than the rest of a decision. */

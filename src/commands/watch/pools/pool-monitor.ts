@@ -1,6 +1,6 @@
 /** Publishes the results of the BIG-IPs' health monitors in the metrics and on the status page. */
 
-import { createFailedReading } from '../../../core/model/reading.ts';
+import { createFailedReading, createReading } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { Diagnosis } from '../../doctor/pure/diagnose.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
@@ -87,7 +87,9 @@ export class PoolMonitor {
 
 /** Returns a copy of the observed state for a diagnosis, with the pools of the periodic reads, and the newest EndpointSlices. */
 export function addPoolReadings(observed: ObservedState, readings: PoolReadings): ObservedState {
-  const listings = [...readings].map(([name, { listing }]) => [name, listing] as const);
+  const listings = [...readings].map(
+    ([name, { listing }]) => [name, createReading(listing)] as const,
+  );
   const newestFirst = [...readings.values()].toSorted((a, b) => b.endedAt - a.endedAt);
   const hasUnreadPools = [...observed.bigips].some(
     ([name, { state }]) => state === 'read' && !readings.has(name),

@@ -8,6 +8,7 @@ import type {
   PoolMember,
 } from '../../../core/model/bigip/objects.ts';
 import { CliError } from '../../../core/model/errors.ts';
+import { getReadValue, type RequestedReading } from '../../../core/model/reading.ts';
 import { getObservedDevice, type ReadResult } from '../../../core/model/state.ts';
 import { DeviceError } from '../../../providers/bigip/errors.ts';
 import type { BigipProvider } from '../../../providers/bigip/provider.ts';
@@ -112,7 +113,7 @@ export class PoolReader {
   }
 
   /** The pools as last read, or a sentence that explains why they are unknown. */
-  get latest(): PoolListing | string {
+  get latest(): RequestedReading<PoolListing> {
     return this.#cache.pools;
   }
 
@@ -121,8 +122,7 @@ export class PoolReader {
     const { clock, service } = this.session;
     const ageMs = clock.monotonicMs() - this.#lastFullRead.endedAt;
     const isRecent = ageMs <= service.intervalMs + POLL_GRACE_MS;
-    const pools = this.latest;
-    return isRecent && typeof pools !== 'string' ? pools : null;
+    return isRecent ? getReadValue(this.latest) : null;
   }
 
   /** Polls all pools if `recent` is about to expire, so that the next new node need not wait. Slow reads make the regular polls too rare for that. */
@@ -229,7 +229,7 @@ export class PoolReader {
     let deadline = clock.monotonicMs() + LONG_POOL_PATIENCE_MS;
     while (!session.hasEnded && session.isConnected(provider.name)) {
       const result = await this.readAll(Math.max(deadline - clock.monotonicMs(), 0));
-      if (typeof this.latest !== 'string') return;
+      if (this.latest.state === 'read') return;
       // No route can be written to an unreachable BIG-IP either, so the wait starts over. Otherwise, a brief outage would cut off a slow read.
       if (isConnectionFailure(result))
         deadline = Math.min(clock.monotonicMs() + LONG_POOL_PATIENCE_MS, latestDeadline);

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
 import { AUDITOR_ADVICE } from '../../../core/model/bigip/restricted-access.ts';
 import { CliError } from '../../../core/model/errors.ts';
-import { explainFailedReading } from '../../../core/model/reading.ts';
+import { createReading, explainFailedReading } from '../../../core/model/reading.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { formatMemberKey } from '../../../core/traffic/member-state.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
@@ -162,7 +162,7 @@ export class PoolReporter {
     if (slices?.serviceSlices.state === 'read') this.#lastSlices = { listing, slices };
     const fallbackSlices = this.findFallbackSlices(listing, slices);
     const observed = {
-      ...addPools(session.observed, [[name, listing]]),
+      ...addPools(session.observed, [[name, createReading(listing)]]),
       ...(fallbackSlices ?? slices),
     };
     const hiddenPoolsError = this.findHiddenPools(observed);

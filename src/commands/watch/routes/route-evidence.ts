@@ -1,4 +1,5 @@
 import type { PoolMember } from '../../../core/model/bigip/objects.ts';
+import { getReadValue } from '../../../core/model/reading.ts';
 import { listRisksWith, RISK_TRAITS } from '../../../core/model/risk-traits.ts';
 import {
   addWatchHistory,
@@ -115,7 +116,7 @@ export class RouteEvidence {
     const readsAllPools =
       needsSlices ||
       subnets.some((subnet) => !this.#withheldSubnets.has(subnet)) ||
-      readableUnits.some(({ pools }) => typeof pools.latest === 'string');
+      readableUnits.some(({ pools }) => pools.latest.state !== 'read');
     if (readsAllPools) await readAllPools();
     else
       await this.patience.runOnAll(readableUnits, (unit) =>
@@ -158,7 +159,7 @@ export class RouteEvidence {
 
   /** The CIS Deployments show whether a restricted account sees the partitions that matter. */
   private async readCisPartitionsIfNeeded(units: readonly RoutedUnit[]): Promise<void> {
-    if (units.some(({ pools }) => mayOmitPartitions(pools.latest)))
+    if (units.some(({ pools }) => mayOmitPartitions(getReadValue(pools.latest))))
       await this.slices.refreshDeployments();
   }
 
@@ -270,7 +271,7 @@ export class RouteEvidence {
     limit?: ReadLimit,
   ): Promise<unknown> {
     const { name, pools } = unit;
-    if (typeof pools.latest === 'string') return pools.readAll(limit);
+    if (pools.latest.state !== 'read') return pools.readAll(limit);
     const observed = addPools(this.session.observed, [[name, pools.latest]]);
     const members = groupSiteMembersBySubnet(name, this.session.watched.site, observed, subnets);
     return pools.readPoolsOf([...members.values()].flat(), limit);
