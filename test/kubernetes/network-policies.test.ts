@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { readSupportBundle } from '../../src/commands/doctor/files/support-bundle.ts';
 import { decodeObservedState } from '../../src/commands/doctor/pure/bundle/bundle.ts';
+import { getReadValue } from '../../src/core/model/reading.ts';
 import { ClusterView } from '../../src/core/traffic/cluster-view.ts';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { systemClock } from '../../src/system-clock.ts';
@@ -83,7 +84,7 @@ describe('NetworkPolicies', () => {
     api.addObjects(POLICIES);
 
     const cluster = await readClusterFromBundle(setup);
-    expect(cluster.state.ingressPolicies).toEqual([
+    expect(getReadValue(cluster.state.ingressPolicies)).toEqual([
       { namespace: 'shop', names: SHOP_INGRESS_POLICIES },
     ]);
     expect(cluster.listIngressPolicies('shop')).toEqual(SHOP_INGRESS_POLICIES);

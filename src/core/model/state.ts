@@ -99,6 +99,10 @@ export interface OptionalReadings {
   readonly services: Reading<readonly KubeService[]>;
   /** The external gateways of OVN-Kubernetes. */
   readonly waysOut: Reading<ExternalGateways>;
+  /** Has an entry for each namespace whose NetworkPolicies were read. Only `doctor` reads them, for pods that do not respond. */
+  readonly ingressPolicies: Reading<readonly IngressPolicies[]>;
+  /** The Ingresses and HTTPRoutes. Only `doctor trace` and `doctor bundle` read them. */
+  readonly webRoutes: Reading<WebRoutes>;
 }
 
 export const NO_OPTIONAL_READINGS: OptionalReadings = {
@@ -109,6 +113,8 @@ export const NO_OPTIONAL_READINGS: OptionalReadings = {
   serviceSlices: NOT_REQUESTED,
   services: NOT_REQUESTED,
   waysOut: NOT_REQUESTED,
+  ingressPolicies: NOT_REQUESTED,
+  webRoutes: NOT_REQUESTED,
 };
 
 /** The state of all providers at one point in time. */
@@ -120,10 +126,6 @@ export interface ObservedState extends OptionalReadings {
   readonly host: ReadResult<HostState>;
   /** The pods that back Services, but whose Node object does not exist. `pods` omits them. Only `doctor` uses them. */
   readonly orphanedPods?: readonly Pod[];
-  /** Has an entry for each namespace whose NetworkPolicies were read. Only `doctor` reads them, for pods that do not respond. */
-  readonly ingressPolicies?: readonly IngressPolicies[];
-  /** The Ingresses and HTTPRoutes. Only `doctor trace` and `doctor bundle` read them. */
-  readonly webRoutes?: WebRoutes;
   /** The cluster's CIS Deployments. Absent if they are unknown. */
   readonly cisDeployments?: readonly CisDeployment[];
   /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */

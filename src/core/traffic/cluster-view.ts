@@ -175,8 +175,8 @@ export class ClusterView {
 
   /** Lists the names of the NetworkPolicies in a namespace that restrict ingress. Returns null if they were not read. */
   listIngressPolicies(namespace: string): readonly string[] | null {
-    const { ingressPolicies } = this.state;
-    return ingressPolicies?.find((policies) => policies.namespace === namespace)?.names ?? null;
+    const ingressPolicies = listReadItems(this.state.ingressPolicies);
+    return ingressPolicies.find((policies) => policies.namespace === namespace)?.names ?? null;
   }
 
   readonly #getLeaseLookup = once(() => createLeaseLookupByAddress(this.leases));

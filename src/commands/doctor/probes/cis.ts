@@ -4,7 +4,12 @@
 import { formatDeploymentName } from '../../../core/cis/deployment.ts';
 import { listNamespaceLabelKeys, mayWatchKind } from '../../../core/cis/watchers.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
-import { createFailedReading, createReading, listReadItems } from '../../../core/model/reading.ts';
+import {
+  createFailedReading,
+  createReading,
+  listReadItems,
+  NOT_REQUESTED,
+} from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import {
   getKubernetesProvider,
@@ -60,11 +65,11 @@ export async function readCisResources(
 export async function readWebRoutes(
   providers: ProviderSet,
   observed: ObservedState,
-): Promise<Pick<ObservedState, 'webRoutes'>> {
+): Promise<ObservedState['webRoutes']> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
-  if (observed.nodes.state !== 'read' || kubernetes === null) return {};
+  if (observed.nodes.state !== 'read' || kubernetes === null) return NOT_REQUESTED;
   const listing = kubernetes.listWebRoutes(listReadItems(observed.services));
-  return { webRoutes: await providers.waitWithProgress(kubernetes, listing) };
+  return createReading(await providers.waitWithProgress(kubernetes, listing));
 }
 
 /** Reads the logs that may explain what a diagnosis could not. Returns null if no log is needed, or none can be read. */

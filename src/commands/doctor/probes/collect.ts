@@ -3,6 +3,7 @@ import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
 import type { Advice } from '../../../core/model/advice.ts';
 import { usageError } from '../../../core/model/errors.ts';
+import { NOT_REQUESTED } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import {
@@ -97,7 +98,7 @@ export async function diagnoseLive(
     const observed = {
       ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
       ...(kubeContext ? { kubeContext } : {}),
-      ...(needsWebRoutes && (await readWebRoutes(providers, state))),
+      webRoutes: needsWebRoutes ? await readWebRoutes(providers, state) : NOT_REQUESTED,
     };
 
     // The resources also show who owns a pool. `doctor ping`, which passes its own targets, does not check pools.

@@ -2,6 +2,7 @@
 
 import { extractNamespace } from '../../../core/cis/publication.ts';
 import type { IngressPolicies } from '../../../core/model/pod.ts';
+import { createReading, NOT_REQUESTED, type Reading } from '../../../core/model/reading.ts';
 import type { Application } from '../../../core/traffic/applications.ts';
 import type { MemberProblem } from '../../../core/traffic/pools/member-service.ts';
 import { toCanonicalIP } from '../../../core/traffic/pools/service-index.ts';
@@ -20,13 +21,13 @@ const SILENCE_PROBLEMS: readonly (MemberProblem | null)[] = [
   'one-way',
 ];
 
-/** Reads the policies in the namespaces of silent pods. Returns null if no pod is silent, or no policies can be read. */
+/** Reads the policies in the namespaces of silent pods. They count as not requested if no pod is silent, or none can be read. */
 export async function readNeededIngressPolicies(
   providers: ProviderSet,
   { observed, trafficByBigip, applications }: Diagnosis<unknown>,
-): Promise<readonly IngressPolicies[] | null> {
+): Promise<Reading<readonly IngressPolicies[]>> {
   const kubernetes = getRequiredProvider(providers.access.nodes);
-  if (observed.nodes.state !== 'read' || kubernetes === null) return null;
+  if (observed.nodes.state !== 'read' || kubernetes === null) return NOT_REQUESTED;
 
   const services = [...trafficByBigip].flatMap(([name, traffic]) =>
     listSilentServices(traffic, applications.get(name) ?? []),
@@ -37,7 +38,7 @@ export async function readNeededIngressPolicies(
     .map((namespace) => kubernetes.readIngressPolicies(namespace));
   const results = await providers.waitWithProgress(kubernetes, Promise.all(reads));
   const policies = results.filter((result) => result !== null);
-  return policies.length > 0 ? policies : null;
+  return policies.length > 0 ? createReading(policies) : NOT_REQUESTED;
 }
 
 /** Lists the Services with a silent member or a pod that ignored a ping, as `NAMESPACE/NAME`. Those that serve no client come first. */

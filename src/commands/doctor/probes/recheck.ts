@@ -27,9 +27,9 @@ export async function diagnoseUntilHealthy(
     if (isHealthy(diagnosis.checks) || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
       const cisLogs = mayReadCisLogs ? await readNeededCisLogs(providers, diagnosis) : null;
       const ingressPolicies = await readNeededIngressPolicies(providers, diagnosis);
-      if (cisLogs === null && ingressPolicies === null) return diagnosis;
+      if (cisLogs === null && ingressPolicies.state !== 'read') return diagnosis;
 
-      const observed = { ...observations.observed, ...(ingressPolicies && { ingressPolicies }) };
+      const observed = { ...observations.observed, ingressPolicies };
       return runChecks({ ...observations, observed, ...(cisLogs && { cisLogs }) });
     }
     await clock.sleep(RECHECK_INTERVAL_MS);

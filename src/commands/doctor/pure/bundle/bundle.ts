@@ -87,9 +87,9 @@ export interface SupportBundleRecord {
   /** Holds the resources that CIS may publish, if they were read. Bundles from flannel-bigip 0.7 and earlier omit this field. */
   readonly cisResources?: CisResources;
   /** Names the NetworkPolicies that restrict ingress, if they were read. Bundles from flannel-bigip 0.9 and earlier omit this field. */
-  readonly ingressPolicies?: readonly IngressPolicies[];
+  readonly ingressPolicies?: readonly IngressPolicies[] | string;
   /** Holds the Ingresses and HTTPRoutes, if the cluster was read. Bundles from flannel-bigip 0.9 and earlier omit this field. */
-  readonly webRoutes?: WebRoutes;
+  readonly webRoutes?: WebRoutes | string;
   /** Holds the OVN-Kubernetes external gateways, or the reason why they were not read. */
   readonly waysOut?: ExternalGateways | string;
   /** Holds the network config from flannel's ConfigMap, if it was read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
@@ -159,8 +159,8 @@ export function createBundleRecord(
     ...(services.state === 'denied' ? { areServicesDenied: true } : {}),
     ...encodeReading('services', services),
     ...(cisResources ? { cisResources } : {}),
-    ...(observed.ingressPolicies ? { ingressPolicies: observed.ingressPolicies } : {}),
-    ...(observed.webRoutes ? { webRoutes: observed.webRoutes } : {}),
+    ...encodeReading('ingressPolicies', observed.ingressPolicies),
+    ...encodeReading('webRoutes', observed.webRoutes),
     ...encodeReading('waysOut', observed.waysOut),
     ...(flannelConfig ? { flannelConfig } : {}),
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
@@ -266,8 +266,6 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     nodes: decodeReadResult(nodes, (storedNodes) => storedNodes.map(addMissingPodCidrs)),
     ...decodeOptionalReadings(record),
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
-    ...(record.ingressPolicies ? { ingressPolicies: record.ingressPolicies } : {}),
-    ...(record.webRoutes ? { webRoutes: record.webRoutes } : {}),
     ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
     ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
@@ -290,6 +288,8 @@ function decodeOptionalReadings(record: SupportBundleRecord): OptionalReadings {
         ? { ...services, state: 'denied' }
         : services,
     waysOut: decodeOptionalReading(record.waysOut),
+    ingressPolicies: decodeOptionalReading(record.ingressPolicies),
+    webRoutes: decodeOptionalReading(record.webRoutes),
     flannelConfig: flannelConfig === undefined ? NOT_REQUESTED : createReading(flannelConfig),
   };
 }

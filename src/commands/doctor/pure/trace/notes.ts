@@ -57,7 +57,7 @@ export function describeRedirects(requests: readonly TracedRequest[]): string[] 
 }
 
 export function describeUnreadResources(
-  resources: Pick<WebRoutes, 'unread'> | undefined,
+  resources: Pick<WebRoutes, 'unread'> | null | undefined,
 ): string[] {
   return (resources?.unread ?? []).map(
     ({ kind, reason }) => `${kind} resources were not read: ${withFullStop(reason)}`,

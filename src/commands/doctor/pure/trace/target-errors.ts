@@ -4,6 +4,7 @@ import { formatResource } from '../../../../core/cis/publication.ts';
 import { appendPort, appendRouteDomain } from '../../../../core/model/bigip/addresses.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { CliError, EXIT, usageError } from '../../../../core/model/errors.ts';
+import { getReadValue } from '../../../../core/model/reading.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import {
   filterByDestination,
@@ -85,7 +86,7 @@ export function createUnknownTargetError(
         ]
       : []),
     ...(areServicesUnread && !isClusterOnly ? [] : describeUnreadResources(cisResources)),
-    ...describeUnreadResources(observed.webRoutes),
+    ...describeUnreadResources(getReadValue(observed.webRoutes)),
     ...(cisResources?.namespace ? [`Only the namespace ${cisResources.namespace} was read.`] : []),
     ...(isClusterOnly ? ['To search a BIG-IP too, pass --file or --bigip.'] : []),
   ];

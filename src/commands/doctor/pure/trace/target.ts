@@ -4,6 +4,7 @@ import { formatResource, isNameOfResource } from '../../../../core/cis/publicati
 import { formatRoute } from '../../../../core/ingress/attachments.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { CliError } from '../../../../core/model/errors.ts';
+import { getReadValue } from '../../../../core/model/reading.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import {
   filterByDestination,
@@ -139,7 +140,7 @@ function resolveWebTarget(
   if (controllerRequests.length > 0) return { subject, requests: controllerRequests, webTarget };
 
   // The resources that CIS might publish also include OpenShift's Routes, and the Ingresses in a support bundle of an earlier release.
-  const readRoutes = new Set(sources.observed.webRoutes?.routes.map(formatRoute));
+  const readRoutes = new Set(getReadValue(sources.observed.webRoutes)?.routes.map(formatRoute));
   const otherResources = filterByHost(webTarget, declared.filter(isForOtherController))
     .map(({ result }) => formatResource(result.publication.resource))
     .filter((name) => !readRoutes.has(name));

@@ -3,6 +3,7 @@
 import { findServicePort } from '../../../../../core/cis/publication.ts';
 import { type Attachment, formatRoute } from '../../../../../core/ingress/attachments.ts';
 import type { Obstacle, RuleSelection } from '../../../../../core/ingress/select-rule.ts';
+import { getReadValue } from '../../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../../core/model/state.ts';
 import type { WebBackend, WebRoute, WebRule } from '../../../../../core/model/web-route.ts';
 import type { ServiceIndex } from '../../../../../core/traffic/pools/service-index.ts';
@@ -91,8 +92,9 @@ function checkBackend(
   { services, endpoints, webRoutes }: BackendReadings,
 ): Omit<RouteHop, 'label'> {
   const skip = (reason: string) => ({ status: 'skip', text: `Not checked: ${reason}` }) as const;
-  if (webRoutes?.externalNames.includes(name)) return skip(`${name} is an ExternalName Service`);
-  if (services.state !== 'read' || webRoutes?.unread.some((unread) => unread.kind === 'Service'))
+  const { externalNames = [], unread = [] } = getReadValue(webRoutes) ?? {};
+  if (externalNames.includes(name)) return skip(`${name} is an ExternalName Service`);
+  if (services.state !== 'read' || unread.some((resources) => resources.kind === 'Service'))
     return skip(`${name}, because the Services were not read`);
 
   const reportAbsence = (problem: string): Omit<RouteHop, 'label'> =>

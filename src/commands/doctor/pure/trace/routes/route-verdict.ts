@@ -1,6 +1,7 @@
 // Adds the hops behind an ingress controller to the verdict of a trace.
 
 import { formatRoute } from '../../../../../core/ingress/attachments.ts';
+import { getReadValue } from '../../../../../core/model/reading.ts';
 import { truncatedList, withFullStop } from '../../../../../util/wording.ts';
 import type { TargetSources } from '../known-targets.ts';
 import { describeUnreadResources } from '../notes.ts';
@@ -80,7 +81,9 @@ function explainMissingRoute(
 ): string[] {
   const mayBeController =
     unjoinedResources || requests.some((request) => !request.isSelectedByHost);
-  const unreadNotes = mayBeController ? describeUnreadResources(sources.observed.webRoutes) : [];
+  const unreadNotes = mayBeController
+    ? describeUnreadResources(getReadValue(sources.observed.webRoutes))
+    : [];
   const { routes, addresses } = findRoutesOfHost(host, sources);
   const isApplication = requests.some((request) =>
     routes.some(({ rules }) => leadsToPool(rules, request)),

@@ -108,7 +108,7 @@ function omitCisIngresses({
   observed,
   publications,
 }: TargetSources): Pick<WebRoutes, 'routes' | 'gateways'> {
-  const { routes = [], gateways = [] } = observed.webRoutes ?? {};
+  const { routes = [], gateways = [] } = getReadValue(observed.webRoutes) ?? {};
   const cisResources = new Set(
     publications
       .filter(({ publication }) => isMeantForCis(publication))

@@ -8,6 +8,7 @@ import {
 } from '../../../../../../src/commands/watch/status/metrics.ts';
 import { RiskMetrics } from '../../../../../../src/commands/watch/status/risk-metrics.ts';
 import type { Monitor } from '../../../../../../src/core/model/bigip/objects.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { parseMonitorRule } from '../../../../../../src/providers/bigip/ltm/monitors.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
@@ -167,7 +168,7 @@ describe.each([
           ...members(API_PODS, apiState, { pool: API_POOL }),
         ],
       },
-      observed: { ingressPolicies: [{ namespace: 'shop', names }] },
+      observed: { ingressPolicies: createReading([{ namespace: 'shop', names }]) },
     });
 
   it('names a missing route and the NetworkPolicy if pods on other nodes respond', () => {

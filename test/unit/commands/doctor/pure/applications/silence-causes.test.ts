@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { selectDownMemberPings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { buildTopology } from '../../../../../../src/commands/doctor/pure/report/topology.ts';
 import type { Monitor, PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
   type ApplicationParts,
@@ -145,7 +146,7 @@ describe('NetworkPolicies', () => {
     advise({
       ...BESIDE_WORKING_PODS,
       pings: pingDownMember('10.244.11.2', true),
-      observed: { ingressPolicies: [{ namespace, names }] },
+      observed: { ingressPolicies: createReading([{ namespace, names }]) },
     });
 
   it('come first, by name, if they restrict ingress', () => {
@@ -173,7 +174,9 @@ describe('a Node whose network is unavailable', () => {
     const { causes, fix } = advise({
       ...BESIDE_WORKING_PODS,
       nodes: nodesWithout(12),
-      observed: { ingressPolicies: [{ namespace: 'shop', names: ['default-deny'] }] },
+      observed: {
+        ingressPolicies: createReading([{ namespace: 'shop', names: ['default-deny'] }]),
+      },
     });
     expect(causes[0]).toBe(NO_NETWORK);
     expect(fix).toContain('condition is true on node-12.');
@@ -235,7 +238,7 @@ describe('node ports', () => {
     const { causes } = advise({
       ...site([...nodePorts(upNodes), ...nodePorts(upNodes, { pool: API_POOL, port: 30081 })]),
       pings: pingDownMember('10.1.10.11', hasReplied),
-      observed: { ingressPolicies: [{ namespace: 'shop', names: ['allow-web'] }] },
+      observed: { ingressPolicies: createReading([{ namespace: 'shop', names: ['allow-web'] }]) },
     });
     expect(causes[0]).toBe(cause);
   });
