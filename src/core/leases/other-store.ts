@@ -5,7 +5,7 @@ import { addressToString } from '../../util/net/address.ts';
 import { truncatedList } from '../../util/wording.ts';
 import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import type { DecodedSnapshot } from '../flannel/snapshot.ts';
-import { advise, asSiteEdit, citeCommand, ifAvailable } from '../model/advice.ts';
+import { advise, asSiteEdit, citeCommand, ifSiteFile } from '../model/advice.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import { filterNodeLeases, isBigipLease } from './bigip-lease.ts';
@@ -67,7 +67,7 @@ export function checkStoresAgree(
     );
   }
   const migrate = citeCommand('migrate', '--from', api, '--to', otherApi);
-  const fix = advise`If all nodes use the ${api} store, the other leases are left over, and expire within 24 hours. If nodes are moving to the ${otherApi} store, run ${migrate}, ${ifAvailable('site file', advise`move the remaining nodes, set etcd.api: ${otherApi} in the site file, and run ${citeCommand('apply')}`, 'and move the remaining nodes')}.`;
+  const fix = advise`If all nodes use the ${api} store, the other leases are left over, and expire within 24 hours. If nodes are moving to the ${otherApi} store, run ${migrate}, ${ifSiteFile(advise`move the remaining nodes, set etcd.api: ${otherApi} in the site file, and run ${citeCommand('apply')}`, 'and move the remaining nodes')}.`;
   return [liveWarning('other-store-in-use', undefined, sentences.join(' '), fix)];
 }
 

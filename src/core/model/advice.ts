@@ -119,19 +119,23 @@ export function ifAvailable(
   return joinAdvice([{ prerequisite, advice: advise`${advice}`, fallback: advise`${fallback}` }]);
 }
 
+/** Creates advice that refers to the site file, with what a run without one prints instead. */
+export function ifSiteFile(
+  advice: Advice | AdvisedCommand,
+  fallback: Advice | AdvisedCommand = '',
+): Advice {
+  return ifAvailable('site file', advice, fallback);
+}
+
 /** Cites a command that needs a site file. A run without one is told to create it first. */
 export function citeWithSiteFile(name: CommandName, ...args: string[]): Advice {
   const command = citeCommand(name, ...args);
   const init = citeCommand('init', '--from-live');
-  return ifAvailable('site file', command, advise`${init} and then ${command}`);
+  return ifSiteFile(command, advise`${init} and then ${command}`);
 }
 
 /** The command that shows the live state after a write has failed. */
-export const SHOW_STATE_COMMAND = ifAvailable(
-  'site file',
-  citeCommand('diff'),
-  citeCommand('list'),
-);
+export const SHOW_STATE_COMMAND = ifSiteFile(citeCommand('diff'), citeCommand('list'));
 
 /** Lists the parts of advice, with one alternative of each `ifAvailable`. By default, every prerequisite counts as available. */
 export function resolveAdviceParts(
@@ -140,12 +144,19 @@ export function resolveAdviceParts(
 ): ResolvedPart[] {
   if (typeof advice === 'string') return [advice];
   return advice.parts.flatMap((part) =>
-    typeof part === 'object' && 'prerequisite' in part
+    isConditional(part)
       ? resolveAdviceParts(
           isAvailable(part.prerequisite) ? part.advice : part.fallback,
           isAvailable,
         )
       : [part],
+  );
+}
+
+/** Decides one prerequisite: each `ifAvailable` that asks for it is replaced by its fallback. */
+export function withoutPrerequisite(advice: Advice, prerequisite: Prerequisite): Advice {
+  return mapParts(advice, (part) =>
+    isConditional(part) && part.prerequisite === prerequisite ? part.fallback : part,
   );
 }
 
@@ -163,13 +174,31 @@ export function listCommands(advice: Advice): readonly AdvisedCommand[] {
   return resolveAdviceParts(advice).filter((part) => typeof part === 'object');
 }
 
-/** Replaces each command in the advice with other advice or with another command. The result has no fallbacks. */
+/** Replaces each command in the advice with other advice or with another command. */
 export function mapCommands(
   advice: Advice,
   replace: (command: AdvisedCommand) => Advice | AdvisedCommand,
 ): Advice {
-  const parts = resolveAdviceParts(advice);
-  return joinAdvice(parts.map((part) => (typeof part === 'object' ? replace(part) : part)));
+  return mapParts(advice, (part) =>
+    typeof part === 'object' && !isConditional(part) ? replace(part) : part,
+  );
+}
+
+/** Replaces each part of the advice, also in both alternatives of each `ifAvailable`. */
+function mapParts(advice: Advice, replace: (part: AdvicePart) => Advice | AdvicePart): Advice {
+  if (typeof advice === 'string') return advice;
+  const mapAlternatives = (part: ConditionalPart): ConditionalPart => ({
+    ...part,
+    advice: mapParts(part.advice, replace),
+    fallback: mapParts(part.fallback, replace),
+  });
+  return joinAdvice(
+    advice.parts.map((part) => replace(isConditional(part) ? mapAlternatives(part) : part)),
+  );
+}
+
+function isConditional(part: AdvicePart): part is ConditionalPart {
+  return typeof part === 'object' && 'prerequisite' in part;
 }
 
 /**

@@ -1,10 +1,9 @@
-import { advise, citeCommand, ifAvailable } from '../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../core/model/advice.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { truncatedList } from '../../util/wording.ts';
 
 /** `apply --plan` may run without the site file from which the plan was created. */
-export const SAVE_PLAN_COMMAND = ifAvailable(
-  'site file',
+export const SAVE_PLAN_COMMAND = ifSiteFile(
   citeCommand('diff', '--save', 'FILE'),
   citeCommand('diff', '--save', 'FILE', '--file', 'SITE-FILE'),
 );

@@ -1,5 +1,5 @@
 import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { type Advice, mapCommands } from '../../../core/model/advice.ts';
+import { type Advice, mapCommands, withoutPrerequisite } from '../../../core/model/advice.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import { type Assessment, assessFindings } from './assess.ts';
@@ -66,7 +66,9 @@ export function concludeDiagnosis(
     renderFix: createFixRenderer(localNode, basis),
   });
   const checks = isWatchPaused ? assessment.checks.map(withholdApply) : assessment.checks;
-  return selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
+  const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
+  if (!basis.isSiteDerived) return diagnosis;
+  return mapDiagnosisAdvice(diagnosis, (advice) => withoutPrerequisite(advice, 'site file'));
 }
 
 /** Converts each text that can contain a flannel-bigip command. With `Runtime.formatAdvice`, the result is ready for the reports. */
@@ -74,13 +76,14 @@ export function mapDiagnosisAdvice<Text>(
   diagnosis: Diagnosis<Advice>,
   convert: (advice: Advice) => Text,
 ): Diagnosis<Text> {
+  const convertUnlessEmpty = (advice: Advice = '') => convert(advice) || undefined;
   const checks = diagnosis.checks.map(({ message, remediation, advice, ...otherFields }) => ({
     ...otherFields,
     message: convert(message),
     remediation: remediation && { ...remediation, commands: remediation.commands.map(convert) },
-    advice: advice === undefined ? undefined : convert(advice),
+    advice: convertUnlessEmpty(advice),
   }));
-  const nextStep = diagnosis.nextStep === undefined ? undefined : convert(diagnosis.nextStep);
+  const nextStep = convertUnlessEmpty(diagnosis.nextStep);
   return { ...diagnosis, checks, nextStep, fixNotes: diagnosis.fixNotes?.map(convert) };
 }
 

@@ -164,7 +164,7 @@ export class Report {
   }
 
   /** Reports that a check had no objects to examine, unless it finds something else about the same BIG-IP or node. */
-  skipIfNoResult(id: CheckId, message: string, ...subjects: readonly string[]): void {
+  skipIfNoResult(id: CheckId, message: Advice, ...subjects: readonly string[]): void {
     this.#add({ id, kind: 'skip', message, subjects, isDefault: true });
   }
 

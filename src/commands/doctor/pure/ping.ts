@@ -1,4 +1,4 @@
-import { advise, citeCommand } from '../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
@@ -84,7 +84,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
 export function createNoPingSentError(
-  { site, isSiteDerived, observed: { host }, pings }: Observations,
+  { site, observed: { host }, pings }: Observations,
   destinations: readonly PingDestination[],
 ): CliError {
   if (host.state === 'failed') return host.why;
@@ -101,7 +101,7 @@ export function createNoPingSentError(
 
   if (isIpv6Only) {
     return new CliError('No BIG-IP is available to send an IPv6 ping.', {
-      fix: `IPv6 pings are sent from a BIG-IP in static-routes mode. Give it an IPv6 self IP${isSiteDerived ? '' : ' and management.url in the site file'}, and set BIGIP_USERNAME and BIGIP_PASSWORD.`,
+      fix: advise`IPv6 pings are sent from a BIG-IP in static-routes mode. Give it an IPv6 self IP${ifSiteFile(' and management.url in the site file')}, and set BIGIP_USERNAME and BIGIP_PASSWORD.`,
     });
   }
 
@@ -120,7 +120,7 @@ export function createNoPingSentError(
     const message =
       'The pod runs on this node, so only a ping from a BIG-IP can test the path to it. No BIG-IP is available to send one.';
     return new CliError(message, {
-      fix: `Set BIGIP_USERNAME and BIGIP_PASSWORD${isSiteDerived ? '' : ', and set management.url in the site file'}.`,
+      fix: advise`Set BIGIP_USERNAME and BIGIP_PASSWORD${ifSiteFile(', and set management.url in the site file')}.`,
     });
   }
 

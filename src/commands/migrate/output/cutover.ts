@@ -1,4 +1,4 @@
-import { type Advice, advise, citeCommand, ifAvailable } from '../../../core/model/advice.ts';
+import { type Advice, advise, citeCommand, ifSiteFile } from '../../../core/model/advice.ts';
 import type { CutoverNode, CutoverStatus } from '../../../core/plan/etcd/migrate.ts';
 import type { AdviceStyle } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
@@ -58,7 +58,7 @@ function listCutoverSteps({
     advise`Run ${migrateCommand} ${isPrepared ? '' : 'now, and '}again before each batch. The command copies renewed leases and skips migrated nodes.`,
     `Upgrade flanneld (${FLANNEL_RELEASES_BY_API[from]} -> ${FLANNEL_RELEASES_BY_API[to]}) in batches, starting with the node that has the shortest TTL. ${deadline} A copied lease expires together with its original, after at most 24 hours.`,
     advise`After each batch, run ${citeCommand('list', '--etcd-api', to)} and check that each node has the same subnet as before.`,
-    advise`When every node has been migrated, set \`etcd.api: ${to}\` in the site file, ${ifAvailable('site file', advise`and run ${citeCommand('diff')}`, 'if you have one')}.`,
+    advise`When every node has been migrated, set \`etcd.api: ${to}\` in the site file, ${ifSiteFile(advise`and run ${citeCommand('diff')}`, 'if you have one')}.`,
     advise`A day later, when all node leases in the ${from} store have expired, run ${citeCommand('migrate', '--retire', from)}.`,
   ];
 }

@@ -4,7 +4,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { type Advice, advise, citeCommand, ifAvailable } from '../../model/advice.ts';
+import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import type { HostState } from '../../model/host.ts';
@@ -21,11 +21,7 @@ import {
 } from './entries.ts';
 import { type HostNode, identifyHostNode } from './host-node.ts';
 
-const DOCTOR_COMMAND = ifAvailable(
-  'site file',
-  citeCommand('doctor'),
-  citeCommand('doctor', '--only', 'host'),
-);
+const DOCTOR_COMMAND = ifSiteFile(citeCommand('doctor'), citeCommand('doctor', '--only', 'host'));
 
 /**
  * Plans the routes, ARP entries and FDB entries that flanneld should have written on this host. It adds missing ones, corrects

@@ -17,7 +17,7 @@ import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
-import { advise, citeCommand, ifAvailable, joinAdvice, onOwnLine } from '../../model/advice.ts';
+import { advise, citeCommand, ifSiteFile, joinAdvice, onOwnLine } from '../../model/advice.ts';
 import { EMPTY_PLAN, mergePlans, type NodeChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -53,7 +53,7 @@ export function planAnnotations(
 
   if (!isPartial && isWaitingForFlanneld(nodes.value, leases, site)) {
     const message = 'The Nodes cannot be annotated yet, because no node has a lease in etcd.';
-    const fix = advise`Once etcd has the network config, start flanneld on the nodes. Then run ${ifAvailable('site file', citeCommand('apply'), 'this command')} again.`;
+    const fix = advise`Once etcd has the network config, start flanneld on the nodes. Then run ${ifSiteFile(citeCommand('apply'), 'this command')} again.`;
     return buildNodesPlan([], [liveWarning('no-node-leases', undefined, message, fix)]);
   }
 

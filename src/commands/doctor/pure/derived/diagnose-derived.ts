@@ -34,7 +34,11 @@ export function diagnoseDerivedSite(
   const checks = diagnosis.checks.map((check) => startFixWithInit(check, init));
   const next = chooseNextStep(diagnosis, derivation, { init, hasVxlanFlags: initFlags.length > 0 });
   return mapDiagnosisAdvice({ ...diagnosis, checks, ...next }, (advice) =>
-    mapCommands(advice, (command) => addBigipFlags(command, derivation)),
+    mapCommands(advice, (command) =>
+      command.name === 'init'
+        ? { ...command, args: init.args }
+        : addBigipFlags(command, derivation),
+    ),
   );
 }
 

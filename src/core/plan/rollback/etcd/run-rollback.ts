@@ -18,7 +18,7 @@ import {
   type StoredKey,
   type StoredLease,
 } from '../../../flannel/snapshot.ts';
-import { advise, citeCommand, ifAvailable } from '../../../model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
@@ -227,7 +227,7 @@ function checkRestoredReservationsInRange(
     .filter((lease) => isNewlyInRange(lease, findOriginalConfig(lease), configAfter))
     .map(({ name, object }) => {
       const message = `The allocation range has changed since the run, and now includes ${name}. If that lease is ever lost, flannel could allocate its subnet to a node.`;
-      const fix = advise`After the rollback, narrow the range with ${ifAvailable('site file', citeCommand('apply'), citeCommand('add'))}.`;
+      const fix = advise`After the rollback, narrow the range with ${ifSiteFile(citeCommand('apply'), citeCommand('add'))}.`;
       return liveWarning('range-includes-bigip', object, message, fix);
     });
 }

@@ -1,7 +1,7 @@
 import { DEFAULT_VXLAN_PORT } from '../../../../../core/flannel/backends.ts';
 import { getLeaseVtepMac, type Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
-import { advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import {
   type DeviceState,
   listTunnelSelfIps,
@@ -141,9 +141,10 @@ function passRemainingTunnelChecks(
   const { fdb, arp } = device;
   reportMatchingTunnel(tunnelPath, analysis, context);
   if (bigip.ipv4.selfIP === null) {
-    const message = context.isSiteDerived
-      ? `The tunnel of ${name} has no self IP`
-      : `The site file sets no selfIP for ${name}`;
+    const message = ifSiteFile(
+      `The site file sets no selfIP for ${name}`,
+      `The tunnel of ${name} has no self IP`,
+    );
     report.skipIfNoResult('bigip-self-ip', message, name);
   }
   const isOpen = listTunnelSelfIps(device).some(({ allowService }) => allowService === 'all');
@@ -184,12 +185,11 @@ function passRemainingTunnelChecks(
 function reportMatchingTunnel(
   tunnelPath: string,
   { bigip: { name }, isTunnelVerified }: PathAnalysis,
-  { isSiteDerived, assumptions = [], report }: CheckContext,
+  { assumptions = [], report }: CheckContext,
 ): void {
   const assumption = `flannel's ConfigMap was not read, so flannel is assumed to use the tunnel's ${assumptions.join(' and ')}`;
   if (assumptions.length === 0) {
-    const reference = isSiteDerived ? "flannel's network config" : 'the site file';
-    report.pass('bigip-tunnel', `${name}: tunnel ${tunnelPath} matches ${reference}`, name);
+    report.pass('bigip-tunnel', `${name}: tunnel ${tunnelPath} has the expected settings`, name);
   } else if (isTunnelVerified) {
     report.pass('bigip-tunnel', `${name}: the tunnel carries traffic. ${assumption}`, name);
   } else {

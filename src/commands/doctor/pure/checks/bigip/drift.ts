@@ -62,7 +62,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
   for (const [id, checkChanges] of groupChangesByCheck(drift, 'bigip-tunnel')) {
     for (const [effect, changes] of groupBy(checkChanges, classify)) {
       const details = {
-        ...describeDrift(analysis, changes, context),
+        ...describeDrift(analysis, changes),
         ...suggestApply(plan),
       };
       if (effect !== 'harmless') {
@@ -100,7 +100,7 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
     paths.some(({ reaches }) => reaches === 'listed');
   const drift = listDriftChanges(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupChangesByCheck(drift, 'bigip-routes')) {
-    const details = { ...describeDrift(analysis, changes, context), ...suggestApply(plan) };
+    const details = { ...describeDrift(analysis, changes), ...suggestApply(plan) };
     if (reliesOnAbsentCis) {
       const message = `${details.message} New pods will be unreachable.`;
       report.problem(id, { ...details, message, impact: BREAKS_LATER });
@@ -151,7 +151,6 @@ function groupChangesByCheck(changes: readonly DeviceChange[], defaultId: CheckI
 function describeDrift(
   { bigip: { name }, device }: PathAnalysis,
   changes: readonly DeviceChange[],
-  { isSiteDerived }: CheckContext,
 ): CheckDetails {
   // Show only the routes if there are any, because other changes, such as a new folder, merely support them.
   const routeChanges = changes.filter(({ target }) => target === 'route');
@@ -162,9 +161,7 @@ function describeDrift(
     ...new Set(shownChanges.map((change) => describeChangedObject(change, networkByPath))),
   ];
   const areAllMissing = shownChanges.every(({ action }) => action === 'create');
-  const state = areAllMissing
-    ? 'missing'
-    : `out of sync with the ${isSiteDerived ? 'cluster' : 'site file'}`;
+  const state = areAllMissing ? 'missing' : 'out of sync';
   const { expected, found } = formatExpectedAndFound(shownChanges[0]?.fields ?? []);
 
   const routes = objects.length === 1 ? 'the route to' : 'the routes to';

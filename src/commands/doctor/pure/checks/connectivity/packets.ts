@@ -1,6 +1,6 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
-import { type Advice, advise, joinAdvice } from '../../../../../core/model/advice.ts';
+import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { PacketTrace } from '../../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
@@ -65,7 +65,7 @@ interface Destination {
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(
   node: HostNode,
-  { site, observed, leases, trafficByBigip, isSiteDerived, report }: CheckContextWithLeases,
+  { site, observed, leases, trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   const { host } = node;
   const bigips = vxlanBigips(site);
@@ -87,7 +87,7 @@ export function checkHostPings(
       const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses };
       reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
-      const message = `Cannot ping ${name}, because ${isSiteDerived ? 'its tunnel has no self IP' : 'the site file sets no selfIP for it'}`;
+      const message = advise`Cannot ping ${name}, because ${ifSiteFile('the site file sets no selfIP for it', 'its tunnel has no self IP')}`;
       report.skip(PING_CHECK_IDS, { message, subjects: [name] });
     } else {
       const cause = failureOf(['linux-device']);

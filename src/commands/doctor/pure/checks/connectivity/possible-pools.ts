@@ -1,4 +1,4 @@
-import { type Advice, advise } from '../../../../../core/model/advice.ts';
+import { type Advice, advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import { explainFailedReading } from '../../../../../core/model/reading.ts';
 import { suggestIgnorePoolsEdit } from '../../../../../core/site/snippets.ts';
 import { provesPath, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
@@ -48,12 +48,10 @@ function needsServices({ reason, members, isIgnored }: Pool): boolean {
   return reason === 'node-address' && members.some((member) => !rulesOutClosedPort(member));
 }
 
-export function suggestIgnoringPools(
-  paths: readonly string[],
-  { site, isSiteDerived }: CheckContext,
-): Advice {
-  if (isSiteDerived) return 'Pass its name in --ignore.';
-  return paths.length > MAX_SUGGESTED_POOLS
-    ? 'List it under ignorePools in the site file.'
-    : suggestIgnorePoolsEdit(paths, site);
+export function suggestIgnoringPools(paths: readonly string[], { site }: CheckContext): Advice {
+  const siteEdit =
+    paths.length > MAX_SUGGESTED_POOLS
+      ? 'List it under ignorePools in the site file.'
+      : suggestIgnorePoolsEdit(paths, site);
+  return ifSiteFile(siteEdit, 'Pass its name in --ignore.');
 }

@@ -2,7 +2,7 @@ import { type DecodedSnapshot, hasFlannelKeys } from '../../../../../core/flanne
 import { filterNodeLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
 import { checkStoresAgree } from '../../../../../core/leases/other-store.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -18,7 +18,7 @@ export function checkEtcdV2AndV3Stores(
   plan: Plan,
   context: CheckContext,
 ): void {
-  const { site, isSiteDerived, report } = context;
+  const { site, report } = context;
   const { bigips } = site;
   const { api } = selectedStore.snapshot;
   const hasNodes = filterNodeLeases(selectedStore.leases, bigips).length > 0;
@@ -38,9 +38,7 @@ export function checkEtcdV2AndV3Stores(
       impact: [...BREAKS_CHECKS, ...MAY_BREAK_ALL_PATHS],
       message: `flannel-bigip is using the etcd ${api} store, but flanneld stores the node leases in the ${otherApi} store.`,
       remediation: createNonDisruptiveFix(citeCommand('doctor', '--etcd-api', otherApi)),
-      advice: isSiteDerived
-        ? ETCD_STORE_BY_FLANNEL_VERSION
-        : `Set etcd.api: ${otherApi} in the site file. ${ETCD_STORE_BY_FLANNEL_VERSION}`,
+      advice: advise`${ifSiteFile(`Set etcd.api: ${otherApi} in the site file. `)}${ETCD_STORE_BY_FLANNEL_VERSION}`,
     });
     return;
   }

@@ -139,12 +139,11 @@ function checkBigipLeasesExist(
   plan: Plan,
   context: CheckContext,
 ): void {
-  const { report, isSiteDerived } = context;
-  const reference = isSiteDerived ? 'the tunnel' : 'the site file';
+  const { report } = context;
   for (const bigip of bigips) {
     const { name } = bigip;
     if (leases.some((lease) => hasReservationKey(lease, bigip))) {
-      const message = `${name}: lease ${formatReservationKey(bigip)} matches ${reference} and does not expire`;
+      const message = `${name}: lease ${formatReservationKey(bigip)} has the expected values and does not expire`;
       reportMatchingBigipLease('etcd-bigip-lease', [bigip], { message, subjects: [name] }, context);
     } else {
       report.problem('etcd-bigip-lease', {

@@ -10,7 +10,7 @@ import {
   suggestMoreSubnets,
 } from '../../../../../core/leases/free-subnets.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -22,15 +22,16 @@ import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 export function checkRangeExhaustion(
   { config, leases }: DecodedSnapshot,
   { nodesWithoutLease, leasesInOtherNetwork, orphanedLeases }: UnmatchedNodes,
-  { report, isSiteDerived }: CheckContext,
+  { report }: CheckContext,
 ): void {
   const [range] = config ? listFullRanges(leases, config) : [];
   if (range === undefined) return;
 
   const rule = 'range-nearly-exhausted';
-  const nextStep = isSiteDerived
-    ? 'Make the change in the network config in etcd, then restart flanneld on each node.'
-    : advise`Make the change in the site file, then run ${citeCommand('apply')}.`;
+  const nextStep = ifSiteFile(
+    advise`Make the change in the site file, then run ${citeCommand('apply')}.`,
+    'Make the change in the network config in etcd, then restart flanneld on each node.',
+  );
   const advice = advise`${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
   if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {

@@ -1,6 +1,7 @@
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
 import { FLANNEL_ANNOTATION_PREFIX } from '../../../../../core/flannel/annotations.ts';
 import type { FieldChange } from '../../../../../core/flannel/compare-config.ts';
+import { advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Change, Plan } from '../../../../../core/model/change.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -10,7 +11,7 @@ import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
 export function checkBigipNodes(plan: Plan, context: CheckContext): void {
-  const { site, report, isSiteDerived } = context;
+  const { site, report } = context;
   const bigips = vxlanBigips(site);
   if (bigips.length === 0) return;
 
@@ -32,7 +33,7 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
     const isMissing = changes.every(({ action }) => action === 'create');
     const message = isMissing
       ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
-      : `The Node object for ${name} does not match ${isSiteDerived ? 'its tunnel' : 'the site file'}, so the nodes send its traffic to the wrong destination.`;
+      : `The Node object for ${name} has wrong values, so the nodes send its traffic to the wrong destination.`;
     report.problem('nodes-annotations', {
       message,
       subjects: [name],
@@ -65,13 +66,11 @@ function describeMisaddressedNode(
   return { rule, message, impact };
 }
 
-function checkCisReadsMacs({ cisVersion, isSiteDerived, report }: CheckContext): void {
+function checkCisReadsMacs({ cisVersion, report }: CheckContext): void {
   if (getCisBehavior(cisVersion)?.parsesMacByQuotes) {
     report.problem('nodes-cis', {
       message: `CIS ${cisVersion} mistakes the VNI in flannel's Node annotations for the VTEP MAC, so the BIG-IP cannot reach any node.`,
-      advice: isSiteDerived
-        ? 'Upgrade CIS.'
-        : 'Upgrade CIS. Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.',
+      advice: advise`Upgrade CIS.${ifSiteFile(' Alternatively, set cis: false for the BIG-IP in the site file, so that flannel-bigip manages the FDB records.')}`,
       impact: MAY_BREAK_ALL_PATHS,
     });
   }

@@ -8,7 +8,7 @@ import {
 } from '../../../../../core/flannel/annotations.ts';
 import type { Snapshot } from '../../../../../core/flannel/snapshot.ts';
 import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
@@ -61,7 +61,7 @@ export function checkNodesAgainstEtcd(
     ? plan.findings
     : [
         ...plan.findings.filter(({ rule }) => getRuleTraits(rule).topic !== 'unmatched-node'),
-        ...unmatched.nodesWithoutLease.map((node) => createMissingLeaseError(node, context)),
+        ...unmatched.nodesWithoutLease.map(createMissingLeaseError),
       ];
   for (const finding of findings) {
     if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
@@ -157,11 +157,11 @@ function suggestLeaseRecovery(nodeName: string, { api, config }: Snapshot): Part
   return { advice };
 }
 
-function createMissingLeaseError({ name }: KubeNode, { isSiteDerived }: CheckContext): Finding {
+function createMissingLeaseError({ name }: KubeNode): Finding {
   const message = `${name} has no flannel lease, so its pods are reachable only through leftover routes. A lease expires after flanneld has been stopped for a day.`;
-  const fix = isSiteDerived
-    ? undefined
-    : 'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.';
+  const fix = ifSiteFile(
+    'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.',
+  );
   return liveError('node-without-lease', name, message, fix);
 }
 

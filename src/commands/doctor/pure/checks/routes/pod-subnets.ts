@@ -4,6 +4,7 @@ import { isNodeLease, isReadableLease, type Lease } from '../../../../../core/fl
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { findOmittedNodes, type OmissionReason } from '../../../../../core/leases/node-coverage.ts';
 import { createLeaseLookupByAddress } from '../../../../../core/leases/pod-placement.ts';
+import { type Advice, advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { parsePodSubnets } from '../../../../../core/model/kube-node.ts';
@@ -96,21 +97,21 @@ function assessTrafficImpact(
 function reportNodesWithoutFlannel(
   podLeases: readonly Lease[],
   { findings }: Plan,
-  { trafficByBigip, isSiteDerived, report }: CheckContextWithLeases,
+  { trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   const names = podLeases
     .filter((lease) => isNodeLease(lease) && lease.subnets.length > 0 && !isReadableLease(lease))
     .map(({ name }) => name);
   if (names.length === 0) return;
 
-  const alternative = isSiteDerived
-    ? ''
-    : '\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.';
+  const alternative = ifSiteFile(
+    '\nIf these nodes do not run flannel, exclude them with a label selector in kubernetes.ignoreNodes.',
+  );
   const details = {
     rule: 'node-without-flannel',
     message: `flannel's annotations are missing or invalid on ${truncatedList(names)}, so the path to the pods there cannot be checked.`,
     subjects: names,
-    advice: `Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}${alternative}`,
+    advice: advise`Check the flannel pods:\n  ${LIST_FLANNEL_PODS_COMMAND}${alternative}`,
   } as const;
   const nodesInPools = new Set(
     listClusterMembers(trafficByBigip)
@@ -151,15 +152,16 @@ function describeNoUsableNode(podLeases: readonly Lease[], { cni }: Site): Check
 
 /** Reports the Nodes that `doctor` does not check, such as ignored ones. */
 export function reportUncheckedNodes(context: CheckContextWithLeases): void {
-  const { site, observed, isSiteDerived, report } = context;
+  const { site, observed, report } = context;
   const omittedNodes = findOmittedNodes(getKnownNodes(observed.nodes), site);
   // Only these reasons for not checking a Node need a message here. The others are reported elsewhere.
-  const explanations: readonly (readonly [OmissionReason, string])[] = [
+  const explanations: readonly (readonly [OmissionReason, Advice])[] = [
     [
       'ignored',
-      isSiteDerived
-        ? `CIS excludes them with --node-label-selector. In a site file, set kubernetes.ignoreNodes to "${site.kubernetes.ignoreNodes}"`
-        : 'Excluded by kubernetes.ignoreNodes',
+      ifSiteFile(
+        'Excluded by kubernetes.ignoreNodes',
+        `CIS excludes them with --node-label-selector. In a site file, set kubernetes.ignoreNodes to "${site.kubernetes.ignoreNodes}"`,
+      ),
     ],
     ['virtual-kubelet', 'The pods of a virtual kubelet run outside the pod network'],
     ['no-subnet-yet', `${site.cni} allocates a pod subnet only with the first pod on a Node`],
@@ -167,7 +169,7 @@ export function reportUncheckedNodes(context: CheckContextWithLeases): void {
   for (const [reason, explanation] of explanations) {
     const names = omittedNodes.get(reason)?.map(({ name }) => name) ?? [];
     if (names.length === 0) continue;
-    const message = `Not checked: ${truncatedList(names)}. ${explanation}`;
+    const message = advise`Not checked: ${truncatedList(names)}. ${explanation}`;
     report.skip('nodes-lease', { message, subjects: names, isAside: true });
   }
 
@@ -185,11 +187,12 @@ export function reportUncheckedNodes(context: CheckContextWithLeases): void {
   ];
   if (usedNames.length === 0) return;
   report.warn('nodes-lease', {
-    message: `Pools have members on ${truncatedList(usedNames)}, but ${isSiteDerived ? 'the --node-label-selector of CIS' : 'kubernetes.ignoreNodes'} excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
+    message: `Pools have members on ${truncatedList(usedNames)}, but a label selector excludes those Nodes. The paths to their pods are neither checked nor maintained.`,
     subjects: usedNames,
     isAside: true,
-    advice: isSiteDerived
-      ? 'Make the selector include these Nodes, or move the pods to other Nodes.'
-      : 'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
+    advice: ifSiteFile(
+      'Narrow kubernetes.ignoreNodes, or exclude the same Nodes with the --node-label-selector of CIS.',
+      'Make the --node-label-selector of CIS include these Nodes, or move the pods to other Nodes.',
+    ),
   });
 }

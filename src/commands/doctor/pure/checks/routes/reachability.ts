@@ -8,7 +8,13 @@ import {
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { type Advice, advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  ifSiteFile,
+  joinAdvice,
+} from '../../../../../core/model/advice.ts';
 import { parseBigipSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../../core/model/bigip/full-paths.ts';
@@ -101,7 +107,7 @@ export function checkNodeReachability(
       isPathToRunningNode({ lease }) && lease.subnets.length > 0 && !tracedLeases.has(lease),
   );
   if (nodesInOtherFamily.length > 0) {
-    report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily, context));
+    report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily));
   }
 
   const unreportedPaths = missingPaths.filter((path) => !explainedPaths.has(path));
@@ -311,20 +317,17 @@ function reportReachablePodsWithoutFdbOrArp(
 }
 
 /** Describes nodes whose pods use only an address family in which the BIG-IP has no self IP. */
-function describeMissingAddressFamily(
-  bigipName: string,
-  nodes: readonly Lease[],
-  { isSiteDerived }: CheckContext,
-): ProblemDetails {
+function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]): ProblemDetails {
   const family = findByFamily(6, nodes[0]?.subnets ?? []) ? 'IPv6' : 'IPv4';
   const nodeNames = truncatedList(nodes.map(({ name }) => name));
   return {
-    message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but ${isSiteDerived ? `no ${family} self IP of ${bigipName} is known to face the nodes` : `the site file has no ${family} address for ${bigipName}`}.`,
+    message: `${bigipName} cannot reach the pods on ${nodeNames}. The pods use ${family}, but no ${family} self IP of ${bigipName} is known to face the nodes.`,
     subjects: [bigipName],
     impact: breaksPathsTo(nodes.map(({ name }) => name)),
-    advice: isSiteDerived
-      ? `Give the BIG-IP an ${family} self IP in the node network.`
-      : `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
+    advice: ifSiteFile(
+      `Add the BIG-IP's ${family} self IP in the node network to the site file.`,
+      `Give the BIG-IP an ${family} self IP in the node network.`,
+    ),
   };
 }
 
@@ -353,18 +356,19 @@ function suggestCisFix(
 
   const { name } = bigip;
   const isNewTunnel = device.fdb.length === 0;
-  const takeover = context.isSiteDerived
-    ? ''
-    : advise` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run ${citeCommand('apply')}.`;
+  const takeover = ifSiteFile(
+    advise` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run ${citeCommand('apply')}.`,
+  );
   const alternative = isNewTunnel
     ? advise`CIS creates FDB records only after it is running for this BIG-IP and exposes a Service.${takeover}`
     : suggestPodRoutes(name, context);
 
   const isWrittenByCis = id === 'bigip-fdb' || id === 'bigip-arp';
   if (isWrittenByCis && areAnnotationsUnmanaged(context)) {
-    const nextStep = context.isSiteDerived
-      ? 'To check them, run doctor again with --kubeconfig.'
-      : advise`The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run ${citeCommand('apply')}.`;
+    const nextStep = ifSiteFile(
+      advise`The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run ${citeCommand('apply')}.`,
+      'To check them, run doctor again with --kubeconfig.',
+    );
     const advice = advise`CIS writes FDB records and ARP entries from the flannel annotations of the Nodes, which were not read. ${nextStep}`;
     return { advice: isNewTunnel ? advise`${advice}\n${alternative}` : advice };
   }
