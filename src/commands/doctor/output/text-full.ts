@@ -4,7 +4,12 @@ import type { BigIp } from '../../../core/site/site.ts';
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
 import { pluralize, withoutFullStop } from '../../../util/wording.ts';
-import { type Check, type CheckStatus, isSkippedWithoutCause } from '../pure/check.ts';
+import {
+  type Check,
+  type CheckStatus,
+  getCheckTraits,
+  isSkippedWithoutCause,
+} from '../pure/check.ts';
 import { groupChecksForDisplay } from '../pure/report/sections.ts';
 import {
   formatInconclusiveAndSymptomCounts,
@@ -127,9 +132,11 @@ function describeSkippedChecks(skipped: readonly Check[], checks: readonly Check
 
 /** Returns whether a check was skipped only because `doctor` did not run as root on a node. */
 function wasSkippedForLackOfRootOnNode(check: Check, checks: readonly Check[]): boolean {
-  if (!isSkippedWithoutCause(check) || !/^(linux-|packets)/.test(check.id)) return false;
+  if (!isSkippedWithoutCause(check) || getCheckTraits(check.id).provider !== 'host') return false;
 
   // On a node, a check can also be skipped for other reasons, such as a missing site file.
-  const isOnNode = checks.some(({ id, status }) => id.startsWith('linux-') && status !== 'skip');
+  const isOnNode = checks.some(
+    ({ id, status }) => getCheckTraits(id).part === 'host' && status !== 'skip',
+  );
   return !isOnNode || check.requiresRoot === true;
 }

@@ -1,7 +1,7 @@
 /** Implements `doctor --only`. A selector is a provider, the name of a BIG-IP, a check id, or a prefix of check ids such as `linux`. */
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import { RESERVED_PROVIDER_NAMES, type Site } from '../../../core/site/site.ts';
-import { CHECKS, type Check, type CheckId, CIS_CHECKS } from './check.ts';
+import { CHECKS, type Check, type CheckId, CIS_CHECKS, getCheckTraits } from './check.ts';
 
 /** Returns whether `doctor` must read a provider, because `--only` selects the provider or a check that uses it. */
 export function isProviderNeededForChecks(
@@ -11,28 +11,13 @@ export function isProviderNeededForChecks(
   // etcd is always read, because the Nodes, the BIG-IPs and this host are all compared with its leases.
   if (providerName === 'etcd' || isSelected(providerName)) return true;
 
-  const examinesProvider = (id: CheckId) =>
-    ['host', 'nodes'].includes(providerName)
-      ? findCheckProvider(id) === providerName
-      : id.startsWith('bigip-') || CIS_CHECKS.includes(id);
-  const isExplainedByProvider = (id: CheckId) =>
-    providerName === 'nodes' && /^bigip-(fdb|arp|pool-members)$/.test(id);
-  return CHECKS.some(
-    ({ id }) => isSelected(id) && (examinesProvider(id) || isExplainedByProvider(id)),
-  );
-}
-
-/** Returns the provider that a check examines. Returns undefined for a BIG-IP check, because each result names its BIG-IP in `subjects`. */
-function findCheckProvider(id: CheckId): string | undefined {
-  const [prefix = ''] = id.split('-');
-  return {
-    site: 'etcd',
-    etcd: 'etcd',
-    linux: 'host',
-    packets: 'host',
-    nodes: 'nodes',
-    cis: 'nodes',
-  }[prefix];
+  const usesProvider = (id: CheckId) => {
+    const { provider, needsNodes = false } = getCheckTraits(id);
+    if (providerName === 'host') return provider === 'host';
+    if (providerName === 'nodes') return provider === 'nodes' || needsNodes;
+    return provider === 'bigip' || CIS_CHECKS.includes(id);
+  };
+  return CHECKS.some(({ id }) => isSelected(id) && usesProvider(id));
 }
 
 /** Returns the checks that `--only` selects, and the failed checks that caused any of them to be skipped. */
@@ -40,8 +25,10 @@ export function filterSelectedChecks<Text>(
   checks: readonly Check<Text>[],
   isSelected: ProviderFilter,
 ): Check<Text>[] {
-  const isCheckSelected = ({ id, subjects }: Check<Text>) =>
-    isSelected(id) || [findCheckProvider(id) ?? subjects].flat().some(isSelected);
+  const isCheckSelected = ({ id, subjects }: Check<Text>) => {
+    const { provider } = getCheckTraits(id);
+    return isSelected(id) || (provider === 'bigip' ? subjects : [provider]).some(isSelected);
+  };
 
   // The check named in `because` may itself have been skipped because of a third check, so follow the chain to its end.
   const relevantIds = new Set(checks.filter(isCheckSelected).map(({ id }) => id));

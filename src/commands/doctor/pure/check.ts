@@ -13,50 +13,75 @@ export const CHECK_SECTIONS = ['site', 'etcd', 'host', 'bigip', 'back', 'packets
 
 export type CheckSection = (typeof CHECK_SECTIONS)[number];
 
-/**
- * Lists every check, in the order in which a packet travels from a pod to the BIG-IP and back. A check that `serves` only pod addresses,
- * or only the tunnel, matters only while the pools use that path.
- */
+interface CheckTraits {
+  readonly part: CheckSection;
+  /** The provider whose name selects the check in `--only`. The results of a BIG-IP's check name their BIG-IP in `subjects`. */
+  readonly provider: 'etcd' | 'host' | 'nodes' | 'bigip';
+  /** A check that serves only pod addresses, or only the tunnel, matters only while the pools use that path. */
+  readonly serves?: 'tunnel' | 'pods';
+  /** True if the check only tests whether its provider can be read. */
+  readonly isRead?: true;
+  /** True if the subjects of the results are nodes or their leases, which concern every BIG-IP. */
+  readonly isAboutNodes?: true;
+  /** True for a BIG-IP's check whose failures the Nodes can explain. */
+  readonly needsNodes?: true;
+}
+
+/** Lists every check, in the order in which a packet travels from a pod to the BIG-IP and back. */
 export const CHECKS = [
-  { id: 'site-file', part: 'site' },
-  { id: 'etcd-reachable', part: 'etcd' },
-  { id: 'etcd-store', part: 'etcd' },
-  { id: 'etcd-config', part: 'etcd' },
-  { id: 'etcd-range', part: 'etcd' },
-  { id: 'etcd-leases', part: 'etcd' },
-  { id: 'etcd-bigip-lease', part: 'etcd', serves: 'tunnel' },
-  { id: 'linux-flanneld', part: 'host' },
-  { id: 'linux-node', part: 'host' },
-  { id: 'linux-subnet-env', part: 'host' },
-  { id: 'linux-bridge', part: 'host' },
-  { id: 'linux-ip-forward', part: 'host' },
-  { id: 'linux-device', part: 'host' },
-  { id: 'linux-route', part: 'host' },
-  { id: 'linux-arp', part: 'host' },
-  { id: 'linux-fdb', part: 'host' },
-  { id: 'linux-packet-filter', part: 'host' },
-  { id: 'linux-rp-filter', part: 'host' },
-  { id: 'linux-underlay', part: 'host' },
-  { id: 'bigip-reachable', part: 'bigip' },
-  { id: 'bigip-tunnel', part: 'bigip', serves: 'tunnel' },
-  { id: 'bigip-self-ip', part: 'bigip', serves: 'pods' },
-  { id: 'nodes-reachable', part: 'back' },
-  { id: 'nodes-lease', part: 'back', serves: 'pods' },
-  { id: 'nodes-annotations', part: 'back', serves: 'tunnel' },
-  { id: 'nodes-cis', part: 'back' },
-  { id: 'bigip-fdb', part: 'back', serves: 'tunnel' },
-  { id: 'bigip-arp', part: 'back', serves: 'tunnel' },
-  { id: 'bigip-routes', part: 'back', serves: 'pods' },
-  { id: 'bigip-way-back', part: 'back', serves: 'pods' },
-  { id: 'cis-running', part: 'back' },
-  { id: 'cis-publications', part: 'back' },
-  { id: 'bigip-pools', part: 'back' },
-  { id: 'bigip-pool-members', part: 'back' },
-  { id: 'packets', part: 'packets', serves: 'tunnel' },
-  { id: 'bigip-to-pods', part: 'packets', serves: 'pods' },
-] as const satisfies readonly { id: string; part: CheckSection; serves?: 'tunnel' | 'pods' }[];
+  { id: 'site-file', part: 'site', provider: 'etcd' },
+  { id: 'etcd-reachable', part: 'etcd', provider: 'etcd', isRead: true },
+  { id: 'etcd-store', part: 'etcd', provider: 'etcd' },
+  { id: 'etcd-config', part: 'etcd', provider: 'etcd' },
+  { id: 'etcd-range', part: 'etcd', provider: 'etcd' },
+  { id: 'etcd-leases', part: 'etcd', provider: 'etcd', isAboutNodes: true },
+  { id: 'etcd-bigip-lease', part: 'etcd', provider: 'etcd', serves: 'tunnel' },
+  { id: 'linux-flanneld', part: 'host', provider: 'host' },
+  { id: 'linux-node', part: 'host', provider: 'host' },
+  { id: 'linux-subnet-env', part: 'host', provider: 'host' },
+  { id: 'linux-bridge', part: 'host', provider: 'host' },
+  { id: 'linux-ip-forward', part: 'host', provider: 'host' },
+  { id: 'linux-device', part: 'host', provider: 'host' },
+  { id: 'linux-route', part: 'host', provider: 'host' },
+  { id: 'linux-arp', part: 'host', provider: 'host' },
+  { id: 'linux-fdb', part: 'host', provider: 'host' },
+  { id: 'linux-packet-filter', part: 'host', provider: 'host' },
+  { id: 'linux-rp-filter', part: 'host', provider: 'host' },
+  { id: 'linux-underlay', part: 'host', provider: 'host' },
+  { id: 'bigip-reachable', part: 'bigip', provider: 'bigip', isRead: true },
+  { id: 'bigip-tunnel', part: 'bigip', provider: 'bigip', serves: 'tunnel' },
+  { id: 'bigip-self-ip', part: 'bigip', provider: 'bigip', serves: 'pods' },
+  { id: 'nodes-reachable', part: 'back', provider: 'nodes', isRead: true, isAboutNodes: true },
+  { id: 'nodes-lease', part: 'back', provider: 'nodes', serves: 'pods', isAboutNodes: true },
+  {
+    id: 'nodes-annotations',
+    part: 'back',
+    provider: 'nodes',
+    serves: 'tunnel',
+    isAboutNodes: true,
+  },
+  { id: 'nodes-cis', part: 'back', provider: 'nodes', isAboutNodes: true },
+  { id: 'bigip-fdb', part: 'back', provider: 'bigip', serves: 'tunnel', needsNodes: true },
+  { id: 'bigip-arp', part: 'back', provider: 'bigip', serves: 'tunnel', needsNodes: true },
+  { id: 'bigip-routes', part: 'back', provider: 'bigip', serves: 'pods' },
+  { id: 'bigip-way-back', part: 'back', provider: 'bigip', serves: 'pods' },
+  { id: 'cis-running', part: 'back', provider: 'nodes' },
+  { id: 'cis-publications', part: 'back', provider: 'nodes' },
+  { id: 'bigip-pools', part: 'back', provider: 'bigip' },
+  { id: 'bigip-pool-members', part: 'back', provider: 'bigip', needsNodes: true },
+  { id: 'packets', part: 'packets', provider: 'host', serves: 'tunnel' },
+  { id: 'bigip-to-pods', part: 'packets', provider: 'bigip', serves: 'pods' },
+] as const satisfies readonly (CheckTraits & { readonly id: string })[];
 
 export type CheckId = (typeof CHECKS)[number]['id'];
+
+const TRAITS_BY_ID = Object.fromEntries<CheckTraits>(
+  CHECKS.map((check) => [check.id, check]),
+) as Record<CheckId, CheckTraits>;
+
+export function getCheckTraits(id: CheckId): CheckTraits {
+  return TRAITS_BY_ID[id];
+}
 
 export type CheckStatus = 'pass' | 'warn' | 'fail' | 'skip';
 
@@ -140,7 +165,7 @@ export function isSkippedWithoutCause({ status, because }: Check<unknown>): bool
 
 /** Returns whether a check failed because etcd, Kubernetes or a BIG-IP could not be read. */
 export function isReadFailure({ id, status }: Check<unknown>): boolean {
-  return status === 'fail' && id.endsWith('-reachable');
+  return status === 'fail' && getCheckTraits(id).isRead === true;
 }
 
 /** Warnings and skipped checks do not make the result unhealthy. */

@@ -7,7 +7,7 @@ import { formatMemberKey } from '../../../core/traffic/member-state.ts';
 import { isInMaintenance } from '../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { concernsBigip } from './causes/causes.ts';
-import { CHECKS } from './check.ts';
+import { getCheckTraits } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import type { Breakage, CheckFinding, Impact, Problem } from './findings.ts';
 import { reachesEveryNode } from './paths/pod-paths.ts';
@@ -22,13 +22,8 @@ export function explainWhyPathIsUnused(
   { id, subjects, rule }: CheckFinding,
   { site, observed, trafficByBigip }: ImpactContext,
 ): string | null {
-  const check = CHECKS.find((candidate) => candidate.id === id);
-  if (
-    !check ||
-    !('serves' in check) ||
-    (id === 'nodes-lease' && getRuleTraits(rule).breaksNodePorts)
-  )
-    return null;
+  const { serves } = getCheckTraits(id);
+  if (!serves || (id === 'nodes-lease' && getRuleTraits(rule).breaksNodePorts)) return null;
 
   const namedBigips = site.bigips.filter(({ name }) => subjects.includes(name));
   const reasons = (namedBigips.length > 0 ? namedBigips : site.bigips).map(({ name }) => {
@@ -38,7 +33,7 @@ export function explainWhyPathIsUnused(
       return traffic.ownPools.length > 0
         ? 'the pools hold only node addresses'
         : 'CIS puts only node addresses into pools';
-    return check.serves === 'tunnel' && bypassesTunnel(traffic)
+    return serves === 'tunnel' && bypassesTunnel(traffic)
       ? 'the pods are reached without the tunnel'
       : null;
   });

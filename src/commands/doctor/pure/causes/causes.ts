@@ -1,6 +1,6 @@
 // Finds the failure that explains a finding.
 
-import { CHECKS, type CheckId } from '../check.ts';
+import { CHECKS, type CheckId, getCheckTraits } from '../check.ts';
 import type { Cause, CheckFinding, Problem } from '../findings.ts';
 
 /** A problem that is reported as a failure, and not as a warning or a symptom. */
@@ -79,6 +79,6 @@ function findPacketLossCause(
 
 /** A finding about a node or its lease concerns every BIG-IP. */
 export function concernsBigip({ id, subjects }: CheckFinding, bigipName: string): boolean {
-  const isAboutNodes = id === 'etcd-leases' || id.startsWith('nodes-');
+  const { isAboutNodes = false } = getCheckTraits(id);
   return subjects.length === 0 || subjects.includes(bigipName) || isAboutNodes;
 }

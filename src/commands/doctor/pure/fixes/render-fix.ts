@@ -5,7 +5,14 @@ import { type Advice, asCommandLine } from '../../../../core/model/advice.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
-import type { Check, CheckId, FlanneldAction, Observations, Remediation } from '../check.ts';
+import {
+  type Check,
+  type CheckId,
+  type FlanneldAction,
+  getCheckTraits,
+  type Observations,
+  type Remediation,
+} from '../check.ts';
 
 export type FixRenderer = (
   id: CheckId,
@@ -23,7 +30,8 @@ export function createFixRenderer(
 
   return (id, remediation, advice) => {
     // If flannel stores its leases in Kubernetes, a restart of its pod takes the place of `node repair`.
-    if (nodeName !== undefined && id.startsWith('linux-') && remediation.isFixedByFlanneldRestart)
+    const isHostCheck = getCheckTraits(id).part === 'host';
+    if (nodeName !== undefined && isHostCheck && remediation.isFixedByFlanneldRestart)
       return { remediation: suggestFlannelRestart(nodeName, observed) };
 
     const commands = remediation.commands.flatMap((command): Advice | readonly Advice[] => {

@@ -17,7 +17,7 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { addressToString } from '../../../../util/net/address.ts';
 import { collectClosedNodePorts } from '../causes/silent-targets.ts';
-import type { Check, CheckId } from '../check.ts';
+import { type Check, type CheckId, getCheckTraits } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 
 /** The reason for a link's state: the cause in the traffic model, a failed check that the model cannot see, or the state of a node port. */
@@ -286,5 +286,6 @@ function addReport(
 function findFailureEvidence(checks: readonly Check[], isLocalNode: boolean): LinkEvidence | null {
   const failures = checks.filter(({ status, effect }) => status === 'fail' && effect !== 'later');
   if (failures.some(({ id }) => RETURN_PATH_CHECKS.includes(id))) return 'no-return-path';
-  return isLocalNode && failures.some(({ id }) => id.startsWith('linux-')) ? 'host-failure' : null;
+  const hasHostFailure = failures.some(({ id }) => getCheckTraits(id).part === 'host');
+  return isLocalNode && hasHostFailure ? 'host-failure' : null;
 }
