@@ -7,7 +7,7 @@ import type { Diagnosis } from '../../src/commands/doctor/pure/diagnose.ts';
 import { selectErrorLines } from '../../src/core/cis/log.ts';
 import { formatResource } from '../../src/core/cis/publication.ts';
 import { createFailedReading } from '../../src/core/model/reading.ts';
-import { parseBundledSiteDraft } from '../../src/engine/connect/site-file.ts';
+import { parseBundledSite } from '../../src/engine/connect/site-file.ts';
 import { startRecordedSite } from '../support/cis/recorded-site.ts';
 import { loadRecording, RECORDING_NAMES } from '../support/cis/recordings.ts';
 import { diagnose } from '../support/diagnosis.ts';
@@ -64,7 +64,7 @@ async function observeWithFullAccess(name: string): Promise<Observations> {
   expect(await site.run('doctor', 'bundle', 'case.tar.gz')).toEndWith(0);
 
   const bundle = await readSupportBundle('case.tar.gz', site.folder);
-  const draft = await parseBundledSiteDraft(bundle.site, name);
+  const draft = await parseBundledSite(bundle.site, name);
   const cisLogs = new Map([['kube-system/cis', selectErrorLines(recording.logLines.join('\n'))]]);
   return { ...diagnoseSupportBundle(name, bundle, draft, () => true), cisLogs };
 }

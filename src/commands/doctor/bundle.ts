@@ -1,5 +1,5 @@
 import { EXIT } from '../../core/model/errors.ts';
-import { loadSiteDraft } from '../../engine/connect/site-file.ts';
+import { loadSiteWithFindings } from '../../engine/connect/site-file.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import { resolveUserPath } from '../../io/files/home-folder.ts';
 import { createProbeContext } from './connect.ts';
@@ -43,7 +43,7 @@ export const doctorBundleCommand = defineCommand({
       return EXIT.done;
     }
 
-    const loaded = await loadSiteDraft(flags, runtime);
+    const loaded = await loadSiteWithFindings(flags, runtime);
     const diagnosis = await diagnoseLive(flags, createProbeContext(flags, loaded, context));
     const declaredFile = loaded.site.etcd.passwordFile;
     const passwordFile =

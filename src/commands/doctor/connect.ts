@@ -12,9 +12,9 @@ import {
   parseProviderFilter,
 } from '../../engine/connect/providers.ts';
 import {
-  type LoadedSiteDraft,
   loadPlaceholderSite,
   type SiteFlags,
+  type SiteWithFindings,
   throwMissingSiteFile,
 } from '../../engine/connect/site-file.ts';
 import {
@@ -46,7 +46,7 @@ const FORMS_WITHOUT_SITE_FILE: readonly Advice[] = [
  */
 export async function openProbeContext(
   flags: ConnectionFlags & SiteFlags,
-  loaded: LoadedSiteDraft | null,
+  loaded: SiteWithFindings | null,
   context: CommandContext,
 ): Promise<ProbeContext> {
   if (isSiteFileOptional(flags.only)) return openHostProbeContext(flags, loaded, context);
@@ -64,7 +64,7 @@ export async function openProbeContext(
  */
 export async function openHostProbeContext(
   flags: ConnectionFlags & SiteFlags,
-  loaded: LoadedSiteDraft | null,
+  loaded: SiteWithFindings | null,
   context: CommandContext,
 ): Promise<ProbeContext> {
   const { runtime } = context;
@@ -79,14 +79,17 @@ export async function openHostProbeContext(
     );
   }
 
-  const draft = loaded ?? { ...(await loadPlaceholderSite('etcd', flags, runtime)), findings: [] };
-  return createProbeContext(flags, draft, { ...context, runtime: flanneldRuntime ?? runtime });
+  const siteFile = loaded ?? {
+    ...(await loadPlaceholderSite('etcd', flags, runtime)),
+    findings: [],
+  };
+  return createProbeContext(flags, siteFile, { ...context, runtime: flanneldRuntime ?? runtime });
 }
 
 /** Creates the functions through which `doctor` connects to and reads the etcd, Nodes and BIG-IPs of a site. */
 export function createProbeContext(
   flags: ConnectionFlags,
-  loaded: LoadedSiteDraft,
+  loaded: SiteWithFindings,
   { runtime }: CommandContext,
 ): ProbeContext {
   const { site, findings } = loaded;

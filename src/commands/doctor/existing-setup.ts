@@ -6,7 +6,7 @@ import { CliError, EXIT } from '../../core/model/errors.ts';
 import { checkDocument } from '../../core/validate/document.ts';
 import { resolveEtcdConnection } from '../../engine/connect/etcd-connection.ts';
 import type { ConnectionFlags } from '../../engine/connect/providers.ts';
-import type { LoadedSiteDraft } from '../../engine/connect/site-file.ts';
+import type { SiteWithFindings } from '../../engine/connect/site-file.ts';
 import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -161,9 +161,9 @@ async function discoverClusterWithRetries(
   }
 }
 
-function validateGeneratedSite({ draft }: ExistingSetup, folder: string): LoadedSiteDraft {
+function validateGeneratedSite({ draft }: ExistingSetup, folder: string): SiteWithFindings {
   const text = renderSiteFile(draft, { network: [], bigips: [] });
-  const { draft: site, findings } = checkDocument(text, 'site.yaml');
+  const { parsedSite: site, findings } = checkDocument(text, 'site.yaml');
   if (site?.bigips.length === draft.bigips.length)
     return { site, findings, text, folder, file: SITE_LABEL };
 
@@ -200,7 +200,7 @@ function describeHowSiteWasDerived(
 /** Creates the context for `doctor --bigip`. It reuses the BIG-IP credentials that were already entered, and accepts unsupported clusters. */
 function createContextForGeneratedSite(
   flags: ConnectionFlags,
-  loaded: LoadedSiteDraft,
+  loaded: SiteWithFindings,
   derivation: Derivation,
   bigips: ExistingBigips,
   context: CommandContext,

@@ -1,6 +1,9 @@
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { EXIT, usageError } from '../../core/model/errors.ts';
-import { loadOptionalSiteDraft, throwMissingSiteFile } from '../../engine/connect/site-file.ts';
+import {
+  loadOptionalSiteWithFindings,
+  throwMissingSiteFile,
+} from '../../engine/connect/site-file.ts';
 import { type CommandContext, defineCommand } from '../../io/command-line/define-command.ts';
 import {
   CONNECTION_OPTIONS,
@@ -83,7 +86,7 @@ async function probeSite<T>(
   }
 
   const { runtime } = context;
-  const loaded = await loadOptionalSiteDraft(flags, runtime);
+  const loaded = await loadOptionalSiteWithFindings(flags, runtime);
   if (loaded !== null) return probe(createProbeContext(flags, loaded, context));
 
   // A lease holds neither the name nor the self IP of a BIG-IP.

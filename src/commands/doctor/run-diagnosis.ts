@@ -3,9 +3,9 @@ import type { Advice } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { hasClusterWithoutSite, isRunningInPod } from '../../engine/connect/nodes.ts';
 import {
-  type LoadedSiteDraft,
-  loadOptionalSiteDraft,
-  parseBundledSiteDraft,
+  loadOptionalSiteWithFindings,
+  parseBundledSite,
+  type SiteWithFindings,
 } from '../../engine/connect/site-file.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
@@ -33,7 +33,7 @@ export async function runDiagnosis(
     return (await diagnoseExistingSetup(flags, context, timeLimitMs)).diagnosis;
   }
 
-  const loaded = await loadOptionalSiteDraft(flags, context.runtime);
+  const loaded = await loadOptionalSiteWithFindings(flags, context.runtime);
   if (selectsOnlyCisChecks(flags.only) && usesClusterOfKubectl(flags, loaded, context)) {
     const { diagnoseCisWithoutSite } = await import('./cis-only.ts');
     return diagnoseCisWithoutSite(flags, context, { timeLimitMs });
@@ -56,7 +56,7 @@ export function hasSiteFile({ file }: DiagnosisFlags, { runtime }: CommandContex
 /** If neither the site file nor a flag names a cluster, kubectl's may not be the site's. It is then checked without the BIG-IPs. */
 function usesClusterOfKubectl(
   flags: DiagnosisFlags,
-  loaded: LoadedSiteDraft | null,
+  loaded: SiteWithFindings | null,
   { runtime }: CommandContext,
 ): boolean {
   if (loaded === null) return true;
@@ -73,7 +73,7 @@ async function diagnoseBundleFile(
   { runtime }: CommandContext,
 ): Promise<Diagnosis<Advice>> {
   const bundle = await readSupportBundle(archive, runtime.cwd);
-  const draft = await parseBundledSiteDraft(bundle.site, archive);
-  const filter = parseCheckFilter(only, draft.site);
-  return diagnoseSupportBundle(archive, bundle, { ...draft, ignoredNames: ignore }, filter);
+  const siteFile = await parseBundledSite(bundle.site, archive);
+  const filter = parseCheckFilter(only, siteFile.site);
+  return diagnoseSupportBundle(archive, bundle, { ...siteFile, ignoredNames: ignore }, filter);
 }

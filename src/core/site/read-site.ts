@@ -40,7 +40,7 @@ export interface SiteReadResult {
   /** Null if validation found an error. */
   readonly site: Site | null;
   /** The parts of the site that could be parsed despite errors. Only read-only commands may use it. */
-  readonly draft: Site | null;
+  readonly parsedSite: Site | null;
   readonly findings: readonly FileFinding[];
   /** The findings that the document's `ignore` list suppresses. */
   readonly ignored: readonly IgnoredFinding[];
@@ -75,7 +75,7 @@ export function readSiteDocument(
   const declaredNetwork = findLastEntry(root, 'network')?.value;
   if (declaredNetwork === undefined) {
     const { findings } = selectReportedFindings(structureFindings, [], root);
-    return { site: null, draft: null, findings, ignored: [] };
+    return { site: null, parsedSite: null, findings, ignored: [] };
   }
 
   const bigipList = findLastEntry(root, 'bigips')?.value;
@@ -111,10 +111,10 @@ export function readSiteDocument(
   ];
   const { findings, ignored } = applyIgnoreList(allFindings, entries, root);
   if (hasError(structureFindings) || config === null) {
-    return { site: null, draft: null, findings, ignored };
+    return { site: null, parsedSite: null, findings, ignored };
   }
 
-  const draft: Site = {
+  const parsedSite: Site = {
     name: document.name ?? '',
     subnetManager: hasLeasesInKubernetes ? 'kubernetes' : 'etcd',
     cni,
@@ -125,7 +125,7 @@ export function readSiteDocument(
     ...(document.clusterId ? { clusterId: document.clusterId } : {}),
     ...(document.ignorePools ? { ignorePools: document.ignorePools } : {}),
   };
-  return { site: hasError(findings) ? null : draft, draft, findings, ignored };
+  return { site: hasError(findings) ? null : parsedSite, parsedSite, findings, ignored };
 }
 
 /** Removes a `bigips:` key without a value, which remains after the last BIG-IP is deleted. */

@@ -29,30 +29,30 @@ export function getMonitorState({
 }
 
 /** Returns whether a monitor marks the member as up, which the safety gate takes as proof of a path. A disabled member counts too. */
-export function provesPath({ monitored }: Pick<PoolMember, 'monitored'>): boolean {
+export function isMarkedUp({ monitored }: Pick<PoolMember, 'monitored'>): boolean {
   return monitored === 'up';
 }
 
 /** Returns whether the member has certainly replied. Some kinds of monitor stay up without a reply from the member. */
 export function hasAnsweredMonitor(member: WeighedMember): boolean {
-  return provesPath(member) && STRENGTH_BY_MONITOR_KIND[member.monitorKind] !== 'nothing';
+  return isMarkedUp(member) && STRENGTH_BY_MONITOR_KIND[member.monitorKind] !== 'nothing';
 }
 
 /** Returns whether the member is up, and a monitor that sends packets to it could have marked it as down. */
-export function hasPassedMonitor(
+export function hasPassedDirectMonitor(
   member: Pick<WeighedMember, 'monitored' | 'monitorKind'>,
 ): boolean {
-  return provesPath(member) && !['inband', 'other-address'].includes(member.monitorKind);
+  return isMarkedUp(member) && !['inband', 'other-address'].includes(member.monitorKind);
 }
 
 /** Returns whether a monitor has had an answer from the member's port. */
 export function provesPort(member: WeighedMember): boolean {
-  return provesPath(member) && STRENGTH_BY_MONITOR_KIND[member.monitorKind] === 'port';
+  return isMarkedUp(member) && STRENGTH_BY_MONITOR_KIND[member.monitorKind] === 'port';
 }
 
 /** Returns whether a monitor would have noticed a closed port, and has not. */
 export function rulesOutClosedPort(member: WeighedMember): boolean {
-  return provesPath(member) && member.noticesClosedPort;
+  return isMarkedUp(member) && member.noticesClosedPort;
 }
 
 /** Returns whether replies to pings are enough to keep the member up. */

@@ -14,7 +14,7 @@ import { resolveDeviceNames } from '../site/route-domain.ts';
 import type { BigIp } from '../site/site.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { indexHttpStatuses } from './http-status.ts';
-import { formatMemberKey, hasAnsweredMonitor, isMarkedDown, provesPath } from './member-state.ts';
+import { formatMemberKey, hasAnsweredMonitor, isMarkedDown, isMarkedUp } from './member-state.ts';
 import { MonitorIndex } from './monitor-strength.ts';
 import { type AddressPath, evaluateAddressPaths } from './paths/address-paths.ts';
 import { EvidenceScale } from './paths/evidence.ts';
@@ -285,7 +285,7 @@ export class Traffic {
     this.pools.flatMap(({ clusterMembers, isIgnored, isRetired }) =>
       clusterMembers.filter((member) =>
         isRetired
-          ? provesPath(member)
+          ? isMarkedUp(member)
           : !isMarkedDown(member) || (member.endpoint !== 'not-ready' && !isIgnored),
       ),
     ),

@@ -160,7 +160,7 @@ function checkConfigs(
   const findings = results.flatMap((result) => result.findings);
   return {
     site: null,
-    draft: null,
+    parsedSite: null,
     ...(isStandalone ? results[0] : {}),
     kind: isStandalone ? DOCUMENT_KINDS[firstConfig.kind] : 'manifest',
     isRecognised: true,
@@ -180,7 +180,7 @@ function checkUnrecognisedFile(
   { parsed, language }: ParsedSource,
   options: LintOptions,
 ): CheckResult {
-  const emptyResult = { site: null, draft: null, ignored: [], inKubernetes: false };
+  const emptyResult = { site: null, parsedSite: null, ignored: [], inKubernetes: false };
   const isIntended = isIntendedAsConfig(text, fileName);
   // The syntax errors of a script as YAML would mean nothing.
   const isCode = isScriptFile(fileName, text) || isTerraformFile(fileName);

@@ -47,7 +47,7 @@ export interface LintResult {
   /** The parsed site. It is null for a network config, and for a site with errors. */
   readonly site: Site | null;
   /** The site as far as it could be parsed despite errors, for read-only commands. */
-  readonly draft: Site | null;
+  readonly parsedSite: Site | null;
   readonly findings: readonly LocatedFinding[];
   readonly ignored: readonly IgnoredFinding[];
   /** True if the config cannot be validated because it has template placeholders instead of values, or its errors are in doubt. */
@@ -93,7 +93,7 @@ function mapFindingToFilePositions(
 }
 
 function lintSite({ parsed, excerpt: { text } }: EmbeddedConfig, options: LintOptions): LintResult {
-  const emptyResult = { site: null, draft: null, ignored: [], isUnchecked: false };
+  const emptyResult = { site: null, parsedSite: null, ignored: [], isUnchecked: false };
   if (!parsed.ok) return { ...emptyResult, findings: toSyntaxFindings(parsed, false) };
   const { root } = parsed;
   if (hasTooManyValues(root)) return { ...emptyResult, findings: [createTooManyValuesError(root)] };
@@ -119,7 +119,7 @@ function lineHasTemplateTag(text: string, offset: number): boolean {
 function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintResult {
   const { parsed, excerpt, inKubernetes } = config;
   const { findings, ignored } = runNetworkRules(config, options);
-  const baseResult = { site: null, draft: null, ignored };
+  const baseResult = { site: null, parsedSite: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (config.doubt && errors.length > 0) return { ...baseResult, findings: [], isUnchecked: true };

@@ -13,7 +13,7 @@ import type { Rollback } from '../job.ts';
 import { getKubernetesProvider, type ProviderAccess } from '../providers.ts';
 import { resolveEtcdConnection } from './etcd-connection.ts';
 import { type KubernetesFlags, openNodesForAnnotations } from './nodes.ts';
-import { type LoadedSite, loadOptionalSiteDraft, type SiteFlags } from './site-file.ts';
+import { type LoadedSite, loadOptionalSiteWithFindings, type SiteFlags } from './site-file.ts';
 
 export type RollbackFlags = SiteFlags &
   KubernetesFlags & { readonly backupDir?: string | undefined };
@@ -68,7 +68,8 @@ async function chooseRepeatedFlags(
   const overrides: Record<string, undefined> = isDefaultFile ? { file: undefined } : {};
   const passedFlags = DECLARABLE_FLAGS.filter((name) => flags[name]);
   try {
-    const loaded = passedFlags.length > 0 ? await loadOptionalSiteDraft(flags, runtime) : null;
+    const loaded =
+      passedFlags.length > 0 ? await loadOptionalSiteWithFindings(flags, runtime) : null;
     if (loaded === null) return overrides;
 
     const connections = await describeConnections(flags, loaded, runtime);

@@ -95,26 +95,33 @@ function applyNodeListFlags(
   return { ...site, kubernetes: { ...kubernetes, nodeList: file } };
 }
 
-export interface LoadedSiteDraft extends LoadedSite {
+export interface SiteWithFindings extends LoadedSite {
   readonly findings: readonly FileFinding[];
 }
 
 /**
  * Loads the site file for `doctor`, even if it fails validation, and returns the site with its errors and warnings.
  */
-export async function loadSiteDraft(flags: SiteFlags, runtime: Runtime): Promise<LoadedSiteDraft> {
-  return (await loadOptionalSiteDraft(flags, runtime)) ?? throwMissingSiteFile(runtime);
-}
-
-/** Loads the site file as `loadSiteDraft` does, but returns null if there is none. */
-export async function loadOptionalSiteDraft(
+export async function loadSiteWithFindings(
   flags: SiteFlags,
   runtime: Runtime,
-): Promise<LoadedSiteDraft | null> {
+): Promise<SiteWithFindings> {
+  return (await loadOptionalSiteWithFindings(flags, runtime)) ?? throwMissingSiteFile(runtime);
+}
+
+/** Loads the site file as `loadSiteWithFindings` does, but returns null if there is none. */
+export async function loadOptionalSiteWithFindings(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<SiteWithFindings | null> {
   const siteFile = await readSiteFile(flags, runtime);
   if (siteFile === null) return null;
-  const { draft, findings } = siteFile.checked;
-  const site = applyNodeListFlags(draft ?? requireValidSite(siteFile, runtime), flags, runtime);
+  const { parsedSite, findings } = siteFile.checked;
+  const site = applyNodeListFlags(
+    parsedSite ?? requireValidSite(siteFile, runtime),
+    flags,
+    runtime,
+  );
   return { ...siteFile, site, findings };
 }
 
@@ -223,13 +230,13 @@ export async function loadPlaceholderSite(
  *
  * @throws CliError (exit 3) if the text is not a site file
  */
-export async function parseBundledSiteDraft(
+export async function parseBundledSite(
   text: string,
   archive: string,
-): Promise<Pick<LoadedSiteDraft, 'site' | 'findings'>> {
+): Promise<Pick<SiteWithFindings, 'site' | 'findings'>> {
   const { checkDocument } = await import('../../core/validate/document.ts');
-  const { draft, findings } = checkDocument(text, 'site.yaml');
-  if (draft !== null) return { site: draft, findings };
+  const { parsedSite, findings } = checkDocument(text, 'site.yaml');
+  if (parsedSite !== null) return { site: parsedSite, findings };
   throw new CliError(`The site file in ${archive} is invalid.`, {
     exit: EXIT.invalid,
     fix: `Use an archive that was created by ${nameCommand('doctor bundle')} in this or an earlier release.`,

@@ -48,7 +48,7 @@ export function readDraft(draft: SiteDraft): {
   readonly site: Site;
   readonly warnings: readonly FileFinding[];
 } {
-  const { draft: site, findings: allFindings } = validateDraft(draft);
+  const { parsedSite: site, findings: allFindings } = validateDraft(draft);
   const findings = allFindings.filter(({ rule }) => !getRuleTraits(rule).isHandledByAdd);
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (site !== null && errors.length === 0) return { site, warnings: findings };

@@ -33,7 +33,7 @@ export interface ProbeContext {
   ): Promise<ProviderAccess>;
 }
 
-/** Selects the data that `doctor` reads beyond what `plan` and `apply` read. */
+/** Selects the data that `doctor` reads beyond what `diff` and `apply` read. */
 interface ProbeReads {
   readonly etcd: EtcdReadOptions;
   readonly host: ProviderAccess['host'];

@@ -1,5 +1,5 @@
 import { type Advice, advise } from '../../../core/model/advice.ts';
-import { provesPath } from '../../../core/traffic/member-state.ts';
+import { isMarkedUp } from '../../../core/traffic/member-state.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { acceptsTcp, suggestRealRequests } from './fixes/probe-command.ts';
 import { hasTestedPort } from './verdict/verdict-evidence.ts';
@@ -17,7 +17,7 @@ export function offerProbe({
   const servingTcp = serving.filter(({ pool }) => pool.virtualServers.some(acceptsTcp));
   const leastTested =
     [
-      servingTcp.filter(({ pool }) => !pool.members.some(provesPath)),
+      servingTcp.filter(({ pool }) => !pool.members.some(isMarkedUp)),
       servingTcp.filter(({ pool }) => !hasTestedPort(pool)),
       servingTcp,
     ].find((candidates) => candidates.length > 0) ?? serving;

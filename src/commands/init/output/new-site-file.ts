@@ -40,7 +40,7 @@ export function reviewNewSiteFile(
   const { findings, lines, site } = checkDocument(text, fileName);
   const formatAdvice = (advice: Advice) => formatAdviceForNewFile(advice, displayName);
   const style = { ...detectStyle(stderr, env), formatAdvice };
-  const draftSite = site ?? validateDraft(draft).draft;
+  const draftSite = site ?? validateDraft(draft).parsedSite;
   const messages = findings
     .map((finding) => {
       if (draftSite === null) return finding;

@@ -42,7 +42,7 @@ const buildClusterLeases = oncePerObject((cluster: DiscoveredCluster): readonly 
 export function buildPlaceholderSite({ cni }: DiscoveredCluster): Site {
   const network = cni === 'flannel' ? { Network: PLACEHOLDER_CIDR } : [PLACEHOLDER_CIDR];
   const draft = { name: 'site', etcd: {}, kubernetes: {}, cni, network, bigips: [] };
-  const { draft: site } = validateDraft(draft);
+  const { parsedSite: site } = validateDraft(draft);
   if (site === null) throw new Error(`Failed to build an empty site for ${cni}.`);
   return site;
 }

@@ -70,7 +70,7 @@ export function excludeNodesUnusedByCis(
 ): NewSite {
   const { cisDeployments = [] } = cluster?.cisUsage ?? {};
   const { draft, warnings } = newSite;
-  const site = cisDeployments.length > 0 ? validateDraft(draft).draft : null;
+  const site = cisDeployments.length > 0 ? validateDraft(draft).parsedSite : null;
   if (site === null) return newSite;
 
   const observed = { ...newSite.observed, ...cluster?.cisUsage };

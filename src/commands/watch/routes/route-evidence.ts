@@ -7,7 +7,7 @@ import {
   type ObservedState,
 } from '../../../core/model/state.ts';
 import type { WriteDecision } from '../../../core/plan/gate/gate.ts';
-import { isUntested, provesPath } from '../../../core/traffic/member-state.ts';
+import { isMarkedUp, isUntested } from '../../../core/traffic/member-state.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
 import { collectLongDownMembers } from '../ledger/down-members.ts';
 import { getTimeSinceJoinMs } from '../ledger/routing.ts';
@@ -221,7 +221,7 @@ export class RouteEvidence {
     const { site } = this.session.watched;
     const subnetByMember = new Map<PoolMember, string>();
     for (const [subnet, members] of groupSiteMembersBySubnet(unit.name, site, observed, subnets)) {
-      const [member] = members.filter(provesPath).toSorted((a, b) => a.pool.localeCompare(b.pool));
+      const [member] = members.filter(isMarkedUp).toSorted((a, b) => a.pool.localeCompare(b.pool));
       if (member) subnetByMember.set(member, subnet);
     }
 
@@ -242,7 +242,7 @@ export class RouteEvidence {
     const read = () => pools.readAll().then(() => this.slices.poll());
     const polledMembers = suspicions
       .filter(({ place }) => place === name)
-      .flatMap(({ members }) => members.find(provesPath) ?? members.slice(0, 1));
+      .flatMap(({ members }) => members.find(isMarkedUp) ?? members.slice(0, 1));
     pools.observe('guard-members', polledMembers, MEMBER_POLL_INTERVAL_MS, read);
 
     const hasSlices = this.slices.latest.state.serviceSlices.state === 'read';

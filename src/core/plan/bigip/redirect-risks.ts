@@ -11,7 +11,7 @@ import {
 import { scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { Named, PoolMember, StaticRoute } from '../../model/bigip/objects.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import { isMarkedDown, isUntested, provesPath } from '../../traffic/member-state.ts';
+import { isMarkedDown, isMarkedUp, isUntested } from '../../traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { isDefaultEntry } from '../../traffic/routing/forwarding-table.ts';
@@ -70,7 +70,7 @@ export function assessUpMembersLosingRoute(impact: PlanImpact): BigipRisk[] {
   const resolverAfter = getResolver(after);
   const abandoned = scopeToRouteDomain(before, routeDomain).members.filter(
     (member) =>
-      provesPath(member) &&
+      isMarkedUp(member) &&
       findGatewayRoute(member, resolverBefore) !== null &&
       !hasOwnPath(resolverAfter.resolveAddress(member.address)),
   );
@@ -100,7 +100,7 @@ export function assessReplacedVtepMacs({ bigip, before, moves }: PlanImpact): Bi
   const networks = moves.filter(({ from, to }) => from === to).map(({ network }) => network);
   if (networks.length === 0) return [];
 
-  const networksInUse = groupMembersByNetwork(before.members.filter(provesPath), networks);
+  const networksInUse = groupMembersByNetwork(before.members.filter(isMarkedUp), networks);
   const subnets = networks.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (subnets.length === 0) return [];
 

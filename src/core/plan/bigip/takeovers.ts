@@ -16,7 +16,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
-import { isUntested, provesPath } from '../../traffic/member-state.ts';
+import { isMarkedUp, isUntested } from '../../traffic/member-state.ts';
 import type { CoveredSubnet } from '../../traffic/paths/wider-routes.ts';
 import type { ForwardingEntry } from '../../traffic/routing/forwarding-table.ts';
 import { findNextHopSource } from '../../traffic/routing/next-hops.ts';
@@ -91,7 +91,7 @@ function createTakeoverRisks(
   sourceChange: string,
 ): Risk[] {
   const subnetsByRisk = groupBy(liveSubnets, ({ members }): Risk['id'] =>
-    members.some(provesPath) ? 'wider-route-in-use' : 'wider-route-unmonitored',
+    members.some(isMarkedUp) ? 'wider-route-in-use' : 'wider-route-unmonitored',
   );
   return [...subnetsByRisk].map(([id, subnets]) => {
     const addresses = listDistinct(
@@ -121,7 +121,7 @@ function isWiderRouteViaOwnNode(
  */
 function listActiveMembers({ route, members }: MovedSubnet): readonly PoolMember[] {
   return members.filter(
-    (member) => provesPath(member) || (isUntested(member) && !isDefaultRoute(route.network)),
+    (member) => isMarkedUp(member) || (isUntested(member) && !isDefaultRoute(route.network)),
   );
 }
 

@@ -7,7 +7,7 @@ import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { Site } from '../../site/site.ts';
-import { mayCarryTraffic, provesPath } from '../../traffic/member-state.ts';
+import { isMarkedUp, mayCarryTraffic } from '../../traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
 import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
@@ -38,7 +38,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
     ];
   }
 
-  const networksInUse = groupMembersByNetwork(device.members.filter(provesPath), uncovered);
+  const networksInUse = groupMembersByNetwork(device.members.filter(isMarkedUp), uncovered);
   const objects = uncovered.filter((network) => networksInUse.has(network)).map(stripRouteDomain);
   if (objects.length === 0) return [];
 

@@ -6,7 +6,7 @@ import { isBlocking } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { RISK_TRAITS } from '../../model/risk-traits.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
-import { provesPath } from '../../traffic/member-state.ts';
+import { isMarkedUp } from '../../traffic/member-state.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
 import type { Approval, UnattendedApproval } from './approval.ts';
@@ -163,5 +163,5 @@ function withholdChangesToObjectsAtRisk(
 function restsOnLiveMembers({ id, suspicion }: Risk): boolean {
   const { holdsPeer } = RISK_TRAITS[id];
   if (holdsPeer === 'never') return false;
-  return suspicion ? suspicion.members.some(provesPath) : holdsPeer === 'always';
+  return suspicion ? suspicion.members.some(isMarkedUp) : holdsPeer === 'always';
 }

@@ -40,7 +40,7 @@ import {
 } from '../../model/reading.ts';
 import { getObservedDevice, isStateUnknown, type ObservedState } from '../../model/state.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
-import { isMarkedDown, provesPath } from '../../traffic/member-state.ts';
+import { isMarkedDown, isMarkedUp } from '../../traffic/member-state.ts';
 import { findSelfIpsMatchingPublicIPs } from '../../traffic/routing/connected-networks.ts';
 import { checkPublicIpsNearNodes } from '../bigip/routes/off-link-nodes.ts';
 import { suggestFloatingSelfIp } from '../bigip/vxlan/floating-self-ip.ts';
@@ -375,7 +375,7 @@ function groupPoolMembers(
   return [...groups].map(([name, groupMembers]) => ({
     name,
     hops: [...new Set(groupMembers.flatMap(({ hops }) => hops))],
-    isUp: groupMembers.some(provesPath),
+    isUp: groupMembers.some(isMarkedUp),
     isDown: groupMembers.every(isMarkedDown),
   }));
 }

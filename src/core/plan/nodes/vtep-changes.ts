@@ -13,7 +13,7 @@ import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
-import { provesPath } from '../../traffic/member-state.ts';
+import { isMarkedUp } from '../../traffic/member-state.ts';
 import { getResolver, type Resolver } from '../../traffic/routing/resolver.ts';
 import { matchManagedNodesToLeases } from './annotations.ts';
 
@@ -95,7 +95,7 @@ export function findLiveMemberPerNode(
   const findChange = createChangeLookupByMember(changesOfUsedVteps, resolver);
   const memberByNode = new Map<string, PoolMember>();
   for (const member of scopeToRouteDomain(device, routeDomain).members) {
-    const change = provesPath(member) ? findChange(member) : undefined;
+    const change = isMarkedUp(member) ? findChange(member) : undefined;
     if (change && !memberByNode.has(change.nodeName)) memberByNode.set(change.nodeName, member);
   }
   return memberByNode;

@@ -16,8 +16,8 @@ import {
   hasAnsweredMonitor,
   haveSeveralAddresses,
   isMarkedDown,
+  isMarkedUp,
   mayCarryTraffic,
-  provesPath,
 } from '../member-state.ts';
 import type { MonitorIndex, MonitorKind } from '../monitor-strength.ts';
 import type { Member } from '../pools/pools.ts';
@@ -145,8 +145,8 @@ export class EvidenceScale {
 
     const hasOtherEvidence =
       proof !== null || monitor !== null || unansweredPing === 'lost' || routeDoubt !== null;
-    if (hasOtherEvidence || !members.some(provesPath)) return evidence;
-    const kinds = members.filter(provesPath).map(({ monitorKind }) => monitorKind);
+    if (hasOtherEvidence || !members.some(isMarkedUp)) return evidence;
+    const kinds = members.filter(isMarkedUp).map(({ monitorKind }) => monitorKind);
     return { ...evidence, proof: 'monitors', weakMonitors: [...new Set(kinds)] };
   }
 

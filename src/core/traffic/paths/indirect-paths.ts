@@ -16,7 +16,7 @@ import {
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp, Site } from '../../site/site.ts';
-import { isMarkedDown, provesPath } from '../member-state.ts';
+import { isMarkedDown, isMarkedUp } from '../member-state.ts';
 import { groupMembersBySubnet } from '../members-by-subnet.ts';
 import { wouldLearnedRouteTakePrecedence } from '../routing/forwarding-table.ts';
 import type { IndirectPath } from '../routing/reachability.ts';
@@ -45,7 +45,7 @@ export function findIndirectPaths(
   bigip: BigIp,
   site: Site,
 ): ReadonlyMap<string, IndirectPath> {
-  if (!device.members.some(provesPath)) return new Map();
+  if (!device.members.some(isMarkedUp)) return new Map();
 
   const candidates: Candidate[] = [
     ...findSubnetsBehindWiderRoutes(leases, device, bigip, site).map(
@@ -60,12 +60,12 @@ export function findIndirectPaths(
     ...listSubnetsLeftToRoutingProtocols(leases, device, bigip),
   ];
   const provenCarriers = new Set(
-    candidates.filter(({ members }) => members.some(provesPath)).map(({ carrier }) => carrier),
+    candidates.filter(({ members }) => members.some(isMarkedUp)).map(({ carrier }) => carrier),
   );
   return new Map(
     candidates
       .filter(({ carrier }) => provenCarriers.has(carrier))
-      .filter(({ members }) => members.some(provesPath) || !members.some(isMarkedDown))
+      .filter(({ members }) => members.some(isMarkedUp) || !members.some(isMarkedDown))
       .map(({ subnet, path }) => [formatSubnet(subnet), path]),
   );
 }

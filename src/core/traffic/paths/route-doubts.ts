@@ -10,7 +10,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { hasPassedMonitor, provesPath } from '../member-state.ts';
+import { hasPassedDirectMonitor, isMarkedUp } from '../member-state.ts';
 import type { Member } from '../pools/pools.ts';
 import type { Reachability } from '../routing/reachability.ts';
 import { listOwnedRoutes } from '../site-objects.ts';
@@ -62,7 +62,7 @@ export function selectTracesToUntestedRouters(
   return [...groupBy(traces, identifyRouter)].flatMap(([router, group]) => {
     if (router === null || group.some(hasReplied)) return [];
     const members = group.flatMap(listMembers);
-    return members.some(provesPath) && !members.some(hasPassedMonitor) ? group : [];
+    return members.some(isMarkedUp) && !members.some(hasPassedDirectMonitor) ? group : [];
   });
 }
 

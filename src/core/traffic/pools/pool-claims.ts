@@ -29,7 +29,7 @@ export class PoolClaims {
   /** Returns why a pool is ours, `possible` if only a weak sign says so, or null if nothing does. */
   weigh(poolPath: string, members: readonly PoolMember[]): PoolClaim | 'possible' | null {
     if (this.hasOnlyDeclaredMembers(poolPath, members)) return 'publication';
-    if (members.some((member) => this.rules.hasPassedMonitor(member))) return null;
+    if (members.some((member) => this.rules.hasPassedDirectMonitor(member))) return null;
     const isAllDown = members.every(isMarkedDown);
     if (isAllDown && this.isPublishedByAddress(poolPath)) return 'publication';
 

@@ -20,7 +20,7 @@ import { getKnownNodes } from '../../model/state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import { hasPassedMonitor, provesPath } from '../member-state.ts';
+import { hasPassedDirectMonitor, isMarkedUp } from '../member-state.ts';
 import type { MonitorIndex } from '../monitor-strength.ts';
 import { isDefaultEntry } from '../routing/forwarding-table.ts';
 import { PacketTracer } from '../routing/packet-tracer.ts';
@@ -149,9 +149,9 @@ export class PoolOwnershipRules {
     return cluster.areEndpointsCurrent && !isInUse && this.isFormerPodAddress(member);
   }
 
-  hasPassedMonitor(member: PoolMember): boolean {
+  hasPassedDirectMonitor(member: PoolMember): boolean {
     const { monitorKind } = this.monitors.weigh(member);
-    return hasPassedMonitor({ monitored: member.monitored, monitorKind });
+    return hasPassedDirectMonitor({ monitored: member.monitored, monitorKind });
   }
 
   /** Kubernetes does not report the prefix length of a node's network. Unless a self IP shows it, the usual /24 or /64 is assumed. */
@@ -227,7 +227,7 @@ export class PoolOwnershipRules {
   /** Returns whether a member's route domain, which is not the site's, has a path to the member or to the pod range. */
   private hasPathInOwnRouteDomain(member: PoolMember): boolean {
     const resolved = this.#resolver.resolveAddress(member.address);
-    if (provesPath(member) || (resolved !== null && !isDefaultEntry(resolved.entry))) return true;
+    if (isMarkedUp(member) || (resolved !== null && !isDefaultEntry(resolved.entry))) return true;
     return this.#getDomainsWithPodPaths().has(parseRouteDomain(member.address));
   }
 
@@ -251,7 +251,7 @@ export class PoolOwnershipRules {
 
   /** Returns whether a member that is no pod of ours is up through a path that does not lead to our nodes. Another host then has its address. */
   private isRespondingElsewhere(member: PoolMember): boolean {
-    if (!this.cluster.areEndpointsCurrent || !this.hasPassedMonitor(member)) return false;
+    if (!this.cluster.areEndpointsCurrent || !this.hasPassedDirectMonitor(member)) return false;
     const target = this.#resolver.resolveAddress(member.address)?.target ?? '';
     const leadsToCluster =
       this.cluster.findNodeByAddress(target) !== undefined ||

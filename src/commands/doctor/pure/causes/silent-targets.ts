@@ -8,8 +8,8 @@ import {
   formatMemberKey,
   hasAnsweredMonitor,
   isMarkedDown,
+  isMarkedUp,
   isOnlyPinged,
-  provesPath,
   provesPort,
 } from '../../../../core/traffic/member-state.ts';
 import { testsOtherAddress } from '../../../../core/traffic/monitor-strength.ts';
@@ -89,7 +89,7 @@ export function describeDownMembers(
   const getPassingMonitors = once(
     () =>
       new Set(
-        traffic.device.members.filter(provesPath).flatMap((member) => traffic.listMonitors(member)),
+        traffic.device.members.filter(isMarkedUp).flatMap((member) => traffic.listMonitors(member)),
       ),
   );
   const mayFailOnSendString = (monitor: Monitor) =>

@@ -82,7 +82,7 @@ function selectPathsRestoredByPlan(
 }
 
 /**
- * Creates a function that lists the broken paths that an error or warning from `plan` explains. If it names a node, subnet or object, these
+ * Creates a function that lists the broken paths that an error or warning from `diff` explains. If it names a node, subnet or object, these
  * are the paths that involve it. Otherwise, they are all broken paths that `apply` would not restore.
  */
 export function createLookupOfPathsBrokenByFinding({

@@ -5,7 +5,7 @@ import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
 import {
   isMarkedDown,
-  provesPath,
+  isMarkedUp,
   rulesOutClosedPort,
 } from '../../../../core/traffic/member-state.ts';
 import { hasOnlyDisabledVirtualServers } from '../../../../core/traffic/pools/member-service.ts';
@@ -83,13 +83,13 @@ export function listVerifiedNodes({ needsPodPaths, nodes, pools }: Traffic): str
     const members = pools.flatMap(({ isRetired, isControlPlane, clusterMembers }) =>
       isRetired || isControlPlane ? [] : clusterMembers,
     );
-    return members.filter(provesPath).flatMap(({ node }) => node ?? []);
+    return members.filter(isMarkedUp).flatMap(({ node }) => node ?? []);
   }
   return [...nodes.values()].filter(({ state }) => state === 'verified').map(({ node }) => node);
 }
 
 function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean {
-  return !needsPodPaths && clusterMembers.some(provesPath);
+  return !needsPodPaths && clusterMembers.some(isMarkedUp);
 }
 
 export function countServingPools(units: readonly Traffic[], input: VerdictInput): number {

@@ -1,7 +1,7 @@
 /** Builds the sentences of the verdict. */
 
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
-import { provesPath } from '../../../../core/traffic/member-state.ts';
+import { isMarkedUp } from '../../../../core/traffic/member-state.ts';
 import type { MonitorKind } from '../../../../core/traffic/monitor-strength.ts';
 import { type Destination, isInMaintenance } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -125,7 +125,7 @@ export function describeWeakEvidence(units: readonly Traffic[]): string[] {
 
 export function describeUnreadMonitors(units: readonly Traffic[]): string[] {
   const members = units.flatMap((unit) =>
-    unit.clusterMembers.filter((member) => provesPath(member) && unit.hasUnreadMonitor(member)),
+    unit.clusterMembers.filter((member) => isMarkedUp(member) && unit.hasUnreadMonitor(member)),
   );
   const paths = [...new Set(members.map(({ pool }) => pool))];
   if (paths.length === 0) return [];

@@ -16,7 +16,7 @@ import {
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import type { Named, StaticRoute, Tunnel } from '../../../../core/model/bigip/objects.ts';
-import { provesPath } from '../../../../core/traffic/member-state.ts';
+import { isMarkedUp } from '../../../../core/traffic/member-state.ts';
 import { getResolver } from '../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { addressToString } from '../../../../util/net/address.ts';
@@ -175,7 +175,7 @@ function findRouteDomainOfMembers({ members }: DeviceState, nodeLeases: readonly
       findLease(address) !== undefined || nodeAddresses.has(stripRouteDomainAndMask(address)),
   );
   // Only pool members that are up count, because a member that is down may be in the wrong route domain.
-  const healthyMembers = clusterMembers.filter(provesPath);
+  const healthyMembers = clusterMembers.filter(isMarkedUp);
   return findCommonestRouteDomain(healthyMembers.map(({ address }) => address));
 }
 

@@ -52,7 +52,7 @@ export function findSubnetError(answers: Answers, facts: InitFacts): string | nu
   const { draft } = keepRangeAroundEnclosedSubnets(buildSiteDraft(answers, facts), facts);
   if (facts.cluster) return describePodCidrConflict(draft.bigips.at(-1) ?? {}, facts);
 
-  const { findings, draft: site } = validateDraft(draft);
+  const { findings, parsedSite: site } = validateDraft(draft);
   const finding = findings.find(({ rule }) => rule === 'range-includes-bigip');
   if (finding === undefined) return null;
   if (site === null) return formatFindingWithFix(finding);

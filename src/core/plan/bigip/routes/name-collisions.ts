@@ -9,7 +9,7 @@ import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site } from '../../../site/site.ts';
-import { provesPath } from '../../../traffic/member-state.ts';
+import { isMarkedUp } from '../../../traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../../traffic/members-by-subnet.ts';
 import { isInSiteNetwork, isStaleRoute } from '../../../traffic/route-subnets.ts';
 import { collectClusterNextHops } from '../../../traffic/routing/next-hops.ts';
@@ -105,7 +105,7 @@ function findRoutesServingUnknownNodes(
   const resolver = getResolver(device);
   const suspectRoutes = routes.filter((route) => !nodeAddresses.has(resolver.identifyNode(route)));
 
-  const healthyMembers = device.members.filter(provesPath);
+  const healthyMembers = device.members.filter(isMarkedUp);
   const networksInUse = groupMembersByNetwork(
     healthyMembers,
     suspectRoutes.map(({ network }) => network),

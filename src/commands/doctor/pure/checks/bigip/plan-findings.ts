@@ -1,4 +1,4 @@
-/** Reports the errors and warnings that `plan` would print for a BIG-IP. An error stops `apply`, but fails a check only if it may cause packet loss. */
+/** Reports the errors and warnings that `diff` would print for a BIG-IP. An error stops `apply`, but fails a check only if it may cause packet loss. */
 
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import { isCisRoute } from '../../../../../core/model/bigip/objects.ts';
@@ -85,7 +85,7 @@ function mergeCisTakeoverWarnings(
   return [...findings.filter((finding) => !isTakeover(finding)), { ...first, message }];
 }
 
-/** Decides how `doctor` reports an error or warning from `plan`, other than one about a route that cannot be written. Returns null to omit it. */
+/** Decides how `doctor` reports an error or warning from `diff`, other than one about a route that cannot be written. Returns null to omit it. */
 function evaluateNonRouteFinding(
   finding: Finding,
   analysis: PathAnalysis,

@@ -3,7 +3,7 @@
 import { type Advice, joinAdvice } from '../../../../../core/model/advice.ts';
 import type { DownReason } from '../../../../../core/model/state.ts';
 import { parseHttpStatus } from '../../../../../core/traffic/http-status.ts';
-import { formatMemberKey, provesPath } from '../../../../../core/traffic/member-state.ts';
+import { formatMemberKey, isMarkedUp } from '../../../../../core/traffic/member-state.ts';
 import {
   hasUnusedNodePort,
   hasWrongPort,
@@ -236,7 +236,7 @@ function adviseOnSilentMembers(members: readonly Member[], traffic: Traffic): Ad
   if (members.length === 0) return [];
   const pools = listPoolsOf(members, traffic);
   const targets = describeDownMembers(members, pools, traffic);
-  const servingPool = pools.find((pool) => pool.clusterMembers.some(provesPath));
+  const servingPool = pools.find((pool) => pool.clusterMembers.some(isMarkedUp));
   return [adviseOnSilence({ traffic, targets, servingPool })];
 }
 

@@ -6,9 +6,9 @@ import type { Application } from '../../../../../core/traffic/applications.ts';
 import {
   haveSeveralAddresses,
   isMarkedDown,
+  isMarkedUp,
   isOnlyPinged,
   type MemberState,
-  provesPath,
 } from '../../../../../core/traffic/member-state.ts';
 import type { NodePaths } from '../../../../../core/traffic/paths/paths.ts';
 import type { Member, Pool, PoolState } from '../../../../../core/traffic/pools/pools.ts';
@@ -148,7 +148,7 @@ function reportUpMembers(traffic: Traffic, { report }: CheckContext): void {
   const membersByState = groupBy(members, ({ state, unknownState }) =>
     unknownState ? 'unknown' : state,
   );
-  const upMembers = members.filter(provesPath);
+  const upMembers = members.filter(isMarkedUp);
   if (upMembers.length === 0) return;
 
   const otherCounts = OTHER_STATE_LABELS.flatMap(([state, label]) => {

@@ -1,7 +1,7 @@
 import { type Advice, advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import { explainFailedReading } from '../../../../../core/model/reading.ts';
 import { suggestIgnorePoolsEdit } from '../../../../../core/site/snippets.ts';
-import { provesPath, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
+import { isMarkedUp, rulesOutClosedPort } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -44,7 +44,7 @@ export function reportUnreadServices(
 
 function needsServices({ reason, members, isIgnored }: Pool): boolean {
   if (isIgnored) return false;
-  if (reason === 'not-in-cluster') return !members.some(provesPath);
+  if (reason === 'not-in-cluster') return !members.some(isMarkedUp);
   return reason === 'node-address' && members.some((member) => !rulesOutClosedPort(member));
 }
 

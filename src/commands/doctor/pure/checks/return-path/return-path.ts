@@ -15,7 +15,7 @@ import {
   assessReturnPath,
   type ReturnPathFailure,
 } from '../../../../../core/plan/nodes/ovn-return-path.ts';
-import { provesPath } from '../../../../../core/traffic/member-state.ts';
+import { isMarkedUp } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import { CHECKS } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -108,7 +108,7 @@ function describeImpactOnMembers(
   const members = [...trafficByBigip.values()]
     .flatMap(({ clusterPools }) => clusterPools.filter(isAffected))
     .flatMap(({ clusterMembers }) => clusterMembers)
-    .filter((member) => member.kind === 'pod' && !provesPath(member));
+    .filter((member) => member.kind === 'pod' && !isMarkedUp(member));
   return [{ what: 'members', members }, ...MAY_BREAK_ALL_PATHS];
 }
 

@@ -22,7 +22,7 @@ import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getKnownNodes, getObservedDevice } from '../../../../../core/model/state.ts';
 import { createLeaseLookupByNode } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../../../../core/site/route-domain.ts';
-import { mayCarryTraffic, provesPath } from '../../../../../core/traffic/member-state.ts';
+import { isMarkedUp, mayCarryTraffic } from '../../../../../core/traffic/member-state.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
@@ -80,7 +80,7 @@ export function checkOldPodAddresses(context: CheckContextWithLeases): void {
       continue;
     }
     // A member that is up relies on a stale route, which stops working when another node gets the former subnet.
-    const cutOffMembers = members.filter((member) => !provesPath(member));
+    const cutOffMembers = members.filter((member) => !isMarkedUp(member));
     // Members are assigned to nodes by subnet. If another node has the former subnet now, include that node too.
     const nodes = [...new Set([lease.name, ...members.flatMap((member) => member.node ?? [])])];
     const impact: Impact =

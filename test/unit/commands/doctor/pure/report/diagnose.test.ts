@@ -81,7 +81,7 @@ describe('a range that includes the subnet of a BIG-IP', () => {
     network: config,
     bigips: [BIGIP],
   };
-  const { draft: site, findings } = checkDocument(JSON.stringify(siteFile), 'site.json');
+  const { parsedSite: site, findings } = checkDocument(JSON.stringify(siteFile), 'site.json');
   const diagnoseWithNodes = (...octets: number[]) => {
     const keys = buildSnapshot({
       config,
