@@ -2,6 +2,7 @@ import { advise, citeCommand } from '../../core/model/advice.ts';
 import type { Named, StaticRoute } from '../../core/model/bigip/objects.ts';
 import { EMPTY_PLAN } from '../../core/model/change.ts';
 import type { ManualStep } from '../../core/model/finding.ts';
+import { NOT_REQUESTED } from '../../core/model/reading.ts';
 import {
   getObservedDevice,
   type ObservedBigip,
@@ -15,7 +16,6 @@ import { DeviceError } from '../../providers/bigip/errors.ts';
 import type { BigipProvider } from '../../providers/bigip/provider.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { Condition } from './log.ts';
-import { POOLS_NOT_REQUESTED } from './pools/pool-cache.ts';
 import { PoolReader, type PoolReaderContext } from './pools/pool-reader.ts';
 import { isSameConfiguration } from './same-configuration.ts';
 import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
@@ -206,12 +206,8 @@ export class BigipPoller implements Reconciler {
     session.metrics.credentialsRejected.set({ bigip: name }, errorKind === 'refused-login' ? 1 : 0);
     if (error !== null) session.metrics.unreachableNodes.remove({ bigip: name });
     if (result.state !== 'read') return result;
-    const pendingPools = {
-      poolsUnknownBecause: POOLS_NOT_REQUESTED,
-      arePoolsPending: true,
-    } as const;
     return applySteps(
-      { ...result, value: { ...result.value, ...pendingPools } },
+      { ...result, value: { ...result.value, unreadPools: NOT_REQUESTED } },
       this.#writesSinceRead,
     );
   }

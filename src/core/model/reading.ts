@@ -21,13 +21,20 @@ export type Reading<T> =
 /** The outcome of a read that is always attempted, so it has either a value or a reason. */
 export type RequestedReading<T> = Exclude<Reading<T>, { readonly state: 'not-requested' }>;
 
+/** A reading that has no value. */
+export type MissingReading = Exclude<Reading<never>, { readonly state: 'read' }>;
+
 export const NOT_REQUESTED = { state: 'not-requested' } as const;
 
 export function createReading<T>(value: T): RequestedReading<T> {
   return { state: 'read', value };
 }
 
-export function createFailedReading(why: string): RequestedReading<never> {
+export function createDeniedReading(why: string): Extract<MissingReading, { state: 'denied' }> {
+  return { state: 'denied', why };
+}
+
+export function createFailedReading(why: string): Extract<MissingReading, { state: 'failed' }> {
   return { state: 'failed', why };
 }
 

@@ -17,7 +17,7 @@ import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
 import type { KubeNode } from './kube-node.ts';
 import type { ExternalGateways, IngressPolicies, Pod, ServiceSlice } from './pod.ts';
-import { NOT_REQUESTED, type Reading } from './reading.ts';
+import { type MissingReading, NOT_REQUESTED, type Reading } from './reading.ts';
 import type { KubeService } from './service.ts';
 import type { WebRoutes } from './web-route.ts';
 
@@ -217,12 +217,10 @@ export interface ObservedBigip {
   /** Explains why it is unknown whether F5's Declarative Onboarding is installed. Absent if that is known, or was not checked. */
   readonly onboardingUnknownBecause?: string;
   /**
-   * A sentence that explains why the pools could not be read. `device.members` is then empty, or has only the members of the
-   * partitions that the account can see.
+   * Absent if all pools were read. Otherwise, `device.members` is empty, or has only the members of the partitions that the account can
+   * see. The state is `not-requested` only in `watch`, which reads the pools separately. `why` is a sentence.
    */
-  readonly poolsUnknownBecause?: string;
-  /** True if the pools are unknown only because `watch` has yet to request them, and not because their read failed. */
-  readonly arePoolsPending?: true;
+  readonly unreadPools?: MissingReading;
   /** True if the device was parsed from pasted tmsh output, which has no pools. */
   readonly isFromTmsh?: true;
   /** An earlier run that changed the BIG-IP without saving its configuration. Null if there is none. */

@@ -15,6 +15,7 @@ import {
 } from '../../core/model/bigip/objects.ts';
 import { type Change, type DeviceChange, isDeviceChange } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
+import { createDeniedReading } from '../../core/model/reading.ts';
 import type {
   BigipPingResults,
   ObservedBigip,
@@ -149,7 +150,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const observed = {
       device,
       unsaved,
-      ...(deniedPools && { poolsUnknownBecause: deniedPools.reason }),
+      ...(deniedPools && { unreadPools: createDeniedReading(deniedPools.reason) }),
     };
     const onboarding = await detectOnboarding(reader);
     return 'unknownBecause' in onboarding

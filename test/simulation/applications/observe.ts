@@ -5,7 +5,11 @@ import type { Observations } from '../../../src/commands/doctor/pure/check.ts';
 import type { Diagnosis } from '../../../src/commands/doctor/pure/diagnose.ts';
 import { buildFlannelAnnotations } from '../../../src/core/flannel/annotations.ts';
 import type { KubeNode } from '../../../src/core/model/kube-node.ts';
-import { createFailedReading, createReading } from '../../../src/core/model/reading.ts';
+import {
+  createDeniedReading,
+  createFailedReading,
+  createReading,
+} from '../../../src/core/model/reading.ts';
 import type { DownReason, ObservedState } from '../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../src/core/model/state.ts';
 import type { Site } from '../../../src/core/site/site.ts';
@@ -31,7 +35,9 @@ import { type Unit, usesTunnel, type World } from './world.ts';
 /** Returns what `watch` and `list` can read. They send no pings, and read no counters. */
 export function observeWorld(world: World): Observations {
   const cisDeployments = world.setup.canReadCis ? [observeCis(world)] : undefined;
-  const denial = world.setup.bigipAccess === 'no-pools' && { poolsUnknownBecause: BIGIP_DENIAL };
+  const denial = world.setup.bigipAccess === 'no-pools' && {
+    unreadPools: createDeniedReading(BIGIP_DENIAL),
+  };
   const devices = world.units.map(
     (unit) =>
       [unit.name, read({ device: observeDevice(world, unit), unsaved: null, ...denial })] as const,

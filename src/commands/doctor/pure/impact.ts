@@ -117,7 +117,7 @@ export function arePoolsKnown(bigipName: string, { bigips, unread }: ObservedSta
   const result = bigips.get(bigipName);
   return (
     result?.state === 'read' &&
-    result.value.poolsUnknownBecause === undefined &&
+    result.value.unreadPools === undefined &&
     !(unread && result.value.device.members.length === 0 && unread.includes('bigip-pools'))
   );
 }

@@ -6,6 +6,7 @@ import {
   type OptionalPart,
   type UnreadPart,
 } from '../../../core/model/bigip/restricted-access.ts';
+import { createDeniedReading } from '../../../core/model/reading.ts';
 import type { ObservedBigip } from '../../../core/model/state.ts';
 import { explainHiddenPools } from '../../../core/traffic/pools/hidden-partitions.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
@@ -36,7 +37,7 @@ export function markHiddenPools(observations: Observations): Observations {
   const bigips = new Map(observed.bigips);
   for (const bigip of site.bigips) {
     const result = bigips.get(bigip.name);
-    if (result?.state !== 'read' || result.value.poolsUnknownBecause !== undefined) continue;
+    if (result?.state !== 'read' || result.value.unreadPools !== undefined) continue;
     const reason = explainHiddenPools(bigip, result.value.device, site, cluster);
     if (reason === null) continue;
 
@@ -44,7 +45,7 @@ export function markHiddenPools(observations: Observations): Observations {
     const pools: UnreadPart = { part: 'pools', reason, fix: AUDITOR_ADVICE };
     const value: ObservedBigip = {
       ...result.value,
-      poolsUnknownBecause: reason,
+      unreadPools: createDeniedReading(reason),
       device: { ...device, unreadParts: [...(device.unreadParts ?? []), pools] },
     };
     bigips.set(bigip.name, { ...result, value });
@@ -69,7 +70,7 @@ export function accountForUnreadParts(
 /** Even if the account sees some pools of this cluster, other partitions may hold more. */
 function reportLimitedPartitions({ bigips }: Observations['observed']): CheckFinding[] {
   return [...bigips].flatMap(([name, result]): CheckFinding[] => {
-    if (result.state !== 'read' || result.value.poolsUnknownBecause !== undefined) return [];
+    if (result.state !== 'read' || result.value.unreadPools !== undefined) return [];
     const access = result.value.device.partitionAccess;
     if (!access?.isLimited) return [];
     const message = `The account on ${name} has access only to ${truncatedList(access.partitions)}. Pools in other partitions were not checked.`;

@@ -65,7 +65,7 @@ function isRetainedWithoutEvidence({ id, place }: Risk, observed: ObservedState)
   const { whileUnreadable, evidence } = RISK_TRAITS[id];
   if (whileUnreadable !== 'retained') return false;
   const bigip = observed.bigips.get(place);
-  if (bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined) return true;
+  if (bigip?.state !== 'read' || bigip.value.unreadPools !== undefined) return true;
   const areEndpointsUnreadable =
     explainFailedReading(observed.serviceSlices) !== null || observed.nodes.state !== 'read';
   return evidence === 'pools-and-slices' && areEndpointsUnreadable;

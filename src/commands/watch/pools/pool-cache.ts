@@ -1,9 +1,11 @@
 import { parseAddressAsRange } from '../../../core/model/bigip/addresses.ts';
 import type { PoolListing } from '../../../core/model/bigip/device-state.ts';
 import type { PoolMember } from '../../../core/model/bigip/objects.ts';
+import { POOLS_NOT_REQUESTED } from '../../../core/model/bigip/restricted-access.ts';
 import {
   createFailedReading,
   createReading,
+  explainFailedReading,
   type RequestedReading,
 } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
@@ -14,8 +16,6 @@ import {
   type OverlapTest,
   parseRange,
 } from '../../../util/net/overlap.ts';
-
-export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
 
 /**
  * The pools of one BIG-IP as last read. Reads may overlap, so each is numbered when it starts, and no result replaces that of a read
@@ -84,11 +84,11 @@ export function addPools(
   for (const [name, pools] of poolsByBigip) {
     const result = bigips.get(name);
     if (result?.state !== 'read') continue;
-    const { poolsUnknownBecause: _, arePoolsPending: __, ...bigip } = result.value;
+    const { unreadPools: _, ...bigip } = result.value;
     const value =
       pools.state === 'read'
         ? { ...bigip, device: { ...bigip.device, ...pools.value } }
-        : { ...bigip, poolsUnknownBecause: pools.why };
+        : { ...bigip, unreadPools: pools };
     bigips.set(name, { ...result, value });
   }
   return { ...observed, bigips };
@@ -97,8 +97,8 @@ export function addPools(
 /** Returns why a read of a BIG-IP's pools has failed. Null if the state has the pools, or no read was attempted for it. */
 export function getPoolReadFailure(observed: ObservedState, bigipName: string): string | null {
   const bigip = observed.bigips.get(bigipName);
-  if (bigip?.state !== 'read' || bigip.value.arePoolsPending) return null;
-  return bigip.value.poolsUnknownBecause ?? null;
+  if (bigip?.state !== 'read' || bigip.value.unreadPools === undefined) return null;
+  return explainFailedReading(bigip.value.unreadPools);
 }
 
 /** Returns whether pools were listed by an account that is not known to see all partitions. */

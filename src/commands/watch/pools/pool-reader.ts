@@ -7,6 +7,7 @@ import type {
   PoolDataGroup,
   PoolMember,
 } from '../../../core/model/bigip/objects.ts';
+import { POOLS_NOT_REQUESTED } from '../../../core/model/bigip/restricted-access.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { getReadValue, type RequestedReading } from '../../../core/model/reading.ts';
 import { getObservedDevice, type ReadResult } from '../../../core/model/state.ts';
@@ -26,7 +27,7 @@ import {
   SLOW_BIGIP_PATIENCE_MS,
 } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
-import { POOLS_NOT_REQUESTED, PoolCache } from './pool-cache.ts';
+import { PoolCache } from './pool-cache.ts';
 
 export type PoolReaderContext = Pick<
   WatchSession,

@@ -1,4 +1,5 @@
 import type { Advice } from '../advice.ts';
+import { explainFailedReading, type MissingReading } from '../reading.ts';
 
 /**
  * An account may be denied single requests, or see only some partitions. A BIG-IP is still read without the parts listed here. All
@@ -56,4 +57,11 @@ const PART_LABELS: Readonly<Record<OptionalPart, string>> = {
 
 export function describeUnreadPart(bigipName: string, { part, reason }: UnreadPart): string {
   return `Cannot read ${PART_LABELS[part]} of ${bigipName}. ${reason}`;
+}
+
+export const POOLS_NOT_REQUESTED = 'watch reads the pools before it makes the change.';
+
+/** Returns a sentence that explains why the pools of a BIG-IP are unknown. */
+export function explainUnreadPools(unreadPools: MissingReading): string {
+  return explainFailedReading(unreadPools) ?? POOLS_NOT_REQUESTED;
 }

@@ -4,11 +4,13 @@ import { findUnreadPart } from '../../model/bigip/device-state.ts';
 import {
   AUDITOR_ADVICE,
   describeUnreadPart,
+  explainUnreadPools,
   type OptionalPart,
   type UnreadPart,
 } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import { createDeniedReading } from '../../model/reading.ts';
 import { isObservedByWatch } from '../../model/state.ts';
 import {
   explainHiddenPools,
@@ -16,20 +18,22 @@ import {
 } from '../../traffic/pools/hidden-partitions.ts';
 import type { DevicePlanInput } from '../options.ts';
 
-/** Sets `poolsUnknownBecause` if the account cannot see the partition of CIS. The visible members remain, so they are still protected. */
+/** Sets `unreadPools` if the account cannot see the partition of CIS. The visible members remain, so they are still protected. */
 export function markHiddenPools(
   input: DevicePlanInput,
   options: HiddenPoolOptions = {},
 ): DevicePlanInput {
-  const { bigip, device, site, cluster, poolsUnknownBecause } = input;
-  if (poolsUnknownBecause !== undefined) return input;
+  const { bigip, device, site, cluster, unreadPools } = input;
+  if (unreadPools !== undefined) return input;
   const reason = explainHiddenPools(bigip, device, site, cluster.state, options);
-  return reason === null ? input : { ...input, poolsUnknownBecause: `${reason} ${AUDITOR_ADVICE}` };
+  return reason === null
+    ? input
+    : { ...input, unreadPools: createDeniedReading(`${reason} ${AUDITOR_ADVICE}`) };
 }
 
 /** Reports each part of a BIG-IP that the plan needs but could not read. It is an error if one of the changes depends on the part. */
 export function checkUnreadParts(input: DevicePlanInput, changes: readonly Change[]): Finding[] {
-  const { bigip, device, poolsUnknownBecause, cluster } = input;
+  const { bigip, device, unreadPools, cluster } = input;
   const { name } = bigip;
   const findings = (device.unreadParts ?? []).flatMap((unread) => {
     if (changes.some((change) => dependsOn(change, unread.part, input)))
@@ -39,14 +43,14 @@ export function checkUnreadParts(input: DevicePlanInput, changes: readonly Chang
 
   // `watch` logs by itself that the pools are unreadable.
   const hasWarnedOfPools = findUnreadPart(device, 'pools') !== undefined;
-  if (poolsUnknownBecause !== undefined && !isObservedByWatch(cluster.state) && !hasWarnedOfPools)
-    findings.push(createWarning(name, { part: 'pools', reason: poolsUnknownBecause }));
+  if (unreadPools !== undefined && !isObservedByWatch(cluster.state) && !hasWarnedOfPools)
+    findings.push(createWarning(name, { part: 'pools', reason: explainUnreadPools(unreadPools) }));
   return findings.map((finding) => ({ ...finding, place: name }));
 }
 
 /** `remove` never deletes objects that pool members use, so it needs all pools. */
-export function requireKnownPools({ bigip, poolsUnknownBecause }: DevicePlanInput): Finding[] {
-  if (poolsUnknownBecause === undefined) return [];
+export function requireKnownPools({ bigip, unreadPools }: DevicePlanInput): Finding[] {
+  if (unreadPools === undefined) return [];
   const message = `Without the pools of ${bigip.name}, it is unknown whether the objects to delete are still in use.`;
   return [
     liveError(

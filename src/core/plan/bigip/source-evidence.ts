@@ -42,10 +42,7 @@ import {
 } from './listed-pods.ts';
 import { omitRetiredMembers } from './retired-members.ts';
 
-type EvidenceInput = Pick<
-  DevicePlanInput,
-  'bigip' | 'site' | 'device' | 'cluster' | 'poolsUnknownBecause'
->;
+type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'cluster' | 'unreadPools'>;
 
 type ClusterEvidence = Pick<
   ObservedState,
@@ -155,7 +152,7 @@ export class SourceEvidence {
   /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
   findSuspicion(family: Family): Suspicion | null {
     const hasOtherId = this.otherClusterId !== null;
-    if (this.input.poolsUnknownBecause !== undefined && !hasOtherId) return NOT_READ;
+    if (this.input.unreadPools !== undefined && !hasOtherId) return NOT_READ;
 
     const contradictedRoutes = this.listContradictedRoutes();
     const members = this.listMembersInService(contradictedRoutes, family);

@@ -15,7 +15,7 @@ import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
 
 /** Reports new static routes to subnets in which pool members are up without one. */
 export function assessUnknownPaths(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {
-  const { bigip, site, device, arePoolsPending } = input;
+  const { bigip, site, device, unreadPools } = input;
   const { routeDomain } = resolveDeviceNames(bigip);
   const { uncovered } = classifyNewRoutes(moves, device, routeDomain);
   if (uncovered.length === 0) return [];
@@ -24,7 +24,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
   const protocols = listRoutingProtocols(device, routeDomain);
   const isProtocolUnlikely = protocols?.length === 0;
   // If the pools cannot be read, a routing protocol that nothing indicates is no reason to leave nodes without a route.
-  if (isProtocolUnlikely && arePoolsPending) {
+  if (isProtocolUnlikely && unreadPools?.state === 'not-requested') {
     const objects = uncovered.map(stripRouteDomain);
     const message = `The pools of ${place} were not read yet, so it is unknown whether it already reaches ${truncatedList(objects)}.`;
     return [

@@ -4,6 +4,7 @@
 import { truncatedList } from '../../../util/wording.ts';
 import { stripRouteDomain } from '../../model/bigip/addresses.ts';
 import { mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
+import { explainUnreadPools } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
@@ -25,14 +26,14 @@ export function assessRisksOfUnreadState(
 
 /** A self IP on a tunnel attracts the traffic to its whole network, without any route. */
 function assessTunnelChangesWithUnknownPools(
-  { bigip, poolsUnknownBecause, arePoolsPending }: DevicePlanInput,
+  { bigip, unreadPools }: DevicePlanInput,
   changes: readonly Change[],
 ): Risk[] {
-  if (poolsUnknownBecause === undefined || arePoolsPending) return [];
+  if (unreadPools === undefined || unreadPools.state === 'not-requested') return [];
   const objects = changes.filter(mayDivertTunnelTraffic).map(({ object }) => object);
   if (objects.length === 0) return [];
 
-  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing ${truncatedList(objects)} would interrupt live traffic. ${poolsUnknownBecause}`;
+  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing ${truncatedList(objects)} would interrupt live traffic. ${explainUnreadPools(unreadPools)}`;
   return [{ id: 'pools-unknown', place: bigip.name, objects, message }];
 }
 
@@ -43,15 +44,15 @@ function mayDivertTunnelTraffic(change: Change): boolean {
 }
 
 function assessUnknownPools(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {
-  const { bigip, poolsUnknownBecause } = input;
-  if (poolsUnknownBecause === undefined) return [];
+  const { bigip, unreadPools } = input;
+  if (unreadPools === undefined) return [];
   const subnets = [
     ...listSubnetsWithChangedRoute(moves),
     ...listSubnetsWhoseNewRouteMayDivertTraffic(input, moves),
   ];
   if (subnets.length === 0) return [];
 
-  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing the routes to ${truncatedList(subnets)} would interrupt live traffic. ${poolsUnknownBecause}`;
+  const message = `The pools of ${bigip.name} were not read, so it is unknown whether changing the routes to ${truncatedList(subnets)} would interrupt live traffic. ${explainUnreadPools(unreadPools)}`;
   return [{ id: 'pools-unknown', place: bigip.name, objects: subnets, message }];
 }
 

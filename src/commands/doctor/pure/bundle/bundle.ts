@@ -2,6 +2,7 @@ import { MANAGED_ANNOTATIONS } from '../../../../core/flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../../../../core/flannel/snapshot.ts';
 import { AKS_LABEL } from '../../../../core/leases/clouds.ts';
 import { isVirtualKubeletNode } from '../../../../core/leases/from-nodes.ts';
+import { explainUnreadPools } from '../../../../core/model/bigip/restricted-access.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import type { CisResources } from '../../../../core/model/cis-resource.ts';
 import { CliError } from '../../../../core/model/errors.ts';
@@ -15,6 +16,7 @@ import type {
   ServiceSlice,
 } from '../../../../core/model/pod.ts';
 import {
+  createDeniedReading,
   createFailedReading,
   createReading,
   explainFailedReading,
@@ -70,7 +72,7 @@ export interface SupportBundleRecord {
     /** Lists where etcd holds flannel network configs. Bundles from flannel-bigip 0.2 and earlier omit this field. */
     readonly networks?: readonly NetworkConfigLocation[];
   }>;
-  readonly bigips: readonly (readonly [name: string, RecordedResult<ObservedBigip>])[];
+  readonly bigips: readonly (readonly [name: string, RecordedResult<RecordedBigip>])[];
   readonly pings: readonly (readonly [name: string, pings: RecordedPings])[];
   readonly nodes: RecordedResult<readonly KubeNode[]>;
   /** Holds the pods of Services, or the reason why they were not read. Bundles from flannel-bigip 0.3 and earlier omit this field. */
@@ -106,6 +108,8 @@ export interface SupportBundleRecord {
   /** Lists the checks that cannot pass, because flannel-bigip 0.1 wrote the bundle and did not record all the data that they need. */
   readonly unread?: readonly CheckId[];
 }
+
+type RecordedBigip = Omit<ObservedBigip, 'unreadPools'> & { readonly poolsUnknownBecause?: string };
 
 type RecordedPings = BigipPingResults & { readonly hasOnboarding?: boolean };
 
@@ -145,7 +149,7 @@ export function createBundleRecord(
     })),
     bigips: [...observed.bigips].map(([name, result]) => [
       name,
-      encodeReadResult(result, (value) => value),
+      encodeReadResult(result, encodeBigip),
     ]),
     pings: [...pings],
     cisCalls: cisDeployments.state === 'read' ? cisDeployments.value : cisDeployments.why,
@@ -189,6 +193,10 @@ export function decodeReading<T extends object>(stored: T | string): RequestedRe
 
 function decodeOptionalReading<T extends object>(stored: T | string | undefined): Reading<T> {
   return stored === undefined ? NOT_REQUESTED : decodeReading(stored);
+}
+
+function encodeBigip({ unreadPools, ...bigip }: ObservedBigip): RecordedBigip {
+  return unreadPools ? { ...bigip, poolsUnknownBecause: explainUnreadPools(unreadPools) } : bigip;
 }
 
 function encodeReadResult<T, Encoded>(
@@ -260,7 +268,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     bigips: new Map(
       bigips.map(([name, result]) => [
         name,
-        decodeReadResult(result, (bigip) => addMissingBigipFields(bigip, pingsByBigip.get(name))),
+        decodeReadResult(result, (bigip) => decodeBigip(bigip, pingsByBigip.get(name))),
       ]),
     ),
     nodes: decodeReadResult(nodes, (storedNodes) => storedNodes.map(addMissingPodCidrs)),
@@ -295,16 +303,20 @@ function decodeOptionalReadings(record: SupportBundleRecord): OptionalReadings {
 }
 
 /**
- * Fills in the device fields that older bundles do not have. flannel-bigip 0.2 and earlier did not
+ * Rebuilds a BIG-IP, with the device fields that older bundles do not have. flannel-bigip 0.2 and earlier did not
  * record `addressesInUse`, and some bundles written after 0.3 store `hasOnboarding` with the pings.
  */
-function addMissingBigipFields(
-  { device, ...otherFields }: ObservedBigip,
+function decodeBigip(
+  { device, poolsUnknownBecause, ...otherFields }: RecordedBigip,
   { hasOnboarding }: Pick<RecordedPings, 'hasOnboarding'> = {},
 ): ObservedBigip {
   const { addressesInUse = [] } = device;
   const onboarding = hasOnboarding === undefined ? {} : { hasOnboarding };
-  return { ...otherFields, device: { ...onboarding, ...device, addressesInUse } };
+  const pools =
+    poolsUnknownBecause === undefined
+      ? {}
+      : { unreadPools: createDeniedReading(poolsUnknownBecause) };
+  return { ...otherFields, ...pools, device: { ...onboarding, ...device, addressesInUse } };
 }
 
 /** Fills in `podCIDRs`, because flannel-bigip 0.2 and earlier recorded only the first pod CIDR of a Node. */

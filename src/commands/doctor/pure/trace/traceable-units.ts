@@ -1,5 +1,8 @@
 import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
-import { describeUnreadPart } from '../../../../core/model/bigip/restricted-access.ts';
+import {
+  describeUnreadPart,
+  explainUnreadPools,
+} from '../../../../core/model/bigip/restricted-access.ts';
 import { CliError, EXIT } from '../../../../core/model/errors.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { withFullStop } from '../../../../util/wording.ts';
@@ -33,7 +36,10 @@ function requireVirtualServers(units: readonly Traffic[]): void {
 function createUnreadError({ checks, observed }: Diagnosis): CliError {
   const reasons = [...observed.bigips].flatMap(([name, result]) => {
     if (result.state === 'failed') return `${name}: ${result.why.message}`;
-    const reason = result.state === 'read' ? result.value.poolsUnknownBecause : result.why;
+    const reason =
+      result.state === 'read'
+        ? result.value.unreadPools && explainUnreadPools(result.value.unreadPools)
+        : result.why;
     return reason === undefined ? [] : `${name}: ${reason}`;
   });
   const sentences = ['Cannot trace an application without the pools of a BIG-IP', ...reasons];

@@ -10,6 +10,7 @@ import type { DeviceState } from '../../../../../src/core/model/bigip/device-sta
 import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
 import { CliError } from '../../../../../src/core/model/errors.ts';
+import { createFailedReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { listObservedHaPeers } from '../../../../../src/core/plan/bigip/ha-pair.ts';
@@ -191,7 +192,11 @@ describe('pruning after most nodes have left', () => {
   });
 
   it('keeps the route while the pools are unreadable', () => {
-    const bigip = read({ device: ROUTED_DEVICE, unsaved: null, poolsUnknownBecause: 'Denied.' });
+    const bigip = read({
+      device: ROUTED_DEVICE,
+      unsaved: null,
+      unreadPools: createFailedReading('Denied.'),
+    });
     const bigips = new Map([['bigip-1', bigip]]);
     expect(decide({ ...observeDeparture(ROUTED_DEVICE), bigips }).changes).toEqual([]);
   });

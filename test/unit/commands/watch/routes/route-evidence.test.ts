@@ -38,7 +38,7 @@ const UNMONITORED_GUARD: Verdict = {
 /** Stands for a gate that asks for the pools, then for the EndpointSlices, and then withholds a change. */
 function decide(observed: ObservedState, verdict: Verdict) {
   const bigip = observed.bigips.get('bigip-1');
-  const lacksPools = bigip?.state !== 'read' || bigip.value.poolsUnknownBecause !== undefined;
+  const lacksPools = bigip?.state !== 'read' || bigip.value.unreadPools !== undefined;
   const notRead: Verdict = { id: verdict.id, suspicion: { reason: 'not-read', members: [] } };
   const withPools = observed.serviceSlices.state === 'not-requested' ? notRead : verdict;
   const cause: Verdict = lacksPools ? { id: 'pools-unknown' } : withPools;
@@ -74,7 +74,9 @@ function startEvidence(verdict: Verdict, { hasKubernetes = true } = {}) {
   };
 
   const device = buildDevice('up', { members: [] });
-  const { site, observed } = planSituation([device], { poolsUnknownBecause: 'Not read.' });
+  const { site, observed } = planSituation([device], {
+    unreadPools: createFailedReading('Not read.'),
+  });
   const skipped = { provider: null, skipped: '' };
   const nodes = hasKubernetes ? { provider: kubernetes, role: 'read' } : skipped;
   const watched = { site, access: { etcd: skipped, nodes, bigips: new Map() } };
@@ -204,8 +206,8 @@ it('decides on a new route without the pools, and not with earlier ones, if thei
   await clock.advance(7_000);
   expect(onDecision).not.toHaveBeenCalled();
   await clock.advance(1_000);
-  expect(onDecision.mock.lastCall?.[0].value.poolsUnknownBecause).toBe(
-    'bigip-1 did not list its pools in time.',
+  expect(onDecision.mock.lastCall?.[0].value.unreadPools).toEqual(
+    createFailedReading('bigip-1 did not list its pools in time.'),
   );
 });
 

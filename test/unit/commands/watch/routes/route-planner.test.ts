@@ -4,6 +4,7 @@ import { planBigips } from '../../../../../src/commands/watch/routes/route-decis
 import { RoutePlanner } from '../../../../../src/commands/watch/routes/route-planner.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
+import { NOT_REQUESTED } from '../../../../../src/core/model/reading.ts';
 import {
   getKnownNodes,
   NO_OPTIONAL_READINGS,
@@ -62,7 +63,7 @@ function buildState(
   device: DeviceState,
   members: DeviceState['members'] | null = [],
 ): ObservedState {
-  const pools = members ? {} : { poolsUnknownBecause: 'Not read.', arePoolsPending: true as const };
+  const pools = members ? {} : { unreadPools: NOT_REQUESTED };
   const bigip = { device: { ...device, members: members ?? [] }, unsaved: null, ...pools };
   return {
     ...NO_OPTIONAL_READINGS,

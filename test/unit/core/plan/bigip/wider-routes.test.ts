@@ -6,6 +6,7 @@ import {
 import { buildLeasesFromNodes } from '../../../../../src/core/leases/from-nodes.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { PoolMember, StaticRoute } from '../../../../../src/core/model/bigip/objects.ts';
+import { createFailedReading } from '../../../../../src/core/model/reading.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import {
@@ -142,7 +143,11 @@ describe('a wider route', () => {
   it('makes watch read the pools only while routes are missing', () => {
     const device = buildDevice(DEFAULT, {});
     const listAwaitingPools = (state: DeviceState) => {
-      const unread = { device: state, unsaved: null, poolsUnknownBecause: 'They were not needed.' };
+      const unread = {
+        device: state,
+        unsaved: null,
+        unreadPools: createFailedReading('They were not needed.'),
+      };
       const observed = { ...observe(state), bigips: new Map([['bigip-1', read(unread)]]) };
       const plan = planBigips(['bigip-1'], SITE, observed);
       return listSubnetsAwaitingPoolRead(decideUnattended(plan, observed));

@@ -3,6 +3,7 @@ import type { DeviceState } from '../../../../../src/core/model/bigip/device-sta
 import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts';
 import { EMPTY_PLAN, isDeviceChange, type Plan } from '../../../../../src/core/model/change.ts';
 import { liveError } from '../../../../../src/core/model/finding.ts';
+import { createFailedReading } from '../../../../../src/core/model/reading.ts';
 import type { Risk } from '../../../../../src/core/model/risk.ts';
 import { blockActiveUnitsIfStandbyIsBlocked } from '../../../../../src/core/plan/bigip/ha-pair.ts';
 import type { Approval, SubnetFact } from '../../../../../src/core/plan/gate/approval.ts';
@@ -85,7 +86,9 @@ describe('watch, if the pool members are down', () => {
   });
 
   it('only adds routes if the pools could not be read', () => {
-    expect(decide(devices, UNATTENDED, { poolsUnknownBecause: 'It failed.' })).toMatchObject({
+    expect(
+      decide(devices, UNATTENDED, { unreadPools: createFailedReading('It failed.') }),
+    ).toMatchObject({
       writes: [ADDED],
       withheld: ['pools-unknown 10.244.21.0/24'],
     });
@@ -111,7 +114,7 @@ describe('a plan that redirects most routes', () => {
   });
 
   it('is withheld while the pools are unreadable', () => {
-    const situation = { leases, poolsUnknownBecause: 'It failed.' };
+    const situation = { leases, unreadPools: createFailedReading('It failed.') };
     expect(decide([buildDevice('down')], UNATTENDED, situation).writes).toEqual([]);
   });
 

@@ -1,6 +1,7 @@
 import { planBigips } from '../../../../../src/commands/watch/routes/route-decision.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import type { Change } from '../../../../../src/core/model/change.ts';
+import type { MissingReading } from '../../../../../src/core/model/reading.ts';
 import type { Risk } from '../../../../../src/core/model/risk.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
@@ -33,7 +34,7 @@ export function buildDevice(
 export interface Situation {
   readonly leases?: typeof LEASES;
   readonly extraRisks?: readonly Risk[];
-  readonly poolsUnknownBecause?: string;
+  readonly unreadPools?: MissingReading;
 }
 
 export function planSituation(devices: readonly DeviceState[], situation: Situation = {}) {
