@@ -1,7 +1,7 @@
 // These checks compare the BIG-IP with the leases in etcd. Where `apply` would skip the BIG-IP's lease or only warn, `add`
 // refuses the whole plan, and proposes a subnet that works.
 
-import { isNodeLease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import {
@@ -30,7 +30,8 @@ export function findCurrentLease(
 ): StoredLease | undefined {
   const lease = leases.find((candidate) => hasReservationKey(candidate, bigip));
   if (lease === undefined || !isNodeLease(lease)) return lease;
-  const hasBigipValues = typeof lease.value !== 'string' && matchesReservation(lease.value, bigip);
+  const hasBigipValues =
+    isReadableLeaseValue(lease.value) && matchesReservation(lease.value, bigip);
   return hasBigipValues && lease.stored.expires ? lease : undefined;
 }
 

@@ -1,3 +1,4 @@
+import { isReadableLeaseValue } from '../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { addWatchHistory } from '../../../core/model/state.ts';
@@ -56,7 +57,7 @@ function planTasks(session: LeaseContext): LeaseTask[] {
   const { site } = watched;
   for (const lease of getObservedLeases(observed, site) ?? []) {
     const bigip = findBigipForLease(lease, site.bigips);
-    if (bigip && typeof lease.value === 'object') service.lastLeases.set(bigip.name, lease.value);
+    if (bigip && isReadableLeaseValue(lease.value)) service.lastLeases.set(bigip.name, lease.value);
   }
   return createLeaseTasks(site, addWatchHistory(observed, { lastLeases: service.lastLeases }));
 }

@@ -7,7 +7,7 @@
 
 import { isAssignableMac } from '../../../util/net/mac.ts';
 import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
-import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
 import {
@@ -49,7 +49,9 @@ export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState):
     (candidate) => findBigipForLease(candidate, [bigip]) !== undefined,
   );
   const value =
-    typeof lease?.value === 'object' ? lease.value : watchHistory?.lastLeases?.get(bigip.name);
+    lease && isReadableLeaseValue(lease.value)
+      ? lease.value
+      : watchHistory?.lastLeases?.get(bigip.name);
   return value?.vtepMAC ?? null;
 }
 
@@ -326,7 +328,7 @@ function findOtherLeaseWithMac(
   const conflictingLease = leases.find(
     (lease) =>
       lease.stored.key !== change.object &&
-      typeof lease.value === 'object' &&
+      isReadableLeaseValue(lease.value) &&
       lease.value.vtepMAC === mac &&
       isOtherHost(formatLeasePublicIP(lease)),
   );

@@ -2,7 +2,7 @@
 
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { isNodeLease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { StoredLease } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
@@ -23,7 +23,7 @@ export function onlyRevertsVniToRunningValue(
   const vni = Number(changedField.after ?? changedField.byDefault);
   return leases
     .filter(isNodeLease)
-    .every(({ value }) => typeof value === 'object' && matchesPublishedVni(vni, value.vni));
+    .every(({ value }) => isReadableLeaseValue(value) && matchesPublishedVni(vni, value.vni));
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */

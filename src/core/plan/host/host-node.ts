@@ -1,4 +1,4 @@
-import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
@@ -39,7 +39,7 @@ export function identifyHostNode(
   );
   // Behind NAT (`--public-ip`), the lease's address is not one of the host's, so only the MAC identifies it.
   const hasDeviceMac = ({ value }: Lease) =>
-    typeof value === 'object' && value.vtepMAC === device?.mac;
+    isReadableLeaseValue(value) && value.vtepMAC === device?.mac;
 
   return {
     host,

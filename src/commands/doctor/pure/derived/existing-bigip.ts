@@ -1,6 +1,6 @@
 // Derives the `KEY=VALUE` settings of `--bigip` from the tunnel or routes that already connect a BIG-IP to the cluster.
 
-import { leasePublicIPs } from '../../../../core/flannel/lease.ts';
+import { isReadableLeaseValue, leasePublicIPs } from '../../../../core/flannel/lease.ts';
 import type { NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
 import {
@@ -65,7 +65,8 @@ function deriveTunnelModeValues(
   // BIG-IP's name.
   if (cluster) return { ...values, name: reservation?.object };
 
-  const leaseValue = typeof reservation?.value === 'object' ? reservation.value : null;
+  const leaseValue =
+    reservation && isReadableLeaseValue(reservation.value) ? reservation.value : null;
   return {
     ...values,
     publicIPv6: formatReservedIP(6),

@@ -1,5 +1,5 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
-import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
+import { getLeaseVtepMac, ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../../core/model/advice.ts';
 import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
 import {
@@ -65,7 +65,7 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
     return problems;
   }
 
-  const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
+  const leaseMac = lease ? getLeaseVtepMac(lease) : null;
   const subnet = ipv4Subnet(lease);
   const repairCommand = citeCommand('node repair');
   if (leaseMac !== null && leaseMac !== device.mac) {
@@ -118,7 +118,7 @@ function usesHostAddress(host: HostState, { vxlan }: Link): boolean {
  */
 function suggestRecreatingDevice(node: HostNode): Remediation {
   const { host, deviceName: name, device, lease, config, publicIP } = node;
-  const leaseMac = typeof lease?.value === 'object' ? lease.value.vtepMAC : null;
+  const leaseMac = lease ? getLeaseVtepMac(lease) : null;
   const localIP = device && usesHostAddress(host, device) ? device.vxlan?.local : publicIP;
   const underlay = host.links.find(({ addresses }) =>
     addresses.some(({ address }) => address === localIP),
