@@ -60,13 +60,14 @@ function captureCommands(folder, ...commands) {
 function captureDemo(folder) {
   const lines = runScriptInTerminal(folder, path.join(root, 'scripts/demo/demo.mjs')).split('\n');
   const first = lines.findIndex((line) => line.includes('$ flannel-bigip doctor --bigip'));
-  const last = lines.findIndex((line) => line.includes('Traffic is lost'));
-  if (first < 0 || last < first) throw new Error("The demo's doctor did not report lost traffic.");
+  const end = lines.findIndex((line) => line.includes('A local server stands for'));
+  if (first < 0 || end < first) throw new Error('The demo did not run doctor.');
 
   // The simulators listen on random ports, which would change the picture in every run.
   const report = lines
-    .slice(first, last + 1)
+    .slice(first, end)
     .join('\n')
+    .trimEnd()
     .replace(/(--bigip https:\/\/127\.0\.0\.1):\d+/g, '$1:8443')
     .replace(/(\(https:\/\/127\.0\.0\.1):\d+/, '$1:6443')
     .replace(/(?<= 127\.0\.0\.1:)\d{5}/, '18080');

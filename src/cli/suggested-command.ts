@@ -34,10 +34,12 @@ export function createAdviceFormatter(
 ): AdviceFormatter {
   // Except in `migrate`, --from names a support bundle, which contains its site file.
   const readsBundle = usage !== 'migrate' && flags['from'] !== undefined;
-  const isAvailable = (prerequisite: Prerequisite) =>
-    prerequisite === 'site file'
-      ? readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null
-      : options[prerequisite.slice('--'.length)]?.describe !== undefined;
+  const isAvailable = (prerequisite: Prerequisite) => {
+    if (prerequisite === 'full report') return true;
+    if (prerequisite === 'site file')
+      return readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null;
+    return options[prerequisite.slice('--'.length)]?.describe !== undefined;
+  };
   return (advice) =>
     formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);
 }

@@ -463,7 +463,7 @@ describe('the report shows the difference that it read', () => {
   it("says what starting CIS does, if the partition is this cluster's", async () => {
     const scene = await createShop({ cisReplicas: 0 });
     await expectReport(scene, [], 0, [
-      'Scale the Deployment up again',
+      'scale deployment/cis --replicas=1',
       'it replaces its whole partition',
     ]);
   });

@@ -1,6 +1,6 @@
 // The output of doctor and doctor trace in the guide to diagnosis and in the reference.
 import { importTypeScript } from '../../lib/bundle-typescript.mjs';
-import { excerpt, matchCheck, matchParagraph, VERDICT } from '../excerpt.mjs';
+import { ENDING, excerpt, matchCheck, matchParagraph, STATEMENT, VERDICT } from '../excerpt.mjs';
 import { BIGIP_URL, runInShop, WORKER_1_ROUTE, WORKER_3 } from '../recorded-shop.mjs';
 
 const { ingressOf, serviceOf, sliceOf } = await importTypeScript(
@@ -51,31 +51,26 @@ export async function captureExamples() {
   const livedIn = await runInShop(DOCTOR, 2, { recording: 'lived-in-crash-outage' });
 
   return {
-    'doctor-missing-label': excerpt(missingLabel, matchCheck('!', 'cis-publications'), VERDICT),
+    'doctor-missing-label': excerpt(missingLabel, ENDING),
     'doctor-taken-address': excerpt(
       await runInShop(DOCTOR, 0, { recording: 'later-address-taken' }),
-      matchCheck('!', 'cis-publications'),
-      VERDICT,
+      ENDING,
     ),
     'doctor-lived-in': excerpt(
       livedIn,
-      /^150 other[\s\S]*?payments\/checkout\n.*/m,
+      /^150 other[\s\S]*?payments\/checkout(\n {2}.*)*/m,
       /^! cis-publications: No CIS watches this VirtualServer.*(\n {2}.*)*/m,
-      VERDICT,
+      ENDING,
     ),
-    'doctor-missing-route': excerpt(missingRoute, /^POOL[\s\S]*?Impact.*/m, VERDICT),
-    'doctor-new-node': excerpt(newNode, /^✗ bigip-routes: .*\n.*/m, VERDICT),
-    'doctor-router': excerpt(router, /^ {2}✓ bigip-routes .*(\n {4}.*)*/m, VERDICT),
-    'doctor-hidden-partition': excerpt(
-      hiddenPartition,
-      matchCheck('✗', 'bigip-reachable'),
-      VERDICT,
-    ),
+    'doctor-missing-route': excerpt(missingRoute, /^POOL[\s\S]*?caused by.*/m, ENDING),
+    'doctor-new-node': excerpt(newNode, ENDING),
+    'doctor-router': excerpt(router, /^ {2}✓ bigip-routes .*(\n {4}.*)*/m, STATEMENT),
+    'doctor-hidden-partition': excerpt(hiddenPartition, ENDING),
     'doctor-denied-virtual-servers': excerpt(
       deniedVirtualServers,
       matchCheck('!', 'bigip-reachable'),
       matchCheck('–', 'cis-publications'),
-      VERDICT,
+      STATEMENT,
     ),
     'trace-working': await runInShop(TRACE, 0, HEALTHY),
     'trace-missing-route': excerpt(brokenTrace, /^shop\/web-ui on[\s\S]*?Impact.*/m, VERDICT),

@@ -1,5 +1,5 @@
 // The output of doctor on the page about pool health.
-import { excerpt, matchCheck, matchParagraph, VERDICT } from '../excerpt.mjs';
+import { ENDING, excerpt, matchCheck, matchParagraph, STATEMENT } from '../excerpt.mjs';
 import { BIGIP_URL, runInShop } from '../recorded-shop.mjs';
 
 const DOCTOR = `doctor --bigip ${BIGIP_URL}`;
@@ -21,8 +21,8 @@ export async function captureExamples() {
   const staleMember = await runInShop(DOCTOR, 2, STALE_MEMBER);
   const stagingPool = await runInShop(DOCTOR, 0, STAGING_POOL);
   return {
-    'pool-empty': excerpt(emptyPool, matchCheck('✗', 'bigip-pools'), VERDICT),
-    'pool-stale-member': excerpt(staleMember, matchParagraph('POOL'), VERDICT),
-    'pool-maybe-ours': excerpt(stagingPool, matchCheck('!', 'bigip-pools'), VERDICT),
+    'pool-empty': excerpt(emptyPool, ENDING),
+    'pool-stale-member': excerpt(staleMember, matchParagraph('POOL'), STATEMENT),
+    'pool-maybe-ours': excerpt(stagingPool, matchCheck('!', 'bigip-pools'), STATEMENT),
   };
 }

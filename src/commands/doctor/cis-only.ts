@@ -1,4 +1,10 @@
-import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  inFullReport,
+  onOwnLine,
+} from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
 import { loadPlaceholderSite } from '../../engine/connect/site-file.ts';
@@ -8,8 +14,9 @@ import { parseCheckFilter } from './connect.ts';
 import type { DiagnosisFlags } from './options.ts';
 import { observeCisOnly } from './probes/cis-only.ts';
 import { diagnoseUntilHealthy } from './probes/recheck.ts';
-import type { Observations } from './pure/check.ts';
+import { isHealthy } from './pure/check.ts';
 import { type Diagnosis, diagnose } from './pure/diagnose.ts';
+import { hasBrokenApplication } from './pure/probe-offer.ts';
 
 interface CisOnlyOptions {
   readonly timeLimitMs?: number;
@@ -40,18 +47,23 @@ export async function diagnoseCisWithoutSite(
   return withProviders({ ...NO_PROVIDERS, nodes }, runtime, (providers) =>
     diagnoseUntilHealthy(providers, {
       observe: () => observeCisOnly(providers, site, { namespace, readsPods }),
-      runChecks: (observations) => ({
-        ...diagnose({ ...observations, ignoredNames }, options),
-        nextStep: chooseNextStep(observations),
-      }),
+      runChecks(observations) {
+        const input = { ...observations, ignoredNames, chosenKubeContext: flags.context };
+        const diagnosis = diagnose(input, options);
+        return { ...diagnosis, nextStep: chooseNextStep(diagnosis) };
+      },
       timeLimitMs,
       mayReadCisLogs: true,
     }),
   );
 }
 
-function chooseNextStep({ observed, cisResources }: Observations): Advice {
+function chooseNextStep(diagnosis: Diagnosis<Advice>): Advice {
+  const { observed, cisResources, checks } = diagnosis;
   if (observed.services.state === 'denied' && cisResources?.namespace === undefined)
     return advise`The account may not read all namespaces. To check one of them, run:${onOwnLine(citeCommand('doctor', '--only cis', '--namespace NAMESPACE'))}`;
-  return advise`Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`;
+
+  const step = advise`Only the BIG-IP shows whether the virtual servers and pools exist, and whether it reaches the pods. To check that too, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`;
+  // The abridged report ends with the fix for a problem.
+  return isHealthy(checks) && !hasBrokenApplication(diagnosis) ? step : inFullReport(step);
 }

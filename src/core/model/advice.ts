@@ -39,8 +39,8 @@ export type AdviceFormatter = (advice: Advice) => string;
 /** Marks advice that asks for an edit of the site file. It prints nothing. */
 const SITE_EDIT = Symbol('site edit');
 
-/** What a run may be without: a site file, or a flag that not every command has. */
-export type Prerequisite = 'site file' | `--${string}`;
+/** What a run may be without: a site file, the room of a full report, or a flag that not every command has. */
+export type Prerequisite = 'site file' | 'full report' | `--${string}`;
 
 interface ConditionalPart {
   readonly prerequisite: Prerequisite;
@@ -127,6 +127,11 @@ export function ifSiteFile(
   return ifAvailable('site file', advice, fallback);
 }
 
+/** Creates advice that the abridged report of `doctor` omits, or replaces with a shorter text. */
+export function inFullReport(advice: Advice, abridged: Advice = ''): Advice {
+  return ifAvailable('full report', advice, abridged);
+}
+
 /** Cites a command that needs a site file. A run without one is told to create it first. */
 export function citeWithSiteFile(name: CommandName, ...args: string[]): Advice {
   const command = citeCommand(name, ...args);
@@ -184,16 +189,21 @@ export function mapCommands(
   );
 }
 
+/** Replaces each piece of text in the advice, but not its flannel-bigip commands. */
+export function mapTexts(advice: Advice, replace: (text: string) => string): Advice {
+  return mapParts(advice, (part) => (typeof part === 'string' ? replace(part) : part));
+}
+
 /** Replaces each part of the advice, also in both alternatives of each `ifAvailable`. */
 function mapParts(advice: Advice, replace: (part: AdvicePart) => Advice | AdvicePart): Advice {
-  if (typeof advice === 'string') return advice;
+  const parts = typeof advice === 'string' ? [advice] : advice.parts;
   const mapAlternatives = (part: ConditionalPart): ConditionalPart => ({
     ...part,
     advice: mapParts(part.advice, replace),
     fallback: mapParts(part.fallback, replace),
   });
   return joinAdvice(
-    advice.parts.map((part) => replace(isConditional(part) ? mapAlternatives(part) : part)),
+    parts.map((part) => replace(isConditional(part) ? mapAlternatives(part) : part)),
   );
 }
 

@@ -15,6 +15,8 @@ export interface KubeService {
   readonly labelledPool?: string;
   /** The priority group of that pool which the Service fills. Absent if no label names one. */
   readonly poolPriority?: string;
+  /** Selects the Service's pods, in the syntax of `kubectl -l`. Absent if the Service has no selector, and in support bundles. */
+  readonly selector?: string;
   /** The labels by which an IngressLink can select the Service. Absent if there are none. */
   readonly labels?: Labels;
   /** Present if the Service has the type LoadBalancer, and an annotation that asks CIS for an address. */

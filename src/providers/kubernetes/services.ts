@@ -1,5 +1,6 @@
 import type { V1Service, V1ServicePort } from '@kubernetes/client-node';
 import { readCisResource } from '../../core/cis/registry.ts';
+import type { Labels } from '../../core/model/cis-resource.ts';
 import type { KubeService, KubeServicePort } from '../../core/model/service.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 
@@ -37,6 +38,7 @@ export function parseKubeService({ metadata, spec, status }: V1Service): KubeSer
     ...(spec?.externalTrafficPolicy === 'Local' ? { isTrafficPolicyLocal: true } : {}),
     ...(poolPathParts.every(Boolean) ? { labelledPool: `/${poolPathParts.join('/')}` } : {}),
     ...(poolPriority ? { poolPriority } : {}),
+    ...parseSelector(spec?.selector),
     ...(otherLabels.length > 0 ? { labels: Object.fromEntries(otherLabels) } : {}),
     ...(cisResource ? { cisResource } : {}),
   };
@@ -51,6 +53,11 @@ export function extractClusterId(
   );
   const uid = apiService?.metadata?.uid;
   return typeof uid === 'string' && uid !== '' ? { kubernetesClusterId: uid } : {};
+}
+
+function parseSelector(labels: Labels | undefined): Pick<KubeService, 'selector'> {
+  const terms = Object.entries(labels ?? {}).map(([key, value]) => `${key}=${value}`);
+  return terms.length > 0 ? { selector: terms.join(',') } : {};
 }
 
 function parseServicePort({

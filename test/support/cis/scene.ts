@@ -113,6 +113,7 @@ function buildServiceWithPods(
   const service = serviceOf(name, {
     ports,
     ...addresses,
+    selector: { app: name },
     ...(nodePort && { type: 'NodePort', externalTrafficPolicy: isLocal ? 'Local' : 'Cluster' }),
   });
   const slice = sliceOf(

@@ -23,16 +23,18 @@ export const builtCli: { readonly main: typeof main } = await import(path.resolv
 export interface FastCliOptions extends CliRunOptions {
   /** The CLI's clock, which is the system's by default. A child process always uses the system's. */
   readonly clock?: Clock;
+  /** Makes standard output a terminal of this width. A child process never gets one. */
+  readonly columns?: number;
 }
 
-type Options = Pick<FastCliOptions, 'cwd' | 'env' | 'input' | 'clock'>;
+type Options = Pick<FastCliOptions, 'cwd' | 'env' | 'input' | 'clock' | 'columns'>;
 
 /** Runs the built CLI in the test's process, with the same defaults as for a child process. */
 export function runBuiltCli(
   args: readonly string[],
-  { cwd = temporaryFolder(), env = {}, input = '', clock = systemClock }: Options = {},
+  { cwd = temporaryFolder(), env = {}, input = '', clock = systemClock, columns }: Options = {},
 ) {
-  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), clock };
+  const runtimeOptions = { cwd, input, env: buildEnvironment(cwd, env), clock, columns };
   return runInProcess(args, runtimeOptions, builtCli.main);
 }
 

@@ -13,10 +13,12 @@ interface RuntimeOptions {
   readonly clock?: Runtime['clock'];
   /** Ends `watch`, as SIGTERM does. */
   readonly termination?: AbortSignal;
+  /** Makes standard output a terminal of this width. */
+  readonly columns?: number | undefined;
 }
 
 /**
- * Runs the CLI in the test's process, without a terminal.
+ * Runs the CLI in the test's process.
  *
  * @param program the CLI's `main` function; defaults to the one in src/
  */
@@ -28,6 +30,7 @@ export async function runInProcess(
     env = {},
     clock = CLOCK_AT_1970,
     termination,
+    columns,
   }: RuntimeOptions = {},
   program?: typeof main,
 ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
@@ -41,7 +44,7 @@ export async function runInProcess(
     });
   const streams = {
     stdin: Readable.from([input]),
-    stdout: captureStream('stdout'),
+    stdout: Object.assign(captureStream('stdout'), columns && { isTTY: true, columns }),
     stderr: captureStream('stderr'),
   };
   const runMain = program ?? (await import('../../../src/cli/main.ts')).main;

@@ -7,11 +7,12 @@ import { describeScope } from '../pure/report/scope-summary.ts';
 
 /** Builds the output of `doctor -o json`. */
 export function doctorReportToJson(diagnosis: Diagnosis): Record<string, unknown> {
-  const { checks, verdict, nextStep } = diagnosis;
+  const { checks, nextStep } = diagnosis;
+  const { traffic, atRisk, unpublished, message } = diagnosis.verdict;
   return {
     ...describeScope(diagnosis),
     ok: isHealthy(checks),
-    verdict,
+    verdict: { traffic, atRisk, unpublished, message },
     nextStep,
     pools: listPoolRows(diagnosis),
     publications: diagnosis.publications

@@ -1,6 +1,5 @@
 /** Formats the checks of the full report. */
 
-import type { BigIp } from '../../../core/site/site.ts';
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
 import { pluralize, withoutFullStop } from '../../../util/wording.ts';
@@ -10,41 +9,46 @@ import {
   getCheckTraits,
   isSkippedWithoutCause,
 } from '../pure/check.ts';
-import { groupChecksForDisplay } from '../pure/report/sections.ts';
+import { type Explanation, selectChecksToExplain } from '../pure/report/explanations.ts';
+import { type DisplaySection, groupChecksForDisplay } from '../pure/report/sections.ts';
 import {
   formatInconclusiveAndSymptomCounts,
   getDisplayedStatus,
   listChecksNotRun,
 } from './displayed-status.ts';
-import {
-  formatFix,
-  formatNextStep,
-  formatStatusMarker,
-  formatValues,
-  selectChecksToExplain,
-} from './text-parts.ts';
+import { formatAdviceLines, formatFix, formatStatusMarker, formatValues } from './text-parts.ts';
+
+interface Extras {
+  readonly nextStep?: string | undefined;
+  /** Gets no details, because the end of the report explains it. */
+  readonly leadingCause?: Explanation | undefined;
+}
 
 const ID_COLUMN_WIDTH = 'linux-packet-filter'.length;
+
+export function formatChecks(checks: readonly Check[], style: Style): string {
+  return formatSections(groupChecksForDisplay(checks, []), style);
+}
 
 /**
  * Formats a line for each check, details of the first failure, and a summary. If no check failed, the
  * details cover the warnings that have a fix.
  */
-export function formatChecks(
-  allChecks: readonly Check[],
+export function formatSections(
+  displaySections: readonly DisplaySection[],
   style: Style,
-  bigips: readonly BigIp[] = [],
-  nextStep?: string,
+  { nextStep, leadingCause }: Extras = {},
 ): string {
-  const displaySections = groupChecksForDisplay(allChecks, bigips);
   const checks = displaySections.flatMap((section) => section.checks);
   const sections = displaySections.map((section) =>
     [style.colour.bold(section.title), ...formatCheckLines(section.checks, style)].join('\n'),
   );
 
-  const details = selectChecksToExplain(checks).map((check) => formatCheckDetails(check, style));
-
-  if (nextStep !== undefined) details.push(formatNextStep(nextStep, style));
+  const details = selectChecksToExplain(checks)
+    .filter((check) => check !== leadingCause)
+    .map((check) => formatCheckDetails(check, style));
+  if (nextStep !== undefined)
+    details.push(formatAdviceLines(`Next step: ${nextStep}`, style).join('\n'));
 
   return [...sections, ...details, formatSummary(checks, style)].join('\n\n');
 }

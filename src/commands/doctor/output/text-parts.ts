@@ -3,9 +3,13 @@
 import { isVerbatimLine } from '../../../core/model/advice.ts';
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
-import { type Check, findFirstFailure } from '../pure/check.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import type { Check } from '../pure/check.ts';
 import { describeImpact, formatFixHeading } from '../pure/fixes/remediation.ts';
+import type { Explanation } from '../pure/report/explanations.ts';
 import type { DisplayedStatus } from './displayed-status.ts';
+
+const MAX_NAMES = 30;
 
 const STATUS_MARKERS: Record<DisplayedStatus, readonly [unicode: string, ascii: string]> = {
   pass: ['✓', 'ok  '],
@@ -15,18 +19,12 @@ const STATUS_MARKERS: Record<DisplayedStatus, readonly [unicode: string, ascii: 
   skip: ['–', '-   '],
 };
 
-export function selectChecksToExplain(checks: readonly Check[]): Check[] {
-  const firstFailure = findFirstFailure(checks);
-  if (firstFailure) return [firstFailure];
-  return checks.filter(
-    ({ status, outcome, remediation, advice }) =>
-      (status === 'warn' || (status === 'skip' && !outcome)) && (remediation ?? advice),
-  );
-}
-
-export function formatNextStep(nextStep: string, style: Style): string {
-  const lines = `Next step: ${nextStep}`.split('\n').map(escapeUnprintable);
-  return lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n');
+/** Wraps the prose of a text, but not its commands. */
+export function formatAdviceLines(advice: string, style: Style, indent = ''): string[] {
+  return advice
+    .split('\n')
+    .map(escapeUnprintable)
+    .map((line) => (isVerbatimLine(line) ? indent + line : wrapLine(indent + line, style, 2)));
 }
 
 export function formatStatusMarker(status: DisplayedStatus, { colour, unicode }: Style): string {
@@ -40,7 +38,14 @@ export function formatStatusMarker(status: DisplayedStatus, { colour, unicode }:
   return colours[status](STATUS_MARKERS[status][unicode ? 0 : 1]);
 }
 
-export function formatValues({ expected, found: actual }: Check, style: Style): string[] {
+/** Formats the applications that a cause affects, or the values that a check has compared. */
+export function formatValues(explanation: Explanation, style: Style): string[] {
+  if ('names' in explanation) {
+    const names = escapeUnprintable(truncatedList(explanation.names, MAX_NAMES));
+    return [wrapLine(`  ${explanation.effect}: ${names}`, style, 2)];
+  }
+
+  const { expected, found: actual } = explanation;
   const lines: string[] = [];
   if (expected !== undefined) {
     lines.push(wrapAfterLabel('  expected: ', escapeUnprintable(expected), style));
@@ -49,6 +54,17 @@ export function formatValues({ expected, found: actual }: Check, style: Style): 
     lines.push(wrapAfterLabel('  found:    ', escapeUnprintable(actual), style));
   }
   return lines;
+}
+
+/** Formats a problem with its fix, as an item of the abridged report. */
+export function formatExplanation(explanation: Explanation, style: Style): string[] {
+  const { id, status, message } = explanation;
+  const heading = `${formatStatusMarker(status, style)} ${style.colour.bold(id)}: ${escapeUnprintable(message)}`;
+  return [
+    wrapLine(heading, style, 2),
+    ...formatValues(explanation, style),
+    ...formatFix(explanation, style),
+  ];
 }
 
 export function formatFix(
@@ -66,10 +82,5 @@ export function formatFix(
       wrapLine(`  Impact of the fix: ${escapeUnprintable(describeImpact(remediation))}`, style, 2),
     );
   }
-  if (advice !== undefined) {
-    for (const line of advice.split('\n').map(escapeUnprintable)) {
-      lines.push(isVerbatimLine(line) ? `  ${line}` : wrapLine(`  ${line}`, style, 2));
-    }
-  }
-  return lines;
+  return advice === undefined ? lines : [...lines, ...formatAdviceLines(advice, style, '  ')];
 }

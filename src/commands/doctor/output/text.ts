@@ -4,37 +4,47 @@ import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
 import { pluralize } from '../../../util/wording.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { groupByCause } from '../pure/report/cause-groups.ts';
+import { findLeadingCause } from '../pure/report/explanations.ts';
 import { buildPoolTable, POOL_TABLE_HEADER } from '../pure/report/pool-table.ts';
 import { describeScope, formatScopeLines } from '../pure/report/scope-summary.ts';
+import { listDisplaySections } from '../pure/report/sections.ts';
 import { formatBriefChecks } from './text-brief.ts';
-import { formatChecks } from './text-full.ts';
+import { formatEnding, formatVerdict } from './text-ending.ts';
+import { formatSections } from './text-full.ts';
 
 const MAX_POOL_ROWS = 30;
 
 /**
- * Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict on the last line. In a terminal, the checks
- * are abridged unless `isVerbose` is set.
+ * Formats the text output of `doctor`: what was checked, the pools, the checks, and the verdict. In a pipe, the verdict is the last line.
+ * In a terminal, the leading cause follows it, and the checks are abridged unless `isVerbose` is set.
  */
 export function formatDoctorReport(diagnosis: Diagnosis, style: Style, isVerbose = false): string {
-  const { checks, site, nextStep, verdict } = diagnosis;
+  const { nextStep, verdict } = diagnosis;
+  const sections = listDisplaySections(diagnosis);
+  const checks = sections.flatMap((section) => section.checks);
   const isBrief = style.width !== null && !isVerbose;
-  const { colour } = style;
-  const paint = {
-    verified: verdict.atRisk ? colour.yellow : colour.green,
-    lost: colour.red,
-    'not-verified': colour.yellow,
-  }[verdict.traffic];
-  const verdictLine = paint(wrapLine(escapeUnprintable(verdict.message), style, 2));
   const grouped = isBrief ? groupByCause(diagnosis) : null;
-  const parts = [
-    formatScope(diagnosis, style),
-    formatPoolTable(diagnosis, style, { omitsRows: grouped !== null }),
+  const joinWithHead = (...parts: readonly string[]) =>
+    [
+      formatScope(diagnosis, style),
+      formatPoolTable(diagnosis, style, { omitsRows: grouped !== null }),
+      ...parts,
+    ]
+      .filter((part) => part !== '')
+      .join('\n\n');
+
+  if (style.width === null) {
+    const verdictLine = formatVerdict(verdict.message, diagnosis, style);
+    return `${joinWithHead(formatSections(sections, style, { nextStep }))}\n${verdictLine}`;
+  }
+
+  const leadingCause = findLeadingCause(diagnosis, checks, grouped);
+  return joinWithHead(
     isBrief
-      ? formatBriefChecks(diagnosis, grouped, style)
-      : formatChecks(checks, style, site.bigips, nextStep),
-  ];
-  const body = parts.filter((part) => part !== '').join('\n\n');
-  return [body, verdictLine].join(isBrief ? '\n\n' : '\n');
+      ? formatBriefChecks(checks, grouped, leadingCause, style)
+      : formatSections(sections, style, { leadingCause }),
+    formatEnding(diagnosis, leadingCause, style),
+  );
 }
 
 /** Names the cluster and the BIG-IPs, so that a wrong context is noticed first. */

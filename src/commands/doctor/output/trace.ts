@@ -1,6 +1,7 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
+import { addKubeContext } from '../pure/fixes/kubectl-command.ts';
 import type { ConcludedClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
 import { type Probe, planProbes } from '../pure/trace/probe/probe-plan.ts';
 import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
@@ -33,7 +34,9 @@ export function formatTrace(
     ...formatUnservedRequests(trace, style),
     formatRoutes(trace.routes, style),
     ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
-    ...listResourceProblems(trace.requests).map((problem) => formatResourceProblem(problem, style)),
+    ...listResourceProblems(trace.requests).map((problem) =>
+      formatResourceProblem(problem, diagnosis, style),
+    ),
     ...trace.causes.map((check) => formatCheckDetails(check, style, 'Failed check')),
     formatConclusion(trace, canProbe ? planProbes(trace) : [], style),
   ];
@@ -56,7 +59,7 @@ export function formatClusterTrace(
       formatHops(service ?? resource, hops, style),
     ),
     ...(trace.probes ?? []).map((result) => formatProbeResult(result, style)),
-    ...problems.map((problem) => formatResourceProblem(problem, style)),
+    ...problems.map((problem) => formatResourceProblem(problem, diagnosis, style)),
     formatConclusion(trace, trace.plannedProbes, style),
   ];
   return parts.filter((part) => part !== '').join('\n\n');
@@ -87,9 +90,19 @@ function formatProbeResult({ probe, status, message }: ProbeResult, style: Style
   return formatHops(title, [{ status, label, text: message }], style);
 }
 
-function formatResourceProblem(problem: ResourceProblem, style: Style): string {
+function formatResourceProblem(
+  { message, advice }: ResourceProblem,
+  diagnosis: Diagnosis,
+  style: Style,
+): string {
   return formatCheckDetails(
-    { ...problem, id: 'cis-publications', status: 'warn', subjects: [] },
+    {
+      message,
+      advice: addKubeContext(advice, diagnosis),
+      id: 'cis-publications',
+      status: 'warn',
+      subjects: [],
+    },
     style,
   );
 }

@@ -2,7 +2,7 @@ import type { Advice } from '../../../core/model/advice.ts';
 import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
-import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
+import { abridgeDiagnosis, type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 
 /** Writes the results of `doctor` to standard output. Only the module for the requested format is loaded. */
 export async function writeDiagnosis(
@@ -11,7 +11,9 @@ export async function writeDiagnosis(
   { stdout, env, formatAdvice }: Runtime,
   isVerbose = false,
 ): Promise<void> {
-  const diagnosis = mapDiagnosisAdvice(results, formatAdvice);
+  const style = detectStyle(stdout, env);
+  const isBrief = format === 'text' && style.width !== null && !isVerbose;
+  const diagnosis = mapDiagnosisAdvice(isBrief ? abridgeDiagnosis(results) : results, formatAdvice);
   switch (format) {
     case 'json': {
       const { doctorReportToJson } = await import('./json.ts');
@@ -29,7 +31,7 @@ export async function writeDiagnosis(
     }
     case 'text': {
       const { formatDoctorReport } = await import('./text.ts');
-      writeLine(stdout, formatDoctorReport(diagnosis, detectStyle(stdout, env), isVerbose));
+      writeLine(stdout, formatDoctorReport(diagnosis, style, isVerbose));
     }
   }
 }

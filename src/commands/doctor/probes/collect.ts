@@ -31,7 +31,12 @@ import {
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
-import { describePassedRun, offerProbe } from '../pure/probe-offer.ts';
+import {
+  describePassedRun,
+  hasBrokenApplication,
+  offerProbe,
+  REVIEW_WARNINGS,
+} from '../pure/probe-offer.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
 import { parseWebTarget } from '../pure/trace/web-target.ts';
 import { readCisDeployments, readCisResources, readWebRoutes } from './cis.ts';
@@ -50,6 +55,8 @@ interface DoctorFlags {
   /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
   readonly archive?: string | undefined;
   readonly ignore?: readonly string[] | undefined;
+  /** The value of `--context`. */
+  readonly context?: string | undefined;
   /** The argument of `doctor trace`. */
   readonly target?: string | undefined;
   /** The value of `doctor trace --address`. */
@@ -115,6 +122,7 @@ export async function diagnoseLive(
       ...pingOutcome,
       findings,
       cisVersion,
+      chosenKubeContext: flags.context ?? (derivation ? undefined : site.kubernetes.context),
       isWatchPaused: context.isWatchPaused(),
       takenAt: runtime.clock.now().toISOString(),
     };
@@ -124,7 +132,9 @@ export async function diagnoseLive(
   const runChecks = (observations: Observations): Diagnosis<Advice> => {
     if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected);
     const diagnosis = diagnose(observations, { extent, isSelected });
-    const probeOffer = isHealthy(diagnosis.checks) ? offerProbe(diagnosis) : null;
+    if (!isHealthy(diagnosis.checks)) return diagnosis;
+    if (hasBrokenApplication(diagnosis)) return { ...diagnosis, nextStep: REVIEW_WARNINGS };
+    const probeOffer = offerProbe(diagnosis);
     return probeOffer ? { ...diagnosis, nextStep: describePassedRun(probeOffer) } : diagnosis;
   };
   return withProviders(access, runtime, async (providers) => {

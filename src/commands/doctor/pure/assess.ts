@@ -240,6 +240,7 @@ function toCheck(
     message,
     effect,
     pools: finding.pools,
+    isUnpublished: finding.isUnpublished,
     requiresRoot: finding.requiresRoot,
     nodes: nodes?.size ? [...nodes] : undefined,
   };

@@ -122,6 +122,8 @@ export interface Check<Text = string> {
   readonly nodes?: readonly string[] | undefined;
   /** The full paths of the pools that the result is about. Its message may name only the first few. */
   readonly pools?: readonly string[] | undefined;
+  /** True if the result says why a resource is not published. */
+  readonly isUnpublished?: boolean | undefined;
 }
 
 /**
@@ -218,6 +220,8 @@ export interface Observations extends KnownCis {
   readonly cisResources?: CisResources | undefined;
   /** The last errors in the logs of CIS. Support bundles never store them. */
   readonly cisLogs?: CisLogs | undefined;
+  /** The context in `--context` or in the site file. Absent if the kubeconfig's current context is used. */
+  readonly chosenKubeContext?: string | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */

@@ -1,5 +1,10 @@
 import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { type Advice, mapCommands, withoutPrerequisite } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  mapCommands,
+  mapTexts,
+  withoutPrerequisite,
+} from '../../../core/model/advice.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import { type Assessment, assessFindings } from './assess.ts';
@@ -9,6 +14,7 @@ import { StepRunner } from './check-steps.ts';
 import { listCheckSteps } from './check-table.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
+import { addKubeContext } from './fixes/kubectl-command.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
 import { accountForUnreadParts } from './restricted-access.ts';
@@ -24,8 +30,6 @@ export interface Diagnosis<Text = string> extends Observations, Assessment<Text>
   readonly publications: CheckContext['publications'];
   /** Tells the user what to do next, as text with indented commands. With a site file, it is set only if no check failed. */
   readonly nextStep?: Text | undefined;
-  /** The warnings and hints that the abridged report prints below the first failure's fix, instead of `nextStep`. */
-  readonly fixNotes?: readonly Text[] | undefined;
   /** Only `doctor trace --probe` reads the profiles that show these schemes. */
   readonly serverSchemes?: ServerSchemes;
 }
@@ -67,8 +71,10 @@ export function concludeDiagnosis(
   });
   const checks = isWatchPaused ? assessment.checks.map(withholdApply) : assessment.checks;
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
-  if (!basis.isSiteDerived) return diagnosis;
-  return mapDiagnosisAdvice(diagnosis, (advice) => withoutPrerequisite(advice, 'site file'));
+  return mapDiagnosisAdvice(diagnosis, (advice) => {
+    const applicable = basis.isSiteDerived ? withoutPrerequisite(advice, 'site file') : advice;
+    return mapTexts(applicable, (text) => addKubeContext(text, basis));
+  });
 }
 
 /** Converts each text that can contain a flannel-bigip command. With `Runtime.formatAdvice`, the result is ready for the reports. */
@@ -84,7 +90,12 @@ export function mapDiagnosisAdvice<Text>(
     advice: convertUnlessEmpty(advice),
   }));
   const nextStep = convertUnlessEmpty(diagnosis.nextStep);
-  return { ...diagnosis, checks, nextStep, fixNotes: diagnosis.fixNotes?.map(convert) };
+  return { ...diagnosis, checks, nextStep };
+}
+
+/** Chooses the short alternative of each piece of advice, for the report that a terminal shows by default. */
+export function abridgeDiagnosis(diagnosis: Diagnosis<Advice>): Diagnosis<Advice> {
+  return mapDiagnosisAdvice(diagnosis, (advice) => withoutPrerequisite(advice, 'full report'));
 }
 
 /** If etcd holds flannel data under both its v2 and v3 APIs, commands that write to etcd require `--etcd-api`. */

@@ -72,7 +72,10 @@ export function packetLossOn(
 
 /** What a check says about a finding. */
 export interface CheckDetails
-  extends Pick<Check, 'message' | 'expected' | 'found' | 'rule' | 'pools' | 'requiresRoot'> {
+  extends Pick<
+    Check,
+    'message' | 'expected' | 'found' | 'rule' | 'pools' | 'isUnpublished' | 'requiresRoot'
+  > {
   readonly remediation?: Remediation | undefined;
   readonly advice?: Advice | undefined;
   readonly subjects?: readonly string[];

@@ -1,14 +1,26 @@
-import { type Advice, advise } from '../../../core/model/advice.ts';
+import { type Advice, advise, inFullReport } from '../../../core/model/advice.ts';
 import { isMarkedUp } from '../../../core/traffic/member-state.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { acceptsTcp, suggestRealRequests } from './fixes/probe-command.ts';
-import { hasTestedPort } from './verdict/verdict-evidence.ts';
+import { hasTestedPort, listDownApplications } from './verdict/verdict-evidence.ts';
+import { listIdleApplications } from './verdict/verdict-wording.ts';
 
-/** Says that passed checks prove no client request, and offers to send some to the least tested pool. Returns null if no application could get one. */
-export function offerProbe({
-  trafficByBigip,
-  applications,
-}: Pick<Diagnosis, 'trafficByBigip' | 'applications'>): Advice | null {
+/** The abridged report shows the cause of the worst warning instead. */
+export const REVIEW_WARNINGS = inFullReport('No check failed. Review the warnings.');
+
+/** Returns whether clients cannot use an application, although no check fails for that. */
+export function hasBrokenApplication(diagnosis: Diagnosis<Advice>): boolean {
+  return diagnosis.verdict.unpublished > 0 || listDownApplications(diagnosis).length > 0;
+}
+
+/**
+ * Says that passed checks prove no client request, and offers to send some to a pool that has a problem, or else to the least tested one.
+ * Returns null if no application could get a request, or if another one is broken.
+ */
+export function offerProbe(diagnosis: Diagnosis<Advice>): Advice | null {
+  const { trafficByBigip, applications } = diagnosis;
+  if (hasBrokenApplication(diagnosis)) return null;
+
   const traffic = [...trafficByBigip.values()].find(({ isActive }) => isActive);
   const exposed = (applications.get(traffic?.bigip.name ?? '') ?? []).filter(
     ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
@@ -17,15 +29,18 @@ export function offerProbe({
   const servingTcp = serving.filter(({ pool }) => pool.virtualServers.some(acceptsTcp));
   const leastTested =
     [
+      servingTcp.filter(({ problem }) => problem !== null),
       servingTcp.filter(({ pool }) => !pool.members.some(isMarkedUp)),
       servingTcp.filter(({ pool }) => !hasTestedPort(pool)),
       servingTcp,
     ].find((candidates) => candidates.length > 0) ?? serving;
   const example = leastTested.find(({ problem }) => problem !== null) ?? leastTested[0];
   if (traffic === undefined || example === undefined) return null;
-  return advise`doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic)}`;
+  const offer = advise`doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic)}`;
+  // The abridged report then ends with the application that does not serve.
+  return listIdleApplications(diagnosis).length > 0 ? inFullReport(offer) : offer;
 }
 
 export function describePassedRun(probeOffer: Advice | null): Advice {
-  return advise`No check failed, but ${probeOffer ?? 'doctor sent no client request.'}`;
+  return advise`${inFullReport('No check failed, but ')}${probeOffer ?? 'doctor sent no client request.'}`;
 }

@@ -1,12 +1,14 @@
 /** The coloured bar at the top of a page, which says whether traffic flows. */
 
 import { groupBy } from '../../../../util/group-by.ts';
-import { pluralize } from '../../../../util/wording.ts';
+import { pluralize, withFullStop } from '../../../../util/wording.ts';
 import type { Check, CheckStatus } from '../../pure/check.ts';
 import type { Diagnosis } from '../../pure/diagnose.ts';
+import { findLeadingCause } from '../../pure/report/explanations.ts';
 import { listPoolRows, type PoolRow } from '../../pure/report/pool-table.ts';
 import type { Topology, TopologyNode } from '../../pure/report/topology.ts';
 import type { Verdict } from '../../pure/verdict/verdict.ts';
+import { describeDownApplications } from '../../pure/verdict/verdict-wording.ts';
 import { formatInconclusiveAndSymptomCounts, listChecksNotRun } from '../displayed-status.ts';
 import type { Problem } from './check-lists.ts';
 import { htmlElement, type Markup, plainElement } from './element.ts';
@@ -43,7 +45,8 @@ export function buildBannerSummary(
     return { status, headline: 'Waiting for the first read', details: [`${problemCounts}.`] };
   }
 
-  const { traffic, message } = diagnosis.verdict;
+  const { traffic, statement, message } = diagnosis.verdict;
+  const cause = findLeadingCause(diagnosis, checks);
   const { nodes, bigips } = topology;
   const isProven =
     traffic === 'verified' &&
@@ -59,7 +62,10 @@ export function buildBannerSummary(
   return {
     status: findWorstStatus(problems) ?? (isProven ? 'pass' : 'warn'),
     headline: formatHeadline(diagnosis, topology, failureCount),
-    details: [message, `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`],
+    details: [
+      cause ? `${statement} ${withFullStop(cause.message)}` : message,
+      `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
+    ],
   };
 }
 
@@ -71,12 +77,17 @@ function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: 
   const isPartialLoss = traffic === 'lost' && pools.some(isServed);
   const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
   const unreachableNote = describeUnreachableNodes(topology);
+  const outage = describeDownApplications(diagnosis);
   if (traffic !== 'verified') {
-    const note = unreachableNote ?? describeNotReadyNodes(topology, pools);
+    const note =
+      unreachableNote ??
+      describeNotReadyNodes(topology, pools) ??
+      (traffic === 'lost' ? null : outage);
     return note === null ? verdict : `${verdict}. ${note}`;
   }
 
-  if (unreachableNote !== null) return `${verdict}, but ${unreachableNote}`;
+  const exception = outage ?? unreachableNote;
+  if (exception !== null) return `${verdict}, but ${exception}`;
   if (failureCount === 0) return verdict;
   return `${verdict}, but there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`;
 }

@@ -5,7 +5,7 @@ import { listReadItems, mapReading, type Reading } from '../../../../core/model/
 import type { KubeService } from '../../../../core/model/service.ts';
 import type { Observations } from '../check.ts';
 
-/** Returns the Services and the resources of CIS for a support bundle, with only the labels that a check uses. */
+/** Returns the Services and the resources of CIS for a support bundle, with only the labels that a check uses, and without selectors. */
 export function stripLabelsForBundle({
   observed: { services },
   cisDeployments,
@@ -20,7 +20,9 @@ export function stripLabelsForBundle({
     resources: strip(cisResources.resources),
   };
   return {
-    services: mapReading(services, strip),
+    services: mapReading(services, (list) =>
+      strip(list.map(({ selector: _, ...service }) => service)),
+    ),
     ...(storedResources ? { cisResources: storedResources } : {}),
   };
 }

@@ -1,6 +1,6 @@
 // Builds the advice for pods or node ports that do not respond, from the causes in `silence-causes.ts` that fit the observations.
 
-import { type Advice, advise, joinAdvice } from '../../../../core/model/advice.ts';
+import { type Advice, advise, inFullReport, joinAdvice } from '../../../../core/model/advice.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { suggestRealRequests } from '../fixes/probe-command.ts';
 import { suggestTests } from '../fixes/test-member.ts';
@@ -16,6 +16,9 @@ import {
 } from './silence-causes.ts';
 import { findPingAnswer, type SilentTarget } from './silent-targets.ts';
 
+/** The abridged report gives only the titles of the causes after these. */
+const EXPLAINED_CAUSES = 2;
+
 /** Lists the causes that are still possible, most likely first, with the affected Services and a command that tests one of the targets. */
 export function adviseOnSilence(silence: Silence): Advice {
   const { targets, traffic } = silence;
@@ -24,7 +27,10 @@ export function adviseOnSilence(silence: Silence): Advice {
   );
   const paragraphs = [
     [...describeObservations(silence), 'Check these possible causes in order:'].join(' '),
-    ...causes.map(({ text }, index) => `${index + 1}. ${text}`),
+    ...causes.map(
+      ({ title, text }, index) =>
+        advise`${index + 1}. ${index < EXPLAINED_CAUSES ? text : inFullReport(text, `${title}.`)}`,
+    ),
     ...suggestTests(targets, traffic),
     ...describeHarmlessReading(silence),
   ];
@@ -50,7 +56,7 @@ export function describePolicyCauses(silence: Silence): string[] {
 function evaluateCause(
   cause: SilenceCause,
   silence: Silence,
-): { readonly rank: number; readonly text: string } | null {
+): { readonly rank: number; readonly title: string; readonly text: Advice } | null {
   const { traffic } = silence;
   const { title, fitsSite, explains, weigh, hint } = cause;
   const targets = silence.targets
@@ -61,7 +67,8 @@ function evaluateCause(
   const explained = { ...silence, targets };
   return {
     rank: LIKELIHOODS.indexOf(weigh?.(explained) ?? 'possible'),
-    text: `${title}. ${hint(explained)}`,
+    title,
+    text: advise`${title}. ${hint(explained)}`,
   };
 }
 

@@ -5,6 +5,8 @@ import { extractNamespace } from '../../../../core/cis/publication.ts';
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
 import { effectiveVxlanPort } from '../../../../core/flannel/compare-config.ts';
 import { isVxlan } from '../../../../core/flannel/network-config.ts';
+import { type Advice, joinAdvice } from '../../../../core/model/advice.ts';
+import type { KubeServicePort } from '../../../../core/model/service.ts';
 import { formatFlannelDeviceName } from '../../../../core/plan/host/pinned-device.ts';
 import { testsOtherAddress } from '../../../../core/traffic/monitor-strength.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
@@ -44,7 +46,7 @@ export interface SilenceCause {
   readonly explains: (target: SilentTarget, traffic: Traffic) => boolean;
   /** Gets only the targets that the cause explains, as does `hint`. The default is `possible`. */
   readonly weigh?: (silence: Silence) => Likelihood;
-  readonly hint: (silence: Silence) => string;
+  readonly hint: (silence: Silence) => Advice;
 }
 
 const usesTunnel = ({ bigip }: Traffic) => bigip.mode === 'vxlan';
@@ -310,16 +312,31 @@ function listPolicies(target: SilentTarget, { cluster }: Traffic): string[] | nu
 }
 
 /** Neither TLS nor the response matters to a monitor that cannot connect. */
-function describePortChecks({ targets, traffic }: Silence): string {
-  const portCheck = 'Check that they listen on the monitored port, and not only on 127.0.0.1';
+function describePortChecks({ targets, traffic }: Silence): Advice {
+  const [port = 'the monitored port'] = targets.flatMap(
+    (target) => nameTargetPort(target, traffic) ?? [],
+  );
+  const portCheck = `Check that they listen on ${port}, and not only on 127.0.0.1`;
   const members = targets.flatMap(({ member, cannotConnect }) =>
     cannotConnect ? [] : (member ?? []),
   );
   if (members.length === 0) return `${portCheck}.`;
-  return [
-    `${portCheck}, and that the pool's monitor expects their response.`,
-    ...describeMonitors(members, traffic),
-  ].join(' ');
+  const responseCheck = `${portCheck}, and that the pool's monitor expects their response.`;
+  return joinAdvice([responseCheck, ...describeMonitors(members, traffic)], ' ');
+}
+
+/** Names the Service's `targetPort` if the monitor tests it. A Service can name a port on which its ready pods do not listen. */
+function nameTargetPort(target: SilentTarget, { cluster }: Traffic): string | null {
+  const { kind, service = '', monitoredPort, member } = target;
+  const ports = cluster.getServiceDirectory().get(service)?.ports ?? [];
+  const isMemberPort = ({ nodePort, targetPort }: KubeServicePort) => {
+    if (kind === 'node-port') return nodePort === member?.port;
+    return typeof targetPort === 'string' ? ports.length === 1 : targetPort === member?.port;
+  };
+  const servicePort = monitoredPort === member?.port && ports.find(isMemberPort);
+  return servicePort
+    ? `port ${servicePort.targetPort}, which is the targetPort of the Service ${service}`
+    : null;
 }
 
 function describePolicies({ targets, traffic }: Silence): string {
@@ -329,7 +346,7 @@ function describePolicies({ targets, traffic }: Silence): string {
       `These NetworkPolicies restrict ingress, and their rules were not evaluated: ${formatDistinct(policies)}.`,
     "Allow the BIG-IP's self IPs and SNAT addresses.",
     targets.every(isPod)
-      ? !usesTunnel(traffic) && 'The bigip-self-ip check shows the rule to add.'
+      ? !usesTunnel(traffic) && 'With --verbose, the check bigip-self-ip shows the rule to add.'
       : "Behind a node port, allow the nodes' addresses too, because a node may replace the source address.",
   ]
     .filter((sentence) => sentence !== false)

@@ -32,8 +32,11 @@ export function diagnoseDerivedSite(
 
   const init = citeCommand('init', derivation.initFlags, ...initFlags);
   const checks = diagnosis.checks.map((check) => startFixWithInit(check, init));
-  const next = chooseNextStep(diagnosis, derivation, { init, hasVxlanFlags: initFlags.length > 0 });
-  return mapDiagnosisAdvice({ ...diagnosis, checks, ...next }, (advice) =>
+  const nextStep = chooseNextStep(diagnosis, derivation, {
+    init,
+    hasVxlanFlags: initFlags.length > 0,
+  });
+  return mapDiagnosisAdvice({ ...diagnosis, checks, nextStep }, (advice) =>
     mapCommands(advice, (command) =>
       command.name === 'init'
         ? { ...command, args: init.args }

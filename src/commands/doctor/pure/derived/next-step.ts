@@ -4,6 +4,7 @@ import {
   advise,
   asksForSiteEdit,
   citeCommand,
+  inFullReport,
   listCommands,
   onOwnLine,
 } from '../../../../core/model/advice.ts';
@@ -11,8 +12,8 @@ import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { mayBeWrongCluster } from '../cluster-identity.ts';
-import type { Diagnosis } from '../diagnose.ts';
-import { describePassedRun, offerProbe } from '../probe-offer.ts';
+import { abridgeDiagnosis, type Diagnosis } from '../diagnose.ts';
+import { describePassedRun, offerProbe, REVIEW_WARNINGS } from '../probe-offer.ts';
 import type { Derivation } from './derivation.ts';
 
 interface SiteFileSetup {
@@ -32,17 +33,20 @@ export function chooseNextStep(
   diagnosis: Diagnosis<Advice>,
   derivation: Derivation,
   setup: SiteFileSetup,
-): Pick<Diagnosis<Advice>, 'nextStep' | 'fixNotes'> {
-  const firstFailure = findFirstFailure(diagnosis.checks);
-  if (!firstFailure) return { nextStep: chooseStepWithoutFailure(diagnosis, derivation, setup) };
+): Advice {
+  const chooseFor = (shown: Diagnosis<Advice>) => {
+    const firstFailure = findFirstFailure(shown.checks);
+    if (!firstFailure) return chooseStepWithoutFailure(shown, derivation, setup);
 
-  const hint = suggestSetup(firstFailure, diagnosis, derivation, setup);
-  const step = advise`${introduceFix(diagnosis)}, and then run doctor again:${DOCTOR_LINE}`;
-  const clusterWarning = mayBeWrongCluster(diagnosis) ? `${introduceFix(diagnosis)}.` : undefined;
-  return {
-    nextStep: hint ? advise`${step}\n${hint}` : step,
-    fixNotes: [clusterWarning, hint].filter((note) => note !== undefined),
+    const step = inFullReport(
+      advise`${introduceFix(shown)}, and then run doctor again:${DOCTOR_LINE}`,
+      mayBeWrongCluster(shown) ? `${introduceFix(shown)}.` : '',
+    );
+    const hint = suggestSetup(firstFailure, shown, derivation, setup);
+    return hint ? advise`${step}\n${hint}` : step;
   };
+  // The abridged advice may need no site file, although the full advice does.
+  return inFullReport(chooseFor(diagnosis), chooseFor(abridgeDiagnosis(diagnosis)));
 }
 
 /** Says what must be set up for the fix of the first failure, which is the only fix that the report shows. */
@@ -86,7 +90,7 @@ function chooseStepWithoutFailure(
   }
   if (checks.some(({ status }) => status === 'warn')) {
     const hint = initHint && !unroutable ? advise` ${initHint}` : '';
-    return advise`No check failed. Review the warnings.${hint}${probeOffer ? advise`\n${probeOffer}` : ''}`;
+    return advise`${REVIEW_WARNINGS}${hint}${probeOffer ? advise`\n${probeOffer}` : ''}`;
   }
 
   if (verdict.unpublished > 0)
@@ -97,7 +101,7 @@ function chooseStepWithoutFailure(
     hasResult('bigip-to-pods', 'skip') &&
     verdict.traffic === 'not-verified';
   return lacksEvidence
-    ? advise`No check failed. To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
+    ? advise`${inFullReport('No check failed. ')}To verify traffic, add a health monitor to a pool or use a BIG-IP account with permission to run ping, and ${runAgain}`
     : describePassedRun(probeOffer);
 }
 
@@ -115,7 +119,9 @@ function suggestInit(
   if (shownChecks.some(needsSiteFile))
     return advise`Some of the advice needs a site file, which does not exist yet. To create it, run:${onOwnLine(setup.init)}`;
   return setup.hasVxlanFlags
-    ? advise`If you create a site file, keep the tunnel's VXLAN settings:${onOwnLine(setup.init)}`
+    ? inFullReport(
+        advise`If you create a site file, keep the tunnel's VXLAN settings:${onOwnLine(setup.init)}`,
+      )
     : undefined;
 }
 

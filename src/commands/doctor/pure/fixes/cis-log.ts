@@ -4,7 +4,7 @@ import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
-import { formatNamespaceCommand, formatObjectCommand } from '../publications/kubectl-command.ts';
+import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
 
 export const LOG_WITHOUT_ERRORS = 'The last lines of the log of CIS have no error.';
 

@@ -2,6 +2,7 @@
 // Starting that CIS would overwrite the primary's applications.
 
 import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
+import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import { collectCisPartitions } from '../../../../core/cis/partitions.ts';
 import { type Advice, advise } from '../../../../core/model/advice.ts';
 import { getPartition } from '../../../../core/model/bigip/full-paths.ts';
@@ -11,6 +12,8 @@ import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { oncePerObject } from '../../../../util/once-per-object.ts';
 import { listPossibleCis } from '../cis-availability.ts';
+import { formatObjectCommand } from './kubectl-command.ts';
+import { formatCisLogsCommand } from './remediation.ts';
 
 interface Units {
   readonly trafficByBigip: ReadonlyMap<string, Traffic>;
@@ -42,6 +45,13 @@ function mayBeInOtherCluster({ kind, address }: Member, traffic: Traffic): boole
   const ip = toCanonicalIP(address);
   if (kind === 'foreign') return !traffic.cluster.isListedByService(ip);
   return kind === 'pod' && traffic.findPath(ip)?.routeDoubt === 'unknown-host';
+}
+
+/** Says how to start a CIS that has no available replica. The advice needs `guardCisStart`. */
+export function adviseOnStoppedCis(cis: CisDeployment): string {
+  return cis.replicas?.desired === 0
+    ? `Unless it was stopped on purpose, start it:${formatObjectCommand('scale', 'deployment', formatDeploymentName(cis), '--replicas=1')}`
+    : `Find out why its pod does not start:\n${formatCisLogsCommand(cis)}`;
 }
 
 /** Adds the consequence to advice that starts or restarts CIS, or replaces the advice if another cluster may serve the partition. */

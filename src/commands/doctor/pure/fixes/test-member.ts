@@ -1,6 +1,12 @@
 // The commands that show why a pod or a pool member does not respond. `doctor` only prints them.
 
-import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  inFullReport,
+  onOwnLine,
+} from '../../../../core/model/advice.ts';
 import {
   parseRouteDomain,
   stripRouteDomainAndMask,
@@ -60,7 +66,7 @@ function suggestCapture(
 }
 
 /** Returns `curl` commands that do what a member's monitors do. The list is empty if the monitors open no TCP connection. */
-export function suggestMonitorRequests(member: Member, traffic: Traffic): string[] {
+export function suggestMonitorRequests(member: Member, traffic: Traffic): Advice[] {
   const monitors = traffic.listMonitors(member);
   if (monitors.length === 0 && member.monitorKind !== 'own-port') return [];
 
@@ -68,7 +74,13 @@ export function suggestMonitorRequests(member: Member, traffic: Traffic): string
   // An inband monitor has no request of its own, and fails with the connections of clients.
   const hasActiveMonitor = monitors.some(({ type }) => type !== 'inband');
   const candidates = hasActiveMonitor ? tcpMonitors.slice(0, MAX_MONITORS) : [{ type: '' }];
-  return candidates.flatMap((monitor) => suggestRequest(monitor, member, traffic) ?? []);
+  const requests = candidates.flatMap((monitor) => suggestRequest(monitor, member, traffic) ?? []);
+  return abridgeToFirst(requests, '\n');
+}
+
+/** In the abridged report, one monitor stands for the others. The result has at most one item. */
+function abridgeToFirst(texts: readonly string[], separator: string): Advice[] {
+  return texts.slice(0, 1).map((first) => inFullReport(texts.join(separator), first));
 }
 
 function suggestRequest(
@@ -122,7 +134,7 @@ export function describeSendDefects(monitors: readonly Monitor[]): string | null
 }
 
 /** Returns a sentence with the type and the request of each of the members' first few monitors. */
-export function describeMonitors(members: readonly Member[], traffic: Traffic): string[] {
+export function describeMonitors(members: readonly Member[], traffic: Traffic): Advice[] {
   const monitorByPath = new Map(
     members
       .flatMap((member) => traffic.listMonitors(member))
@@ -134,7 +146,8 @@ export function describeMonitors(members: readonly Member[], traffic: Traffic): 
     const sent = request ? `, and sends ${request.method} ${request.path} ${host}` : '';
     return `Monitor ${path} has the type ${type}${sent}.`;
   });
+  const descriptions = abridgeToFirst(sentences, ' ');
   return monitors.some(({ type }) => type === 'http')
-    ? [...sentences, 'A plain HTTP monitor also fails if the port expects TLS.']
-    : sentences;
+    ? [...descriptions, 'A plain HTTP monitor also fails if the port expects TLS.']
+    : descriptions;
 }

@@ -5,7 +5,13 @@
 
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
 import { listLeaseNodeAddresses } from '../../../../core/leases/node-addresses.ts';
-import { type Advice, advise, citeCommand, joinAdvice } from '../../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  inFullReport,
+  joinAdvice,
+} from '../../../../core/model/advice.ts';
 import {
   appendRouteDomain,
   stripRouteDomainAndMask,
@@ -59,17 +65,20 @@ export function suggestOwnerFix(
     }),
   };
   const { remediation, advice } = fixByOwner[owner]();
-  const takeover = advise`Alternatively, ${describeRouteTakeover(owner, context)}`;
+  const takeover = offerRouteTakeover(owner, context);
   return { remediation, advice: advice ? advise`${advice}\n${takeover}` : takeover };
 }
 
-/** Explains how to let flannel-bigip take over the routes. The text starts in lower case, so that it can follow "Alternatively,". */
-export function describeRouteTakeover(owner: OtherOwner, { site }: CheckContext): Advice {
+/** Explains how to let flannel-bigip take over the routes. */
+export function offerRouteTakeover(owner: OtherOwner, { site }: CheckContext): Advice {
   const command = citeCommand('apply', ...(owner === 'manual' ? ['--adopt'] : []));
   const upkeep = canRunWatch(site)
     ? advise`${citeCommand('watch')} must then run, or the routes will not be updated when nodes change.`
     : 'Repeat that with a current node list whenever nodes change.';
-  return advise`run ${command} to let flannel-bigip take over the routes. ${upkeep}`;
+  return inFullReport(
+    advise`Alternatively, run ${command} to let flannel-bigip take over the routes. ${upkeep}`,
+    'Alternatively, flannel-bigip can take over the routes, as --verbose explains.',
+  );
 }
 
 /** Explains that CIS has routes to the unreachable nodes, but for subnets that are not theirs. Returns no lines if it has no such routes. */

@@ -18,8 +18,8 @@ import {
   recommendRestart,
 } from '../fixes/cis-log.ts';
 import { describeContestedPartition, guardCisStart } from '../fixes/cis-start.ts';
+import { formatNamespaceCommand, formatObjectCommand } from '../fixes/kubectl-command.ts';
 import { type CauseWording, describeExclusions } from './exclusion-wording.ts';
-import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
 import { PARTIAL_CIS_LIST } from './wording.ts';
 
 /** Describes a cause in sentences that follow the name of the resource. */

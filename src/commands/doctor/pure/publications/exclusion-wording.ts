@@ -5,7 +5,7 @@ import { formatKubectlKind } from '../../../../core/cis/registry.ts';
 import type { CisResource, ResourceKind } from '../../../../core/model/cis-resource.ts';
 import { ownValue } from '../../../../util/json-object.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { formatObjectCommand } from './kubectl-command.ts';
+import { formatObjectCommand } from '../fixes/kubectl-command.ts';
 
 export interface CauseWording {
   readonly message: string;

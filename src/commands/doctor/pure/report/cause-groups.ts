@@ -5,30 +5,35 @@ import type { Application } from '../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { withFullStop } from '../../../../util/wording.ts';
-import { type Check, type CheckId, POOL_CHECKS } from '../check.ts';
+import { type Check, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
+import { addKubeContext } from '../fixes/kubectl-command.ts';
 import {
   isUnpublished,
   listResourceNames,
   type PublicationResult,
 } from '../publications/results.ts';
 import { findCauses } from '../trace/causes.ts';
+import { isDown } from '../verdict/verdict-evidence.ts';
 import { describePoolProblem, nameApplication, rankProblem } from './application-wording.ts';
 import { type AffectedPublication, describeSharedCause, identifyCause } from './resource-causes.ts';
 
 /** What a cause does to an application, worst first. */
-const EFFECTS = ['Lost', 'At risk', 'Not serving', 'Not published', 'Needs attention'] as const;
+const EFFECTS = [
+  'Lost',
+  'Down',
+  'At risk',
+  'Not serving',
+  'Not published',
+  'Needs attention',
+] as const;
 
-export interface CauseGroup {
-  readonly checkId: CheckId;
-  readonly status: 'fail' | 'warn';
+export interface CauseGroup extends Pick<Check, 'id' | 'status' | 'message' | 'advice' | 'pools'> {
   readonly effect: (typeof EFFECTS)[number];
   /** Orders the groups that have the same effect. */
   readonly rank: number;
-  readonly message: string;
   /** The Services, pools or resources that the cause affects. */
   readonly names: readonly string[];
-  readonly advice: string | undefined;
   /** The failure of a pool check whose message and advice the group states. */
   readonly failure?: Check;
 }
@@ -60,7 +65,7 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
 
   const resourceGroups = [...groupBy(resources, identifyCause).values()]
     .flatMap((group) => splitByEffect(group, pools))
-    .flatMap((group) => describeResources(group, pools));
+    .flatMap((group) => describeResources(group, pools, diagnosis));
   const identifyPoolCause = (pool: AffectedPool) =>
     findPoolFailure(pool, diagnosis) ?? `${pool.application.problem} ${findEffect(pool)}`;
   const poolGroups = [...groupBy(unexplainedPools, identifyPoolCause).values()].flatMap((group) =>
@@ -110,6 +115,7 @@ function listAffectedPools({ trafficByBigip, applications }: Diagnosis): Affecte
 
 function findEffect({ application, traffic }: AffectedPool): CauseGroup['effect'] {
   if (application.loss !== null) return traffic.isActive ? 'Lost' : 'At risk';
+  if (isDown(application)) return 'Down';
   const { servingCount, problem, hasZeroWeight } = application;
   const isIdle = servingCount === 0 && problem !== 'retired' && !hasZeroWeight;
   return isIdle ? 'Not serving' : 'Needs attention';
@@ -149,19 +155,23 @@ function splitByEffect(
 function describeResources(
   [first, ...others]: readonly AffectedResource[],
   pools: readonly AffectedPool[],
+  diagnosis: Diagnosis,
 ): CauseGroup[] {
   if (first === undefined) return [];
+  const { message, advice } = describeSharedCause([first, ...others]);
   const results = [first, ...others];
   const emptyPools = listEmptyPools(results, pools);
   const losesTraffic = emptyPools.some(({ application }) => application.loss !== null);
   return [
     {
-      checkId: losesTraffic ? 'bigip-pools' : 'cis-publications',
+      id: losesTraffic ? 'bigip-pools' : 'cis-publications',
       status: losesTraffic ? 'fail' : 'warn',
       effect: findWorstEffect(results, pools),
       rank: rankProblem(emptyPools[0]?.application.problem ?? null),
       names: listResourceNames(results),
-      ...describeSharedCause([first, ...others]),
+      pools: emptyPools.map(({ application }) => application.pool.path),
+      message,
+      advice: addKubeContext(advice, diagnosis),
     },
   ];
 }
@@ -185,11 +195,12 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
     effect: findEffect(first),
     rank: rankProblem(application.problem),
     names: [...new Set(group.map((pool) => nameApplication(pool.application)))],
+    pools: group.map((pool) => pool.application.pool.path),
   };
   const poolFailure = findPoolFailure(first, diagnosis);
   if (poolFailure) {
     const { id, message, advice } = poolFailure;
-    return [{ ...summary, checkId: id, status: 'fail', message, advice, failure: poolFailure }];
+    return [{ ...summary, id: id, status: 'fail', message, advice, failure: poolFailure }];
   }
 
   const applications = group
@@ -208,7 +219,7 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
   return [
     {
       ...summary,
-      checkId: warning && !failure ? warning.id : 'bigip-pools',
+      id: warning && !failure ? warning.id : 'bigip-pools',
       status: application.loss === null ? 'warn' : 'fail',
       message: `${withFullStop(describePoolProblem(combined, traffic) ?? '')}${pointer}`,
       advice: warning?.advice,

@@ -13,6 +13,11 @@ import {
 } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 
+export interface DisplaySection {
+  readonly title: string;
+  readonly checks: readonly Check[];
+}
+
 const DISPLAY_SECTIONS: readonly { title: string; ids: readonly CheckId[] }[] = [
   { title: 'Configuration', ids: listSectionCheckIds('site') },
   { title: 'etcd', ids: listSectionCheckIds('etcd') },
@@ -33,9 +38,7 @@ const DISPLAY_SECTIONS: readonly { title: string; ids: readonly CheckId[] }[] = 
  * Groups the checks of a diagnosis under the headings of the report. Checks that do not apply to the
  * site are omitted, and a problem that several BIG-IPs share is listed once.
  */
-export function listDisplaySections(
-  diagnosis: Diagnosis,
-): { title: string; checks: readonly Check[] }[] {
+export function listDisplaySections(diagnosis: Diagnosis): DisplaySection[] {
   return groupChecksForDisplay(diagnosis.checks, diagnosis.site.bigips);
 }
 
@@ -47,7 +50,7 @@ export function listDisplaySections(
 export function groupChecksForDisplay(
   allChecks: readonly Check[],
   bigips: readonly BigIp[],
-): { title: string; checks: readonly Check[] }[] {
+): DisplaySection[] {
   // If `--only` selects nothing that applies, the report shows why instead of being empty.
   const applicable = omitContradictedPoolCounts(allChecks.filter(isCheckApplicable));
   const checks = mergeAcrossBigips(applicable.length > 0 ? applicable : allChecks, bigips);
@@ -97,7 +100,12 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
       ? mergeMessages(group)
       : first.message;
     const words = splitWords(message);
-    const prefix = subjects.filter((name) => bigipNames.has(name) && !words.includes(name));
+    // If a pool has the same message on every unit, that message is about its pods.
+    const isAboutCluster =
+      first.pools && group.length === bigipNames.size && message === first.message;
+    const prefix = subjects.filter(
+      (name) => !isAboutCluster && bigipNames.has(name) && !words.includes(name),
+    );
     // The same problem loses traffic only on the active unit.
     const effect = findFirstFailure(group)?.effect;
     return [

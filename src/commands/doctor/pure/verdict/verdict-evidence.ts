@@ -29,6 +29,8 @@ export interface VerdictInput
   readonly isSelected: ProviderFilter;
 }
 
+export type SiteApplications = Pick<VerdictInput, 'trafficByBigip' | 'applications'>;
+
 export function listUnpublishedResources(
   units: readonly Traffic[],
   { publications }: VerdictInput,
@@ -54,6 +56,29 @@ export function mayStillServe(application: Application, units: readonly Traffic[
 
 export function servesClients({ pool, servingCount }: Application): boolean {
   return servingCount > 0 && !hasOnlyDisabledVirtualServers(pool);
+}
+
+/**
+ * Returns whether an application is down because none of its pods is ready. If all of them are terminating, it may be scaling to zero,
+ * and a backend without weight gets no clients.
+ */
+export function isDown({ problem, pods, hasZeroWeight }: Application): boolean {
+  const isWanted = !hasZeroWeight && (pods ?? []).some(({ isTerminating }) => !isTerminating);
+  return problem === 'pods-not-ready' && isWanted;
+}
+
+export function listDownApplications(model: SiteApplications): Application[] {
+  return listLiveApplications(model).filter(isDown);
+}
+
+/** Lists the pools of this cluster on the active units. */
+export function listLiveApplications({
+  trafficByBigip,
+  applications,
+}: SiteApplications): Application[] {
+  return [...trafficByBigip].flatMap(
+    ([name, { isActive }]) => (isActive && applications.get(name)) || [],
+  );
 }
 
 /** Lists the BIG-IPs that were selected, but not read. */

@@ -19,10 +19,13 @@ import {
   countServingPools,
   hasEvidence,
   hasTestedPort,
+  listDownApplications,
+  listLiveApplications,
   listServingPools,
   listUnpublishedResources,
   listUnreadBigips,
   listVerifiedNodes,
+  type SiteApplications,
   servesClients,
   type VerdictInput,
 } from './verdict-evidence.ts';
@@ -62,10 +65,15 @@ export function describeVerification(
   input: VerdictInput,
 ): string[] {
   const activeUnits = units.filter(({ isActive }) => isActive);
+  const outage = describeDownApplications(input);
   if (doubt !== null)
-    return [`Traffic is not verified: ${doubt}.`, ...describeActiveUnits(activeUnits, input)];
+    return [
+      `Traffic is not verified: ${doubt}.`,
+      ...(outage ? [`${outage}.`] : []),
+      ...describeActiveUnits(activeUnits, input),
+    ];
 
-  const coverage = describeCoverage(units, input);
+  const coverage = describeCoverage(units, input, outage);
   if (activeUnits.length === 0)
     return [
       'Traffic is not verified: doctor read no active unit.',
@@ -79,14 +87,31 @@ export function describeVerification(
     : [`Traffic is verified ${coverage}.`];
 }
 
-export function pointToCauseOfLoss({ checks, allChecks }: VerdictInput): string {
+/** Lists the pools on active units that serve no client, although no traffic is lost on the way to them. */
+export function listIdleApplications(model: SiteApplications): Application[] {
+  return listLiveApplications(model).filter(
+    ({ problem }) => problem && APPLICATION_STATES[problem],
+  );
+}
+
+/** Returns a clause such as `1 application is down`, or null if none is. */
+export function describeDownApplications(model: SiteApplications): string | null {
+  const { size } = new Set(listDownApplications(model).map(nameApplication));
+  return size > 0 ? `${pluralize(size, 'application')} ${size === 1 ? 'is' : 'are'} down` : null;
+}
+
+export function describeUnselectedCause({ checks, allChecks }: VerdictInput): string[] {
   const showsLoss = ({ status, effect }: Check<unknown>) => status === 'fail' && effect === 'lost';
   const unselectedCause = checks.some(showsLoss) ? undefined : allChecks.find(showsLoss);
   const runAllChecks = 'Run doctor without --only to find the cause.';
-  if (unselectedCause) return `${describeUnselectedCheck(unselectedCause)} ${runAllChecks}`;
+  if (unselectedCause) return [describeUnselectedCheck(unselectedCause), runAllChecks];
+  return findFirstFailure(checks) ? [] : [runAllChecks];
+}
 
-  const firstFailure = findFirstFailure(checks);
-  return firstFailure ? `Start with the failed check ${firstFailure.id}.` : runAllChecks;
+export function pointToFirstFailure(input: VerdictInput): string[] {
+  const firstFailure = findFirstFailure(input.checks);
+  const isCauseSelected = firstFailure && describeUnselectedCause(input).length === 0;
+  return isCauseSelected ? [`Start with the failed check ${firstFailure.id}.`] : [];
 }
 
 export function describeUnselectedEvidence({ checks, allChecks }: VerdictInput): string[] {
@@ -205,7 +230,11 @@ function describeActiveUnits(activeUnits: readonly Traffic[], input: VerdictInpu
     : [];
 }
 
-function describeCoverage(units: readonly Traffic[], input: VerdictInput): string {
+function describeCoverage(
+  units: readonly Traffic[],
+  input: VerdictInput,
+  outage: string | null = null,
+): string {
   const poolCount = countServingPools(units, input);
   const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
   const untestedNodes = units
@@ -217,11 +246,15 @@ function describeCoverage(units: readonly Traffic[], input: VerdictInput): strin
     ...(poolCount > 0 ? [`for ${pluralize(poolCount, 'pool')}`] : []),
     ...(verifiedNodes.size > 0 ? [`on ${pluralize(verifiedNodes.size, 'node')}`] : []),
   ].join(' ');
+  const exceptions = [
+    ...(scope !== '' && untestedNodes.length > 0
+      ? [`not on ${truncatedList([...new Set(untestedNodes)])}`]
+      : []),
+    ...(outage ? [outage] : []),
+  ];
   // A load balancer's address is on no node, and its pool may be idle.
-  if (scope === '') return 'as far as the load balancer addresses';
-  return untestedNodes.length > 0
-    ? `${scope}, but not on ${truncatedList([...new Set(untestedNodes)])}`
-    : scope;
+  const extent = scope || 'as far as the load balancer addresses';
+  return exceptions.length > 0 ? `${extent}, but ${exceptions.join(', and ')}` : extent;
 }
 
 export function describeMissingPools(input: VerdictInput): string[] {

@@ -2,6 +2,7 @@
 
 import { findUnexpectedClusterId } from '../../../../core/leases/cluster-id.ts';
 import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
+import type { Application } from '../../../../core/traffic/applications.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -16,6 +17,8 @@ import {
 import {
   hasDownMemberThatReplies,
   hasEvidence,
+  listDownApplications,
+  listLiveApplications,
   listUnpublishedResources,
   listUnreadBigips,
   mayStillServe,
@@ -30,12 +33,13 @@ import {
   describePossiblePools,
   describeRisk,
   describeUnreadMonitors,
+  describeUnselectedCause,
   describeUnselectedEvidence,
   describeUntestedPorts,
   describeVerification,
   describeWeakEvidence,
   listNames,
-  pointToCauseOfLoss,
+  pointToFirstFailure,
 } from './verdict-wording.ts';
 
 export interface Verdict {
@@ -44,30 +48,41 @@ export interface Verdict {
   readonly atRisk: boolean;
   /** The number of resources that ask CIS for something that is missing on an active unit, or that CIS certainly cannot publish. */
   readonly unpublished: number;
-  /** The verdict for the user, in complete sentences. */
+  /** The verdict in complete sentences, for a report that goes on with the cause. */
+  readonly statement: string;
+  /** The statement, and where the cause is. */
   readonly message: string;
 }
 
-export function reachVerdict(input: VerdictInput): Verdict {
-  const verdict = summarizeTraffic(input);
-  if (findUnexpectedClusterId(input.site, input.observed) === null) return verdict;
-  const message = `This may be the wrong cluster, because its ID differs from clusterId in the site file. ${verdict.message}`;
-  return { ...verdict, message };
+interface Summary extends Omit<Verdict, 'statement' | 'message'> {
+  readonly sentences: readonly string[];
+  readonly pointer?: readonly string[];
 }
 
-function summarizeTraffic(input: VerdictInput): Verdict {
-  const { checks, trafficByBigip, applications } = input;
+const OTHER_CLUSTER_WARNING =
+  'This may be the wrong cluster, because its ID differs from clusterId in the site file.';
+
+export function reachVerdict(input: VerdictInput): Verdict {
+  const { sentences, pointer = [], ...summary } = summarizeTraffic(input);
+  const isOtherCluster = findUnexpectedClusterId(input.site, input.observed) !== null;
+  const statement = [...(isOtherCluster ? [OTHER_CLUSTER_WARNING] : []), ...sentences].join(' ');
+  return { ...summary, statement, message: [statement, ...pointer].join(' ') };
+}
+
+function summarizeTraffic(input: VerdictInput): Summary {
+  const { checks, trafficByBigip } = input;
   const failures = checks.filter(({ status }) => status === 'fail');
   const atRisk = failures.some(({ effect }) => effect === 'broken' || effect === 'later');
   const activeUnits = [...trafficByBigip.values()].filter(({ isActive }) => isActive);
-  const liveApplications = activeUnits.flatMap(({ bigip }) => applications.get(bigip.name) ?? []);
+  const liveApplications = listLiveApplications(input);
   const firstFailure = findFirstFailure(checks);
   const testedUnits = activeUnits.length > 0 ? activeUnits : [...trafficByBigip.values()];
   const unpublished = listUnpublishedResources(testedUnits, input);
   const unpublishedNote =
     unpublished.length > 0 ? [`Not published: ${truncatedList(unpublished)}.`] : [];
 
-  const notServingNote = describeApplications('Not serving', APPLICATION_STATES, liveApplications);
+  const describeNotServing = (selected: readonly Application[]) =>
+    describeApplications('Not serving', APPLICATION_STATES, selected);
 
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
@@ -78,15 +93,16 @@ function summarizeTraffic(input: VerdictInput): Verdict {
       traffic: 'lost',
       atRisk,
       unpublished: unpublished.length,
-      message: [
+      sentences: [
         `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications, isUncertain)}.`,
-        ...notServingNote,
+        ...describeNotServing(liveApplications),
         ...unpublishedNote,
         ...describeUncheckedProblems(input),
         ...describePossiblePools(testedUnits),
         ...describeUnreadCisInputs(input),
-        pointToCauseOfLoss(input),
-      ].join(' '),
+        ...describeUnselectedCause(input),
+      ],
+      pointer: pointToFirstFailure(input),
     };
   }
 
@@ -98,16 +114,16 @@ function summarizeTraffic(input: VerdictInput): Verdict {
       ...describeVerification(testedUnits, doubt, input),
       ...(firstFailure ? describeRisk(firstFailure, false, input) : []),
     ];
-    const message = sentences.join(' ');
-    return { traffic: 'not-verified', atRisk, unpublished: unpublished.length, message };
+    return { traffic: 'not-verified', atRisk, unpublished: unpublished.length, sentences };
   }
 
+  const downApplications = listDownApplications(input);
   const sentences = [
     ...describeVerification(testedUnits, doubt, input),
     ...(isVerified ? describeLimitsOfEvidence(testedUnits, input) : []),
     ...describeMissingPools(input),
     ...describePossiblePools(testedUnits),
-    ...notServingNote,
+    ...describeNotServing(liveApplications.filter((other) => !downApplications.includes(other))),
     ...unpublishedNote,
     ...describeUncheckedProblems(input),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
@@ -118,7 +134,8 @@ function summarizeTraffic(input: VerdictInput): Verdict {
     traffic: isVerified ? 'verified' : 'not-verified',
     atRisk,
     unpublished: unpublished.length,
-    message: sentences.join(' '),
+    sentences,
+    pointer: describeNotServing(downApplications),
   };
 }
 

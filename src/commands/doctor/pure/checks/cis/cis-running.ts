@@ -9,8 +9,11 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { filterStoppedCis, listPossibleCis, listStoppedCis } from '../../cis-availability.ts';
 import { BREAKS_LATER, BREAKS_NOTHING, failureOf } from '../../findings.ts';
-import { findContestedPartition, guardCisStart } from '../../fixes/cis-start.ts';
-import { formatCisLogsCommand } from '../../fixes/remediation.ts';
+import {
+  adviseOnStoppedCis,
+  findContestedPartition,
+  guardCisStart,
+} from '../../fixes/cis-start.ts';
 
 const CHECK_ID = 'cis-running';
 
@@ -77,11 +80,8 @@ function reportStoppedCis(
   const contestedPartition =
     units.map((unit) => findContestedPartition([cis], unit)).find(Boolean) ?? null;
   const consequence = 'Its pools and virtual servers no longer follow the cluster.';
+  const advice = guardCisStart(adviseOnStoppedCis(cis), contestedPartition);
   if (cis.replicas?.desired === 0) {
-    const advice = guardCisStart(
-      'Scale the Deployment up again, unless it was stopped on purpose.',
-      contestedPartition,
-    );
     report.warn(CHECK_ID, {
       message: `${label} is scaled to zero. ${consequence}`,
       subjects,
@@ -99,10 +99,7 @@ function reportStoppedCis(
   report.problem(CHECK_ID, {
     message: `${label} has no available replica. ${explanation}`,
     subjects,
-    advice: guardCisStart(
-      `Find out why its pod does not start:\n${formatCisLogsCommand(cis)}`,
-      contestedPartition,
-    ),
+    advice,
     impact: isRecent || subjects.length === 0 ? BREAKS_NOTHING : BREAKS_LATER,
   });
 }

@@ -68,6 +68,7 @@ function reportResultsWithSameCause(
       message: `${describeEffect(result, subjects)} ${message}`,
       subjects,
       advice,
+      isUnpublished: isUnpublished(result),
     });
   }
 

@@ -1,14 +1,13 @@
 /** Advises on pools whose members differ from the cluster. It states what was read: on the other units, in the partition, and in the log of CIS. */
 
 import { CIS_START_WARNING } from '../../../../../core/cis/advice.ts';
-import { formatDeploymentName, isUnavailable } from '../../../../../core/cis/deployment.ts';
+import { isUnavailable } from '../../../../../core/cis/deployment.ts';
 import { collectLoggedErrors, MAX_QUOTED_LINES } from '../../../../../core/cis/log.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
 import type { Application, PoolProblem } from '../../../../../core/traffic/applications.ts';
 import { formatMemberKey } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
-import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { listMaintainingCis, listPossibleCis } from '../../cis-availability.ts';
 import {
@@ -17,7 +16,11 @@ import {
   recommendReadingLog,
   recommendRestart,
 } from '../../fixes/cis-log.ts';
-import { describeContestedPartition, findContestedPartition } from '../../fixes/cis-start.ts';
+import {
+  adviseOnStoppedCis,
+  describeContestedPartition,
+  findContestedPartition,
+} from '../../fixes/cis-start.ts';
 import { formatCisLogsCommand } from '../../fixes/remediation.ts';
 import type { SiteModel } from '../../site-model.ts';
 
@@ -62,7 +65,8 @@ export function describeUnitWithRightMembers(
 
 function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: CheckContext): string {
   const instances = listMaintainingCis(pools, traffic);
-  if (instances.length === 0) {
+  const [example] = instances;
+  if (example === undefined) {
     const commands = listPossibleCis(traffic).map(formatCisLogsCommand);
     const advice =
       'Correct the members where the pool is declared. If CIS maintains it, check that CIS is running, and look for errors in its log';
@@ -71,10 +75,8 @@ function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: Chec
 
   const contestedPartition = findContestedPartition(instances, traffic);
   if (contestedPartition !== null) return describeContestedPartition(contestedPartition);
-  if (instances.every(isUnavailable)) {
-    const names = truncatedList(instances.map(formatDeploymentName));
-    return `CIS is not running, so nothing updates the pool. Start the Deployment ${names}.\n${CIS_START_WARNING}`;
-  }
+  if (instances.every(isUnavailable))
+    return `CIS is not running, so nothing updates the pool. ${adviseOnStoppedCis(example)}\n${CIS_START_WARNING}`;
 
   const { errors, areAllRead } = collectLoggedErrors(instances, cisLogs);
   if (errors.length > 0)

@@ -86,7 +86,7 @@ function adviseOnHttpStatus(status: number, members: readonly Member[], traffic:
     : `${observation} ${defects}`;
 }
 
-function suggestRepeatingRequest([member]: readonly Member[], traffic: Traffic): string[] {
+function suggestRepeatingRequest([member]: readonly Member[], traffic: Traffic): Advice[] {
   const isRequestKnown = member && traffic.listMonitors(member).some(({ request }) => request);
   return isRequestKnown ? suggestMonitorRequests(member, traffic) : [];
 }

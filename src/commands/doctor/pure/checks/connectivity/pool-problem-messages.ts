@@ -13,6 +13,7 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
+import { formatPodsCommand } from '../../fixes/kubectl-command.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
 import type { PublicationResult } from '../../publications/results.ts';
 import { isServedByLowerPriority, nameApplication } from '../../report/application-wording.ts';
@@ -38,9 +39,6 @@ interface AffectedPools {
   readonly traffic: Traffic;
   readonly context: CheckContext;
 }
-
-const CHECK_PODS_ADVICE =
-  'Check the application: the events, logs and readiness probes of its pods.';
 
 export function describeProblem(
   problem: PoolProblem,
@@ -155,14 +153,13 @@ export function describeProblem(
       };
     case 'pods-not-ready':
       return {
-        message: `${name}: ${poolsServeNoClient}, because the pods of ${services} are not ready.`,
-        advice: CHECK_PODS_ADVICE,
+        message: `${services}: none of ${serviceNames.length === 1 ? 'its' : 'their'} pods is ready.`,
+        advice: adviseOnUnreadyPods(affected),
       };
     case 'no-endpoints':
       return {
         message: `${name}: ${poolsServeNoClient}, because ${formatServicesHave(serviceNames)} no endpoints.`,
-        advice:
-          "Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods.",
+        advice: `Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods:${formatExamplePodsCommand(affected)}`,
       };
     default:
       return {
@@ -172,6 +169,16 @@ export function describeProblem(
         advice: adviseOnIdleMembers(),
       };
   }
+}
+
+function adviseOnUnreadyPods(affected: AffectedPools): string {
+  return `Look at their events and logs:${formatExamplePodsCommand(affected)}`;
+}
+
+/** The first application stands for the others. */
+function formatExamplePodsCommand({ applications, traffic }: AffectedPools): string {
+  const [service] = applications.flatMap(({ pool }) => pool.service?.name ?? []);
+  return service ? formatPodsCommand(service, traffic) : '';
 }
 
 function formatServicesHave(names: readonly string[]): string {
@@ -305,9 +312,10 @@ function describeRetiredPools({
 }
 
 function describePoolsServedElsewhere(
-  { applications, traffic }: AffectedPools,
+  affected: AffectedPools,
   adviseOnIdleMembers: () => Advice,
 ): Pick<CheckDetails, 'message' | 'advice'> {
+  const { applications, traffic } = affected;
   const isStatic = applications.every(isServedByStaticMembers);
   const servers = isStatic
     ? 'Only static members serve clients'
@@ -319,7 +327,7 @@ function describePoolsServedElsewhere(
     message: `${traffic.bigip.name}: no member of ${formatPoolsOf(applications)} in this cluster is available. ${servers}: ${truncatedList(listServingAddresses(applications))}.`,
     advice:
       isStatic && !mayHaveReadyPod
-        ? `No pod is ready. ${CHECK_PODS_ADVICE}`
+        ? `No pod is ready. ${adviseOnUnreadyPods(affected)}`
         : adviseOnIdleMembers(),
   };
 }

@@ -53,7 +53,7 @@ import {
 } from '../../findings.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from '../../fixes/cis-start.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
-import { describeRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
+import { offerRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import {
   formatPathDestinations,
@@ -254,7 +254,7 @@ function suggestFixForUnreachablePods(
     if (analysis.paths.some(({ carriesPackets }) => carriesPackets))
       return { advice: OTHER_TUNNEL_ADVICE };
     return {
-      advice: advise`${OTHER_TUNNEL_ADVICE}\nTo replace the tunnel with static routes, ${describeRouteTakeover('unknown', context)}`,
+      advice: advise`${OTHER_TUNNEL_ADVICE}\n${offerRouteTakeover('unknown', context)}`,
     };
   }
   if (bigip.mode === 'static-routes' && owner !== 'flannel-bigip') {

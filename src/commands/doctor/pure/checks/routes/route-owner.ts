@@ -16,7 +16,7 @@ import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import { suggestRealRequests } from '../../fixes/probe-command.ts';
-import { describeRouteTakeover } from '../../paths/owner-fixes.ts';
+import { offerRouteTakeover } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { describePathOwner } from '../../paths/path-owner.ts';
 import { formatPathDestinations } from '../../paths/pod-paths.ts';
@@ -48,18 +48,18 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
     report.warn('bigip-routes', {
       message: `CIS created the routes on ${name}, but no CIS Deployment runs with --static-routing-mode. A new node would get no route.`,
       subjects,
-      advice: advise`${guardCisStartOnSite('Restart CIS with --static-routing-mode.', context)}\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+      advice: advise`${guardCisStartOnSite('Restart CIS with --static-routing-mode.', context)}\n${offerRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'manual' && !paths.every(({ widerRoute }) => widerRoute)) {
     report.warn('bigip-routes', {
       rule: 'network-taken',
       message: `${summary}, so you must update them whenever a node is added or changes its IP.`,
       subjects,
-      advice: advise`Update the routes whenever a node changes.\nAlternatively, ${describeRouteTakeover(owner, context)}`,
+      advice: advise`Update the routes whenever a node changes.\n${offerRouteTakeover(owner, context)}`,
     });
   } else if (owner === 'unknown') {
     const message = `${name} reaches the pods although it has no static route to them, and runs no known routing protocol.`;
-    const advice = advise`Find out what provides the path, and whether it covers new nodes.\nAlternatively, ${describeRouteTakeover(owner, context)}`;
+    const advice = advise`Find out what provides the path, and whether it covers new nodes.\n${offerRouteTakeover(owner, context)}`;
     report.warn('bigip-routes', { message, subjects, advice });
   } else if (owner !== 'manual') {
     report.pass('bigip-routes', summary, name);

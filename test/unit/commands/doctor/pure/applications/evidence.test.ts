@@ -118,7 +118,7 @@ describe('routes that work', () => {
         ({ id, status }) => id !== 'bigip-routes' && ['fail', 'warn'].includes(status),
       ),
     ).toEqual([]);
-    expect(diagnosis.verdict).toEqual({
+    expect(diagnosis.verdict).toMatchObject({
       traffic: 'verified',
       atRisk: false,
       unpublished: 0,
@@ -386,7 +386,7 @@ describe('the verdict', () => {
     diagnoseSite({ keys: buildSnapshot({ config: { ...NETWORK, SubnetMax }, leases: LEASES }) });
 
   it('is verified, with a failure, if the allocation range in etcd includes the BIG-IP', () => {
-    expect(diagnoseWithRange('10.244.200.0').verdict).toEqual({
+    expect(diagnoseWithRange('10.244.200.0').verdict).toMatchObject({
       traffic: 'verified',
       atRisk: true,
       unpublished: 0,
@@ -416,7 +416,7 @@ describe('the verdict', () => {
   });
 
   it('says that nothing was verified without access to the BIG-IP', () => {
-    expect(diagnoseSite({ bigip: NOT_READ }).verdict).toEqual({
+    expect(diagnoseSite({ bigip: NOT_READ }).verdict).toMatchObject({
       traffic: 'not-verified',
       atRisk: false,
       unpublished: 0,

@@ -80,7 +80,9 @@ describe('the causes that need a connection', () => {
     `${MONITOR}: Unable to connect`,
     `${MONITOR}: Unable to connect. /Common/tcp: Unable to connect.`,
   ])('are omitted for "%s"', (reason) => {
-    expect(advise(NO_VERSION, reason)).toContain('Check that they listen on the monitored port');
+    expect(advise(NO_VERSION, reason)).toContain(
+      'Check that they listen on port 8080, which is the targetPort',
+    );
     expect(advise(NO_VERSION, reason)).not.toMatch(AFTER_CONNECTING);
   });
 

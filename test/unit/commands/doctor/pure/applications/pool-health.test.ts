@@ -123,7 +123,7 @@ describe('a pool whose members are all down', () => {
     const serviceSlices = [slice('cms', [], [A2, B2])];
     expect(
       checkPools([pool('cms', 'down', [A2, B2])], { serviceSlices: createReading(serviceSlices) }),
-    ).toMatchObject([result('warn', 'not ready')]);
+    ).toMatchObject([result('warn', 'shop/cms: none of its pods is ready')]);
   });
 
   it.each([

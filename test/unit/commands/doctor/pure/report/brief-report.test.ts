@@ -1,8 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { formatDoctorReport } from '../../../../../../src/commands/doctor/output/text.ts';
 import type { Observations } from '../../../../../../src/commands/doctor/pure/check.ts';
+import { diagnoseDerivedSite } from '../../../../../../src/commands/doctor/pure/derived/diagnose-derived.ts';
+import {
+  abridgeDiagnosis,
+  type Diagnosis,
+  diagnose,
+} from '../../../../../../src/commands/doctor/pure/diagnose.ts';
+import type { Advice } from '../../../../../../src/core/model/advice.ts';
 import { getObservedDevice } from '../../../../../../src/core/model/state.ts';
-import { diagnose, diagnoseDerivedSite } from '../../../../../support/diagnosis.ts';
+import { renderWithoutFlags } from '../../../../../support/diagnosis.ts';
 import { PLAIN } from '../../../../io/output/plain.ts';
 import {
   CIS_ROUTES,
@@ -77,6 +84,8 @@ function addStandbyUnit(input: Observations): Observations {
   };
 }
 
+const abridge = (diagnosis: Diagnosis<Advice>) => renderWithoutFlags(abridgeDiagnosis(diagnosis));
+
 function diagnoseWithBigipFlags(input: Observations) {
   const flags = input.site.bigips
     .map((_, index) => `--bigip https://10.1.1.${245 + index}`)
@@ -96,7 +105,7 @@ describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
       ['on an HA pair with a site file', () => diagnose(pair)],
       ['on an HA pair with --bigip', () => diagnoseWithBigipFlags(pair)],
     ])('fits in 30 rows of a terminal %s', (_, runDiagnosis) => {
-      const report = formatDoctorReport(runDiagnosis(), TERMINAL);
+      const report = formatDoctorReport(abridge(runDiagnosis()), TERMINAL);
       expect(report).toContain('No correct route to node-11');
       expect(report).toContain('(node-12)');
       expect(report.match(/cannot reach/g)).toHaveLength(1);
@@ -107,14 +116,14 @@ describe.each(['flannel-bigip', 'CIS', 'an administrator'])(
 );
 
 describe('the report', () => {
-  const diagnosis = diagnoseWithBigipFlags(observeWrongRoute('flannel-bigip'));
+  const results = diagnoseWithBigipFlags(observeWrongRoute('flannel-bigip'));
+  const diagnosis = renderWithoutFlags(results);
 
   it('states the fault and its fix once in a terminal, and counts the passed checks', () => {
-    const report = formatDoctorReport(diagnosis, TERMINAL);
+    const report = formatDoctorReport(abridge(results), TERMINAL);
     expect(report.match(/cannot reach|flannel-bigip apply|doctor again|Start with/g)).toEqual([
       'cannot reach',
       'flannel-bigip apply',
-      'Start with',
     ]);
     expect(report.match(/✓.*/g)).toEqual([expect.stringMatching(/\d+ checks passed.*--verbose/)]);
   });

@@ -1,0 +1,238 @@
+/** What the last 24 rows of a terminal with 80 columns say. */
+import { describe, expect, it } from 'vitest';
+import { putMonitor, putPool } from '../support/bigip/applications.ts';
+import type { Scene } from '../support/cis/scene.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import {
+  listUp,
+  markNotReady,
+  OUTAGES,
+  publish,
+  startShop,
+  WEB_PODS,
+  WEB_POOL,
+  withoutReplies,
+} from './shop-outages.ts';
+
+const COLUMNS = 80;
+const TERMINAL = { columns: COLUMNS, env: { NO_COLOR: '1' } };
+const LIST_PODS = 'kubectl -n shop get pods -l app=web';
+
+const unwrap = (text: string) => text.replace(/\s+/g, ' ');
+
+/** The shell's prompt takes the last row. The ending is the text from the verdict on. */
+async function runInTerminal({ setup }: Scene, ...args: string[]) {
+  const { code, stdout } = await setup.doctor(args, TERMINAL);
+  const ending = stdout.slice(stdout.lastIndexOf('\nTraffic ') + 1).trimEnd();
+  const rows = ending.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
+  expect(rows.length, stdout).toBeLessThanOrEqual(23);
+  return { code, stdout, ending, report: unwrap(stdout) };
+}
+
+async function startShopWithWeb(pods: string[], options: Parameters<Scene['addService']>[2] = {}) {
+  const scene = await startShop();
+  scene.addService('web', pods, options);
+  publish(scene, 'web', []);
+  return scene;
+}
+
+function addCrashingService(scene: Scene, name: string, ip: string): void {
+  scene.addService(name, [ip], { conditions: { [ip]: { ready: false } } });
+  publish(scene, name, []);
+}
+
+it.each<[keyof typeof OUTAGES, number, string, string]>([
+  ['crashing pods', 0, 'none of its pods is ready', LIST_PODS],
+  ['a missing route', 2, 'missing a route to 10.244.13.0/24', 'tmsh create net route'],
+  ['a firewall on one node', 2, '1. A host firewall', 'tcpdump -ni any host 10.244.13.'],
+  ['a firewall in front of all node ports', 2, '1. A firewall blocks', 'curl -v'],
+  ['a failing health check', 2, 'HTTP status 503', 'curl -v'],
+  ['a wrong targetPort', 2, 'port 8080, which is the targetPort of the Service', 'curl -v'],
+  ['a new NetworkPolicy', 2, 'shop/deny-web', 'tcpdump -ni any host 10.244.12.5'],
+  ['a rollout while CIS is stopped', 2, 'CIS is not running', 'kubectl -n kube-system scale'],
+  ['a lost node', 2, 'lost with their nodes', 'kubectl get nodes'],
+  ['a VirtualServer with a mistyped Service', 0, 'shop/wbe does not exist', 'kubectl -n shop get'],
+])(
+  '%s ends with the application, its cause and the command',
+  async (name, status, cause, command) => {
+    const { code, ending, report } = await runInTerminal(await OUTAGES[name]());
+
+    expect(code).toBe(status);
+    expect(ending).toContain('shop/web');
+    expect(unwrap(ending)).toContain(cause);
+    expect(ending).toContain(`\n  ${command}`);
+    expect(report.split(command)).toHaveLength(2);
+    expect(report).not.toMatch(/Next step|Start with|No check failed|--probe|--adopt|bigip init/);
+  },
+);
+
+describe('an application whose pods crash', () => {
+  it('is down, also with --verbose', async () => {
+    const scene = await OUTAGES['crashing pods']();
+    const { ending } = await runInTerminal(scene);
+    expect(
+      ending,
+    ).toBe(`Traffic is verified for 1 pool on 2 nodes, but not on node-13, and 1 application
+  is down.
+
+shop/web: none of its pods is ready. Look at their events and logs:
+  ${LIST_PODS}`);
+
+    const verbose = await runInTerminal(scene, '--verbose');
+    expect(verbose.ending).toContain(ending);
+    expect(verbose.report).toMatch(/apply --adopt.*flannel-bigip watch.*flannel-bigip init/);
+  });
+
+  it('keeps the verdict on the last line of a pipe, and the fields of the JSON output', async () => {
+    const { setup } = await OUTAGES['crashing pods']();
+    const report = JSON.parse((await setup.doctor(['-o', 'json'])).stdout);
+    const message =
+      /^Traffic is verified .* 1 application is down\. .*shop\/web has no ready pod\.$/;
+
+    expect(report.verdict).toEqual({
+      traffic: 'verified',
+      atRisk: false,
+      unpublished: 0,
+      message: expect.stringMatching(message),
+    });
+    expect(report.nextStep).toMatch(/^No check failed\. Review the warnings\./);
+    expect(report.nextStep).not.toContain('--probe');
+    expect((await setup.doctor()).stdout.trimEnd().split('\n').at(-1)).toMatch(message);
+  });
+
+  it('leads the HTML report', async () => {
+    const { setup } = await OUTAGES['crashing pods']();
+    const { stdout } = await setup.doctor(['-o', 'html']);
+    expect(stdout).toMatch(/<strong>[^<]*Traffic is verified, but 1 application is down<\/strong>/);
+    expect(stdout).toMatch(
+      /<\/strong><p>[^<]*is down\. shop\/web: none of its pods is ready\.<\/p>/,
+    );
+  });
+
+  it('is described by its Service in a bundle, which stores no selector', async () => {
+    const { setup } = await OUTAGES['crashing pods']();
+    expect(await setup.doctor(['bundle', 'case.tar.gz'])).toEndWith(0);
+    expect(await setup.run(['doctor', '--from', 'case.tar.gz'], TERMINAL)).toEndWith(0, {
+      stdout: ['\n  kubectl -n shop describe service web\n'],
+    });
+  });
+
+  it('is named once for an HA pair', async () => {
+    const scene = await startShop({ units: [{}, {}] });
+    scene.addService('web', WEB_PODS, markNotReady(WEB_PODS));
+    for (const device of scene.devices) publish({ ...scene, device }, 'web', []);
+
+    const { ending } = await runInTerminal(scene);
+    expect(unwrap(ending)).toContain('1 application is down');
+    expect(ending).toContain('\n\nshop/web: none of its pods is ready.');
+  });
+
+  it('stands for others with the same cause', async () => {
+    const scene = await startShop();
+    const names = ['mail', 'login', 'search', 'payment'];
+    for (const [index, name] of names.entries())
+      addCrashingService(scene, name, `10.244.11.2${index}`);
+
+    const ending = unwrap((await runInTerminal(scene)).ending);
+    expect(ending).toContain('4 applications are down');
+    for (const name of names) expect(ending).toContain(`shop/${name}`);
+    expect(ending.match(/kubectl/g)).toHaveLength(1);
+  });
+
+  it('stays above a cause of lost traffic', async () => {
+    const scene = await OUTAGES['a missing route']();
+    addCrashingService(scene, 'search', '10.244.11.9');
+
+    const { ending, report } = await runInTerminal(scene);
+    expect(unwrap(ending)).toMatch(/shop\/web fail\..*shop\/search has no ready pod.*tmsh create/);
+    expect(report).toMatch(/shop\/search: none of its pods is ready.*Traffic is lost/);
+  });
+
+  it('leads a failure that loses no traffic yet', async () => {
+    const scene = await startShop(withoutReplies('10.244.13.'));
+    addCrashingService(scene, 'web', '10.244.11.9');
+    scene.device.drop('net/route/~Common~node-13');
+
+    const { code, ending, report } = await runInTerminal(scene);
+    expect(code).toBe(2);
+    expect(ending).toContain(LIST_PODS);
+    expect(report).toMatch(/tmsh create net route.*Traffic is verified/);
+  });
+});
+
+describe('an application that may be stopped on purpose', () => {
+  const terminating = { conditions: { '10.244.12.5': { ready: false, terminating: true } } };
+
+  it.each([
+    ['without endpoints', () => startShopWithWeb([])],
+    ['whose last pod is terminating', () => startShopWithWeb(['10.244.12.5'], terminating)],
+    [
+      'with disabled members',
+      async () => {
+        const scene = await startShopWithWeb(WEB_PODS);
+        const members = listUp(WEB_PODS).map((member) => ({ ...member, isDisabled: true }));
+        publish(scene, 'web', members);
+        return scene;
+      },
+    ],
+  ])('%s is not serving, but not down', async (_, start) => {
+    const { code, ending, report } = await runInTerminal(await start());
+    expect(code).toBe(0);
+    expect(unwrap(ending)).toContain('Not serving: shop/web');
+    expect(report).not.toMatch(/is down|--probe/);
+  });
+});
+
+it('a healthy site ends with the verdict and a probe', async () => {
+  const { code, ending } = await runInTerminal(await startShop());
+  expect(code).toBe(0);
+  expect(ending).toMatch(/^Traffic is verified.*\n\ndoctor sent no client request.*\n.* --probe/);
+});
+
+it('a fix that is too long stays whole above the verdict', async () => {
+  const numbers = Array.from({ length: 26 }, (_, index) => 20 + index);
+  const scene = await startShop(withoutReplies(...numbers.map((number) => `10.244.${number}.`)));
+  scene.addService('web', ['10.244.20.5']);
+  publish(scene, 'web', [{ address: '10.244.20.5', port: 8080, state: 'down' }]);
+  scene.api.addObjects(numbers.map((number) => leaseNode(number, number)));
+
+  const { ending, stdout } = await runInTerminal(scene);
+  expect(stdout.match(/tmsh create net route/g)).toHaveLength(26);
+  expect(unwrap(ending)).toMatch(
+    /shop\/web fail\. bigip-1 cannot reach.* above, under bigip-routes\.$/,
+  );
+});
+
+it('a fix that interrupts traffic keeps its warning', async () => {
+  const { ending } = await runInTerminal(await OUTAGES['a rollout while CIS is stopped']());
+  expect(unwrap(ending)).toMatch(/--replicas=1 When CIS starts, it replaces its whole partition/);
+});
+
+it('one monitor stands for the others, unless --verbose is set', async () => {
+  const scene = await startShop();
+  const paths = ['one', 'two', 'three'].map((name) => `/k8s/Shared/${name}`);
+  for (const path of paths)
+    putMonitor(scene.device, 'http', path, { destination: '*:*', send: `GET ${path} HTTP/1.0` });
+  scene.addService('web', WEB_PODS);
+  publish(scene, 'web', []);
+  const members = WEB_PODS.map((address) => ({ address, port: 8080, state: 'down' as const }));
+  putPool(scene.device, WEB_POOL, members, paths.join(' and '));
+
+  const countMonitors = async (...args: string[]) => {
+    const { report } = await runInTerminal(scene, ...args);
+    return [report.match(/has the type/g)?.length, report.match(/curl -v/g)?.length];
+  };
+  expect(await countMonitors()).toEqual([1, 1]);
+  expect(await countMonitors('--verbose')).toEqual([3, 3]);
+});
+
+it.each([
+  ['crashing pods', [], 'get pods'],
+  ['a lost node', [], 'get nodes'],
+  ['a VirtualServer with a mistyped Service', [], 'get services'],
+  ['a VirtualServer with a mistyped Service', ['trace', 'VirtualServer/shop/web'], 'get services'],
+] as const)("kubectl gets the user's --context for %s %j", async (name, args, words) => {
+  const { text } = await (await OUTAGES[name]()).run(...args, '--context', 'test');
+  expect(text).toMatch(new RegExp(`kubectl --context test (-n shop )?${words}`));
+  expect(text).not.toMatch(/kubectl (?!--context)/);
+});
