@@ -256,6 +256,16 @@ describe('an Ingress whose status has other addresses than the virtual server', 
     await expectTrace(scene, [CART_URL], 0, 'may be the application', '! Service shop/dead');
   });
 
+  it.each([
+    [[EXTERNAL_IP], 0, '! Service shop/dead'],
+    [[OTHER_ADDRESS], 2, '✗ Service shop/dead'],
+  ])('has no host and a dead backend, beside a Service at %s', async (externalIPs, code, part) => {
+    const ingress = ingressOf({ '/': 'dead' }, { host: null, address: EXTERNAL_IP });
+    const scene = await createSite([serviceOf('traefik', { externalIPs }), ingress]);
+    const text = await expectTrace(scene, [`https://${VIP}/`], code, part);
+    expect(text.includes('Another Service shares the address')).toBe(code === 0);
+  });
+
   it('does not pass through a virtual server that sends only another host to the controller', async () => {
     const other = {
       ...ingressOf({ '/': 'web' }, { host: 'b.example.test', address: CONTROLLER_IP }),

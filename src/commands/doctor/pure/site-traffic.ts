@@ -13,7 +13,7 @@ import { planVtep } from '../../../core/plan/bigip/vxlan/vtep.ts';
 import { isUnallocatedSubnet } from '../../../core/site/allocated-subnet.ts';
 import type { BigIp, Site } from '../../../core/site/site.ts';
 import { ClusterView } from '../../../core/traffic/cluster-view.ts';
-import { hasPeerWithPodRoutes } from '../../../core/traffic/paths/route-doubts.ts';
+import { listPeerRouteFamilies } from '../../../core/traffic/paths/route-doubts.ts';
 import type { PoolMemory } from '../../../core/traffic/pools/pool-memory.ts';
 import type { Member } from '../../../core/traffic/pools/pools.ts';
 import { Traffic } from '../../../core/traffic/traffic.ts';
@@ -63,7 +63,7 @@ export function modelSiteTraffic(
         publications,
         ignoredNames,
         areRoutesIrrelevant,
-        hasPeerWithPodRoutes: hasPeerWithPodRoutes(device, cluster, observed),
+        peerRouteFamilies: listPeerRouteFamilies(device, cluster, observed),
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };
       const earlierModel = trafficBeforePings?.get(bigip.name);

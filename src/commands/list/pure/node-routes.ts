@@ -12,7 +12,7 @@ import { viewCluster } from '../../../core/plan/nodes/node-reservations.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../core/site/site.ts';
 import type { ClusterView } from '../../../core/traffic/cluster-view.ts';
 import type { PathState } from '../../../core/traffic/paths/path-state.ts';
-import { hasPeerWithPodRoutes } from '../../../core/traffic/paths/route-doubts.ts';
+import { listPeerRouteFamilies } from '../../../core/traffic/paths/route-doubts.ts';
 import { isReached } from '../../../core/traffic/routing/reachability.ts';
 import { Traffic } from '../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
@@ -88,7 +88,7 @@ function listRoutes(
   const currentRoutes: readonly CurrentRoute[] = device
     ? renderPaths(
         new Traffic(bigip, device, cluster, {
-          hasPeerWithPodRoutes: hasPeerWithPodRoutes(device, cluster, observed),
+          peerRouteFamilies: listPeerRouteFamilies(device, cluster, observed),
         }),
       )
     : listServedSubnets(leases, bigip).map((served) => ({

@@ -71,6 +71,7 @@ export class EvidenceScale {
   /** The pool and port of each pod member that is up. */
   readonly #getWorkingPorts: () => ReadonlySet<string>;
   readonly #isAnyMemberUp: boolean;
+  readonly #hasAnyPodReplied: boolean;
   /** Only the members whose addresses were pinged are indexed. */
   readonly #membersByIP: ReadonlyMap<string, readonly Member[]>;
   /** The Services and pools of which some pod replies to pings. No network policy blocks pings to their other pods. */
@@ -102,6 +103,7 @@ export class EvidenceScale {
     const groups = this.listPingedPodAddresses()
       .filter((ip) => this.#answers[ip])
       .flatMap((ip) => this.listGroups(ip));
+    this.#hasAnyPodReplied = groups.some((group) => group !== FLANNEL_DEVICES);
     const doesAnyPodRespond = groups.length > 0 || this.#isAnyMemberUp;
     this.#pingableGroups = new Set(doesAnyPodRespond ? [...groups, FLANNEL_DEVICES] : []);
   }
@@ -131,12 +133,10 @@ export class EvidenceScale {
     const { proof, monitor, unansweredPing } = evidence;
     if (proof === 'pings' && routeDoubt === 'unknown-host')
       return { ...evidence, proof: null, caveat: 'unknown-responder' };
-    // An HTTP status outweighs silent neighbours and unanswered pings, but not a wrong route: the monitor may test another address.
-    // Nor does it outweigh pings that only these pods ignore, because the status may be older than the fault.
-    const mayTrustStatus =
-      routeDoubt === null && !(unansweredPing === 'lost' && this.hasPodLostPing(pingedIPs));
-    if (monitor !== 'up' && mayTrustStatus && this.hasPodSentHttpStatus(members))
-      return { proof: proof ?? 'monitors', monitor: null, members: [], unansweredPing: null };
+    // An HTTP status does not outweigh a wrong route, because the monitor may test another address.
+    const hasStatus = monitor !== 'up' && routeDoubt === null && this.hasPodSentHttpStatus(members);
+    const statusEvidence = hasStatus ? this.weighHttpStatus(evidence, pingedIPs) : null;
+    if (statusEvidence) return statusEvidence;
     if (monitor === 'down' && this.arePodsAtFault(evidence.members))
       return { ...evidence, monitor: null, members: [] };
 
@@ -150,11 +150,24 @@ export class EvidenceScale {
     return { ...evidence, proof: 'monitors', weakMonitors: [...new Set(kinds)] };
   }
 
-  /** A flannel interface does not count, because it is expected to reply even if no other one was pinged. */
-  private hasPodLostPing(pingedIPs: readonly string[]): boolean {
-    return pingedIPs.some(
-      (ip) => !this.isFlannelDevice(ip) && this.isPodExpectedAt(ip) && this.shouldReply(ip),
+  /**
+   * An HTTP status outweighs silent neighbours, and pings that all pods ignore. If pods on other nodes reply, the status may be older
+   * than a fault. Returns null if similar pods reply, so that the status does not count at all.
+   */
+  private weighHttpStatus(
+    { proof, unansweredPing }: Evidence,
+    pingedIPs: readonly string[],
+  ): Evidence | null {
+    // A flannel interface does not count, because it is expected to reply even if no other one was pinged.
+    const silentPodIPs = pingedIPs.filter(
+      (ip) => unansweredPing !== null && !this.isFlannelDevice(ip) && this.isPodExpectedAt(ip),
     );
+    if (silentPodIPs.some((ip) => this.shouldReply(ip))) return null;
+
+    // If only pods of other Services reply, a network policy is as likely as a fault, so the destination is neither verified nor down.
+    return silentPodIPs.length > 0 && this.#hasAnyPodReplied
+      ? { proof: null, monitor: null, members: [], unansweredPing: 'silent' }
+      : { proof: proof ?? 'monitors', monitor: null, members: [], unansweredPing: null };
   }
 
   private hasPodSentHttpStatus(members: readonly Member[]): boolean {

@@ -1,6 +1,7 @@
 // Builds one row for each pod subnet that a BIG-IP must reach, and sums the rows up for each node.
 
 import { groupBy } from '../../../util/group-by.ts';
+import type { Family } from '../../../util/net/address.ts';
 import { once } from '../../../util/once.ts';
 import type { Publication } from '../../cis/publication.ts';
 import { createSubnetLookup } from '../../leases/pod-placement.ts';
@@ -70,8 +71,8 @@ export interface TrafficOptions extends PoolMemory {
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
   readonly hasWrongTunnelSettings?: boolean;
-  /** True if the BIG-IP's HA peer has static routes to pod subnets, which this unit probably needs too. */
-  readonly hasPeerWithPodRoutes?: boolean;
+  /** The address families in which the BIG-IP's HA peer has static routes to pod subnets, which this unit probably needs too. */
+  readonly peerRouteFamilies?: readonly Family[];
   /** True if the network routes pod addresses itself, as in a cloud VPC, so that the BIG-IP's routes say nothing about the paths. */
   readonly areRoutesIrrelevant?: boolean;
 }

@@ -2,6 +2,7 @@
 // a pod of another cluster with the same pod network replies to a ping like one of ours.
 
 import { groupBy } from '../../../util/group-by.ts';
+import { type Family, parseAddress } from '../../../util/net/address.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { isDefaultRoute, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -19,7 +20,7 @@ interface RoutingInput {
   readonly bigip: BigIp;
   readonly device: DeviceState;
   readonly cluster: ClusterView;
-  readonly options: { readonly hasPeerWithPodRoutes?: boolean };
+  readonly options: { readonly peerRouteFamilies?: readonly Family[] };
 }
 
 /** Selects the traces whose next hop is no node of this cluster. A next hop that serves several nodes is taken for a router. */
@@ -82,7 +83,6 @@ export function findUnverifiedDefaultRoutes(
   if (untestedTraces.length === 0 || bigip.mode !== 'static-routes') return new Map();
   const { site, state } = cluster;
   const expectsRoutes =
-    options.hasPeerWithPodRoutes ||
     listOwnedRoutes(device, site).length > 0 ||
     (storesSubnetsInKubernetes(site) && state.cisDeployments?.some((cis) => cis.makesRoutes));
   // A site with routes for one address family may leave the other family to the router.
@@ -92,24 +92,28 @@ export function findUnverifiedDefaultRoutes(
   return new Map(
     families.flatMap(([family, group]) => {
       const route = untestedTraces.find(({ subnet }) => subnet.family === family)?.widerRoute;
-      if (!route || group.some(hasSpecificRoute) || showsLoss(group)) return [];
+      const hasRoutes = group.some(hasSpecificRoute) || options.peerRouteFamilies?.includes(family);
+      if (!route || hasRoutes || showsLoss(group)) return [];
       return group.map((trace) => [trace, route] as const);
     }),
   );
 }
 
-export function hasPeerWithPodRoutes(
+/** Lists the address families in which an HA peer has static routes to pod subnets. */
+export function listPeerRouteFamilies(
   { peers }: DeviceState,
   cluster: ClusterView,
   observed: ObservedState,
-): boolean {
-  return cluster.site.bigips.some((bigip) => {
+): Family[] {
+  const families = cluster.site.bigips.flatMap((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
-    if (device === null || !peers.some(({ hostname }) => hostname === device.hostname))
-      return false;
-    const { routes } = scopeToSite(device, cluster.site, bigip.name);
-    return routes.some(({ network }) => cluster.findLease(stripRouteDomainAndMask(network)));
+    if (device === null || !peers.some(({ hostname }) => hostname === device.hostname)) return [];
+    return scopeToSite(device, cluster.site, bigip.name)
+      .routes.map(({ network }) => stripRouteDomainAndMask(network))
+      .filter((ip) => cluster.findLease(ip))
+      .flatMap((ip) => parseAddress(ip)?.family ?? []);
   });
+  return [...new Set(families)];
 }
 
 /** Returns whether a static route other than the default route, or a self IP, matches some of a subnet's addresses. */

@@ -58,10 +58,13 @@ export function selectFollowUpPings(
 
   const silentPods = unresponsive.flatMap(({ pods, doubtedMember }) => doubtedMember ?? pods);
   const services = new Set(silentPods.map(({ service }) => service));
-  const comparisonPods = targets
+  const healthyPods = targets
     .filter(({ evidence }) => evidence.monitor === 'up' && evidence.unansweredPing === null)
-    .flatMap(({ pods, members }) => [...pods, ...members])
-    .filter(({ service }) => services.has(service));
+    .flatMap(({ pods, members }) => [...pods, ...members]);
+  const similarPods = healthyPods.filter(({ service }) => services.has(service));
+  // Without a similar pod, a reply from any other pod casts doubt on the HTTP status of a member that is down.
+  const hasDownMembers = unresponsive.some(({ evidence }) => evidence.monitor === 'down');
+  const comparisonPods = similarPods.length === 0 && hasDownMembers ? healthyPods : similarPods;
   const comparisonIPByService = new Map(comparisonPods.map(({ service, ip }) => [service, ip]));
   const comparisonIPs = [...comparisonIPByService.values()].slice(0, MAX_FOLLOW_UPS);
 

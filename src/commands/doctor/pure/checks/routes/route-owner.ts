@@ -30,10 +30,10 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
   if (missingPaths.length > 0) return;
 
   const subjects = [name];
-  const hasIdleNodeWithoutRoute = analysis.traffic.paths.some(
-    (path) => isInMaintenance(path) && isPathMissing(path),
+  const hasSubnetWithoutRoute = analysis.traffic.paths.some(
+    (path) => isPathUnverified(path) || (isInMaintenance(path) && isPathMissing(path)),
   );
-  const subnets = hasIdleNodeWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
+  const subnets = hasSubnetWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
   const summary = `${name}: ${subnets} has a route. ${describePathOwner(owner, analysis.traffic)}`;
   const hasCisStoppedWriting =
     deployments.length > 0 && !deployments.some(({ makesRoutes }) => makesRoutes);

@@ -58,15 +58,22 @@ export interface TracedRoute {
 interface JoinedAttachment extends Attachment {
   /**
    * `own-service`: the status has an address that only the pool's Service has, which proves that the pool is the controller.
-   * `address`: the status has an address that other applications may share. `link`: only the request's link joins the two.
+   * `shared-service`: another Service has the address too. `address`: the status has the virtual server's address. `link`: only the
+   * request's link joins the two.
    */
-  readonly joinedBy: 'own-service' | 'address' | 'link';
+  readonly joinedBy: 'own-service' | 'shared-service' | 'address' | 'link';
 }
 
 const UNCERTAIN_CONTROLLER: RouteHop = {
   label: 'Controller',
   status: 'skip',
   text: 'The BIG-IP selects the pool by this host, so the pool may be the application instead of an ingress controller',
+};
+
+const SHARED_ADDRESS: RouteHop = {
+  label: 'Controller',
+  status: 'skip',
+  text: "Another Service shares the address in the resource's status, so the pool may not be the resource's ingress controller",
 };
 
 /** Returns each distinct route once, although a host has a request for each port and unit. */
@@ -123,9 +130,10 @@ function traceRequest(
   readings: BackendReadings,
 ): TracedRoute[] {
   const webRoutes = omitCisIngresses(sources);
-  const joined = listAttachments(webRoutes, request.host, request.port).flatMap(
-    (attachment) => joinAttachment(attachment, request, sources) ?? [],
-  );
+  const joined = listAttachments(webRoutes, request.host, request.port).flatMap((attachment) => {
+    const joinedBy = findJoin(attachment, request, sources);
+    return joinedBy === null ? [] : { ...attachment, joinedBy };
+  });
   const rivals = [...selectByHost(joined), ...selectByHost(omitRejected(joined))];
   const listenerSetRoutes = webRoutes.routes.filter(
     (route) => route.hasListenerSet && namesHost(route, request.host),
@@ -147,40 +155,37 @@ function traceRequest(
       ...rejections.map(warnOfBypassedRejection),
       ...listRouteHops(selection, path, readings),
     ];
-    const isController = joined.some(
-      (attachment) => attachment.joinedBy === 'own-service' && selected.includes(attachment),
-    );
+    const isJoinedBy = (join: JoinedAttachment['joinedBy']) =>
+      joined.some((attachment) => attachment.joinedBy === join && selected.includes(attachment));
+    const caveats = [
+      ...(request.isSelectedByHost && !isJoinedBy('own-service') ? [UNCERTAIN_CONTROLLER] : []),
+      ...(isJoinedBy('shared-service') ? [SHARED_ADDRESS] : []),
+    ];
     return {
       resources: listRouteNames(selected),
-      hops:
-        request.isSelectedByHost && !isController
-          ? [UNCERTAIN_CONTROLLER, ...hops.map(reduceToWarning)]
-          : hops,
+      hops: caveats.length > 0 ? [...caveats, ...hops.map(reduceToWarning)] : hops,
     };
   });
 }
 
 /** Returns null if nothing shows that the request arrives at the attachment's controller. */
-function joinAttachment(
+function findJoin(
   attachment: Attachment,
   request: ForwardedRequest,
   { observed }: TargetSources,
-): JoinedAttachment | null {
+): JoinedAttachment['joinedBy'] | null {
   const { addresses, hostRank } = attachment;
   const isLinked = request.link !== null;
   const isHostNamed = hostRank > ANY_HOST;
   const isWebPort = isLinked || servesPort(attachment, request);
-  const joinIf = (isJoined: boolean, joinedBy: JoinedAttachment['joinedBy']) =>
-    isJoined ? { ...attachment, joinedBy } : null;
-  if (addresses.map(toCanonicalIP).includes(request.address)) return joinIf(isWebPort, 'address');
+  if (addresses.map(toCanonicalIP).includes(request.address)) return isWebPort ? 'address' : null;
 
   const owners = findServicesAt(addresses, observed);
   const isBehindPool = (service: string) => request.services.includes(service);
-  if (owners.some(isBehindPool))
-    return owners.every(isBehindPool)
-      ? joinIf(isWebPort || isHostNamed, 'own-service')
-      : joinIf(isWebPort, 'address');
-  return joinIf(isLinked && isHostNamed && areAllNodeAddresses(addresses, observed), 'link');
+  if (!owners.some(isBehindPool))
+    return isLinked && isHostNamed && areAllNodeAddresses(addresses, observed) ? 'link' : null;
+  if (owners.every(isBehindPool)) return isWebPort || isHostNamed ? 'own-service' : null;
+  return isWebPort ? 'shared-service' : null;
 }
 
 /** An address in a status says nothing about its other ports, on which other applications may listen. */

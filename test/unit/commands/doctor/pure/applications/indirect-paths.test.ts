@@ -9,6 +9,7 @@ import {
 import { RiskMetrics } from '../../../../../../src/commands/watch/status/risk-metrics.ts';
 import type { Monitor } from '../../../../../../src/core/model/bigip/objects.ts';
 import { createReading } from '../../../../../../src/core/model/reading.ts';
+import { getObservedDevice } from '../../../../../../src/core/model/state.ts';
 import { parseMonitorRule } from '../../../../../../src/providers/bigip/ltm/monitors.ts';
 import { diagnose } from '../../../../../support/diagnosis.ts';
 import {
@@ -16,11 +17,14 @@ import {
   CIS_ROUTES,
   diagnoseApplications,
   members,
+  NODES,
   observeApplications,
   service,
   WEB_PODS,
   WEB_POOL,
 } from '../application-site.ts';
+import { buildClusterSite, flannelNode, ROUTED_BIGIP } from '../node-cluster.ts';
+import { read } from '../observations.ts';
 
 const DEFAULT_ROUTE = {
   path: '/Common/default',
@@ -143,6 +147,102 @@ describe.each(['/inband', '/database'])(
     });
   },
 );
+
+describe('an HA pair whose active unit has IPv4 routes, and only a default route for IPv6', () => {
+  const IPV6_PODS = ['fd00:244:0:11::2', 'fd00:244:0:12::2'];
+  const IPV6_DEFAULT = { ...DEFAULT_ROUTE, network: '::/0', gateway: 'fd00:1::1' };
+  const IPV6_ROUTES = NODES.map((n) => ({
+    path: `/Common/node-${n}-v6`,
+    network: `fd00:244:0:${n}::/64`,
+    gateway: `fd00:1::${n}`,
+    description: null,
+  }));
+  const IPV4_ROUTES = CIS_ROUTES.map((route, index) => ({
+    ...route,
+    path: `/Common/pods-${index}`,
+  }));
+
+  function diagnosePair(standbyRoutes: typeof IPV6_ROUTES) {
+    const nodes = NODES.map((n) => {
+      const node = flannelNode(n, { podCIDRs: [`10.244.${n}.0/24`, `fd00:244:0:${n}::/64`] });
+      const annotations = {
+        ...node.annotations,
+        'flannel.alpha.coreos.com/public-ipv6': `fd00:1::${n}`,
+      };
+      return { ...node, annotations };
+    });
+    const site = buildClusterSite({
+      network: {
+        Network: '10.244.0.0/16',
+        EnableIPv6: true,
+        IPv6Network: 'fd00:244::/56',
+        Backend: { Type: 'host-gw' },
+      },
+      bigips: [1, 2].map((n) => ({
+        ...ROUTED_BIGIP,
+        name: `bigip-${n}`,
+        publicIP: `10.1.10.24${n}`,
+        publicIPv6: `fd00:1::24${n}`,
+      })),
+    });
+    const observations = observeApplications(
+      buildRoutedSite('/inband', {
+        site,
+        nodes,
+        services: [service('web', IPV6_PODS), service('api', API_PODS)],
+        pings: { answers: Object.fromEntries(IPV6_PODS.map((ip) => [ip, false])) },
+        device: {
+          members: [...members(IPV6_PODS, 'up'), ...members(API_PODS, 'up', { pool: API_POOL })],
+        },
+      }),
+    );
+    const device = getObservedDevice(observations.observed, 'bigip-1');
+    if (device === null) throw new Error('The BIG-IP was not observed');
+    const buildUnit = (
+      name: string,
+      peer: string,
+      failoverState: string,
+      routes: typeof IPV6_ROUTES,
+    ) => {
+      const peers = [{ hostname: peer, failoverState: null }];
+      const unit = {
+        ...device,
+        hostname: name,
+        failoverState,
+        peers,
+        routes: [...IPV4_ROUTES, ...routes],
+      };
+      return [name, read({ device: unit, unsaved: null })] as const;
+    };
+    const bigips = new Map([
+      buildUnit('bigip-1', 'bigip-2', 'active', [IPV6_DEFAULT]),
+      buildUnit('bigip-2', 'bigip-1', 'standby', standbyRoutes),
+    ]);
+    const { verdict, checks } = diagnose({
+      ...observations,
+      observed: { ...observations.observed, bigips },
+    });
+    const routeChecks = checks.filter(({ id }) => id === 'bigip-routes');
+    return {
+      traffic: verdict.traffic,
+      isOk: isHealthy(checks),
+      text: routeChecks.map(({ message }) => message).join(' '),
+    };
+  }
+
+  it('loses traffic if the standby has IPv6 routes', () => {
+    const { text, ...result } = diagnosePair(IPV6_ROUTES);
+    expect(result).toEqual({ traffic: 'lost', isOk: false });
+    expect(text).toContain('bigip-1 cannot reach the pods on node-11 (fd00:');
+  });
+
+  it('is not verified if the standby has the same routes', () => {
+    const { text, ...result } = diagnosePair([IPV6_DEFAULT]);
+    expect(result).toEqual({ traffic: 'not-verified', isOk: true });
+    expect(text).toMatch(BOTH_READINGS);
+    expect(text).toContain('every other pod subnet has a route');
+  });
+});
 
 it('believes a UDP monitor behind the default route', () => {
   expect(diagnoseApplications(buildRoutedSite('/udp')).traffic).toBe('verified');

@@ -1,6 +1,17 @@
 import { describe, expect, it } from 'vitest';
+import { isHealthy } from '../../../../../../src/commands/doctor/pure/check.ts';
+import { selectFollowUpPings } from '../../../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
+import { selectProbeTargets } from '../../../../../../src/commands/doctor/pure/paths/probe-targets.ts';
 import type { Monitor, PoolMember } from '../../../../../../src/core/model/bigip/objects.ts';
-import { diagnoseApplications, members, service, WEB_PODS, WEB_POOL } from '../application-site.ts';
+import { diagnose } from '../../../../../support/diagnosis.ts';
+import {
+  diagnoseApplications,
+  members,
+  observeApplications,
+  service,
+  WEB_PODS,
+  WEB_POOL,
+} from '../application-site.ts';
 
 const MONITOR = '/Common/web';
 const REQUEST = { method: 'GET', path: '/health' };
@@ -105,6 +116,75 @@ describe('a status', () => {
     (reason) => {
       const fix = advise({ needsReply: false }, reason, [], [MONITOR, '/Common/unread']);
       expect(fix).toContain('The application reports an error');
+    },
+  );
+});
+
+describe('a status from a node whose pods ignore pings', () => {
+  /** The members on node-12 are down with the status. Each list of pods is one Service with its pool. */
+  function diagnoseWithPings(podLists: readonly string[][], silent: RegExp, status = 200) {
+    const poolMembers = podLists.flatMap((pods, index) =>
+      pods.flatMap((ip) =>
+        members([ip], ip.includes('.12.') ? 'down' : 'up', {
+          pool: `/k8s/Shared/app${index}_8080_shop`,
+        }),
+      ),
+    );
+    const downMembers = poolMembers.filter(({ monitored }) => monitored === 'down');
+    const text = `${MONITOR}: Response Code: ${status}`;
+    const downReasons = downMembers.map((member) => ({
+      ...member,
+      cause: 'member-monitor' as const,
+      text,
+    }));
+    const site = {
+      services: podLists.map((pods, index) => service(`app${index}`, pods)),
+      device: {
+        members: poolMembers,
+        monitorRules: poolMembers.map(({ pool }) => ({ pool, monitors: [MONITOR] })),
+        monitors: [{ path: MONITOR, type: 'http', needsReply: true }],
+      },
+    };
+    const ping = (ips: readonly string[]) =>
+      Object.fromEntries(ips.map((ip) => [ip, !silent.test(ip)]));
+    const firstRound = {
+      answers: ping(downMembers.map(({ address }) => address)),
+      drops: null,
+      failure: null,
+    };
+    const observations = observeApplications({ ...site, pings: firstRound });
+    const followUpIPs = [...diagnose(observations).trafficByBigip.values()].flatMap((traffic) =>
+      selectFollowUpPings(selectProbeTargets(traffic, observations.observed), firstRound),
+    );
+
+    const parts = {
+      ...site,
+      pings: { answers: { ...firstRound.answers, ...ping(followUpIPs) }, downReasons },
+    };
+    const { checks } = diagnose(observeApplications(parts));
+    return { checks, text: diagnoseApplications(parts).text.replace(/\s+/g, ' ') };
+  }
+  const SINGLE_PODS = [['10.244.11.2'], ['10.244.12.2'], ['10.244.12.3'], ['10.244.13.2']];
+
+  it('does not verify the node if the pods of other Services reply', () => {
+    const { text } = diagnoseWithPings(SINGLE_PODS, /\.12\b/);
+    expect(text).toContain('2/3 nodes (2 verified by health monitor)');
+    expect(text).toContain('Pods on node-12 do not reply to pings');
+  });
+
+  it('verifies the node if all pods ignore pings', () => {
+    expect(diagnoseWithPings(SINGLE_PODS, /^10\.244\./).text).toContain(
+      '3 verified by health monitor',
+    );
+  });
+
+  it.each([200, 503])(
+    'fails no check if a policy drops the pings of one Service, and the status is %i',
+    (status) => {
+      for (const otherPod of ['10.244.13.2', '10.244.11.3']) {
+        const { checks } = diagnoseWithPings([WEB_PODS, [otherPod]], /^10\.244\.1[12]\.2$/, status);
+        expect(isHealthy(checks)).toBe(true);
+      }
     },
   );
 });
