@@ -68,7 +68,7 @@ async function diagnose({ stateOnN2, recv, areMonitorsDenied, silent }: Situatio
   onTestFinished(() => site.stop());
   const report = parseDoctorReport(await site.run('doctor', '-o', 'json'));
   const { stdout } = await site.run('doctor', '--verbose');
-  return { report, text: stdout.replace(/\s+/g, ' ') };
+  return { site, report, text: stdout.replace(/\s+/g, ' ') };
 }
 
 describe('members that are down with status 200', () => {
@@ -116,6 +116,16 @@ describe('the state of a member', () => {
     expect(text).toContain('reports the state "inband-down" for 10.244.2.11, 10.244.2.10');
     expect(text).toContain('4 up, 2 in an unknown state');
     expect(text).not.toContain('serve all their members');
+  });
+
+  it.each([
+    ['inband-down', '10.244.2.10:8080 (inband-down)'],
+    ['up', '10.244.2.10:8080 (up)'],
+  ] as const)('is printed by the trace if it is %s', async (stateOnN2, part) => {
+    const { site } = await diagnose({ stateOnN2 });
+    const { code, stdout } = await site.run('doctor', 'trace', 'shop/web');
+    expect(code).toBe(0);
+    expect(stdout).toContain(part);
   });
 
   it('is healthy if it is fqdn-up', async () => {

@@ -306,7 +306,7 @@ describe('a Service of an Ingress in a cluster without CIS', () => {
     ['Ingress/shop/front', '/cart', 'Ingress/shop/front belongs to an ingress controller'],
   ])('gets a command that traces the URL, for %s at %s', async (target, rulePath, part) => {
     const scene = await createSiteWithoutCis(ingressOf({ [rulePath]: 'web' }));
-    const text = await expectTrace(scene, [target], 2, part, `doctor trace http://${HOST}/cart --`);
+    const text = await expectTrace(scene, [target], 2, part, `doctor trace ${HOST}/cart --`);
     expect(text).not.toMatch(/CIS|not published/);
 
     const { urlCommand } = JSON.parse(
@@ -314,6 +314,26 @@ describe('a Service of an Ingress in a cluster without CIS', () => {
     );
     const { code, stdout } = await scene.setup.run(urlCommand.split(' ').slice(1));
     expect([code, stdout.includes('Behind the ingress controller')], urlCommand).toEqual([0, true]);
+  });
+
+  it.each([
+    [HOST, `doctor trace ${HOST}/cart --`, 'add --address'],
+    [null, 'doctor trace HOST/cart --', 'Replace HOST'],
+  ])(
+    'gets a command that also works with only port 443, for the host %s',
+    async (host, command, hint) => {
+      const scene = await createSiteWithoutCis(ingressOf({ '/cart': 'web' }, { host }));
+      putVirtualServer(scene.device, '/k8s/Shared/ingress_80', {
+        destination: `${OTHER_ADDRESS}:80`,
+      });
+      await expectTrace(scene, ['shop/web'], 2, command, hint);
+      await expectTrace(scene, [`${host ?? VIP}/cart`], 0, '✓ Service shop/web');
+    },
+  );
+
+  it('gets a command with a scheme if the host has no dot', async () => {
+    const scene = await createSiteWithoutCis(ingressOf({ '/web': 'web' }, { host: 'shop' }));
+    await expectTrace(scene, ['shop/web'], 2, 'doctor trace http://shop/web --');
   });
 
   it('gets a command for the same support bundle', async () => {
@@ -326,7 +346,7 @@ describe('a Service of an Ingress in a cluster without CIS', () => {
       '--from',
       'case.tar.gz',
     ]);
-    expect(stdout).toContain(`doctor trace http://${HOST}/ --from case.tar.gz`);
+    expect(stdout).toContain(`doctor trace ${HOST}/ --from case.tar.gz`);
   });
 
   it('is still reported as unpublished if the Ingress asks for CIS', async () => {

@@ -5,8 +5,11 @@ import type { Style } from '../../../io/output/terminal/style.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { findReplyOnDownPath, type MemberHop } from '../pure/trace/hops.ts';
+import type { TracedPool } from '../pure/trace/traced-pools.ts';
 import type { DisplayedStatus } from './displayed-status.ts';
 import type { Hop } from './trace-hop.ts';
+
+type LabelledMember = MemberHop & { readonly stateLabel: string };
 
 /** How many members with the same problem, or without one, get a line of their own. */
 const MAX_LISTED_MEMBERS = 3;
@@ -50,10 +53,14 @@ const MEMBER_PROBLEM_LABELS: Record<MemberProblem, string> = {
 
 /** Lists the worst members first. A large group of healthy members is one line, and other large groups are cut short. */
 export function listMemberHops(
-  members: readonly MemberHop[],
-  traffic: Traffic,
+  hops: readonly MemberHop[],
+  { application, traffic }: TracedPool,
   style: Style,
 ): Hop[] {
+  const members = hops.map((hop, index) => ({
+    ...hop,
+    stateLabel: application.members[index]?.member.unknownState ?? MEMBER_STATE_LABELS[hop.state],
+  }));
   const getRank = (member: MemberHop) => STATUSES_WORST_FIRST.indexOf(getMemberStatus(member));
   const groups = groupBy(
     members.toSorted((a, b) => getRank(a) - getRank(b)),
@@ -84,8 +91,8 @@ function describeMemberProblem({ kind, problem }: MemberHop): string | null {
   return problem && MEMBER_PROBLEM_LABELS[problem];
 }
 
-function describeMember(member: MemberHop, traffic: Traffic, { unicode }: Style): Hop {
-  const { address, port, state, path, node, pod } = member;
+function describeMember(member: LabelledMember, traffic: Traffic, { unicode }: Style): Hop {
+  const { address, port, stateLabel, path, node, pod } = member;
   const endpoint = appendPort(address, port);
   const problem = describeMemberProblem(member);
   const reply = findReplyOnDownPath(member, traffic);
@@ -97,14 +104,14 @@ function describeMember(member: MemberHop, traffic: Traffic, { unicode }: Style)
   return {
     status: getMemberStatus(member),
     label: 'Member',
-    text: `${endpoint} (${MEMBER_STATE_LABELS[state]})${problem === null ? '' : `. ${problem}`}`,
+    text: `${endpoint} (${stateLabel})${problem === null ? '' : `. ${problem}`}`,
     ...(steps.length > 0 && { detail: steps.join(unicode ? ' → ' : ' -> ') }),
   };
 }
 
-function summarizeMembers(members: readonly MemberHop[]): string {
-  const states = [...groupBy(members, ({ state }) => state)].map(
-    ([state, group]) => `${MEMBER_STATE_LABELS[state]}: ${group.length}`,
+function summarizeMembers(members: readonly LabelledMember[]): string {
+  const states = [...groupBy(members, ({ stateLabel }) => stateLabel)].map(
+    ([label, group]) => `${label}: ${group.length}`,
   );
   const place = members[0]?.kind === 'foreign' ? ' outside this cluster' : describeNodes(members);
   return `${pluralize(members.length, 'member')}${place} (${states.join(', ')})`;

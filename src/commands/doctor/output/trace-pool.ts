@@ -27,7 +27,7 @@ export function formatTracedPool(tracedPool: TracedPool, trace: Trace, style: St
     ...listSelectionHops(tracedPool),
     ...listSnatHops(pool),
     tracedPool.isIdleInSplit ? describeIdlePool(pool) : describePool(pool, areHopsOk),
-    ...listMemberHops(pool.members, tracedPool.traffic, style),
+    ...listMemberHops(pool.members, tracedPool, style),
     describeService(pool),
   ];
   return formatHops(`${pool.service ?? pool.pool} on ${pool.bigip}`, hops, style);

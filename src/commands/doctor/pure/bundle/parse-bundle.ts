@@ -6,6 +6,7 @@ import {
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import {
   DEFAULT_FLOATING_TRAFFIC_GROUP,
+  type Monitor,
   type Named,
   type VirtualServer,
 } from '../../../../core/model/bigip/objects.ts';
@@ -40,25 +41,34 @@ export function parseBundleRecord(text: string): SupportBundleRecord | string {
   if (typeof site !== 'string') return 'the site file is missing';
 
   try {
-    if (readings === undefined) return upgradeVirtualServers(document as SupportBundleRecord);
+    if (readings === undefined) return upgradeDevices(document as SupportBundleRecord);
     return upgradeLegacyReadings(readings, { apiVersion, kind, site });
   } catch {
     return 'the content is corrupt';
   }
 }
 
-/** Upgrades a support bundle from flannel-bigip 0.2, which stored each virtual server as a path string. The current format stores an object. */
-function upgradeVirtualServers(record: SupportBundleRecord): SupportBundleRecord {
+/**
+ * flannel-bigip 0.2 stored each virtual server as a path string instead of an object. 0.10 stored the part of a monitor's path after `&`,
+ * which may be a secret.
+ */
+function upgradeDevices(record: SupportBundleRecord): SupportBundleRecord {
   const upgrade = (virtual: string | Named<VirtualServer>): Named<VirtualServer> =>
     typeof virtual === 'string'
       ? { path: virtual, trafficGroup: DEFAULT_FLOATING_TRAFFIC_GROUP, rules: [], pool: null }
       : virtual;
+  const redact = ({ request, ...monitor }: Monitor): Monitor =>
+    request
+      ? { ...monitor, request: { ...request, path: request.path.replace(/&.*/, '') } }
+      : monitor;
 
   const bigips = record.bigips.map(([name, result]): SupportBundleRecord['bigips'][number] => {
     if (result.state !== 'read') return [name, result];
     const { device } = result.value;
     const automap = device.automap.map(upgrade);
-    return [name, { ...result, value: { ...result.value, device: { ...device, automap } } }];
+    const monitors = device.monitors?.map(redact);
+    const upgraded = { ...device, automap, ...(monitors && { monitors }) };
+    return [name, { ...result, value: { ...result.value, device: upgraded } }];
   });
   return { ...record, bigips };
 }

@@ -100,10 +100,13 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'The BIG-IP does not reach the node',
-    explains: (target) => !isPod(target) && !target.isNodeReached,
+    explains: (target, traffic) =>
+      !target.isNodeReached && (!isPod(target) || mayLackRoute(target, traffic)),
     weigh: ({ targets }) => supportedIf(targets.some(({ answersPings }) => answersPings === false)),
-    hint: ({ targets }) =>
-      `Check the VLAN, routers and security groups between the BIG-IP and ${formatNodes(targets)}.`,
+    hint: ({ targets, traffic }) =>
+      targets.some((target) => mayLackRoute(target, traffic))
+        ? `The route to the pods on ${formatNodes(targets)} may be missing. The BIG-IP uses its default route, so check that the router forwards the pod subnets.`
+        : `Check the VLAN, routers and security groups between the BIG-IP and ${formatNodes(targets)}.`,
   },
   {
     title: 'The node does not forward to pods on other nodes',
@@ -257,6 +260,10 @@ function mayOnlyTcpFailInTunnel(target: SilentTarget, traffic: Traffic): boolean
     return target.isUpOnlyBesidePods && cni === 'flannel' && isVxlan(network.config);
   const mayPingsArrive = target.isNodeReached || target.answersPings === undefined;
   return usesTunnel(traffic) && !target.doNeighboursRespond && mayPingsArrive;
+}
+
+function mayLackRoute({ ip }: SilentTarget, traffic: Traffic): boolean {
+  return traffic.findPath(ip)?.routeDoubt === 'unverified';
 }
 
 function isOnlyNodeAffected({ isPoolUpElsewhere, answersPings }: SilentTarget): boolean {

@@ -1,5 +1,6 @@
 // Decides whether the target of a trace works, and says why.
 
+import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
@@ -55,7 +56,7 @@ export function describeStandby(standby: Traffic, findings: TraceFindings): stri
     pools.length > 0
       ? (describeRequestFailure({ ...findings, requests }) ?? describePoolFailure(pools))
       : 'has no pool.';
-  return `After a failover to ${standby.bigip.name}, the application ${failure ?? 'has no broken hop.'}`;
+  return `After a failover to ${standby.bigip.name}, the application ${failure ?? `has no broken hop.${describeUnverifiedPath(pools)}`}`;
 }
 
 /** Says which request fails although the subject has pools, as the rest of a sentence about the application. */
@@ -126,7 +127,18 @@ function describeSuccess(subject: TraceSubject, pools: readonly TracedPool[]): s
 
   const isUnchecked = pools.some(({ possibleServers }) => possibleServers.length > 0);
   const caveat = isUnchecked ? ' Whether a virtual server selects the pool was not checked.' : '';
-  return `${label} has ${pluralize(servingCount, 'serving member')} and no broken hop.${caveat}`;
+  return `${label} has ${pluralize(servingCount, 'serving member')} and no broken hop.${describeUnverifiedPath(pools)}${caveat}`;
+}
+
+function describeUnverifiedPath(pools: readonly TracedPool[]): string {
+  const isUnverified = pools.some(({ application, traffic }) =>
+    traffic.paths
+      .filter(isPathUnverified)
+      .some(({ members }) => members.some(({ pool }) => pool === application.pool.path)),
+  );
+  return isUnverified
+    ? ' The path to the pods follows the default route, and is not verified.'
+    : '';
 }
 
 function describeMissingActiveUnit(

@@ -32,8 +32,9 @@ export function referToUrl(
     results.every(({ publication }) => isControllerIngress(publication.resource));
   if (request === undefined || !isBehindController) return null;
 
+  // The Ingress does not say on which ports the BIG-IP listens. Only a host without a dot needs a scheme, to differ from a namespace.
   const url = formatWebTarget({
-    scheme: request.scheme ?? 'http',
+    scheme: request.host === null || request.host.includes('.') ? null : (request.scheme ?? 'http'),
     host: request.host?.replace(/^\*/, 'www') ?? 'HOST',
     port: null,
     path: request.path?.replace(EXPRESSION_SUFFIX, '') || '/',
@@ -42,6 +43,10 @@ export function referToUrl(
     subject.kind === 'service'
       ? `is behind the ingress controller of ${truncatedList(listResourceNames(results))}`
       : 'belongs to an ingress controller';
-  const message = `${nameSubject(subject)} ${finding}, and has no pool of its own on ${request.traffic.bigip.name}. It was not checked, so trace its URL instead.`;
+  const addressHint =
+    request.host === null
+      ? " Replace HOST with the virtual server's address."
+      : " If the trace finds no virtual server for the host, add --address with the virtual server's address.";
+  const message = `${nameSubject(subject)} ${finding}, and has no pool of its own on ${request.traffic.bigip.name}. It was not checked, so trace its URL instead.${addressHint}`;
   return { verdict: { ok: false, message }, url };
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { isHealthy } from '../../../../../../src/commands/doctor/pure/check.ts';
+import { traceApplication } from '../../../../../../src/commands/doctor/pure/trace/trace.ts';
 import { publishPoolMetrics } from '../../../../../../src/commands/watch/pools/pool-metrics.ts';
 import { summarizePools } from '../../../../../../src/commands/watch/pools/pool-status.ts';
 import {
@@ -241,6 +242,33 @@ describe('an HA pair whose active unit has IPv4 routes, and only a default route
     expect(result).toEqual({ traffic: 'not-verified', isOk: true });
     expect(text).toMatch(BOTH_READINGS);
     expect(text).toContain('every other pod subnet has a route');
+  });
+});
+
+describe.each([
+  ['the default route', [DEFAULT_ROUTE], true],
+  ['their own routes', [...CIS_ROUTES, DEFAULT_ROUTE], false],
+])('pods behind %s', (_, routes, isUnverified) => {
+  it('may lack a route, if one is down and silent, only on a path that is not verified', () => {
+    const downMembers = members(['10.244.13.3'], 'down', { pool: API_POOL });
+    const { text } = diagnoseApplications(
+      buildRoutedSite('/inband', {
+        device: { routes, members: [...members(WEB_PODS, 'up'), ...downMembers] },
+        pings: { answers: { '10.244.13.3': false } },
+      }),
+    );
+    expect(
+      /route to the pods on node-13 may be missing/.test(text.replace(/\s+/g, ' ')),
+      text,
+    ).toBe(isUnverified);
+  });
+
+  it('have no broken hop, and the trace says whether their path is not verified', () => {
+    const diagnosis = diagnose(
+      observeApplications(buildRoutedSite('/inband', { device: { routes } })),
+    );
+    const { ok, message } = traceApplication(diagnosis, 'shop/web');
+    expect([ok, message.includes('is not verified')]).toEqual([true, isUnverified]);
   });
 });
 

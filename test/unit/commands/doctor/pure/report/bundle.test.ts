@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
 import {
+  BUNDLE_KIND,
+  BUNDLE_VERSION,
   createBundleRecord,
   decodeObservedState,
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
@@ -90,3 +92,21 @@ it('a support bundle without Services does not claim that the cluster has none',
   const { services } = decodeObservedState(carried({ ...seen, observed }));
   expect(services).toEqual(createFailedReading('the support bundle does not include them'));
 });
+
+it.each(['/h&apikey=SECRET', '/h'])(
+  "reads the monitor's path %s of an earlier release as /h",
+  (path) => {
+    const device = {
+      automap: [],
+      monitors: [{ path: '/Common/web', request: { method: 'GET', path } }],
+    };
+    const bigips = [['bigip-1', { state: 'read', value: { device } }]];
+    const text = JSON.stringify({
+      apiVersion: BUNDLE_VERSION,
+      kind: BUNDLE_KIND,
+      site: '',
+      bigips,
+    });
+    expect(JSON.stringify(parseBundleRecord(text))).toBe(text.replace(path, '/h'));
+  },
+);
