@@ -46,9 +46,9 @@ it.each<[keyof typeof OUTAGES, number, string, string]>([
   ['a missing route', 2, 'missing a route to 10.244.13.0/24', 'tmsh create net route'],
   ['a firewall on one node', 2, '1. A host firewall', 'tcpdump -ni any host 10.244.13.'],
   ['a firewall in front of all node ports', 2, '1. A firewall blocks', 'curl -v'],
-  ['a failing health check', 2, 'HTTP status 503', 'curl -v'],
+  ['a failing health check', 2, 'HTTP status 503', 'kubectl -n shop logs service/web'],
   ['a wrong targetPort', 2, 'port 8080, which is the targetPort of the Service', 'curl -v'],
-  ['a new NetworkPolicy', 2, 'shop/deny-web', 'tcpdump -ni any host 10.244.12.5'],
+  ['a new NetworkPolicy', 2, 'shop/deny-web', 'kubectl -n shop describe networkpolicy/'],
   ['a rollout while CIS is stopped', 2, 'CIS is not running', 'kubectl -n kube-system scale'],
   ['a lost node', 2, 'lost with their nodes', 'kubectl get nodes'],
   ['a VirtualServer with a mistyped Service', 0, 'shop/wbe does not exist', 'kubectl -n shop get'],
@@ -205,7 +205,7 @@ it('a fix that is too long stays whole above the verdict', async () => {
 
 it('a fix that interrupts traffic keeps its warning', async () => {
   const { ending } = await runInTerminal(await OUTAGES['a rollout while CIS is stopped']());
-  expect(unwrap(ending)).toMatch(/--replicas=1 When CIS starts, it replaces its whole partition/);
+  expect(unwrap(ending)).toMatch(/When CIS starts, it replaces its whole partition.*--replicas=1$/);
 });
 
 it('one monitor stands for the others, unless --verbose is set', async () => {

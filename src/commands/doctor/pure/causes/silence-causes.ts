@@ -13,6 +13,7 @@ import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import { formatObjectCommand } from '../fixes/kubectl-command.ts';
 import { describeMonitors, describeSendDefects } from '../fixes/test-member.ts';
 import type { SilentTarget } from './silent-targets.ts';
 import {
@@ -348,16 +349,17 @@ function nameTargetPort(target: SilentTarget, { cluster }: Traffic): string | nu
 
 function describePolicies({ targets, traffic }: Silence): string {
   const policies = targets.flatMap((target) => listPolicies(target, traffic) ?? []);
-  return [
+  const [example] = policies;
+  const sentences = [
     policies.length > 0 &&
       `These NetworkPolicies restrict ingress, and their rules were not evaluated: ${formatDistinct(policies)}.`,
     "Allow the BIG-IP's self IPs and SNAT addresses.",
     targets.every(isPod)
       ? !usesTunnel(traffic) && 'With --verbose, the check bigip-self-ip shows the rule to add.'
       : "Behind a node port, allow the nodes' addresses too, because a node may replace the source address.",
-  ]
-    .filter((sentence) => sentence !== false)
-    .join(' ');
+  ].filter((sentence) => sentence !== false);
+  const command = example ? formatObjectCommand('describe', 'networkpolicy', example) : '';
+  return `${sentences.join(' ')}${command}`;
 }
 
 function namePort({ monitoredPort }: SilentTarget): string {

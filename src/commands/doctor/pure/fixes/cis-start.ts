@@ -50,8 +50,8 @@ function mayBeInOtherCluster({ kind, address }: Member, traffic: Traffic): boole
 /** Says how to start a CIS that has no available replica. The advice needs `guardCisStart`. */
 export function adviseOnStoppedCis(cis: CisDeployment): string {
   return cis.replicas?.desired === 0
-    ? `Unless it was stopped on purpose, start it:${formatObjectCommand('scale', 'deployment', formatDeploymentName(cis), '--replicas=1')}`
-    : `Find out why its pod does not start:\n${formatCisLogsCommand(cis)}`;
+    ? `Unless CIS was stopped on purpose, start it:${formatObjectCommand('scale', 'deployment', formatDeploymentName(cis), '--replicas=1')}`
+    : `Find out why the pod of CIS does not start:\n${formatCisLogsCommand(cis)}`;
 }
 
 /** Adds the consequence to advice that starts or restarts CIS, or replaces the advice if another cluster may serve the partition. */

@@ -76,7 +76,7 @@ function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: Chec
   const contestedPartition = findContestedPartition(instances, traffic);
   if (contestedPartition !== null) return describeContestedPartition(contestedPartition);
   if (instances.every(isUnavailable))
-    return `CIS is not running, so nothing updates the pool. ${adviseOnStoppedCis(example)}\n${CIS_START_WARNING}`;
+    return `CIS is not running, so nothing updates the pool. ${CIS_START_WARNING} ${adviseOnStoppedCis(example)}`;
 
   const { errors, areAllRead } = collectLoggedErrors(instances, cisLogs);
   if (errors.length > 0)

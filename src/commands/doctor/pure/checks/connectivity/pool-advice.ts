@@ -15,6 +15,7 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import { adviseOnSilence } from '../../causes/silence-advice.ts';
 import { collectClosedNodePorts, describeDownMembers } from '../../causes/silent-targets.ts';
 import type { CheckContext } from '../../check-context.ts';
+import { formatObjectCommand } from '../../fixes/kubectl-command.ts';
 import { describeSendDefects, suggestMonitorRequests } from '../../fixes/test-member.ts';
 import { describeMissingPodNodes, describeUnusedNodePorts } from './node-members.ts';
 import { adviseOnOutdatedPools } from './outdated-pools.ts';
@@ -76,8 +77,11 @@ function adviseOnHttpStatus(status: number, members: readonly Member[], traffic:
     return `The monitor of ${formatAddresses(members)} reports HTTP status ${status}. Check that the monitor's receive string matches the response. If it does, the status is from an earlier check, and the members may have stopped answering.`;
 
   const observation = `The monitor of ${formatAddresses(members)} gets HTTP status ${status}, so the monitored address and port answer.`;
-  if (status >= 500)
-    return `${observation} The application reports an error. Check its logs, and the services that it depends on.`;
+  if (status >= 500) {
+    const service = listPoolsOf(members, traffic)[0]?.service?.name;
+    const ending = service ? `:${formatObjectCommand('logs', 'service', service)}` : '.';
+    return `${observation} The application reports an error. Check the services that it depends on, and its logs${ending}`;
+  }
 
   const monitors = members.flatMap((member) => traffic.listMonitors(member));
   const defects = status === 400 ? describeSendDefects(monitors) : null;
