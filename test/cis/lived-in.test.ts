@@ -66,7 +66,7 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
     expect(code).toBe(0);
     expect(stdout).toContain('Ignored: 1 resource and 2 pools.');
     expect(stdout).toContain('olt10 matches no pool or resource that was read. Did you mean');
-    expect(stdout).toContain('Not serving: payments/checkout has no ready pod');
+    expect(stdout).toContain('Down: payments/checkout has no ready pod');
     expect(stdout).not.toMatch(/(identity\/old21|media\/old22)\b/);
   });
 

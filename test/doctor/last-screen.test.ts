@@ -183,6 +183,42 @@ describe('an application that may be stopped on purpose', () => {
   });
 });
 
+it('a member that is down leads a Service that is scaled to zero', async () => {
+  const scene = await startShop();
+  scene.addService('archive', []);
+  publish(scene, 'archive', []);
+  scene.addService('web', ['10.244.11.5', '10.244.12.5']);
+  publish(scene, 'web', [
+    ...listUp(['10.244.11.5']),
+    { address: '10.244.12.5', port: 8080, state: 'down' },
+  ]);
+
+  const { code, stdout } = await scene.setup.doctor([], TERMINAL);
+  expect(code).toBe(0);
+  expect(unwrap(stdout)).toMatch(/app=archive.*Traffic is verified.*marks 10\.244\.12\.5 /);
+});
+
+it('--only says where the cause of an application that is down is', async () => {
+  const { ending } = await runInTerminal(
+    await OUTAGES['crashing pods'](),
+    '--only',
+    'bigip-routes',
+  );
+  expect(unwrap(ending)).toMatch(/Down: shop\/web .* Run all checks: flannel-bigip doctor --bigip/);
+});
+
+it('--context does not change a quoted reason', async () => {
+  const scene = await startShop();
+  const downReason = '/k8s/Shared/health: probe | kubectl get pods failed';
+  scene.addService('web', WEB_PODS);
+  publish(
+    scene,
+    'web',
+    WEB_PODS.map((address) => ({ address, port: 8080, state: 'down', downReason })),
+  );
+  expect((await scene.run('--context', 'test')).text).toContain(`"${downReason}"`);
+});
+
 it('a healthy site ends with the verdict and a probe', async () => {
   const { code, ending } = await runInTerminal(await startShop());
   expect(code).toBe(0);
@@ -199,7 +235,7 @@ it('a fix that is too long stays whole above the verdict', async () => {
   const { ending, stdout } = await runInTerminal(scene);
   expect(stdout.match(/tmsh create net route/g)).toHaveLength(26);
   expect(unwrap(ending)).toMatch(
-    /shop\/web fail\. bigip-1 cannot reach.* above, under bigip-routes\.$/,
+    /shop\/web fail\. bigip-1 cannot reach.* printed directly above\.$/,
   );
 });
 

@@ -312,7 +312,7 @@ describe('an observation that proves only the path', () => {
     const conditions = Object.fromEntries(WEB_PODS.map((ip) => [ip, NOT_READY]));
     scene.addService('web', WEB_PODS, { nodePort: 30080, conditions });
     publish(scene.device, '/Common/front', toMembers(NODE_IPS, UP, { port: 30080 }), ICMP);
-    await expectReport(scene, [], 0, ['Not serving: shop/web has no ready pod', '0/3']);
+    await expectReport(scene, [], 0, ['Down: shop/web has no ready pod', '0/3']);
     await expectReport(scene, TRACE, 2, ['has no serving member']);
   });
 

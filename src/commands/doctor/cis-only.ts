@@ -48,7 +48,7 @@ export async function diagnoseCisWithoutSite(
     diagnoseUntilHealthy(providers, {
       observe: () => observeCisOnly(providers, site, { namespace, readsPods }),
       runChecks(observations) {
-        const input = { ...observations, ignoredNames, chosenKubeContext: flags.context };
+        const input = { ...observations, ignoredNames, contextFlag: flags.context };
         const diagnosis = diagnose(input, options);
         return { ...diagnosis, nextStep: chooseNextStep(diagnosis) };
       },

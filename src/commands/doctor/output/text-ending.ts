@@ -30,7 +30,7 @@ export function formatEnding(
   const ending = joinParagraphs(statement, formatCause(cause, style), nextStepLines);
   if (countRows(ending, style) <= MAX_ROWS) return ending;
 
-  const pointer = `${withFullStop(cause.message)} What to do is printed above, under ${cause.id}.`;
+  const pointer = `${withFullStop(cause.message)} What to do is printed directly above.`;
   return joinParagraphs(
     [...formatExplanation(cause, style), ...nextStepLines],
     statement,

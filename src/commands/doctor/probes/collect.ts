@@ -31,12 +31,7 @@ import {
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
-import {
-  describePassedRun,
-  hasBrokenApplication,
-  offerProbe,
-  REVIEW_WARNINGS,
-} from '../pure/probe-offer.ts';
+import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
 import { parseWebTarget } from '../pure/trace/web-target.ts';
 import { readCisDeployments, readCisResources, readWebRoutes } from './cis.ts';
@@ -122,7 +117,7 @@ export async function diagnoseLive(
       ...pingOutcome,
       findings,
       cisVersion,
-      chosenKubeContext: flags.context ?? (derivation ? undefined : site.kubernetes.context),
+      contextFlag: flags.context,
       isWatchPaused: context.isWatchPaused(),
       takenAt: runtime.clock.now().toISOString(),
     };
@@ -133,9 +128,10 @@ export async function diagnoseLive(
     if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected);
     const diagnosis = diagnose(observations, { extent, isSelected });
     if (!isHealthy(diagnosis.checks)) return diagnosis;
-    if (hasBrokenApplication(diagnosis)) return { ...diagnosis, nextStep: REVIEW_WARNINGS };
     const probeOffer = offerProbe(diagnosis);
-    return probeOffer ? { ...diagnosis, nextStep: describePassedRun(probeOffer) } : diagnosis;
+    const nextStep =
+      pointToBrokenApplication(diagnosis) ?? (probeOffer && describePassedRun(probeOffer));
+    return nextStep ? { ...diagnosis, nextStep } : diagnosis;
   };
   return withProviders(access, runtime, async (providers) => {
     const diagnosis = await diagnoseUntilHealthy(providers, {

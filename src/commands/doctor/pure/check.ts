@@ -220,8 +220,8 @@ export interface Observations extends KnownCis {
   readonly cisResources?: CisResources | undefined;
   /** The last errors in the logs of CIS. Support bundles never store them. */
   readonly cisLogs?: CisLogs | undefined;
-  /** The context in `--context` or in the site file. Absent if the kubeconfig's current context is used. */
-  readonly chosenKubeContext?: string | undefined;
+  /** The value of `--context`. Support bundles do not store it. */
+  readonly contextFlag?: string | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */

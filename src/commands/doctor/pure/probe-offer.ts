@@ -1,9 +1,15 @@
-import { type Advice, advise, inFullReport } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  inFullReport,
+  onOwnLine,
+} from '../../../core/model/advice.ts';
 import { isMarkedUp } from '../../../core/traffic/member-state.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { acceptsTcp, suggestRealRequests } from './fixes/probe-command.ts';
 import { hasTestedPort, listDownApplications } from './verdict/verdict-evidence.ts';
-import { listIdleApplications } from './verdict/verdict-wording.ts';
+import { listMentionedApplications } from './verdict/verdict-wording.ts';
 
 /** The abridged report shows the cause of the worst warning instead. */
 export const REVIEW_WARNINGS = inFullReport('No check failed. Review the warnings.');
@@ -11,6 +17,17 @@ export const REVIEW_WARNINGS = inFullReport('No check failed. Review the warning
 /** Returns whether clients cannot use an application, although no check fails for that. */
 export function hasBrokenApplication(diagnosis: Diagnosis<Advice>): boolean {
   return diagnosis.verdict.unpublished > 0 || listDownApplications(diagnosis).length > 0;
+}
+
+/** Says where the cause of a broken application is. Returns null if none is broken. */
+export function pointToBrokenApplication(diagnosis: Diagnosis<Advice>): Advice | null {
+  if (!hasBrokenApplication(diagnosis)) return null;
+  const showsCause = diagnosis.checks.some(
+    ({ status, pools, isUnpublished }) => status === 'warn' && (pools ?? isUnpublished),
+  );
+  return showsCause
+    ? REVIEW_WARNINGS
+    : advise`The selected checks do not show why an application is down or not published. Run all checks:${onOwnLine(citeCommand('doctor'))}`;
 }
 
 /**
@@ -37,8 +54,9 @@ export function offerProbe(diagnosis: Diagnosis<Advice>): Advice | null {
   const example = leastTested.find(({ problem }) => problem !== null) ?? leastTested[0];
   if (traffic === undefined || example === undefined) return null;
   const offer = advise`doctor sent no client request. To test an application, ${suggestRealRequests(example.pool, traffic)}`;
-  // The abridged report then ends with the application that does not serve.
-  return listIdleApplications(diagnosis).length > 0 ? inFullReport(offer) : offer;
+  // The abridged report ends with the cause of a problem instead.
+  const hasProblem = listMentionedApplications(diagnosis).length > 0;
+  return hasProblem ? inFullReport(offer) : offer;
 }
 
 export function describePassedRun(probeOffer: Advice | null): Advice {

@@ -355,7 +355,8 @@ function describePolicies({ targets, traffic }: Silence): string {
       `These NetworkPolicies restrict ingress, and their rules were not evaluated: ${formatDistinct(policies)}.`,
     "Allow the BIG-IP's self IPs and SNAT addresses.",
     targets.every(isPod)
-      ? !usesTunnel(traffic) && 'With --verbose, the check bigip-self-ip shows the rule to add.'
+      ? !usesTunnel(traffic) &&
+        'The check bigip-self-ip, which --verbose lists, shows the rule to add.'
       : "Behind a node port, allow the nodes' addresses too, because a node may replace the source address.",
   ].filter((sentence) => sentence !== false);
   const command = example ? formatObjectCommand('describe', 'networkpolicy', example) : '';

@@ -13,7 +13,13 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, findFirstFailure, isReadFailure } from '../check.ts';
 import { mayBeWrongCluster } from '../cluster-identity.ts';
 import { abridgeDiagnosis, type Diagnosis } from '../diagnose.ts';
-import { describePassedRun, offerProbe, REVIEW_WARNINGS } from '../probe-offer.ts';
+import {
+  describePassedRun,
+  hasBrokenApplication,
+  offerProbe,
+  pointToBrokenApplication,
+  REVIEW_WARNINGS,
+} from '../probe-offer.ts';
 import type { Derivation } from './derivation.ts';
 
 interface SiteFileSetup {
@@ -40,7 +46,9 @@ export function chooseNextStep(
 
     const step = inFullReport(
       advise`${introduceFix(shown)}, and then run doctor again:${DOCTOR_LINE}`,
-      mayBeWrongCluster(shown) ? `${introduceFix(shown)}.` : '',
+      mayBeWrongCluster(shown)
+        ? 'Before you run the fix, check that this is the right cluster.'
+        : '',
     );
     const hint = suggestSetup(firstFailure, shown, derivation, setup);
     return hint ? advise`${step}\n${hint}` : step;
@@ -88,13 +96,13 @@ function chooseStepWithoutFailure(
   if (hasResult('bigip-reachable', 'skip')) {
     return advise`Set BIGIP_USERNAME and BIGIP_PASSWORD, and ${runAgain}`;
   }
+  const review = pointToBrokenApplication(diagnosis) ?? REVIEW_WARNINGS;
   if (checks.some(({ status }) => status === 'warn')) {
-    const hint = initHint && !unroutable ? advise` ${initHint}` : '';
-    return advise`${REVIEW_WARNINGS}${hint}${probeOffer ? advise`\n${probeOffer}` : ''}`;
+    const hint = initHint && !unroutable ? advise`\n${initHint}` : '';
+    return advise`${review}${hint}${probeOffer ? advise`\n${probeOffer}` : ''}`;
   }
 
-  if (verdict.unpublished > 0)
-    return advise`The selected checks do not show why resources are not published. Run all checks:${DOCTOR_LINE}`;
+  if (hasBrokenApplication(diagnosis)) return review;
 
   const lacksEvidence =
     hasResult('bigip-reachable', 'pass') &&

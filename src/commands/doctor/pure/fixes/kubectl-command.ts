@@ -28,14 +28,16 @@ export function formatPodsCommand(service: string, { cluster }: Traffic): string
     : formatNamespaceCommand(service, 'describe', 'service', stripNamespace(service));
 }
 
-/** Matches kubectl where a command starts: on a line of its own, in backticks, or after a pipe. */
-const KUBECTL = /(?<=^ *|`|\| )kubectl(?= )/gm;
+/** Matches kubectl where a command starts: in backticks, or on a line of its own, also after a pipe. */
+const KUBECTL = /(?<=^ *|`|^[ '].*\| )kubectl(?= )/gm;
 
 /** Makes each kubectl command in the text use the context that the user has chosen, so that it cannot reach another cluster. */
 export function addKubeContext(
   text: string,
-  { chosenKubeContext }: Pick<Observations, 'chosenKubeContext'>,
+  { contextFlag, site, isSiteDerived }: Observations,
 ): string {
-  if (chosenKubeContext === undefined) return text;
-  return text.replace(KUBECTL, () => `kubectl ${formatShellOption('context', chosenKubeContext)}`);
+  // A derived site names the kubeconfig's current context, which kubectl uses anyway.
+  const context = contextFlag ?? (isSiteDerived ? undefined : site.kubernetes.context);
+  if (context === undefined) return text;
+  return text.replace(KUBECTL, () => `kubectl ${formatShellOption('context', context)}`);
 }

@@ -200,7 +200,7 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
   const poolFailure = findPoolFailure(first, diagnosis);
   if (poolFailure) {
     const { id, message, advice } = poolFailure;
-    return [{ ...summary, id: id, status: 'fail', message, advice, failure: poolFailure }];
+    return [{ ...summary, id, status: 'fail', message, advice, failure: poolFailure }];
   }
 
   const applications = group

@@ -4,7 +4,7 @@ import type { Application } from '../../../../core/traffic/applications.ts';
 import { type Check, findFirstFailure } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import { listDownApplications } from '../verdict/verdict-evidence.ts';
-import { listIdleApplications } from '../verdict/verdict-wording.ts';
+import { listMentionedApplications } from '../verdict/verdict-wording.ts';
 import type { CauseGroup, GroupedReport } from './cause-groups.ts';
 
 /** A problem that a report prints with its fix. */
@@ -39,8 +39,8 @@ export function listExplanations(
 }
 
 /**
- * Finds the cause of the worst problem: lost traffic, an application that is down, another failure, an unpublished resource, or a pool
- * that serves no client. Returns undefined if there is none of these.
+ * Finds the cause of the worst problem: lost traffic, an application that is down, another failure, an unpublished resource, or a lesser
+ * problem of a pool. Returns undefined if there is none of these.
  */
 export function findLeadingCause(
   diagnosis: Diagnosis,
@@ -55,15 +55,15 @@ export function findLeadingCause(
     ...(grouped?.groups ?? []),
     ...checks.filter((check) => hasAdvice(check) && !grouped?.covers(check)),
   ].filter(({ status }) => status === 'warn');
-  const explainPools = (applications: readonly Application[]) => {
-    const paths = new Set(applications.map(({ pool }) => pool.path));
-    return warnings.find(({ pools }) => pools?.some((path) => paths.has(path)));
-  };
+  const explainPools = (applications: readonly Application[]) =>
+    applications
+      .map(({ pool }) => warnings.find(({ pools }) => pools?.includes(pool.path)))
+      .find((warning) => warning !== undefined);
   return (
     explainPools(listDownApplications(diagnosis)) ??
     failure ??
     warnings.find(explainsUnpublishedResource) ??
-    explainPools(listIdleApplications(diagnosis))
+    explainPools(listMentionedApplications(diagnosis))
   );
 }
 

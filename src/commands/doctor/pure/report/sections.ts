@@ -79,6 +79,9 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
   );
   if (bigipNames.size < 2) return checks;
 
+  const readUnits = checks.filter(
+    ({ id, status }) => id === 'bigip-reachable' && status === 'pass',
+  );
   const addresses = new Set(bigips.flatMap(listManagementAddresses));
   const groups = groupBy(checks, (check) => {
     const { status, subjects, message } = check;
@@ -102,7 +105,7 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
     const words = splitWords(message);
     // If a pool has the same message on every unit, that message is about its pods.
     const isAboutCluster =
-      first.pools && group.length === bigipNames.size && message === first.message;
+      first.pools && group.length === readUnits.length && message === first.message;
     const prefix = subjects.filter(
       (name) => !isAboutCluster && bigipNames.has(name) && !words.includes(name),
     );

@@ -87,11 +87,13 @@ export function describeVerification(
     : [`Traffic is verified ${coverage}.`];
 }
 
-/** Lists the pools on active units that serve no client, although no traffic is lost on the way to them. */
-export function listIdleApplications(model: SiteApplications): Application[] {
-  return listLiveApplications(model).filter(
-    ({ problem }) => problem && APPLICATION_STATES[problem],
-  );
+/** Lists the pools that the verdict mentions although they lose no traffic. Those whose problem may be intended come last. */
+export function listMentionedApplications(model: SiteApplications): Application[] {
+  return listLiveApplications(model)
+    .filter(
+      ({ problem }) => problem && (APPLICATION_STATES[problem] ?? APPLICATION_WARNINGS[problem]),
+    )
+    .toSorted((a, b) => rankProblem(a.problem) - rankProblem(b.problem));
 }
 
 /** Returns a clause such as `1 application is down`, or null if none is. */

@@ -2,7 +2,6 @@
 
 import { findUnexpectedClusterId } from '../../../../core/leases/cluster-id.ts';
 import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
-import type { Application } from '../../../../core/traffic/applications.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -17,7 +16,7 @@ import {
 import {
   hasDownMemberThatReplies,
   hasEvidence,
-  listDownApplications,
+  isDown,
   listLiveApplications,
   listUnpublishedResources,
   listUnreadBigips,
@@ -81,8 +80,13 @@ function summarizeTraffic(input: VerdictInput): Summary {
   const unpublishedNote =
     unpublished.length > 0 ? [`Not published: ${truncatedList(unpublished)}.`] : [];
 
-  const describeNotServing = (selected: readonly Application[]) =>
-    describeApplications('Not serving', APPLICATION_STATES, selected);
+  const downNote = describeApplications(
+    'Down',
+    APPLICATION_STATES,
+    liveApplications.filter(isDown),
+  );
+  const otherApplications = liveApplications.filter((application) => !isDown(application));
+  const notServingNote = describeApplications('Not serving', APPLICATION_STATES, otherApplications);
 
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
@@ -95,7 +99,8 @@ function summarizeTraffic(input: VerdictInput): Summary {
       unpublished: unpublished.length,
       sentences: [
         `Traffic ${isUncertain ? 'may be' : 'is'} lost${describeLosses(losses, liveApplications, isUncertain)}.`,
-        ...describeNotServing(liveApplications),
+        ...downNote,
+        ...notServingNote,
         ...unpublishedNote,
         ...describeUncheckedProblems(input),
         ...describePossiblePools(testedUnits),
@@ -117,13 +122,12 @@ function summarizeTraffic(input: VerdictInput): Summary {
     return { traffic: 'not-verified', atRisk, unpublished: unpublished.length, sentences };
   }
 
-  const downApplications = listDownApplications(input);
   const sentences = [
     ...describeVerification(testedUnits, doubt, input),
     ...(isVerified ? describeLimitsOfEvidence(testedUnits, input) : []),
     ...describeMissingPools(input),
     ...describePossiblePools(testedUnits),
-    ...describeNotServing(liveApplications.filter((other) => !downApplications.includes(other))),
+    ...notServingNote,
     ...unpublishedNote,
     ...describeUncheckedProblems(input),
     ...describeApplications('Needs attention', APPLICATION_WARNINGS, liveApplications),
@@ -135,7 +139,7 @@ function summarizeTraffic(input: VerdictInput): Summary {
     atRisk,
     unpublished: unpublished.length,
     sentences,
-    pointer: describeNotServing(downApplications),
+    pointer: downNote,
   };
 }
 

@@ -118,12 +118,13 @@ export function describeProblem(
       return {
         message: `${name}: every available member of ${pools} in this cluster is disabled or forced offline.`,
         advice:
-          'These members serve no new clients. Enable them on the BIG-IP, or in the declaration that manages the pool.',
+          'These members serve no new clients. Unless that is intended, enable them on the BIG-IP, or in the declaration that manages the pool.',
       };
     case 'virtual-server-disabled':
       return {
         message: `${name}: every virtual server of ${pools} is disabled, or its virtual address is.`,
-        advice: 'Enable it on the BIG-IP, or in the declaration that manages it.',
+        advice:
+          'Unless that is intended, enable it on the BIG-IP, or in the declaration that manages it.',
       };
     case 'retired':
       return describeRetiredPools(affected);
