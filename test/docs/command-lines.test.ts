@@ -37,6 +37,7 @@ const OTHER_PROGRAM_WORDS = [
   '--node-label-selector',
   '--optimize-for-size',
   '--pool-member-type',
+  '--publish-service',
   '--reuse-values',
   '--snapshot-count',
   '--static-routing-mode',
