@@ -86,7 +86,7 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
   });
 });
 
-it('a terminal shows a missing route once, before the applications that it cuts off', async () => {
+it('a terminal shows a missing route once, after the applications that it cuts off', async () => {
   const scene = await createScene({
     units: [{ isAnswering: (ip) => !ip.startsWith('10.244.12.') }],
   });
@@ -105,7 +105,7 @@ it('a terminal shows a missing route once, before the applications that it cuts 
   const { screen } = await runWithPromptsInProcess(['doctor', ...flags], folder, [], { env });
 
   expect(toOneLine(screen)).toMatch(
-    /✗ bigip-routes: .*tmsh create net route .* No correct route to node-12\. See the failed check bigip-routes\. Lost: shop\/app1, shop\/app2, shop\/app3, shop\/app4, shop\/app5/,
+    /No correct route to node-12\. See the failed check bigip-routes\. Lost: shop\/app1, shop\/app2, shop\/app3, shop\/app4, shop\/app5.* Traffic is lost: .*tmsh create net route /,
   );
   expect(screen.split('No correct route')).toHaveLength(2);
 });

@@ -19,9 +19,10 @@ export function formatBriefChecks(
   const explainedChecks = checks.filter(
     (check) => check === leadingCause || explanations.includes(check) || grouped?.covers(check),
   );
-  const pointers = (leadingCause ? [leadingCause] : []).map(
-    ({ id, status }) => `${formatStatusMarker(status, style)} ${id}: see below`,
-  );
+  // Other results may be "caused by" this check.
+  const pointers = checks
+    .filter((check) => check === leadingCause)
+    .map(({ id, status }) => `${formatStatusMarker(status, style)} ${id}: see below`);
   const otherLines = listBriefLines(checks, explainedChecks).map(({ status, text, isMinor }) => {
     const marker = formatStatusMarker(status, style);
     const line = wrapLine(`${marker} ${escapeUnprintable(text)}`, style, 2);

@@ -160,7 +160,7 @@ export function describeProblem(
     case 'no-endpoints':
       return {
         message: `${name}: ${poolsServeNoClient}, because ${formatServicesHave(serviceNames)} no endpoints.`,
-        advice: `Unless the application is scaled to zero on purpose, check that the Service's selector matches its pods:${formatExamplePodsCommand(affected)}`,
+        advice: `Unless it is scaled to zero on purpose, check the Service's selector:${formatExamplePodsCommand(affected)}`,
       };
     default:
       return {
