@@ -34,7 +34,7 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
     ])
       expect(toOneLine(screen).split(cause)).toHaveLength(2);
     expect(toOneLine(screen)).toMatch(
-      /Traffic is lost: all requests to identity\/old21, media\/old22 fail\. Not serving: payments\/checkout has no ready pod, .* Not published: /,
+      /Traffic is lost: all requests to identity\/old21, media\/old22 fail\. Down: payments\/checkout has no ready pod\. Not serving: .* Not published: /,
     );
   });
 

@@ -30,7 +30,7 @@ export function formatEnding(
   const ending = joinParagraphs(statement, formatCause(cause, style), nextStepLines);
   if (countRows(ending, style) <= MAX_ROWS) return ending;
 
-  const pointer = `${withFullStop(cause.message)} What to do is printed directly above.`;
+  const pointer = `${withFullStop(escapeUnprintable(cause.message))} What to do is printed directly above.`;
   return joinParagraphs(
     [...formatExplanation(cause, style), ...nextStepLines],
     statement,
@@ -52,7 +52,7 @@ export function formatVerdict(text: string, diagnosis: Diagnosis, style: Style):
 
 /** The fix continues the paragraph of the message, unless values stand between them. */
 function formatCause(cause: Explanation, style: Style): string[] {
-  const message = withFullStop(cause.message);
+  const message = withFullStop(escapeUnprintable(cause.message));
   const values = formatValues(cause, style);
   const fix = describeFix(cause);
   if (values.length === 0) return formatText(`${message} ${fix}`.trim(), style);
@@ -69,14 +69,13 @@ function formatText(text: string, style: Style): string[] {
 
 function describeFix({ remediation, advice }: Pick<Check, 'remediation' | 'advice'>): string {
   if (remediation === undefined) return advice ?? '';
-  return [
+  const isDisruptive = remediation.interrupts !== 'nothing';
+  const lines = [
     formatFixHeading(remediation),
-    ...remediation.commands.map((command) => `  ${escapeUnprintable(command)}`),
-    ...(remediation.interrupts === 'nothing'
-      ? []
-      : [`Impact of the fix: ${describeImpact(remediation)}`]),
-    ...(advice ? [advice] : []),
-  ].join('\n');
+    ...remediation.commands.map((command) => `  ${command}`),
+    ...(isDisruptive ? [`Impact of the fix: ${describeImpact(remediation)}`] : []),
+  ];
+  return [...lines.map(escapeUnprintable), ...(advice ? [advice] : [])].join('\n');
 }
 
 function joinParagraphs(...paragraphs: readonly (readonly string[])[]): string {

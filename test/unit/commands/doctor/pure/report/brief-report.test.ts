@@ -128,6 +128,17 @@ describe('the report', () => {
     expect(report.match(/✓.*/g)).toEqual([expect.stringMatching(/\d+ checks passed.*--verbose/)]);
   });
 
+  it('keeps a line break in a message from starting a command, and warns of a disruptive fix', () => {
+    const checks = diagnosis.checks.map((check) => ({
+      ...check,
+      message: 'The route "a\n  reboot" is wrong.',
+      remediation: { commands: ['fix'], interrupts: 'Connections are reset.' },
+    }));
+    const report = formatDoctorReport({ ...diagnosis, checks, nextStep: undefined }, TERMINAL);
+    expect(report).not.toMatch(/^ +reboot/m);
+    expect(report).toMatch(/\n {2}fix\nImpact of the fix: Connections are reset\.$/);
+  });
+
   it('lists passed checks in a pipe, and with --verbose', () => {
     expect(formatDoctorReport(diagnosis, PLAIN)).toContain('bigip-reachable');
     expect(formatDoctorReport(diagnosis, TERMINAL, true)).toContain('✓ bigip-reachable');
