@@ -42,6 +42,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # The checkout is in the runner's home folder. Root in a user namespace can enter that folder only if everyone can.
+      - run: chmod o+x "$HOME"
       # Only root may create network namespaces. sudo resets PATH and removes CI.
       - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
       - run: sudo env "PATH=$PATH" npm run test:setup -- --all
@@ -91,6 +93,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - run: chmod o+x "$HOME"
       - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
       - run: sudo env "PATH=$PATH" npm run test:setup -- --all
       - run: sudo env "PATH=$PATH" CI=true npm run test:release

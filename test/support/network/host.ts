@@ -4,6 +4,7 @@ import { onTestFinished, type TestOptions } from 'vitest';
 import {
   type CliProcess,
   type CliResult,
+  EXECUTABLE,
   startCli,
   TUNED_CLI_COMMAND,
   temporaryFolder,
@@ -45,6 +46,14 @@ export function requireNamespaces(): TestOptions {
   return { skip: true, meta: { skipReason: 'this user cannot create network namespaces' } };
 }
 
+/** Root loses its access to other users' folders in a user namespace. Node.js would only report that it cannot find the CLI. */
+function assertCliIsReadable([program, ...args]: NamespaceHost['commandPrefix']): void {
+  if (spawnSync(program, [...args, 'test', '!', '-r', EXECUTABLE]).status !== 0) return;
+  throw new Error(
+    `Cannot read ${EXECUTABLE} in a user namespace, where even root cannot enter another user's private folder. Run \`chmod o+x\` on each such folder in that path, or move the checkout.`,
+  );
+}
+
 /**
  * Starts a host that is destroyed when the test finishes.
  *
@@ -81,6 +90,8 @@ export async function startHost(
     '--mount',
     ...targetFlags,
   ] as const;
+  assertCliIsReadable(commandPrefix);
+
   const execInHost = (program: string, ...args: string[]) =>
     execFileSync(commandPrefix[0], [...commandPrefix.slice(1), program, ...args], {
       encoding: 'utf8',
