@@ -28,11 +28,13 @@ jobs:
         with:
           node-version: 24
       - run: npm ci --ignore-scripts
-      - name: Check the tag, and package the chart
+      - name: Check the tag and the variables, and package the chart
         id: prepare
         run: node scripts/release/prepare-publication.mjs "$RUNNER_TEMP/publication" >>"$GITHUB_OUTPUT"
         env:
           IMAGE_REGISTRY: ${{ vars.IMAGE_REGISTRY }}
+          NPM_REGISTRY: ${{ vars.NPM_REGISTRY }}
+          REGISTRY_USERNAME: ${{ vars.REGISTRY_USERNAME }}
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends rpm
       - run: npm run release
       - uses: actions/upload-artifact@v7

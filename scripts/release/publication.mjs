@@ -6,6 +6,9 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { root } from '../lib/root.mjs';
 
 const REGISTRY_HOST = /^[a-z\d.-]+(?::\d+)?$/;
+const REGISTRY_URL = /^https:\/\/\S+$/;
+/** The only registry that accepts the job's own token. */
+const GITHUB_REGISTRY = 'ghcr.io';
 /** One component of an image's path, as the OCI distribution specification defines it. */
 const IMAGE_PATH_COMPONENT = /^[a-z\d]+(?:(?:\.|__?|-+)[a-z\d]+)*$/;
 const WORKFLOW_VARIABLES = ['GITHUB_REF_NAME', 'GITHUB_REPOSITORY', 'GITHUB_SERVER_URL'];
@@ -65,6 +68,23 @@ function findImageNameProblems(registry, imagePath) {
   return problems;
 }
 
+/** Checks the variables that only later jobs use. Secrets are not checked, because this job runs the code of npm dependencies. */
+function findVariableProblems(registry, { NPM_REGISTRY = '', REGISTRY_USERNAME }) {
+  const problems = [];
+  if (!REGISTRY_URL.test(NPM_REGISTRY)) {
+    problems.push(
+      `Set the repository variable NPM_REGISTRY to the URL of npm's public registry, starting with https://. It is "${NPM_REGISTRY}".`,
+    );
+  }
+  const needsAccount = REGISTRY_HOST.test(registry) && registry !== GITHUB_REGISTRY;
+  if (needsAccount && !REGISTRY_USERNAME) {
+    problems.push(
+      `Set the repository variable REGISTRY_USERNAME to the account that pushes to ${registry}.`,
+    );
+  }
+  return problems;
+}
+
 function exitIfAny(problems) {
   if (problems.length === 0) return;
   for (const problem of problems) console.error(`error: ${problem}`);
@@ -85,6 +105,7 @@ export function readPublicationOrExit() {
     ...findVersionProblems(tag),
     ...findRepositoryProblems(repositoryUrl),
     ...findImageNameProblems(registry, imagePath),
+    ...findVariableProblems(registry, env),
   ]);
 
   const image = `${registry}/${imagePath}`;

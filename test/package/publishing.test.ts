@@ -18,14 +18,14 @@ interface Job {
   readonly needs?: string | string[];
   readonly permissions?: Record<string, string>;
   readonly outputs?: Record<string, string>;
-  readonly steps?: readonly { id?: string; run?: string }[];
+  readonly steps?: readonly { id?: string; run?: string; env?: Record<string, string> }[];
 }
 
 const { jobs } = parse(readFileSync('.github/workflows/publish.yml', 'utf8')) as {
   jobs: Record<string, Job>;
 };
-const findCommand = (job: string, stepId: string) =>
-  jobs[job]?.steps?.find(({ id }) => id === stepId)?.run ?? 'false';
+const findStep = (job: string, stepId: string) => jobs[job]?.steps?.find(({ id }) => id === stepId);
+const findCommand = (job: string, stepId: string) => findStep(job, stepId)?.run ?? 'false';
 
 const REPOSITORY_URL = 'https://git.example.com/Net-Ops/Flannel-BIGIP';
 const IMAGE = 'registry.example.com/net-ops/flannel-bigip';
@@ -81,6 +81,8 @@ async function runStep(checkout: string, command: string, env: Record<string, st
       GITHUB_REPOSITORY: 'Net-Ops/Flannel-BIGIP',
       GITHUB_SERVER_URL: 'https://git.example.com',
       IMAGE_REGISTRY: 'registry.example.com',
+      NPM_REGISTRY: 'https://npm.example.com/',
+      REGISTRY_USERNAME: 'publisher',
       ...env,
     },
   });
@@ -199,6 +201,9 @@ it.each<[string, Differences, string]>([
   ['a fork', { env: { GITHUB_REPOSITORY: 'other/fork' } }, 'does not name this repository'],
   ['no registry', { env: { IMAGE_REGISTRY: '' } }, 'Set the repository variable IMAGE_REGISTRY'],
   ['a URL as the registry', { env: { IMAGE_REGISTRY: 'https://example.com' } }, 'without a scheme'],
+  ['no account', { env: { REGISTRY_USERNAME: '' } }, 'repository variable REGISTRY_USERNAME'],
+  ['no npm registry', { env: { NPM_REGISTRY: '' } }, 'Set the repository variable NPM_REGISTRY'],
+  ['a host as the npm registry', { env: { NPM_REGISTRY: 'example.com' } }, 'with https://'],
   ['an invalid image name', { env: { GITHUB_REPOSITORY: 'a/b-' } }, 'a/b- is not a valid name'],
   ['no tag', { env: { GITHUB_REF_NAME: '' } }, 'GITHUB_REF_NAME is not set.'],
 ])('nothing is prepared for publishing with %s', async (_, differences, message) => {
@@ -210,6 +215,21 @@ it.each<[string, Differences, string]>([
   expect(step.result.stderr).toContain(message);
   expect(step.outputs).toEqual({});
   expect(existsSync(path.join(checkout, 'publication'))).toBe(false);
+});
+
+it("GitHub's registry needs no account", requirePrograms('helm'), async () => {
+  const env = { IMAGE_REGISTRY: 'ghcr.io', REGISTRY_USERNAME: '' };
+
+  const step = await runStep(createCheckout({}), findCommand('build', 'prepare'), env);
+
+  expect(step.result).toEndWith(0);
+});
+
+it('the first job checks every variable of the workflow, and gets no secret', () => {
+  const usedVariables = new Set(JSON.stringify(jobs).match(/(?<=\bvars\.)\w+/g));
+
+  expect(new Set(Object.keys(findStep('build', 'prepare')?.env ?? {}))).toEqual(usedVariables);
+  expect(JSON.stringify(jobs['build'])).not.toContain('secrets.');
 });
 
 const listPrerequisites = (job: string): string[] =>
