@@ -20,6 +20,7 @@ jobs:
       version: ${{ steps.prepare.outputs.version }}
       image: ${{ steps.prepare.outputs.image }}
       chart-repository: ${{ steps.prepare.outputs.chart-repository }}
+      npm-package: ${{ steps.prepare.outputs.npm-package }}
     steps:
       - uses: actions/checkout@v6
         with:
@@ -135,8 +136,9 @@ jobs:
           create-storage-record: false
 
   # npm never accepts a version twice, so this job waits for the jobs that can be repeated.
+  # It authenticates as the package's trusted publisher. The first version is published manually, and is then skipped here.
   npm:
-    needs: chart
+    needs: [build, chart]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -150,9 +152,16 @@ jobs:
         with:
           name: release
           path: release
-      - run: npm publish ./release/*.tgz --provenance --access public
+      - name: Publish the package, unless npm has this version
+        id: publish
+        run: |
+          if [ -n "$(npm view "$NPM_PACKAGE" version 2>/dev/null)" ]; then
+            echo "::notice::Skipped $NPM_PACKAGE, because this version is already published."
+          else
+            npm publish ./release/*.tgz --provenance --access public
+          fi
         env:
-          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
+          NPM_PACKAGE: ${{ needs.build.outputs.npm-package }}
 
   github-release:
     needs: npm

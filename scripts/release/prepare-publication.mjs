@@ -67,3 +67,4 @@ try {
   rmSync(workFolder, { recursive: true, force: true });
 }
 console.log(`version=${version}\nimage=${image}\nchart-repository=${chartRepository}`);
+console.log(`npm-package=${packageJson.name}@${version}`);

@@ -132,6 +132,7 @@ describe('a tag that matches the checkout', requirePrograms('helm'), () => {
       version: '2.3.4',
       image: IMAGE,
       'chart-repository': `${IMAGE}/charts`,
+      'npm-package': 'flannel-bigip@2.3.4',
     });
     expect(Object.keys(jobs['build']?.outputs ?? {})).toEqual(Object.keys(outputs));
   });
@@ -232,6 +233,50 @@ it('the first job checks every variable of the workflow, and gets no secret', ()
   expect(JSON.stringify(jobs['build'])).not.toContain('secrets.');
 });
 
+/** Runs the step that publishes version 2.3.4 with the real npm, against a registry that has the given versions. */
+async function publishToNpm(existingVersions: readonly string[]) {
+  const name = 'flannel-bigip';
+  const versions = Object.fromEntries(
+    existingVersions.map((version) => [version, { name, version }]),
+  );
+  const server = createServer((_, response) => {
+    if (existingVersions.length === 0) return response.writeHead(404).end('{}');
+    const tags = { latest: existingVersions.at(-1) };
+    return response.end(JSON.stringify({ name, versions, 'dist-tags': tags }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+
+  // Provenance needs GitHub's runner, so `npm publish` is only printed.
+  const printPublish =
+    'npm() { if [ "$1" = publish ]; then echo "npm $*"; else command npm "$@"; fi; }';
+  const step = await runStep(
+    temporaryFolder(),
+    `${printPublish}\n${findCommand('npm', 'publish')}`,
+    {
+      NPM_PACKAGE: `${name}@2.3.4`,
+      npm_config_registry: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      npm_config_update_notifier: 'false',
+    },
+  );
+  return step.result;
+}
+
+it.each([
+  ['publishes a package that npm does not know', [], /^npm publish .*\n$/],
+  ['publishes a new version', ['2.3.3'], /^npm publish .*\n$/],
+  [
+    'skips a version that npm has',
+    ['2.3.4', '2.3.5'],
+    /^::notice::Skipped flannel-bigip@2.3.4.*\n$/,
+  ],
+])('the npm job %s', async (_, existingVersions, expectedOutput) => {
+  const result = await publishToNpm(existingVersions);
+
+  expect(result).toEndWith(0);
+  expect(result.stdout).toMatch(expectedOutput);
+});
+
 const listPrerequisites = (job: string): string[] =>
   [jobs[job]?.needs ?? []].flat().flatMap((needed) => [needed, ...listPrerequisites(needed)]);
 const publishingJobs = Object.entries(jobs).filter(([, { permissions = {} }]) =>
@@ -242,6 +287,6 @@ it.each(publishingJobs)(
   'the job %s, which may publish, waits for the checks and installs no dependencies',
   (name, { steps = [] }) => {
     expect(listPrerequisites(name)).toEqual(expect.arrayContaining(['build', 'tests']));
-    expect(steps.filter(({ run = '' }) => /\bnpx\b|\bnpm (?!publish)/.test(run))).toEqual([]);
+    expect(steps.filter(({ run = '' }) => /\bnpx\b|\bnpm (?!publish|view)/.test(run))).toEqual([]);
   },
 );
