@@ -91,7 +91,7 @@ export function planRoutesRemoval(device: DeviceState, site: Site, knowsNodes: b
   const collisionHint = knowsNodes
     ? ''
     : ` If the pool members are pods of another site that is also named ${site.name}, delete only this site's routes manually with \`tmsh delete net route NAME\`.`;
-  const fix = `Remove these pool members first. If CIS manages them, uninstall CIS, or it will recreate them.${collisionHint}`;
+  const fix = `Remove these pool members first. If CIS manages them, stop CIS, or it will recreate them.${collisionHint}`;
   return { steps, findings: [liveError('tunnel-in-use', example.routePath, message, fix)] };
 }
 
