@@ -57,7 +57,7 @@ export function checkStatusPage({ site, observed }: Observations, diagnosis: Dia
 
   const { rows, notes } = buildPoolTable(diagnosis);
   const expectedTexts = [
-    diagnosis.verdict.message,
+    diagnosis.verdict.statement,
     ...rows.flatMap(({ cells }) => cells),
     ...notes,
   ];
