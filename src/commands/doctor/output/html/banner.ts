@@ -46,7 +46,9 @@ export function buildBannerSummary(
   }
 
   const { traffic, statement, message } = diagnosis.verdict;
-  const cause = findLeadingCause(diagnosis, checks);
+  const leadingCause = findLeadingCause(diagnosis, checks);
+  // The banner is about applications. A failure that loses no traffic is only in the list of problems.
+  const cause = traffic === 'lost' || leadingCause?.status === 'warn' ? leadingCause : undefined;
   const { nodes, bigips } = topology;
   const isProven =
     traffic === 'verified' &&
