@@ -70,11 +70,16 @@ export const POOL_ASSUMPTIONS: readonly Assumption[] = [
   },
   {
     id: 'monitor-fields',
-    statement: 'The list of HTTP monitors includes the `destination` and the send string of each',
+    statement:
+      'The list of HTTP monitors includes the `destination`, the send string and the receive string of each',
     creates: [nameObject('ltm/monitor/http', 'health'), ...POOL_OBJECTS],
     async prepare({ partition }) {
       const send = String.raw`GET /healthz HTTP/1.1\r\nHost: shop.example\r\n\r\n`;
-      await partition.create('ltm/monitor/http', 'health', { destination: '*:10254', send });
+      await partition.create('ltm/monitor/http', 'health', {
+        destination: '*:10254',
+        send,
+        recv: '200',
+      });
       await createSilentPool(partition, { monitor: pathInPartition('health') });
     },
     async test({ client }) {
@@ -82,7 +87,7 @@ export const POOL_ASSUMPTIONS: readonly Assumption[] = [
       const monitor = (await readPools(client)).monitors?.find((other) => other.path === path);
       const request = { method: 'GET', path: '/healthz', host: 'shop.example' };
       return confirmedIf(
-        isDeepStrictEqual(monitor, { path, type: 'http', port: 10254, request }),
+        isDeepStrictEqual(monitor, { path, type: 'http', port: 10254, request, needsReply: true }),
         `The monitor was read as ${JSON.stringify(monitor)}.`,
       );
     },

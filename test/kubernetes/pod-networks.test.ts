@@ -397,7 +397,11 @@ bigips:
       nodePort: expect.any(Number),
     };
     const { services } = await createProvider('reader').readServiceSlices([]);
-    expect(listReadItems(services)).toContainEqual({ name: 'shop/web', ports: [port] });
+    expect(listReadItems(services)).toContainEqual({
+      name: 'shop/web',
+      ports: [port],
+      clusterIPs: [expect.any(String)],
+    });
     expect(await createProvider('reader').listCisDeployments()).toEqual([]);
 
     const denied = await createProvider('reader-without-services').readServiceSlices([]);

@@ -67,7 +67,7 @@ describe('npm run demo', () => {
     });
 
     it('repairs the route with the commands that doctor printed', () => {
-      const [, fix = ''] = /To fix it, run:\n((?: {4}.*\n)+)/.exec(output) ?? [];
+      const [, fix = ''] = /To fix it, run:\n((?: {2}.*\n)+)/.exec(output) ?? [];
       const commands = fix.trim().split(/\n +/);
       expect(commands).toHaveLength(2);
       for (const command of commands) expect(output).toContain(`$ ${command} --yes\n`);
