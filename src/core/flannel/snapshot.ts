@@ -183,3 +183,8 @@ export function isKeyInFolder(key: string, folder: string): boolean {
     !relativePath.split('/').some((segment) => ['', '.', '..'].includes(segment))
   );
 }
+
+/** Builds a key that was not read from etcd, so that a planned or recorded value can be decoded. It has no revision and no TTL. */
+export function buildUnreadKey(key: string, value: string): StoredKey {
+  return { key, value, revision: '', expires: false, ttl: null };
+}

@@ -100,8 +100,8 @@ export function isScriptFile(fileName: string, text: string): boolean {
   return /\.(?:sh|bash|service)$/i.test(fileName) || SHELL_SHEBANG.test(text);
 }
 
-export function isTerraformFile(fileName: string): boolean {
-  return /\.tf$/i.test(fileName);
+export function isScriptOrTerraformFile(fileName: string, text: string): boolean {
+  return isScriptFile(fileName, text) || /\.tf$/i.test(fileName);
 }
 
 /** Returns whether a file is named `net-conf.json`, or has the default name of a site file. */

@@ -6,8 +6,7 @@ import {
   hasNetworkConfigKey,
   hasWellKnownFileName,
   isIntendedAsConfig,
-  isScriptFile,
-  isTerraformFile,
+  isScriptOrTerraformFile,
 } from './detect.ts';
 import {
   type EmbeddedConfig,
@@ -131,7 +130,7 @@ export function applyAutomaticFixes(text: string, fileName: string, options: Lin
 /** Says how to validate a config that a file does not hold as literal text. */
 function suggestCheckingResult(fileName: string, text: string): string {
   const validate = asCommandLine(citeCommand('validate', '-'));
-  if (isScriptFile(fileName, text) || isTerraformFile(fileName)) {
+  if (isScriptOrTerraformFile(fileName, text)) {
     return renderAdvice(
       advise`Pipe the resulting JSON or Helm values to \`${validate}\`, or move them to a file of their own.`,
     );
@@ -183,7 +182,7 @@ function checkUnrecognisedFile(
   const emptyResult = { site: null, parsedSite: null, ignored: [], inKubernetes: false };
   const isIntended = isIntendedAsConfig(text, fileName);
   // The syntax errors of a script as YAML would mean nothing.
-  const isCode = isScriptFile(fileName, text) || isTerraformFile(fileName);
+  const isCode = isScriptOrTerraformFile(fileName, text);
   if (!parsed.ok && !isCode && (isIntended || !OTHER_FILE_EXTENSION.test(fileName))) {
     const isNetworkConfig = language === 'json' && !NON_NETWORK_CONFIG_KEY.test(text);
     return {

@@ -5,7 +5,7 @@ import { parseJsonText } from '../../util/syntax/json.ts';
 import { findNetworkConfigsInText, MAX_CONFIGS_IN_TEXT } from './configs-in-text.ts';
 import {
   isScriptFile,
-  isTerraformFile,
+  isScriptOrTerraformFile,
   looksLikeNetworkConfig,
   mentionsNetworkConfigKeys,
 } from './detect.ts';
@@ -245,7 +245,7 @@ function findGeneratedConfigs(
   hasOtherConfigs: boolean,
 ): ConfigText[] {
   const { text } = source;
-  if (!isScriptFile(fileName, text) && !isTerraformFile(fileName)) return [];
+  if (!isScriptOrTerraformFile(fileName, text)) return [];
   const findFirst = (pattern: RegExp, doubt: Doubt): ConfigText[] => {
     for (const { index } of text.matchAll(pattern)) {
       if (!isInComment(text, index))

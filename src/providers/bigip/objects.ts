@@ -5,6 +5,7 @@
  * domain. The model instead writes `%N` for every route domain except 0, so the parsers take the
  * partition's default as `defaultDomain`.
  */
+import { stripDefaultRouteDomain } from '../../core/model/bigip/addresses.ts';
 import type {
   ArpEntry,
   FdbRecord,
@@ -131,7 +132,7 @@ function getAddressField(body: RestObject, field: string, defaultDomain: number)
   const address = getStringField(body, field);
   const needsSuffix = !address.includes('%') && defaultDomain !== 0;
   const qualified = needsSuffix ? address.replace(/(?=\/|$)/, `%${defaultDomain}`) : address;
-  return qualified.replace(/%0(?=\/|$)/, '');
+  return stripDefaultRouteDomain(qualified);
 }
 
 function getFullPath(body: RestObject): string {

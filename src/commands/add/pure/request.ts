@@ -1,4 +1,4 @@
-import { parseRouteDomain } from '../../../core/model/bigip/addresses.ts';
+import { parseRouteDomain, stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 
 /** The values that the user passed to `add`, or entered at its prompts. They are not validated yet. */
@@ -62,10 +62,6 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
     subnetMax: cleanAddress(given.subnetMax),
     keepRange: given.keepRange,
   };
-}
-
-export function stripDefaultRouteDomain(address: string): string {
-  return address.replace(/%0(?=\/|$)/, '');
 }
 
 /** Explains why `add` rejects an address in a route domain other than the default one. Returns null for any other text. */

@@ -1,3 +1,4 @@
+import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
@@ -21,7 +22,6 @@ import {
   BIGIP_VALUES,
   findRouteDomainProblem,
   type PartialAddRequest,
-  stripDefaultRouteDomain,
 } from '../pure/request.ts';
 
 /**

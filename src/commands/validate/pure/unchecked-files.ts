@@ -1,4 +1,4 @@
-import { isScriptFile, isTerraformFile } from '../../../core/validate/detect.ts';
+import { isScriptOrTerraformFile } from '../../../core/validate/detect.ts';
 import { truncatedList } from '../../../util/wording.ts';
 
 /** The files in a folder that may contain flannel configuration, but that `validate --recursive` does not check. */
@@ -12,7 +12,7 @@ export function explainUncheckedFiles({
   templates,
   markdown,
 }: UncheckedFiles): { readonly message: string; readonly fix: string } | null {
-  const isCode = (file: string) => isScriptFile(file, '') || isTerraformFile(file);
+  const isCode = (file: string) => isScriptOrTerraformFile(file, '');
   const groups = [
     {
       kind: 'scripts whose values are not certain',

@@ -19,6 +19,11 @@ export function stripRouteDomain(network: string): string {
   return network.includes('%') ? network.replace(/%\d+/, '') : network;
 }
 
+/** Removes `%0` from an address or network, and keeps any other route domain. */
+export function stripDefaultRouteDomain(address: string): string {
+  return address.replace(/%0(?=\/|$)/, '');
+}
+
 /** Parses the network of a route or self IP, ignoring its route domain. Returns null for the default route. */
 export function parseBigipSubnet(network: string): Subnet | null {
   return parseSubnet(stripRouteDomain(network));

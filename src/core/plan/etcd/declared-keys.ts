@@ -6,6 +6,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import {
+  buildUnreadKey,
   type DecodedSnapshot,
   decodeSnapshot,
   formatEtcdPrefix,
@@ -294,7 +295,7 @@ function checkPlannedDuplicates(changes: readonly EtcdChange[], store: DecodedSn
   const leaseChanges = changes.filter(({ kind }) => kind === 'lease');
   const changedKeys = new Set(leaseChanges.map(({ object }) => object));
   const writtenKeys = leaseChanges.flatMap(({ object, value }) =>
-    value === null ? [] : [{ key: object, value, revision: '', expires: false, ttl: null }],
+    value === null ? [] : [buildUnreadKey(object, value)],
   );
   const { leases: plannedLeases } = decodeSnapshot({
     ...store.snapshot,

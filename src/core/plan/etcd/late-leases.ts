@@ -5,7 +5,12 @@ import { addressToString } from '../../../util/net/address.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { isNodeLease, leasePublicIPs } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
-import { type DecodedSnapshot, decodeSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
+import {
+  buildUnreadKey,
+  type DecodedSnapshot,
+  decodeSnapshot,
+  type StoredLease,
+} from '../../flannel/snapshot.ts';
 import { leasesOverlap } from '../../leases/conflicts.ts';
 import { formatLeaseArgument } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
@@ -38,13 +43,7 @@ function decodeWrittenLeases(
 ): readonly StoredLease[] {
   const leases = written
     .filter(({ change }) => change.kind === 'lease' && change.action !== 'delete')
-    .map(({ change, after }) => ({
-      key: change.object,
-      value: JSON.stringify(after),
-      revision: '',
-      expires: false,
-      ttl: null,
-    }));
+    .map(({ change, after }) => buildUnreadKey(change.object, JSON.stringify(after)));
   return decodeSnapshot({ ...snapshot, config: null, leases }).leases;
 }
 

@@ -12,6 +12,7 @@ import { isNodeLease } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import { copyRangeBounds } from '../../../flannel/range-text.ts';
 import {
+  buildUnreadKey,
   configKey,
   type DecodedSnapshot,
   decodeSnapshot,
@@ -164,7 +165,7 @@ function listCreatedLeasesThatAreGone(
     const exists = [before, store].some(({ leases }) =>
       leases.some(({ object }) => object === key),
     );
-    return exists || value === null ? [] : { key, value, revision: '', expires: false, ttl: null };
+    return exists || value === null ? [] : buildUnreadKey(key, value);
   });
   return decodeSnapshot({ ...store.snapshot, leases }).leases;
 }

@@ -3,7 +3,7 @@
 
 import { listNodeIps } from '../../../../../core/leases/node-addresses.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
-import type { ObservedState } from '../../../../../core/model/state.ts';
+import { getKnownNodes, type ObservedState } from '../../../../../core/model/state.ts';
 import { toCanonicalIP } from '../../../../../core/traffic/pools/service-index.ts';
 
 /** Lists the Services that have any of the addresses, as `NAMESPACE/NAME`. Several Services can share an external address. */
@@ -24,7 +24,10 @@ export function areAllNodeAddresses(
   addresses: readonly string[],
   { nodes }: ObservedState,
 ): boolean {
-  const knownNodes = nodes.state === 'read' ? nodes.value : [];
-  const nodeIPs = new Set(knownNodes.flatMap((node) => listNodeIps(node)).map(toCanonicalIP));
+  const nodeIPs = new Set(
+    getKnownNodes(nodes)
+      .flatMap((node) => listNodeIps(node))
+      .map(toCanonicalIP),
+  );
   return addresses.every((address) => nodeIPs.has(toCanonicalIP(address)));
 }
