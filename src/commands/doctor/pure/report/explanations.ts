@@ -55,16 +55,24 @@ export function findLeadingCause(
     ...(grouped?.groups ?? []),
     ...checks.filter((check) => hasAdvice(check) && !grouped?.covers(check)),
   ].filter(({ status }) => status === 'warn');
-  const explainPools = (applications: readonly Application[]) =>
-    applications
-      .map(({ pool }) => warnings.find(({ pools }) => pools?.includes(pool.path)))
-      .find((warning) => warning !== undefined);
   return (
-    explainPools(listDownApplications(diagnosis)) ??
+    explainFirstPool(listDownApplications(diagnosis), warnings) ??
     failure ??
     warnings.find(explainsUnpublishedResource) ??
-    explainPools(listMentionedApplications(diagnosis))
+    explainFirstPool(listMentionedApplications(diagnosis), warnings)
   );
+}
+
+/** Finds the warning about the first application that has one. */
+function explainFirstPool(
+  applications: readonly Application[],
+  warnings: readonly Explanation[],
+): Explanation | undefined {
+  for (const { pool } of applications) {
+    const warning = warnings.find(({ pools }) => pools?.includes(pool.path));
+    if (warning) return warning;
+  }
+  return undefined;
 }
 
 function explainsUnpublishedResource(explanation: Explanation): boolean {
