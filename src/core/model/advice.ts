@@ -39,7 +39,7 @@ export type AdviceFormatter = (advice: Advice) => string;
 /** Marks advice that asks for an edit of the site file. It prints nothing. */
 const SITE_EDIT = Symbol('site edit');
 
-/** What a run may be without: a site file, the room of a full report, or a flag that not every command has. */
+/** What some advice needs: a site file, the unabridged report of `doctor`, or a flag that not every command has. */
 export type Prerequisite = 'site file' | 'full report' | `--${string}`;
 
 interface ConditionalPart {
@@ -158,7 +158,7 @@ export function resolveAdviceParts(
   );
 }
 
-/** Decides one prerequisite: each `ifAvailable` that asks for it is replaced by its fallback. */
+/** Replaces each `ifAvailable` that needs this prerequisite with its fallback, and keeps the others. */
 export function withoutPrerequisite(advice: Advice, prerequisite: Prerequisite): Advice {
   return mapParts(advice, (part) =>
     isConditional(part) && part.prerequisite === prerequisite ? part.fallback : part,

@@ -20,7 +20,7 @@ interface CheckTraits {
   /** A check that serves only pod addresses, or only the tunnel, matters only while the pools use that path. */
   readonly serves?: 'tunnel' | 'pods';
   /** True if the check only tests whether its provider can be read. */
-  readonly isRead?: true;
+  readonly testsAccess?: true;
   /** True if the subjects of the results are nodes or their leases, which concern every BIG-IP. */
   readonly isAboutNodes?: true;
   /** True for a BIG-IP's check whose failures the Nodes can explain. */
@@ -30,7 +30,7 @@ interface CheckTraits {
 /** Lists every check, in the order in which a packet travels from a pod to the BIG-IP and back. */
 export const CHECKS = [
   { id: 'site-file', part: 'site', provider: 'etcd' },
-  { id: 'etcd-reachable', part: 'etcd', provider: 'etcd', isRead: true },
+  { id: 'etcd-reachable', part: 'etcd', provider: 'etcd', testsAccess: true },
   { id: 'etcd-store', part: 'etcd', provider: 'etcd' },
   { id: 'etcd-config', part: 'etcd', provider: 'etcd' },
   { id: 'etcd-range', part: 'etcd', provider: 'etcd' },
@@ -48,10 +48,10 @@ export const CHECKS = [
   { id: 'linux-packet-filter', part: 'host', provider: 'host' },
   { id: 'linux-rp-filter', part: 'host', provider: 'host' },
   { id: 'linux-underlay', part: 'host', provider: 'host' },
-  { id: 'bigip-reachable', part: 'bigip', provider: 'bigip', isRead: true },
+  { id: 'bigip-reachable', part: 'bigip', provider: 'bigip', testsAccess: true },
   { id: 'bigip-tunnel', part: 'bigip', provider: 'bigip', serves: 'tunnel' },
   { id: 'bigip-self-ip', part: 'bigip', provider: 'bigip', serves: 'pods' },
-  { id: 'nodes-reachable', part: 'back', provider: 'nodes', isRead: true, isAboutNodes: true },
+  { id: 'nodes-reachable', part: 'back', provider: 'nodes', testsAccess: true, isAboutNodes: true },
   { id: 'nodes-lease', part: 'back', provider: 'nodes', serves: 'pods', isAboutNodes: true },
   {
     id: 'nodes-annotations',
@@ -167,7 +167,7 @@ export function isSkippedWithoutCause({ status, because }: Check<unknown>): bool
 
 /** Returns whether a check failed because etcd, Kubernetes or a BIG-IP could not be read. */
 export function isReadFailure({ id, status }: Check<unknown>): boolean {
-  return status === 'fail' && getCheckTraits(id).isRead === true;
+  return status === 'fail' && getCheckTraits(id).testsAccess === true;
 }
 
 /** Warnings and skipped checks do not make the result unhealthy. */

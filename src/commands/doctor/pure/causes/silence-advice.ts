@@ -45,11 +45,11 @@ export function adviseOnLocatedSilence(silence: Silence, advice: Advice): Advice
 }
 
 /** Names the network policies that may block the targets, or says that there is none. */
-export function describePolicyCauses(silence: Silence): string[] {
+export function describePolicyCauses(silence: Silence): Advice[] {
   const causes = SILENCE_CAUSES.filter(({ isPolicy }) => isPolicy);
   return causes
     .flatMap((cause) => evaluateCause(cause, silence)?.text ?? [])
-    .map((text) => `Possible cause: ${text}`);
+    .map((text) => advise`Possible cause: ${text}`);
 }
 
 /** Returns null if the cause is ruled out for every target. */

@@ -1,4 +1,4 @@
-// Decides which problems a report explains, and which of them leads. Someone who was woken at night may read only that one.
+// Decides which problems a report explains, and which of them leads. The leading cause ends the report in a terminal.
 
 import type { Application } from '../../../../core/traffic/applications.ts';
 import { type Check, findFirstFailure } from '../check.ts';

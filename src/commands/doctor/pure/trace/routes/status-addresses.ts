@@ -19,7 +19,7 @@ export function findServicesAt(
     .map(({ name }) => name);
 }
 
-/** Any controller may run on a node, so such addresses say as little as an empty status, for which this is true too. */
+/** Addresses of Nodes do not identify a controller, because any controller may run there. Returns true for an empty list too. */
 export function areAllNodeAddresses(
   addresses: readonly string[],
   { nodes }: ObservedState,
