@@ -15,4 +15,5 @@ RUN ln -s /app/bin/flannel-bigip.js /usr/local/bin/flannel-bigip
 # With these settings, glibc returns freed memory to the system sooner. Node.js 24 otherwise needs more memory for `watch` than 22.
 ENV MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=131072
 USER 65532:65532
-ENTRYPOINT ["node", "/app/bin/flannel-bigip.js"]
+# With a small young generation, `watch` chooses faster garbage collection. See docs/reference/performance.md.
+ENTRYPOINT ["node", "--max-semi-space-size=4", "/app/bin/flannel-bigip.js"]

@@ -3,8 +3,8 @@
 // that they do not depend on the speed of the machine.
 // With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
 // None of them needs the executable. A second argument names another built checkout to measure.
-// `--node` and `--release-node` are the paths of the Node.js binaries that run this build and the earlier releases:
-//   node scripts/bench/bench.mjs node-changes --node /opt/node24/bin/node --release-node /opt/node22/bin/node
+// `--node` is the path of the Node.js binary that runs this build and the earlier releases:
+//   node scripts/bench/bench.mjs node-changes --node /opt/node24/bin/node
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,18 +31,18 @@ const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
 const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
 const DOCTOR_NODE_COUNT = 500;
-const PREVIOUS_RELEASE = '0.9.0';
-/** The previous release comes close to the memory limit of 256 MiB that copied manifests have. */
-const MAX_MEMORY_RATIO = 1.05;
+const PREVIOUS_RELEASE = '0.10.0';
+/** This leaves a margin below the limit of 256 MiB that the manifests set. */
+const IMAGE_MEMORY_LIMIT = { image: '235 MB' };
+const MAX_LATENCY_RATIOS = { 'npm command': '1.1 x', image: '1.1 x' };
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
-  options: { node: { type: 'string' }, 'release-node': { type: 'string' } },
+  options: { node: { type: 'string' } },
 });
 const [selectedBenchmark, checkout = root] = positionals;
 const nodeBinary = path.resolve(options.node ?? process.execPath);
-const releaseNodeBinary = path.resolve(options['release-node'] ?? nodeBinary);
 const EMPTY_NODE_PROGRAM = [nodeBinary, '-e', '0'];
 const executable = path.join(root, 'dist/flannel-bigip');
 const npmBuild = [nodeBinary, path.resolve(checkout, 'bin/flannel-bigip.js')];
@@ -164,37 +164,37 @@ async function printJoinLatency() {
 
 /** Returns the command line that runs an earlier release. */
 async function prepareRelease(version) {
-  return [releaseNodeBinary, await buildEarlierRelease(version, folder)];
+  return [nodeBinary, await buildEarlierRelease(version, folder)];
 }
 
-/** Returns the command line that runs this build with the image's environment, and the Node.js options of its entrypoint. */
-function readImageEntrypoint() {
-  const dockerfile = readFileSync(path.resolve(checkout, 'deploy/Dockerfile'), 'utf8');
+/** Adds the environment and the Node.js options of a build's image to the command line that starts the build. */
+function addImageSettings([node, script]) {
+  const dockerfile = readFileSync(path.join(path.dirname(script), '../deploy/Dockerfile'), 'utf8');
   const nodeOptions = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)[1]).slice(1, -1);
   const variables = /^ENV (.*)$/m.exec(dockerfile)?.[1].split(' ') ?? [];
-  return ['env', ...variables, ...npmBuild.toSpliced(1, 0, ...nodeOptions)];
+  return ['env', ...variables, node, ...nodeOptions, script];
 }
 
-/** Returns the command lines that start this build, and that of the previous release, by name. */
+/** Returns the command lines that start this build, and the image of the previous release, by name. */
 async function prepareComparedBuilds() {
   return new Map([
     ['npm command', npmBuild],
-    ['image', readImageEntrypoint()],
-    [PREVIOUS_RELEASE, await prepareRelease(PREVIOUS_RELEASE)],
+    ['image', addImageSettings(npmBuild)],
+    [PREVIOUS_RELEASE, addImageSettings(await prepareRelease(PREVIOUS_RELEASE))],
   ]);
 }
 
-/** Prints a figure of the previous release, and below it that of each way to start this build. */
-function printBesideRelease(title, results, getFigure, unit, maxRatio) {
+/** Prints a figure of the previous release's image, and below it that of each way to start this build. */
+function printBesideRelease(title, results, getFigure, unit, limitsByBuild = {}) {
   const formatFigure = (figure) => `${Number(figure.toPrecision(3))} ${unit}`;
   const baseline = getFigure(results.get(PREVIOUS_RELEASE));
-  printResult(title, `${formatFigure(baseline)} in ${PREVIOUS_RELEASE}`);
+  printResult(title, `${formatFigure(baseline)} in the image of ${PREVIOUS_RELEASE}`);
 
   for (const [name, result] of results) {
     if (name === PREVIOUS_RELEASE) continue;
     const figure = getFigure(result);
     const measured = `${(figure / baseline).toFixed(2)} x (${formatFigure(figure)})`;
-    printResult(`    ${name}`, measured, maxRatio && `${maxRatio} x`);
+    printResult(`    ${name}`, measured, limitsByBuild[name]);
   }
 }
 
@@ -210,31 +210,38 @@ async function printAnnotationLatency() {
     }
   }
 
-  const printField = (title, field, unit, maxRatio) =>
-    printBesideRelease(title, results, (result) => result[field], unit, maxRatio);
-  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', 1.1);
+  const printField = (title, field, unit, limitsByBuild) =>
+    printBesideRelease(title, results, (result) => result[field], unit, limitsByBuild);
+  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', MAX_LATENCY_RATIOS);
   printField('  99th percentile', 'p99', 'ms');
   printField('  CPU time', 'cpuTime', 'ms');
   printResult('  memory', `${results.get('npm command').megabytes.toFixed(0)} MB`, '150 MB');
-  printField('  peak memory', 'peakMegabytes', 'MB', MAX_MEMORY_RATIO);
+  printField('  peak memory', 'peakMegabytes', 'MB', IMAGE_MEMORY_LIMIT);
 }
 
 /** Prints the time from a new Node, and from a Node's new address, to the route. */
 async function printNodeChangeLatency() {
   const size = { nodeCount: NODE_COUNT, poolCount: POOL_COUNT };
   const results = await benchNodeChanges(await prepareComparedBuilds(), folder, size);
-  const print = (title, getFigure, unit, maxRatio) =>
-    printBesideRelease(title, results, getFigure, unit, maxRatio);
+  const print = (title, getFigure, unit, limitsByBuild) =>
+    printBesideRelease(title, results, getFigure, unit, limitsByBuild);
   const getMedianChange = (field) => (result) =>
     median(result.addressChanges.map((change) => change[field]));
 
   print(`watch, ${NODE_COUNT} Nodes: address change`, getMedianChange('duration'), 'ms');
-  print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', 0.6);
-  print('  peak memory', (result) => result.addressChangePeakMegabytes, 'MB', MAX_MEMORY_RATIO);
-  print(`watch, ${NODE_COUNT} Nodes: median join`, ({ joins }) => median(joins), 'ms', 1.1);
+  print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', { image: '0.6 x' });
+  print('  peak memory', (result) => result.addressChangePeakMegabytes, 'MB', IMAGE_MEMORY_LIMIT);
+  print(
+    `watch, ${NODE_COUNT} Nodes: median join`,
+    ({ joins }) => median(joins),
+    'ms',
+    MAX_LATENCY_RATIOS,
+  );
   print('  slowest join', ({ joins }) => Math.max(...joins), 'ms');
-  print('  longest wait for /healthz', (result) => result.longestHealthWait, 'ms', 0.7);
-  print('  peak memory', (result) => result.peakMegabytes, 'MB', MAX_MEMORY_RATIO);
+  print('  longest wait for /healthz', (result) => result.longestHealthWait, 'ms', {
+    image: '0.7 x',
+  });
+  print('  peak memory', (result) => result.peakMegabytes, 'MB', IMAGE_MEMORY_LIMIT);
 }
 
 async function printDoctorScaling() {

@@ -5,7 +5,7 @@ import { buildCommit } from '../lib/build-commit.mjs';
 
 const COMMITS_BY_VERSION = {
   '0.7.0': 'd7ec2fdd17138a395026ec2e499add485f81bdcd',
-  '0.9.0': '5e1ba0c75274cfb61ca0e522c24247f71f62af5d',
+  '0.10.0': '9227f060a02987d10359df25779bb0b3bbf629f4',
 };
 
 /**

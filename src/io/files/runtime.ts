@@ -12,15 +12,20 @@ export function currentExecutableCommand(): string[] {
   return [process.execPath, realpathSync(process.argv[1] ?? '')];
 }
 
+/** The image's entrypoint limits V8's young generation with this option. It has no effect once Node.js has started. */
+const SMALL_YOUNG_GENERATION_OPTION = '--max-semi-space-size=4';
+
 /**
- * Makes V8 collect garbage earlier. In a long-running process this halves the memory use, and doubles the CPU time
- * for handling each change. It has no effect under Bun, which needs an environment variable instead (see
- * deploy/flannel-bigip-watch.service).
+ * Makes V8 collect garbage earlier, which halves the memory use of a long-running process. With a small young generation, slow growth of
+ * the heap is enough. Otherwise it takes `--optimize-for-size`, which needs twice as much CPU time for each change. Bun needs an
+ * environment variable instead (see deploy/flannel-bigip-watch.service).
  */
 export function optimizeForLowMemory(): void {
   if (BUN_VERSION !== undefined) return;
+  const hasSmallYoungGeneration = process.execArgv.includes(SMALL_YOUNG_GENERATION_OPTION);
+  const flag = hasSmallYoungGeneration ? '--heap-growing-percent=15' : '--optimize-for-size';
   // A static import of node:v8 would slow down the start of every command.
-  process.getBuiltinModule('node:v8').setFlagsFromString('--optimize-for-size');
+  process.getBuiltinModule('node:v8').setFlagsFromString(flag);
 }
 
 /**
