@@ -144,7 +144,11 @@ describe('a login', () => {
     ],
     ['BIGIP_PASSWORD', '', 'No password is set for the BIG-IP user fluser. Set BIGIP_PASSWORD'],
     ['--bigip-password-file', '/none', 'The password file /none does not exist'],
-    ['--bigip-password-file', '/dev/null', 'The password file /dev/null is empty. Put the'],
+    [
+      '--bigip-password-file',
+      '/dev/null',
+      'The first line of the password file /dev/null is empty. Put the',
+    ],
   ])('fails before connecting if credentials are missing: %s=%s', async (name, value, reason) => {
     const bigip = await startSimulator();
     const isFile = name.startsWith('--');

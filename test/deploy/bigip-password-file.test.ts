@@ -51,7 +51,7 @@ describe('BIGIP_PASSWORD_FILE', () => {
 
   it.each([
     ['missing', 'The password file missing does not exist'],
-    ['empty', 'The password file empty is empty'],
+    ['empty', 'The first line of the password file empty is empty'],
     ['', 'No password is set'],
   ])('fails before connecting if it is "%s"', async (file, message) => {
     const device = await startDevice();

@@ -56,7 +56,7 @@ export function findBigipNode(bigip: BigIp, nodes: readonly KubeNode[]): KubeNod
  * Fills in the pod subnet of each BIG-IP whose site file entry omits it. Kubernetes allocates that
  * subnet to the Node object that represents the BIG-IP.
  *
- * @param findFallbackNode finds that Node if `findBigipNode` does not
+ * @param findFallbackNode is asked for the BIG-IP's Node if `findBigipNode` finds none
  */
 export function resolveAllocatedSubnets(
   site: Site,

@@ -259,6 +259,7 @@ export class Traffic {
       this.bigip,
       this.device,
       this.cluster,
+      this.#getMonitorIndex(),
       this.options,
       indexPublicationsByPool(this.#getMatches()),
       listIgnoredPools(this.options.ignoredNames ?? [], this.device, this.#getMatches()),

@@ -10,7 +10,7 @@ import { readFileText } from './text-file.ts';
 export function readPasswordFile(file: string, cwd: string): string {
   const password = readFirstLine(file, cwd);
   if (password !== '') return password;
-  throw new CliError(`The password file ${file} is empty.`, {
+  throw new CliError(`The first line of the password file ${file} is empty.`, {
     fix: 'Put the password on the first line of the file.',
   });
 }

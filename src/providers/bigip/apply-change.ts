@@ -111,7 +111,7 @@ function reduceDescription(change: DeviceChange): DeviceChange | null {
 /**
  * Returns a warning if the BIG-IP has stored an object without a part of the description that a change gave it.
  *
- * @param stored the result of `applyDeviceChange`, whose description can differ from the change's only by tag-like text
+ * @param stored the object's attributes after `applyDeviceChange`, which omits text in angle brackets if the BIG-IP refuses it
  */
 export function describeRefusedDescription(
   { place, object, after }: DeviceChange,

@@ -3,7 +3,7 @@
  * other than 0. MACs are lower case with colons.
  */
 
-import { stripRouteDomainAndMask } from './addresses.ts';
+import { stripRouteDomain, stripRouteDomainAndMask } from './addresses.ts';
 import { getObjectName } from './full-paths.ts';
 
 /** A VXLAN profile (`net tunnels vxlan`). */
@@ -248,7 +248,7 @@ export function isCisRoute({ path, network, gateway }: Named<StaticRoute>): bool
   if (!name.startsWith('k8s-')) return false;
 
   const gatewaySuffix = stripRouteDomainAndMask(gateway ?? '');
-  const blockSuffix = network.replace(/%\d+/, '').replace(/[./:]/g, '-');
+  const blockSuffix = stripRouteDomain(network).replace(/[./:]/g, '-');
   return [gatewaySuffix, blockSuffix].some(
     (suffix) => suffix !== '' && name.endsWith(`-${suffix}`),
   );

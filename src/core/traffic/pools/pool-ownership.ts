@@ -150,6 +150,7 @@ export class PoolOwnershipRules {
   }
 
   hasPassedDirectMonitor(member: PoolMember): boolean {
+    if (!isMarkedUp(member)) return false;
     const { monitorKind } = this.monitors.weigh(member);
     return hasPassedDirectMonitor({ monitored: member.monitored, monitorKind });
   }

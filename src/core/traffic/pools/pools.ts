@@ -11,7 +11,7 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { getMemberState, isMarkedDown, isSelectable, type MemberState } from '../member-state.ts';
-import { MonitorIndex, type MonitorStrength } from '../monitor-strength.ts';
+import type { MonitorIndex, MonitorStrength } from '../monitor-strength.ts';
 import { isDeclaredOutsideMember } from './outside-members.ts';
 import { PoolClaims } from './pool-claims.ts';
 import type { PoolMemory } from './pool-memory.ts';
@@ -86,9 +86,10 @@ export function evaluatePools(
   bigip: BigIp,
   device: DeviceState,
   cluster: ClusterView,
-  { rememberedPools, formerServices }: PoolMemory = {},
-  publicationsByPool: ReadonlyMap<string, readonly Publication[]> = new Map(),
-  otherIgnoredPools: readonly string[] = [],
+  monitors: MonitorIndex,
+  { rememberedPools, formerServices }: PoolMemory,
+  publicationsByPool: ReadonlyMap<string, readonly Publication[]>,
+  otherIgnoredPools: readonly string[],
 ): Pool[] {
   const membersByPool = groupBy(device.members, ({ pool }) => pool);
   const paths = [...new Set([...membersByPool.keys(), ...(device.emptyPools ?? [])])];
@@ -102,7 +103,6 @@ export function evaluatePools(
   const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments, [
     ...declaredClusters,
   ]);
-  const monitors = new MonitorIndex(device);
   const rules = new PoolOwnershipRules(bigip, device, cluster, multiClusterScopes, monitors);
   const observedPools = paths
     .toSorted((a, b) => a.localeCompare(b))

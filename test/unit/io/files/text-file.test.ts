@@ -76,8 +76,8 @@ it.each([
   ['nothing', ''],
   ['a byte-order mark', '\ufeff'],
   ['an empty first line', '\r\nsecret\r\n'],
-])('a password file is rejected as empty if it begins with %s', (_, content) => {
+])('a password file is rejected if it begins with %s', (_, content) => {
   expect(() => readPasswordFile('file', folderWith(content))).toThrow(
-    'The password file file is empty',
+    'The first line of the password file file is empty',
   );
 });
