@@ -12,7 +12,14 @@ import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
 import { reservePort } from '../support/network/ports.ts';
 import { LEASE_VALUE, nodeLease } from '../support/sites.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
-import { BIGIP_FLAGS, clusterKeys, configWithRange, leaseKey, permanent } from './keys.ts';
+import {
+  BIGIP_FLAGS,
+  CONFIG_KEY,
+  clusterKeys,
+  configWithRange,
+  leaseKey,
+  permanent,
+} from './keys.ts';
 
 const etcd = useEtcd({ v2: true });
 const v2 = createEtcdTestClient(etcd, 'v2');
@@ -124,6 +131,15 @@ describe('with --kubeconfig', () => {
     expect(await v3.all()).toEqual({});
     expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
   });
+
+  it("does not take the BIG-IP's own lease with a TTL for proof that flannel uses etcd", async () => {
+    const keys = { [leaseKey(100)]: { value: LEASE_VALUE, expires: true } };
+    await v3.fill(keys);
+    const { flags } = await startCluster([leaseNode(151, 1), leaseNode(152, 2)]);
+
+    expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
+    expect(await v3.all()).toEqual(keys);
+  });
 });
 
 describe('if no node has a lease in etcd', () => {
@@ -183,6 +199,12 @@ describe('if no node has a lease in etcd', () => {
     expect(result.stdout).not.toContain('pin-mac');
   });
 
+  it("still says to start flanneld if the only lease is an HA peer's", async () => {
+    const peerLease = permanent(nodeLease('10.1.10.246', '00:0c:29:2e:db:2f'));
+    await v3.fill({ [CONFIG_KEY]: permanent(configWithRange(1, 99)), [leaseKey(101)]: peerLease });
+    expect(await add()).toEndWith(0, { stdout: ['In a new cluster, start flanneld'] });
+  });
+
   it('has the same doubt without --kubeconfig', async () => {
     await v3.fill({});
     expect(await add()).toEndWith(0, { stdout: DOUBT });
@@ -201,6 +223,7 @@ describe('if no node has a lease in etcd', () => {
     await v3.fill(clusterKeys());
     const { api, flags } = await startOldCluster();
     const result = await add(...flags, '--dry-run');
+    expect(result).toEndWith(0);
     expect(result.stdout + result.stderr).not.toContain('kube-subnet-mgr');
     expect(api.requestedUrls.join()).not.toContain('daemonsets');
   });
@@ -263,6 +286,8 @@ describe('if no node has a lease in etcd', () => {
       stderr: ['If flanneld runs with --kube-subnet-mgr'],
     });
     const { flags } = await startCluster([nodeObject(151)]);
-    expect((await addWithoutEtcd(...flags)).result.stderr).not.toContain('kube-subnet-mgr');
+    const { result } = await addWithoutEtcd(...flags);
+    expect(result).toEndWith(1, { stderr: ['Cannot connect'] });
+    expect(result.stderr).not.toContain('kube-subnet-mgr');
   });
 });

@@ -78,7 +78,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
 
     it('leaves a setup that init imports without drift', async () => {
       await client.fill(NODES_ON_BOTH_SIDES);
-      await add(SUBNET, ...BIGIP_FLAGS, '--keep-range');
+      expect(await add(SUBNET, ...BIGIP_FLAGS, '--keep-range')).toEndWith(0);
       const cwd = temporaryFolder();
       expect(
         await runCliFast(['init', '--from-live', '--yes', ...connection()], { cwd }),

@@ -1,6 +1,5 @@
-import { isNodeLease } from '../../core/flannel/lease.ts';
-import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
 import { advise, citeCommand, joinAdvice } from '../../core/model/advice.ts';
+import { stripMask } from '../../core/model/bigip/addresses.ts';
 import { type CliError, usageError } from '../../core/model/errors.ts';
 import { formatListItemLines } from '../../core/site/snippets.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
@@ -20,6 +19,7 @@ import { canPrompt } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { addBigip } from './job.ts';
+import { hasNodeLease } from './pure/lease-store.ts';
 import { cleanRequest, type PartialAddRequest, requireCompleteRequest } from './pure/request.ts';
 
 export const addCommand = defineCommand({
@@ -118,7 +118,7 @@ export const addCommand = defineCommand({
       await resolveEtcdAccess(flags, null, runtime, {
         readOtherStore: () => true,
         searchNetworks: ({ snapshot }) => snapshot.config === null,
-        searchDaemonSets: hasNoNodeLeases,
+        searchDaemonSets: ({ leases }) => !hasNodeLease(leases, given),
       }),
     );
     const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
@@ -128,14 +128,16 @@ export const addCommand = defineCommand({
   },
 });
 
-function hasNoNodeLeases({ leases }: DecodedSnapshot): boolean {
-  return !leases.some(isNodeLease);
-}
-
 /** With a site file, the next `apply` would undo the new range, and report the lease as undeclared. */
 function createSiteFileError(siteFile: string, given: PartialAddRequest): CliError {
   const { subnet = 'SUBNET', publicIP = 'PUBLIC-IP', vtepMAC = 'MAC', selfIP } = given;
-  const entry = { name: 'NAME', subnet, publicIP, vtepMAC, ...(selfIP && { selfIP }) };
+  const entry = {
+    name: 'NAME',
+    subnet,
+    publicIP,
+    vtepMAC,
+    ...(selfIP && { selfIP: stripMask(selfIP) }),
+  };
   const entryLines = formatListItemLines(entry).map((line) => `  ${line}`);
   return usageError(
     `This folder has the site file ${siteFile}, so its next apply would undo what add writes.`,

@@ -12,7 +12,7 @@ import { executeJob } from '../../engine/run.ts';
 import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
-import { checkLeaseStore, hasNodeLeaseInEtcd } from './pure/lease-store.ts';
+import { checkLeaseStore, hasNodeLease } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import type { PartialAddRequest } from './pure/request.ts';
 import { askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
@@ -28,7 +28,8 @@ export async function addBigip(
 ): Promise<ExitCode> {
   const { runtime, options } = context;
   const observed = await providers.read();
-  const mayUseKubernetes = observed.nodes.state === 'read' && !hasNodeLeaseInEtcd(observed);
+  const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const mayUseKubernetes = observed.nodes.state === 'read' && !hasNodeLease(leases, given);
   const cluster = mayUseKubernetes ? getKubernetesProvider(providers.access) : null;
   const daemonSet = (await cluster?.findKubeSubnetManager()) ?? null;
   const execute = (request: PartialAddRequest, state?: ObservedState) =>
@@ -52,17 +53,17 @@ export async function addBigip(
   return execute(await askOptionalValues(request, etcd, getKnownNodes(observed.nodes), runtime));
 }
 
-/** Returns the error for an unreadable etcd that flannel may not use at all, or null. Signs of that in the cluster come first. */
+/** Returns the error for an unreadable etcd that flannel may not use at all, or null. What the Nodes show precedes etcd's error. */
 function explainEtcdFailure(
   { etcd, nodes }: ObservedState,
   leaseStoreFinding: Finding | null,
 ): CliError | null {
   if (etcd.state !== 'failed' || leaseStoreFinding === null) return null;
   const { why: cause } = etcd;
-  const hasSigns = getKnownNodes(nodes).length > 0;
-  if (!hasSigns && !(cause instanceof StoreError && cause.transient)) return null;
+  const hasReadNodes = getKnownNodes(nodes).length > 0;
+  if (!hasReadNodes && !(cause instanceof StoreError && cause.transient)) return null;
 
-  const messages = hasSigns ? [leaseStoreFinding.message, cause.message] : [cause.message];
+  const messages = hasReadNodes ? [leaseStoreFinding.message, cause.message] : [cause.message];
   const etcdFix = leaseStoreFinding.severity === 'error' ? undefined : cause.fix;
   const fixes = [etcdFix, leaseStoreFinding.fix].filter((fix) => fix !== undefined);
   return new CliError(messages.join(' '), {

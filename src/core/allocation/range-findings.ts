@@ -3,12 +3,7 @@
 
 import { formatAddress, formatSubnet, type Subnet } from '../../util/net/address.ts';
 import type { ConfigField } from '../flannel/config-fields.ts';
-import type { Lease } from '../flannel/lease.ts';
-import {
-  type AllocationRange,
-  getRangeBoundKeys,
-  type NetworkConfig,
-} from '../flannel/network-config.ts';
+import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
 import { type FileFinding, fileError } from '../model/finding.ts';
 import { assessAllocationRange, type RangeConflict } from './verdict.ts';
 
@@ -84,26 +79,4 @@ export function suggestRangeFix(
 export function describeEnclosedSubnets(subnets: readonly Subnet[]): string {
   const subnetList = subnets.map(formatSubnet).join(' and ');
   return `A range without ${subnetList} would take subnets from running nodes.`;
-}
-
-/**
- * Replaces the fix of a finding that suggests a narrower range, so that every node keeps its subnet.
- *
- * @returns the finding, and the verdict behind its new fix. The verdict is null for any other finding, which stays unchanged.
- */
-export function adaptRangeFindingToLeases<T extends FileFinding>(
-  finding: T,
-  config: NetworkConfig,
-  bigipSubnets: readonly Subnet[],
-  leases: readonly Lease[],
-): { readonly finding: T; readonly verdict: RangeConflict | null } {
-  const unchanged = { finding, verdict: null };
-  const { rule, correction } = finding;
-  if (rule !== 'range-includes-bigip' || !correction || !('fields' in correction)) return unchanged;
-
-  const isIpv6 = getRangeBoundKeys(6).some((key) => key in correction.fields);
-  const range = isIpv6 ? config.ipv6 : config.ipv4;
-  const verdict = range && assessAllocationRange(range, bigipSubnets, leases);
-  if (verdict === null || verdict.kind === 'excluded') return unchanged;
-  return { finding: { ...finding, correction: undefined, ...suggestRangeFix(verdict) }, verdict };
 }

@@ -2,7 +2,6 @@
 // file only in fields that do not affect the BIG-IPs, it is used instead of the site file's. Other differences are reported.
 
 import { suggestRangeFix } from '../allocation/range-findings.ts';
-import { assessAllocationRange } from '../allocation/verdict.ts';
 import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import {
   addFlannelDefaults,
@@ -17,14 +16,9 @@ import { configKey, type DecodedSnapshot, formatEtcdPrefix } from '../flannel/sn
 import { type Advice, advise, asSiteEdit, joinAdvice } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
-import {
-  listBigipSubnets,
-  managesNetworkConfig,
-  type Site,
-  type TunnelBigIp,
-  vxlanBigips,
-} from '../site/site.ts';
+import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { addRestoreAdviceForV2 } from './lost-keys.ts';
+import { assessSiteRange } from './site-range.ts';
 
 /** The fields of the network config that do not affect BIG-IPs. A separate check keeps BIG-IP subnets out of the allocation range. */
 const NODE_ONLY_FIELDS = [
@@ -106,7 +100,7 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
 
 function suggestRangeInEtcd(site: Site, { config, leases }: DecodedSnapshot): Advice {
   const verdicts = [config?.ipv4, config?.ipv6].flatMap((range) =>
-    range ? assessAllocationRange(range, listBigipSubnets(site), leases) : [],
+    range ? assessSiteRange(range, site, leases) : [],
   );
   const fixes = verdicts.flatMap((verdict): Advice[] => {
     if (verdict.kind === 'excluded') return [];

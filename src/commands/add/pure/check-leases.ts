@@ -43,14 +43,15 @@ export function checkOtherLeases(
 ): Finding | null {
   const currentLease = findCurrentLease(bigip, leases);
   const otherLeases = leases.filter((lease) => lease !== currentLease);
-  const { subnet, publicIP, vtepMAC } = bigip.ipv4;
+  const { subnet, publicIP, vtepMAC, selfIP } = bigip.ipv4;
 
   const subnetHolder = otherLeases.find((lease) => findBigipSubnetHeldByNode(lease, bigip));
   if (subnetHolder) {
+    const selfIpAdvice = selfIP ? ' The tunnel then needs a self IP in that subnet.' : '';
     return createRefusal(
       isNodeLease(subnetHolder) ? 'subnet-held-by-node' : 'subnets-overlap',
       `The subnet ${formatSubnet(subnet)} is in use by ${describeLease(subnetHolder)}.`,
-      suggestWorkingSubnet(range, leases),
+      suggestWorkingSubnet(range, leases) + selfIpAdvice,
     );
   }
 

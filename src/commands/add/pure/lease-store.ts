@@ -2,12 +2,13 @@
 // a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on proof.
 
 import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
-import { isNodeLease } from '../../../core/flannel/lease.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { createRefusal } from './refusal.ts';
 import type { PartialAddRequest } from './request.ts';
@@ -24,8 +25,11 @@ const INIT_FLAGS = {
   selfIP: 'bigip-self-ip',
 } as const;
 
-export function hasNodeLeaseInEtcd({ etcd }: ObservedState): boolean {
-  return etcd.state === 'read' && etcd.value.keys.leases.some(isNodeLease);
+/** A lease with the BIG-IP's public IP does not count, although it has a TTL. */
+export function hasNodeLease(leases: readonly Lease[], { publicIP }: PartialAddRequest): boolean {
+  const hasBigipIP = (lease: Lease) =>
+    leasePublicIPs(lease).some((address) => addressToString(address) === publicIP);
+  return leases.some((lease) => isNodeLease(lease) && !hasBigipIP(lease));
 }
 
 /**
@@ -40,8 +44,8 @@ export function checkLeaseStore(
   observed: ObservedState,
   daemonSet: string | null,
 ): Finding | null {
-  if (hasNodeLeaseInEtcd(observed)) return null;
   const { etcd } = observed;
+  if (etcd.state === 'read' && hasNodeLease(etcd.value.keys.leases, request)) return null;
   const nodes = getKnownNodes(observed.nodes);
   const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
   const init = onOwnLine(buildInitCommand(request));

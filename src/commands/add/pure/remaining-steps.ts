@@ -1,6 +1,6 @@
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
-import { hasReservationKey } from '../../../core/leases/bigip-lease.ts';
+import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
@@ -21,7 +21,7 @@ export function listRemainingSteps(
   leases: readonly Lease[],
   nodes: readonly KubeNode[],
 ): Advice[] {
-  const hasOtherLeases = leases.some((lease) => !hasReservationKey(lease, bigip));
+  const hasNodeLeases = filterNodeLeases(leases, [bigip]).length > 0;
   const hasAnnotatedNodes = matchManagedNodesToLeases(nodes, leases, site).matched.length > 0;
 
   const { config } = site.network;
@@ -36,7 +36,7 @@ export function listRemainingSteps(
   };
 
   return [
-    ...(hasOtherLeases
+    ...(hasNodeLeases
       ? []
       : [advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`]),
     `On the BIG-IP, check the tunnel: local address ${addressToString(publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, and ${selfIpDescription}.`,

@@ -1,4 +1,4 @@
-import { adaptRangeFindingToLeases } from '../../../core/allocation/range-findings.ts';
+import { adaptRangeFindingToLeases } from '../../../core/leases/site-range.ts';
 import {
   type Advice,
   asCommandLine,
@@ -9,7 +9,6 @@ import { checkPublicIpsNearNodes } from '../../../core/plan/bigip/routes/off-lin
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
 import { checkHybridOverlayNodes } from '../../../core/plan/nodes/hybrid-overlay.ts';
 import { checkOvnReturnPath } from '../../../core/plan/nodes/ovn-return-path.ts';
-import { listBigipSubnets } from '../../../core/site/site.ts';
 import { checkDocument } from '../../../core/validate/document.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
@@ -42,12 +41,9 @@ export function reviewNewSiteFile(
   const style = { ...detectStyle(stderr, env), formatAdvice };
   const draftSite = site ?? validateDraft(draft).parsedSite;
   const messages = findings
-    .map((finding) => {
-      if (draftSite === null) return finding;
-      const { config } = draftSite.network;
-      return adaptRangeFindingToLeases(finding, config, listBigipSubnets(draftSite), etcdLeases)
-        .finding;
-    })
+    .map((finding) =>
+      draftSite ? adaptRangeFindingToLeases(finding, draftSite, etcdLeases).finding : finding,
+    )
     .map((finding) => formatFileFinding(displayName, finding, lines, style));
 
   if (site) {

@@ -1,5 +1,5 @@
 import { isEquivalentConfig } from '../../../core/flannel/compare-config.ts';
-import type { Lease } from '../../../core/flannel/lease.ts';
+import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import type { Advice } from '../../../core/model/advice.ts';
 import type { ObservedBigip, ObservedState, ReadResult } from '../../../core/model/state.ts';
@@ -23,7 +23,7 @@ export interface NewSite {
   /** The Nodes and BIG-IPs that `init` has read, in the form that the planners expect. */
   readonly observed: ObservedState;
   /** flannel's leases. Empty if etcd was not read. */
-  readonly etcdLeases: readonly Lease[];
+  readonly etcdLeases: readonly StoredLease[];
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
   readonly warnings: readonly Advice[];
   /** One line for each allocation range that the file creates or changes. */

@@ -28,7 +28,7 @@ export class PoolCache {
   /** The latest read of each pool that was read individually. */
   readonly #singlePools = new Map<string, { readId: number; members: readonly PoolMember[] }>();
 
-  /** The reason for a failure is a sentence. After a failure, only a read of all pools makes them known again. */
+  /** After a failure, only a read of all pools makes them known again. */
   get pools(): RequestedReading<PoolListing> {
     const { readId, listing } = this.#all;
     // A read that has exceeded its time limit counts as failed until its result arrives.

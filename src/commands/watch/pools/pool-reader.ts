@@ -113,7 +113,7 @@ export class PoolReader {
     });
   }
 
-  /** The pools as last read, or a sentence that explains why they are unknown. */
+  /** The pools as last read, or the failure of that read. */
   get latest(): RequestedReading<PoolListing> {
     return this.#cache.pools;
   }

@@ -1,10 +1,9 @@
 // Some values are valid in themselves, but cause an error in another part of the site file. A prompt rejects such a value at once. A
 // non-interactive run reports the problem with the finished file instead.
 
-import { adaptRangeFindingToLeases } from '../../../../core/allocation/range-findings.ts';
 import { findBackendKeys } from '../../../../core/flannel/backends.ts';
 import { isVxlan } from '../../../../core/flannel/network-config.ts';
-import { listBigipSubnets } from '../../../../core/site/site.ts';
+import { adaptRangeFindingToLeases } from '../../../../core/leases/site-range.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
 import { keepRangeAroundEnclosedSubnets } from '../existing/enclosed-subnets.ts';
 import { describePodCidrConflict } from '../pod-cidr-conflict.ts';
@@ -57,11 +56,5 @@ export function findSubnetError(answers: Answers, facts: InitFacts): string | nu
   if (finding === undefined) return null;
   if (site === null) return formatFindingWithFix(finding);
   const leases = facts.etcdState?.leases ?? [];
-  const adapted = adaptRangeFindingToLeases(
-    finding,
-    site.network.config,
-    listBigipSubnets(site),
-    leases,
-  );
-  return formatFindingWithFix(adapted.finding);
+  return formatFindingWithFix(adaptRangeFindingToLeases(finding, site, leases).finding);
 }

@@ -1,13 +1,11 @@
 import {
-  adaptRangeFindingToLeases,
   describeEnclosedSubnets,
   MOVE_SUBNET_ADVICE,
 } from '../../../../../core/allocation/range-findings.ts';
-import { isBigipLease } from '../../../../../core/leases/bigip-lease.ts';
+import { adaptRangeFindingToLeases } from '../../../../../core/leases/site-range.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { FileFinding } from '../../../../../core/model/finding.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
-import { listBigipSubnets } from '../../../../../core/site/site.ts';
 import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
 import type { CheckContext } from '../../check-context.ts';
 
@@ -19,18 +17,8 @@ export function reviseRangeFinding(
   if (fileFinding.rule !== 'range-includes-bigip' || etcd.state !== 'read') return fileFinding;
 
   const { etcdState } = assignReservationsToNodes(etcd.value.keys, getKnownNodes(nodes));
-  // A BIG-IP's lease that was written with a TTL is not a node's.
-  const leases = (etcdState?.leases ?? []).map((lease) =>
-    lease.stored.expires && site.bigips.some((bigip) => isBigipLease(lease, bigip))
-      ? { ...lease, holder: 'reservation' as const }
-      : lease,
-  );
-  const { finding, verdict } = adaptRangeFindingToLeases(
-    fileFinding,
-    site.network.config,
-    listBigipSubnets(site),
-    leases,
-  );
+  const leases = etcdState?.leases ?? [];
+  const { finding, verdict } = adaptRangeFindingToLeases(fileFinding, site, leases);
   if (verdict?.kind !== 'between-nodes') return finding;
 
   const obstacle = describeEnclosedSubnets(verdict.includedSubnets);
