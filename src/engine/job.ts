@@ -48,7 +48,7 @@ export interface Job {
   /** Returns whether a rollback's plan leaves something undone. */
   isIncomplete?(plan: Plan): boolean;
   /** Returns whether a rollback's plan is known to leave nothing undone. If it is set, the JSON report has the field `complete`. */
-  isComplete?(plan: Plan): boolean;
+  isKnownComplete?(plan: Plan): boolean;
   /** Lists the runs that the latest plan rolls back. The backups of this run name them. */
   listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */

@@ -141,7 +141,8 @@ export async function executeJob(
     report.plan = job.plan(observed);
     exitCode = await new JobRun(job, providers, options, runtime, report).run();
   } finally {
-    if (job.isComplete) report.complete = exitCode === EXIT.done && job.isComplete(report.plan);
+    if (job.isKnownComplete)
+      report.complete = exitCode === EXIT.done && job.isKnownComplete(report.plan);
     // The JSON report is printed even if the run failed.
     if (options.output === 'json') {
       await writeDocument(
@@ -428,7 +429,8 @@ function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): Pl
   const inSyncMessage = job.isIncomplete?.(plan)
     ? 'The remaining differences from the backup cannot be rolled back automatically.'
     : job.noChangesMessage;
-  const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix : '';
+  // The root prefix is stored without its slash.
+  const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix || '/' : '';
   return {
     site,
     confirmation: site ?? prefix,

@@ -102,7 +102,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       expect(await restore(added)).toEndWith(0, {
         stdout: [
           `The run used etcd ${api} at ${etcd.endpoints[0]}`,
-          'unless a warning above applies',
+          'Nothing was rolled back. This may not be the etcd',
         ],
       });
 
@@ -187,6 +187,26 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       await restore(second);
       expect(await restore(first)).toEndWith(0, { stdout: COMPLETE });
       expect(await client.all()).toEqual(clusterKeys());
+    });
+
+    it('repeats an incomplete rollback, but not for a config that it has reverted once', async () => {
+      const wideConfig = configWithRange(1, 200);
+      await client.fill(clusterKeys(wideConfig));
+      const first = await run(
+        'add',
+        '10.244.254.0/24',
+        ...BIGIP_FLAGS,
+        '--subnet-max',
+        '10.244.99.0',
+      );
+      const writtenConfig = (await client.all())[CONFIG_KEY]?.value ?? '';
+      await client.put(leaseKey(254), LEASE_VALUE.replace('db:2e', 'db:99'));
+      expect(await restore(first)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await client.all()).toMatchObject({ [CONFIG_KEY]: permanent(wideConfig) });
+
+      await client.put(CONFIG_KEY, writtenConfig);
+      expect(await restore(first)).toEndWith(0, { stdout: ['already rolled back', INCOMPLETE] });
+      expect(await client.all()).toMatchObject({ [CONFIG_KEY]: permanent(writtenConfig) });
     });
 
     it('counts a rollback that found nothing left to write as finished, but not a dry run', async () => {
@@ -307,6 +327,25 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       expect(await rollBack('--confirm', ETCD_PREFIX)).toEndWith(0, { stdout: COMPLETE });
       expect(isAnnotated()).toBe(false);
     });
+  });
+
+  it("removes the annotations of a run that removed the TTL of the BIG-IP's lease", async () => {
+    const cluster = await startApiServer([nodeObject(151), nodeObject(152)]);
+    onTestFinished(() => cluster.stop());
+    const flags = ['--kubeconfig', cluster.kubeconfig('admin')];
+    await client.put(leaseKey(100), LEASE_VALUE, 3600);
+    const added = await add(...flags, '--confirm', ETCD_PREFIX);
+    expect(JSON.stringify(cluster.store.get('node-151'))).toContain('VtepMAC');
+
+    expect(await restore(added, ...flags)).toEndWith(0);
+    expect(JSON.stringify(cluster.store.get('node-151'))).not.toContain('VtepMAC');
+  });
+
+  it('expects a slash for --confirm if the prefix is the root', async () => {
+    const addAtRoot = (name: string) =>
+      add('--prefix', '/', '--network', '10.244.0.0/16', '--confirm', name);
+    expect(await addAtRoot('prod')).toEndWith(64, { stderr: ['The expected value is /.'] });
+    expect(await addAtRoot('/')).toEndWith(0);
   });
 
   it('annotates the Nodes again when a rollback is rolled back', async () => {

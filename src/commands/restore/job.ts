@@ -95,16 +95,12 @@ function createRunJob(
     },
     listUndoneRuns: () => undoneRuns,
     isIncomplete: isRunRollbackIncomplete,
-    // In an etcd that may not be the run's, finding nothing to roll back proves nothing.
-    isComplete: (plan) =>
-      !isRunRollbackIncomplete(plan) &&
-      !(
-        plan.changes.length === 0 &&
-        plan.findings.some(({ rule }) => rule === 'rollback-unverified')
-      ),
+    isKnownComplete: (plan) => !isRunRollbackIncomplete(plan) && !isEmptyAndUnverified(plan),
     describeConclusion(plan) {
       if (isRunRollbackIncomplete(plan)) return INCOMPLETE_ROLLBACK;
       if (options.dryRun) return null;
+      if (isEmptyAndUnverified(plan))
+        return 'Nothing was rolled back. This may not be the etcd that the run changed.';
       const isUnverified = plan.findings.some(
         ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
       );
@@ -123,6 +119,11 @@ function createRunJob(
     },
   };
   return job;
+}
+
+/** In an etcd that may not be the run's, finding nothing to roll back proves nothing. */
+function isEmptyAndUnverified({ changes, findings }: Plan): boolean {
+  return changes.length === 0 && findings.some(({ rule }) => rule === 'rollback-unverified');
 }
 
 /** The same endpoint may lead to another etcd, as through a tunnel. A record of a rollback there would block the real one. */

@@ -51,17 +51,18 @@ export function omitRevertedWrites(
     );
     if (rollbacks.some(({ origin }) => !origin?.incomplete)) return [];
     return backup.kind === 'Backup'
-      ? omitRevertedLeases(backup, rollbacks)
+      ? omitRevertedKeys(backup, rollbacks)
       : omitRevertedObjects(backup, rollbacks);
   });
 }
 
-function omitRevertedLeases(backup: BackupDocument, rollbacks: readonly Backup[]): BackupDocument {
+function omitRevertedKeys(backup: BackupDocument, rollbacks: readonly Backup[]): BackupDocument {
   const rollbackWrites = rollbacks.flatMap(
     (rollback) => (rollback.kind === 'Backup' && rollback.changes) || [],
   );
+  const originalKeys = [backup.config, ...backup.leases];
   const isReverted = (key: string) => {
-    const originalValue = backup.leases.find((lease) => lease.key === key)?.value ?? null;
+    const originalValue = originalKeys.find((stored) => stored?.key === key)?.value ?? null;
     return rollbackWrites.some((write) => write.key === key && write.value === originalValue);
   };
   const changes = backup.changes?.filter(({ key }) => !isReverted(key)) ?? [];

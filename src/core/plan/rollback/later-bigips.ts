@@ -46,16 +46,15 @@ export function keepAnnotationsForLaterBigips(
       (lease) => isReadableLease(lease) && !isNodeLease(lease) && !nodeReservations.has(lease),
     )
     .filter(({ name, object }) => !recorded.names.includes(name) && !deletedKeys.includes(object));
-  if (laterLeases.length === 0) {
-    // The origin of a backup of etcd has been checked already.
-    const isOtherEtcd = backups.etcdBackups.length === 0 && recorded.store !== etcd.at;
-    return isOtherEtcd ? addFindings(reportOtherEndpoints(recorded.store, etcd.at)) : plan;
-  }
+  // The origin of a backup of etcd has been checked already.
+  const isOtherEtcd = backups.etcdBackups.length === 0 && recorded.store !== etcd.at;
+  const originWarnings = isOtherEtcd ? [reportOtherEndpoints(recorded.store, etcd.at)] : [];
+  if (laterLeases.length === 0) return addFindings(...originWarnings);
 
   const message = `The annotations on the Nodes are not rolled back, because CIS may need them while a newer lease of a BIG-IP remains: ${truncatedList(laterLeases.map(({ name }) => name))}.`;
   const warning = liveWarning('rollback-incomplete', undefined, message, RESTORE_FILE_FIX);
   return {
-    ...addFindings({ ...warning, place: 'nodes' }),
+    ...addFindings(...originWarnings, { ...warning, place: 'nodes' }),
     changes: plan.changes.filter((change) => !replacesAnnotations(change)),
   };
 }
@@ -69,7 +68,11 @@ function findOldestReservations({ etcdBackups, objects }: SelectedBackups) {
   const reservationLists = sortBackupsByAge([...etcdBackups, ...objects]).map((backup) => {
     if (backup.kind !== 'Backup') return backup.reservations;
     const { leases } = decodeEtcdBackup(backup, backup.prefix);
-    return { store: backup.store, names: listReservationNames(leases) };
+    // A lease from which the run removed the TTL is not a later BIG-IP's.
+    const writtenKeys = (backup.changes ?? []).map(({ key }) => key);
+    const rewrittenLeases = leases.filter(({ object }) => writtenKeys.includes(object));
+    const names = [...listReservationNames(leases), ...rewrittenLeases.map(({ name }) => name)];
+    return { store: backup.store, names };
   });
   return reservationLists.find((list) => list !== undefined);
 }
