@@ -19,6 +19,10 @@ bigips:
 const COMMANDS = {
   add: { args: ['add', '10.244.100.0/24', ...BIGIP_FLAGS], files: {} },
   apply: { args: ['apply'], files: { 'flannel-bigip.yaml': SITE_FILE } },
+  'apply --plan': {
+    args: ['apply', '--plan', 'plan.json'],
+    files: { 'flannel-bigip.yaml': SITE_FILE },
+  },
 };
 const NEW_NODE = nodeLease('10.1.10.160', '5a:7d:2e:91:0c:60');
 const RESTART_ADVICE = 'To complete the change, restart flanneld';
@@ -27,7 +31,7 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
   const etcd = useEtcd({ v2: api === 'v2' });
   const client = createEtcdTestClient(etcd, api);
 
-  describe.each(['add', 'apply'] as const)('%s', (command) => {
+  describe.each(['add', 'apply', 'apply --plan'] as const)('%s', (command) => {
     async function runWithLateWrite(write: () => Promise<unknown>, approval = ['--yes']) {
       let hasWritten = false;
       const proxy = await startProxy(etcd.endpoints[0] ?? '', {
@@ -43,6 +47,10 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
       const { args, files } = COMMANDS[command];
       const cwd = temporaryFolder(files);
       const connection = ['--endpoints', proxy.endpoint, '--etcd-api', api, '--settle', '1ms'];
+      if (command === 'apply --plan') {
+        const save = ['diff', '--only', 'etcd', '--save', 'plan.json', ...connection];
+        expect(await runCliFast(save, { cwd })).toEndWith(2);
+      }
       const result = await runCliFast([...args, ...approval, ...connection], { cwd });
       expect(hasWritten, result.stderr).toBe(true);
       const rollBack = () => {

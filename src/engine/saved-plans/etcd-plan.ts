@@ -111,6 +111,15 @@ export function planRemainingChanges(saved: EtcdPlanDocument, snapshot: Snapshot
   };
 }
 
+/** Returns the changes that are missing after a saved plan was applied. Unlike before the writes, other leases may have changed. */
+export function planMissingChanges(saved: EtcdPlanDocument, snapshot: Snapshot): Plan {
+  const changes = saved.changes as unknown as readonly EtcdChange[];
+  const ownKeys = new Set([configKey(saved.prefix), ...changes.map(({ object }) => object)]);
+  const read = Object.fromEntries(Object.entries(saved.read).filter(([key]) => ownKeys.has(key)));
+  const leases = snapshot.leases.filter(({ key }) => ownKeys.has(key));
+  return planRemainingChanges({ ...saved, read }, { ...snapshot, leases });
+}
+
 /** Returns whether an etcd key already has the result of a change. */
 export function isKeyAlreadyWritten(
   { action, value, ttl, revision }: EtcdChange,

@@ -1,10 +1,11 @@
 import type { ExitCode } from '../../../core/model/errors.ts';
-import { unwrapReadResult } from '../../../core/model/state.ts';
+import { type ObservedState, unwrapReadResult } from '../../../core/model/state.ts';
+import { checkLateLeases } from '../../../core/plan/etcd/late-leases.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import type { JobContext } from '../../../engine/job-context.ts';
 import { executeJob } from '../../../engine/run.ts';
-import { planRemainingChanges } from '../../../engine/saved-plans/etcd-plan.ts';
+import { planMissingChanges, planRemainingChanges } from '../../../engine/saved-plans/etcd-plan.ts';
 import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import { withEtcd } from '../../../engine/with-etcd.ts';
 import type { PlanDocument } from '../../../generated/documents.ts';
@@ -24,18 +25,22 @@ export function applyEtcdPlan(
   { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
+  const createPlanner =
+    (planEtcdChanges: typeof planRemainingChanges) => (observed: ObservedState) => {
+      const { snapshot } = unwrapReadResult(observed.etcd).keys;
+      return saved.kind === 'Plan'
+        ? planEtcdChanges(saved, snapshot)
+        : resumeWithEtcdAlone(saved, site, observed);
+    };
   const job: Job = {
     siteName: saved.site,
     summaryVerb: 'Applied',
     isReviewed: true,
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
     formatRollback,
-    plan(observed) {
-      const { snapshot } = unwrapReadResult(observed.etcd).keys;
-      return saved.kind === 'Plan'
-        ? planRemainingChanges(saved, snapshot)
-        : resumeWithEtcdAlone(saved, site, observed);
-    },
+    checkAfterWriting: checkLateLeases,
+    plan: createPlanner(planRemainingChanges),
+    planAfterWriting: createPlanner(planMissingChanges),
   };
   return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
 }
