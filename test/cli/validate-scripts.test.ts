@@ -111,6 +111,13 @@ describe('an error is reported if it is certain', () => {
       `read -r -d '' C <<EOF\n${BAD}\nEOF\nX=$(tr -d x < f)\n`,
       '[host-bits]',
     ],
+    ['an edited file name', 'a.sh', `cat > "\${DIR%/}/n.json" <<EOF\n${BAD}\nEOF\n`, '[host-bits]'],
+    [
+      'a prefix that does not name flannel',
+      'a.sh',
+      `etcdctl put /k8s/config <<EOF\n${BAD}\nEOF\n`,
+      '[host-bits]',
+    ],
     ['jq as a check', 'a.sh', `echo '${BAD}' > n.json\njq . n.json > /dev/null\n`, '[host-bits]'],
     ['a script with an archive', 'a.sh', `${PUT} "${GOOD}"\nexit\n)(\n`, 'not in double quotes'],
     [
@@ -136,6 +143,36 @@ describe('a script that is valid as written still passes with --strict', () => {
       `C='{"a":1}'\n${PUT} '${GOOD}'\netcdctl put /shop/config '$C'\n`,
       'all valid',
     ],
+    [
+      "another program's key in a here-document",
+      `${PUT} '${GOOD}'\netcdctl put /shop/config <<EOF\n{"Listen": ":80", "BackendURL": "db"}\nEOF\n`,
+      'all valid',
+    ],
+    [
+      'a unit with escapes in a here-document',
+      `${PUT} '${GOOD}'\ncat >> flanneld.service <<EOF\nExecStartPre=${PUT} '${GOOD.replaceAll('"', '\\"')}'\nExecStart=flanneld \\$OPTIONS\nEOF\n`,
+      'all valid',
+    ],
+    [
+      'a usage text',
+      `cat <<EOF\nUsage: \\$0\n${PUT} {Network: CIDR, Backend: vxlan}\nEOF\n${PUT} '${GOOD}'\n`,
+      'all valid',
+    ],
+    [
+      'a warning about an uncertain value',
+      `load() { . ./env; }\nC='${GOOD.replace('Type', 'type')}'\nload\n${PUT} "$C"\n`,
+      'a.sh:2: not checked',
+    ],
+    [
+      'variables that are exported from a file',
+      `${PUT} '${GOOD}'\nNET=none\nexport $(xargs < .env)\ncat > f <<EOF\n${GOOD.replace('10.244.0.0/16', '$NET')}\nEOF\n`,
+      'not checked',
+    ],
+    [
+      "a template for Terraform's templatefile",
+      `${PUT} '${GOOD}'\nconfig='\${config}'\n${PUT} '\${config}'\n`,
+      'a.sh:3: not checked',
+    ],
     ['nothing but a comment', `# ${PUT} '${GOOD}'\n`, 'a.sh:1: not checked'],
     ['jq', `echo '${GOOD}' | jq -c . | ${PUT}\n`, 'a.sh:1: not checked'],
     [
@@ -146,7 +183,7 @@ describe('a script that is valid as written still passes with --strict', () => {
     ['an example in a comment', `# ${PUT} '${GOOD}'\n${PUT} "$1"\n`, 'a.sh:2: not checked'],
     [
       'a comment with a warning',
-      `# ${PUT} '${GOOD.replace('"}}', '","Port":4789}}')}'\n${PUT} '${GOOD}'\n`,
+      `# ${PUT} '${GOOD.replace('Backend', 'backend')}'\n${PUT} '${GOOD}'\n`,
       '0 warnings',
     ],
     [
@@ -171,11 +208,28 @@ describe('a script that is valid as written still passes with --strict', () => {
   });
 });
 
+it('--strict does not call an --ignore unused if the finding is in a comment', async () => {
+  const files = { 'a.sh': `# ${PUT} '${BAD}'\n${PUT} '${GOOD}'\n` };
+  expect(await validate(files, '--strict', '--ignore', 'host-bits', 'a.sh')).toEndWith(0);
+});
+
+it('--recursive takes neither a tag nor a directive in Terraform for a wrong config', async () => {
+  const directive = GOOD.replace('"}}', '"%{ if var.direct },"DirectRouting":true%{ endif }}}');
+  const files = {
+    'net-conf.json': GOOD,
+    'role.tf': 'policy = jsonencode({ Version = "1" })\ntags = { Network = "private" }\n',
+    'directive.tf': `value = "{\\n${directive.slice(1).replaceAll('"', '\\"')}"\n`,
+  };
+  const result = await validate(files, '-r', '--strict', '.');
+  expect(result).toEndWith(0);
+  expect(result.stdout).not.toContain('role.tf');
+});
+
 it('--fix does not edit JSON that sed may rely on', async () => {
   const script = `echo '${GOOD.replace('Backend', 'backend')}' | sed s/backend/Backend/ | ${PUT}\n`;
   const cwd = temporaryFolder({ 'a.sh': script });
   expect(await runCliFast(['validate', '--fix', 'a.sh'], { cwd })).toEndWith(0, {
-    stdout: ['[key-case]'],
+    stdout: ['a.sh:1: not checked'],
   });
   expect(readFileSync(`${cwd}/a.sh`, 'utf8')).toBe(script);
 });

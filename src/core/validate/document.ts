@@ -99,8 +99,13 @@ export function checkDocument(
     selectedConfigs.length > 0
       ? checkConfigs(selectedConfigs, options, suggestCheckingResult(fileName, text))
       : checkUnrecognisedFile(text, fileName, source, options);
+  // An `--ignore` for a finding in a comment does not count as unused.
+  const ignoredInComments = comments
+    .filter((config) => config !== example)
+    .flatMap((config) => lintEmbeddedConfig(config, options).ignored);
   return {
     ...result,
+    ignored: [...result.ignored, ...ignoredInComments],
     lines: new LineIndex(text),
     findings: result.findings.toSorted(compareFindings),
   };

@@ -60,8 +60,8 @@ export interface LintResult {
  */
 export const TEMPLATE_TAG = /^[^#\n]*\{(?:%|\{(?:(?!: )[^\n]){0,200}?\}\})/m;
 
-/** Matches a template tag (`{{` or `{%`), a Terraform or shell variable (`${x}` or `$x`), or a handwritten `<x>`. */
-const PLACEHOLDER = /\{\{|\{%|\$[{(\w]|<[a-z%]/i;
+/** Matches a template tag (`{{`, `{%` or `%{`), a Terraform or shell variable (`${x}` or `$x`), or a handwritten `<x>`. */
+const PLACEHOLDER = /\{\{|\{%|%\{|\$[{(\w]|<[a-z%]/i;
 
 /** Validates a site or a network config. Positions in the findings refer to the file that contains it. */
 export function lintEmbeddedConfig(config: EmbeddedConfig, options: LintOptions): LintResult {
@@ -122,7 +122,8 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const baseResult = { site: null, parsedSite: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
-  if (config.doubt && errors.length > 0) return { ...baseResult, findings: [], isUnchecked: true };
+  // A doubt withdraws the warnings too, because they would fail `--strict`.
+  if (config.doubt) return { ...baseResult, findings: [], isUnchecked: errors.length > 0 };
 
   const isCausedByPlaceholder = ({ span }: FileFinding) =>
     !parsed.ok || PLACEHOLDER.test(excerpt.text.slice(span?.start, span?.end));
@@ -143,13 +144,7 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const applicableFindings = inKubernetes
     ? findings.filter(({ appliesOnlyToEtcd }) => !appliesOnlyToEtcd)
     : findings;
-  // An edit could change what the script makes of the text, as when `sed` then no longer matches.
-  const withoutEdits = applicableFindings.map(({ edits: _, ...finding }) => finding);
-  return {
-    ...baseResult,
-    findings: config.doubt ? withoutEdits : applicableFindings,
-    isUnchecked: false,
-  };
+  return { ...baseResult, findings: applicableFindings, isUnchecked: false };
 }
 
 function runNetworkRules(

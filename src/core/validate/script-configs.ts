@@ -58,8 +58,8 @@ const MAX_COMMENT_PREFIX_LENGTH = 1000;
 /** Matches the values of flannel's Helm chart. */
 const HELM_VALUE = /\bpodCidr(?:v6)?\b/g;
 
-/** Matches a config that Terraform encodes. */
-const ENCODED_CONFIG = /\bjsonencode\s*\([\s\S]{0,500}?\b(?:IPv6)?Network"?\s*[=:]/g;
+/** Matches a config that Terraform encodes. The key must precede the `})` that ends the call. */
+const ENCODED_CONFIG = /\bjsonencode\s*\((?:(?!\}\s*\))[\s\S]){0,500}?\b(?:IPv6)?Network"?\s*[=:]/g;
 
 /** Matches a config in the syntax of Terraform or jq, in which keys need no quotes. */
 const GENERATED_CONFIG =
@@ -118,7 +118,7 @@ function describeWrite(write: EtcdWrite, isPlainScript: boolean): ConfigText[] {
     reportBrokenLine(value, words);
   if (lostValue !== null) return [lostValue];
   if (value.text.startsWith('$')) return [{ excerpt: value, doubt: 'unresolved' }];
-  if (!FLANNEL_JSON.test(value.text)) return [];
+  if (!FLANNEL_JSON.test(value.text) || isOtherProgramsJson(value, prefix)) return [];
   return [
     {
       excerpt: value,
@@ -128,6 +128,11 @@ function describeWrite(write: EtcdWrite, isPlainScript: boolean): ConfigText[] {
   ];
 }
 
+function isOtherProgramsJson({ text }: ShellWord, prefix: string): boolean {
+  const parsed = parseJsonText(text);
+  return !FLANNEL_PREFIX.test(prefix) && parsed.ok && !looksLikeNetworkConfig(parsed.root, 'json');
+}
+
 function reportUnexpandedVariable(
   value: ShellWord,
   { prefix, words }: EtcdWrite,
@@ -135,6 +140,8 @@ function reportUnexpandedVariable(
   const { unexpandedValue } = value;
   if (
     unexpandedValue === undefined ||
+    // After `NAME='${NAME}'`, the script is a template.
+    unexpandedValue === value.text ||
     !(FLANNEL_JSON.test(unexpandedValue) || FLANNEL_PREFIX.test(prefix))
   )
     return null;

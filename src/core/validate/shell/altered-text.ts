@@ -73,11 +73,16 @@ function listSteps(script: ParsedScript): Step[] {
   const findRoot = (node: SyntaxNode) =>
     [node, ...script.listAncestors(node)].findLast(({ type }) => STEP_TYPES.includes(type));
   const getText = ({ pos, end }: SyntaxNode) => script.source.text.slice(pos, end);
+  const expandsOutputFileName = (node: SyntaxNode) =>
+    node.type === 'ParameterExpansion' &&
+    script
+      .listAncestors(node)
+      .some((parent) => parent.type === 'Redirect' && parent.operator.includes('>'));
   return [...groupBy(script.nodes, findRoot)].flatMap(([root, nodes]) => {
     if (root === undefined) return [];
     return {
       root,
-      nodes,
+      nodes: nodes.filter((node) => !expandsOutputFileName(node)),
       commands: nodes.filter((node) => node.type === 'Command'),
       text: [root, ...nodes.filter(({ type }) => type === 'HereDocBody')].map(getText).join('\n'),
       functions: listEnclosingFunctions(root, script),

@@ -1,6 +1,6 @@
 // Reads a script without running it, and returns the arguments and the input that the shell would pass to each command.
 
-import type { Command } from 'unbash';
+import type { Command, HereDoc } from 'unbash';
 import { joinExcerpts } from '../source-map.ts';
 import { listEnclosingFunctions, type ParsedScript, parseScript } from './parse-script.ts';
 import {
@@ -48,10 +48,9 @@ export function listShellCommands(
   const hereDocs: ShellWord[] = [];
   for (const node of script.nodes) {
     if (node.type === 'HereDoc') {
-      // A here-document may be a script or a unit that is run later.
       const hereDoc = readHereDoc(node, script);
       hereDocs.push(hereDoc);
-      commands.push(listNestedCommands(hereDoc, depth));
+      commands.push(listHereDocCommands(node, hereDoc, depth));
     }
     if (node.type !== 'Command') continue;
 
@@ -69,6 +68,16 @@ export function listShellCommands(
     script.variables.record(node, (value) => readUnsplit([value], script));
   }
   return { commands: commands.flat(), hereDocs };
+}
+
+/** A here-document may be a script that is run later. With escapes, it may also be a unit or a usage text, which have other rules. */
+function listHereDocCommands(
+  { delimiter, body }: HereDoc,
+  text: ShellWord,
+  depth: number,
+): ShellCommand[] {
+  const hasEscapes = !delimiter?.quoted && /\\[\\$`]/.test(body.text);
+  return hasEscapes ? [] : listNestedCommands(text, depth);
 }
 
 /** Lists the commands in a text that another shell reads. Returns none if the text is not a script. */

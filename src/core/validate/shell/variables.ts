@@ -146,9 +146,12 @@ export function parseVariableName(text: string): string | undefined {
   return bareName ?? bracedName;
 }
 
-/** Another file, or generated code, may change any variable. */
+/** Another file, generated code, or `export $(cat .env)` may change any variable. */
 function runsOtherCode(node: SyntaxNode): boolean {
-  return node.type === 'Command' && /^(?:source|\.|eval)$/.test(node.name?.text ?? '');
+  if (node.type !== 'Command') return false;
+  const name = node.name?.text ?? '';
+  if (/^(?:export|declare)$/.test(name)) return node.args.some(({ text }) => /^"?[$`]/.test(text));
+  return /^(?:source|\.|eval)$/.test(name);
 }
 
 function listVariablesSetBy(node: SyntaxNode): string[] {
