@@ -266,6 +266,21 @@ describe('an Ingress whose status has other addresses than the virtual server', 
     expect(text.includes('Another Service shares the address')).toBe(code === 0);
   });
 
+  it('is followed on another port of the controller only for a URL, because that port may carry SSH', async () => {
+    const scene = await createSite([ingressAt([CONTROLLER_IP], 'dead')]);
+    const server = { pool: CONTROLLER_POOL, destination: `${VIP}:2222` };
+    putVirtualServer(scene.device, '/k8s/Shared/ingress_2222', server);
+    const text = await expectTrace(scene, [`${HOST}:2222`, '--address', VIP], 0);
+    expect(text).not.toContain('shop/dead');
+    await expectTrace(scene, [`https://${HOST}:2222/`, '--address', VIP], 2, '✗ Service shop/dead');
+  });
+
+  it('only warns for a host if it has none, because a custom resource may serve that host', async () => {
+    const leftover = ingressOf({ '/': 'dead' }, { host: null, address: CONTROLLER_IP });
+    const scene = await createSite([leftover]);
+    await expectTrace(scene, withAddress, 0, 'The resource names no host', '! Service shop/dead');
+  });
+
   it('does not pass through a virtual server that sends only another host to the controller', async () => {
     const other = {
       ...ingressOf({ '/': 'web' }, { host: 'b.example.test', address: CONTROLLER_IP }),

@@ -17,9 +17,11 @@ export function listForwardedRequests(
       if (destination === null) return [];
       return {
         host: target.host,
+        isHostAnAddress: target.ip !== null,
         path: target.path,
         address: destination.ip,
         port: Number(destination.port) || target.port,
+        hasScheme: target.scheme !== null,
         services: application.pool.services,
         ...readLink(request, target),
       };

@@ -35,11 +35,14 @@ import { areAllNodeAddresses, findServicesAt } from './status-addresses.ts';
 /** A request as it leaves a virtual server for a pool. */
 export interface ForwardedRequest {
   readonly host: string;
+  readonly isHostAnAddress: boolean;
   /** Null stands for every path of the host. */
   readonly path: string | null;
   /** The address and port of the virtual server. */
   readonly address: string;
   readonly port: number | null;
+  /** True if the target is a URL with a scheme, so that the request is HTTP on any port. */
+  readonly hasScheme: boolean;
   /** The Services of the pool. */
   readonly services: readonly string[];
   /** What says that the pool is the controller for this host. With null, only the status of a resource can say so. */
@@ -74,6 +77,12 @@ const SHARED_ADDRESS: RouteHop = {
   label: 'Controller',
   status: 'skip',
   text: "Another Service shares the address in the resource's status, so the pool may not be the resource's ingress controller",
+};
+
+const CATCH_ALL: RouteHop = {
+  label: 'Controller',
+  status: 'skip',
+  text: "The resource names no host, so one of the controller's custom resources may serve this host instead",
 };
 
 /** Returns each distinct route once, although a host has a request for each port and unit. */
@@ -157,7 +166,10 @@ function traceRequest(
     ];
     const isJoinedBy = (join: JoinedAttachment['joinedBy']) =>
       joined.some((attachment) => attachment.joinedBy === join && selected.includes(attachment));
+    const mayBeOutranked =
+      !request.isHostAnAddress && selected.every(({ hostRank }) => hostRank === ANY_HOST);
     const caveats = [
+      ...(mayBeOutranked && isJoinedBy('own-service') ? [CATCH_ALL] : []),
       ...(request.isSelectedByHost && !isJoinedBy('own-service') ? [UNCERTAIN_CONTROLLER] : []),
       ...(isJoinedBy('shared-service') ? [SHARED_ADDRESS] : []),
     ];
@@ -184,8 +196,10 @@ function findJoin(
   const isBehindPool = (service: string) => request.services.includes(service);
   if (!owners.some(isBehindPool))
     return isLinked && isHostNamed && areAllNodeAddresses(addresses, observed) ? 'link' : null;
-  if (owners.every(isBehindPool)) return isWebPort || isHostNamed ? 'own-service' : null;
-  return isWebPort ? 'shared-service' : null;
+  if (!owners.every(isBehindPool)) return isWebPort ? 'shared-service' : null;
+  // A controller may forward other protocols on its other ports, such as SSH.
+  const isHttp = request.hasScheme || servesPort(attachment, request);
+  return isHttp && (isWebPort || isHostNamed) ? 'own-service' : null;
 }
 
 /** An address in a status says nothing about its other ports, on which other applications may listen. */
