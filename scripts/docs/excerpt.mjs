@@ -3,11 +3,11 @@
 /** The verdict is the last paragraph. */
 export const VERDICT = /^\S.*(\n {2}.*)*(?![\s\S])/m;
 
-/** Matches the first result of a check that has this marker, with its fix. */
 /** The verdict of `doctor`, alone and with the cause that follows it. */
 export const STATEMENT = /^Traffic .*(\n {2}.*)*/m;
 export const ENDING = /^(Traffic|\d+ of \d+ resource)[\s\S]*/m;
 
+/** Matches the first result of a check that has this marker, with its fix. */
 export const matchCheck = (marker, id) => new RegExp(`^${marker} ${id}: .*(\\n {2}.*)*`, 'm');
 export const matchParagraph = (start) => new RegExp(`^${start}(\\n?.)*`, 'm');
 

@@ -151,7 +151,7 @@ describe("doctor, if the site file's range includes the BIG-IP's subnet", () => 
     expect(output).not.toContain('validate --fix');
   });
 
-  it('advises lines that make the file valid if nodes are on both sides', async () => {
+  it('advises an entry for ignore that makes the file valid if nodes are on both sides', async () => {
     const { cwd, check, output } = await diagnoseSiteFile(40, 103);
     expect(output).not.toContain('validate --fix');
 
@@ -159,7 +159,7 @@ describe("doctor, if the site file's range includes the BIG-IP's subnet", () => 
       .split('\n')
       .slice(1)
       .map((line: string) => line.slice(2));
-    appendFileSync(`${cwd}/flannel-bigip.yaml`, `${lines.join('\n')}\n`);
+    appendFileSync(`${cwd}/flannel-bigip.yaml`, `ignore:\n${lines.join('\n')}\n`);
     expect(await runCliFast(['diff'], { cwd })).toEndWith(0);
   });
 });

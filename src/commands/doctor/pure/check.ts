@@ -220,7 +220,7 @@ export interface Observations extends KnownCis {
   readonly cisResources?: CisResources | undefined;
   /** The last errors in the logs of CIS. Support bundles never store them. */
   readonly cisLogs?: CisLogs | undefined;
-  /** The value of `--context`. Support bundles do not store it. */
+  /** The value of `--context`. It is absent in observations from a support bundle. */
   readonly contextFlag?: string | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;

@@ -88,8 +88,8 @@ function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: 
     return note === null ? verdict : `${verdict}. ${note}`;
   }
 
-  const exception = outage ?? unreachableNote;
-  if (exception !== null) return `${verdict}, but ${exception}`;
+  const exceptions = [outage, unreachableNote].filter((note) => note !== null);
+  if (exceptions.length > 0) return `${verdict}, but ${exceptions.join(', and ')}`;
   if (failureCount === 0) return verdict;
   return `${verdict}, but there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`;
 }

@@ -321,9 +321,10 @@ function listPolicies(target: SilentTarget, { cluster }: Traffic): string[] | nu
 
 /** Neither TLS nor the response matters to a monitor that cannot connect. */
 function describePortChecks({ targets, traffic }: Silence): Advice {
-  const [port = 'the monitored port'] = targets.flatMap(
-    (target) => nameTargetPort(target, traffic) ?? [],
+  const [firstPort, ...otherPorts] = new Set(
+    targets.map((target) => nameTargetPort(target, traffic)),
   );
+  const port = firstPort && otherPorts.length === 0 ? firstPort : 'the monitored port';
   const portCheck = `Check that they listen on ${port}, and not only on 127.0.0.1`;
   const members = targets.flatMap(({ member, cannotConnect }) =>
     cannotConnect ? [] : (member ?? []),

@@ -31,7 +31,7 @@ export function formatPodsCommand(service: string, { cluster }: Traffic): string
 /** Matches kubectl where a command starts: in backticks, or on a line of its own, also after a pipe. */
 const KUBECTL = /(?<=^ *|`|^[ '].*\| )kubectl(?= )/gm;
 
-/** Makes each kubectl command in the text use the context that the user has chosen, so that it cannot reach another cluster. */
+/** Makes each kubectl command in the text use the context that the user has chosen. */
 export function addKubeContext(
   text: string,
   { contextFlag, site, isSiteDerived }: Observations,

@@ -157,7 +157,7 @@ export function describeUnreadMonitors(units: readonly Traffic[]): string[] {
   const paths = [...new Set(members.map(({ pool }) => pool))];
   if (paths.length === 0) return [];
   return [
-    `The kind of monitor is assumed for ${truncatedList(paths)}, because the monitors could not be read.`,
+    `The kind of monitor is assumed for ${truncatedList(paths)}, because the monitors were not read.`,
   ];
 }
 

@@ -49,23 +49,23 @@ export interface Verdict {
   readonly unpublished: number;
   /** The verdict in complete sentences, for a report that goes on with the cause. */
   readonly statement: string;
-  /** The statement, and where the cause is. */
+  /** The statement, followed by where the cause is, or by the applications that are down. */
   readonly message: string;
 }
 
 interface Summary extends Omit<Verdict, 'statement' | 'message'> {
   readonly sentences: readonly string[];
-  readonly pointer?: readonly string[];
+  readonly closingSentences?: readonly string[];
 }
 
 const OTHER_CLUSTER_WARNING =
   'This may be the wrong cluster, because its ID differs from clusterId in the site file.';
 
 export function reachVerdict(input: VerdictInput): Verdict {
-  const { sentences, pointer = [], ...summary } = summarizeTraffic(input);
+  const { sentences, closingSentences = [], ...summary } = summarizeTraffic(input);
   const isOtherCluster = findUnexpectedClusterId(input.site, input.observed) !== null;
   const statement = [...(isOtherCluster ? [OTHER_CLUSTER_WARNING] : []), ...sentences].join(' ');
-  return { ...summary, statement, message: [statement, ...pointer].join(' ') };
+  return { ...summary, statement, message: [statement, ...closingSentences].join(' ') };
 }
 
 function summarizeTraffic(input: VerdictInput): Summary {
@@ -107,7 +107,7 @@ function summarizeTraffic(input: VerdictInput): Summary {
         ...describeUnreadCisInputs(input),
         ...describeUnselectedCause(input),
       ],
-      pointer: pointToFirstFailure(input),
+      closingSentences: pointToFirstFailure(input),
     };
   }
 
@@ -139,7 +139,7 @@ function summarizeTraffic(input: VerdictInput): Summary {
     atRisk,
     unpublished: unpublished.length,
     sentences,
-    pointer: downNote,
+    closingSentences: downNote,
   };
 }
 

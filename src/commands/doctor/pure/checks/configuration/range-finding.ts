@@ -23,9 +23,8 @@ export function reviseRangeFinding(
 
   const obstacle = describeEnclosedSubnets(verdict.includedSubnets);
   if (!isSiteDerived) {
-    const fix = advise`${obstacle} Either ${MOVE_SUBNET_ADVICE}, or keep the range and never delete the BIG-IP's lease. To keep the range, add these lines to the site file, and run ${citeCommand('apply')}:
-  ignore:
-    - { rule: range-includes-bigip, reason: Nodes are on both sides. }`;
+    const fix = advise`${obstacle} Either ${MOVE_SUBNET_ADVICE}, or keep the range and never delete the BIG-IP's lease. To keep the range, add this entry under ignore in the site file, and run ${citeCommand('apply')}:
+  - { rule: range-includes-bigip, reason: Nodes are on both sides. }`;
     return { ...finding, fix };
   }
   if (verdict.unleasedSubnets.length > 0) {

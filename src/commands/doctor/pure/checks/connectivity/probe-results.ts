@@ -127,7 +127,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
 
   const unconfirmed = targets.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
-    const message = `Pool members on ${formatNodeNames(unconfirmed)} are up, but do not reply to pings from ${bigipName}. Either pings are blocked, or the path is broken and the monitors have not noticed yet`;
+    const message = `Pods on ${formatNodeNames(unconfirmed)} do not reply to pings from ${bigipName}. Either pings are blocked, or the path is broken, even if a monitor is still up`;
     report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
   }
 }
@@ -237,7 +237,7 @@ function describeAssumption(reachable: readonly ProbeTarget[], traffic: Traffic)
     monitor === 'up' &&
     members.every((member) => traffic.hasUnreadMonitor(member));
   return reachable.some(restsOnUnreadMonitors)
-    ? '. Some monitors could not be read, and are assumed to test the pods'
+    ? '. Some monitors were not read, and are assumed to test the pods'
     : '';
 }
 

@@ -4,6 +4,7 @@ import { advise } from '../../../../../core/model/advice.ts';
 import type { Named, StaticRoute } from '../../../../../core/model/bigip/objects.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
+import { isMarkedUp } from '../../../../../core/traffic/member-state.ts';
 import {
   isInMaintenance,
   isPathMissing,
@@ -101,7 +102,9 @@ function describeUnverifiedRoute(
 ): CheckDetails {
   const { name } = traffic.bigip;
   const poolPaths = new Set(paths.flatMap(({ members }) => members.map(({ pool }) => pool)));
-  const pool = traffic.clusterPools.find(({ path }) => poolPaths.has(path));
+  const pool = traffic.clusterPools.find(
+    ({ path, clusterMembers }) => poolPaths.has(path) && clusterMembers.some(isMarkedUp),
+  );
   const test = pool ? advise`\nTo find out now, ${suggestRealRequests(pool, traffic)}` : '';
   const pingNote = paths.some(({ evidence }) => evidence.unansweredPing !== null)
     ? ' The pods do not reply to pings, but a network policy may block those.'

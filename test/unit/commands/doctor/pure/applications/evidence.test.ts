@@ -118,10 +118,11 @@ describe('routes that work', () => {
         ({ id, status }) => id !== 'bigip-routes' && ['fail', 'warn'].includes(status),
       ),
     ).toEqual([]);
-    expect(diagnosis.verdict).toMatchObject({
+    expect(diagnosis.verdict).toEqual({
       traffic: 'verified',
       atRisk: false,
       unpublished: 0,
+      statement: 'Traffic is verified for 1 pool on 2 nodes.',
       message: 'Traffic is verified for 1 pool on 2 nodes.',
     });
   });
@@ -386,10 +387,12 @@ describe('the verdict', () => {
     diagnoseSite({ keys: buildSnapshot({ config: { ...NETWORK, SubnetMax }, leases: LEASES }) });
 
   it('is verified, with a failure, if the allocation range in etcd includes the BIG-IP', () => {
-    expect(diagnoseWithRange('10.244.200.0').verdict).toMatchObject({
+    expect(diagnoseWithRange('10.244.200.0').verdict).toEqual({
       traffic: 'verified',
       atRisk: true,
       unpublished: 0,
+      statement:
+        'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
       message:
         'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
     });
@@ -416,10 +419,11 @@ describe('the verdict', () => {
   });
 
   it('says that nothing was verified without access to the BIG-IP', () => {
-    expect(diagnoseSite({ bigip: NOT_READ }).verdict).toMatchObject({
+    expect(diagnoseSite({ bigip: NOT_READ }).verdict).toEqual({
       traffic: 'not-verified',
       atRisk: false,
       unpublished: 0,
+      statement: 'Traffic is not verified: doctor did not read bigip-1.',
       message: 'Traffic is not verified: doctor did not read bigip-1.',
     });
   });

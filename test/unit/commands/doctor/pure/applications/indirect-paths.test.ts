@@ -272,6 +272,23 @@ describe.each([
   });
 });
 
+it('does not suggest a pool that is down as the test of an unverified path', () => {
+  const listen = (pool: string, address: string) => ({
+    path: `${pool}_vs`,
+    pool,
+    destination: `${address}:80`,
+    rules: [],
+    trafficGroup: '/Common/traffic-group-1',
+  });
+  const device = {
+    members: [...members(WEB_PODS, 'up'), ...members(['10.244.13.3'], 'down', { pool: API_POOL })],
+    automap: [listen(API_POOL, '198.51.100.2'), listen(WEB_POOL, '198.51.100.3')],
+  };
+  const { checks } = diagnose(observeApplications(buildRoutedSite('/inband', { device })));
+  const { advice } = checks.find(({ message }) => BOTH_READINGS.test(message)) ?? {};
+  expect(advice).toContain('doctor trace http://198.51.100.3/ --probe');
+});
+
 it('believes a UDP monitor behind the default route', () => {
   expect(diagnoseApplications(buildRoutedSite('/udp')).traffic).toBe('verified');
 });

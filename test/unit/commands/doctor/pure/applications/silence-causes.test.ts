@@ -79,6 +79,16 @@ describe('pods that fail their monitors', () => {
     expect(causes).toEqual([FIREWALL, POLICY, PORT]);
   });
 
+  it('names a targetPort only if the pods belong to one Service', () => {
+    const adviseOn = (...downMembers: PoolMember[][]) =>
+      advise({ services: SERVICES, device: { members: downMembers.flat() } }).fix;
+    const web = members(WEB_PODS, 'down');
+    expect(adviseOn(web)).toContain('the targetPort of the Service shop/web');
+    expect(adviseOn(web, members(API_PODS, 'down', { pool: API_POOL }))).toContain(
+      'listen on the monitored port',
+    );
+  });
+
   it('drops the causes that stop all packets if another pod on each node replies to pings', () => {
     const { causes } = advise({
       services: SERVICES,
