@@ -125,7 +125,11 @@ async function examineSite(recipe: Recipe) {
       ...checkPoolRows(world, diagnosis),
       ...checkTrace(world, diagnosis),
     ]),
-    ...explain('with additions', busyDiagnosis, checkInvariance(diagnosis, busyDiagnosis)),
+    ...explain(
+      'with additions',
+      busyDiagnosis,
+      checkInvariance([world, diagnosis], [busyWorld, busyDiagnosis]),
+    ),
     ...explain('with additions, without pings', passiveDiagnosis, [
       ...checkVerdict(busyWorld, passiveDiagnosis),
       ...checkPoolRows(busyWorld, passiveDiagnosis),

@@ -12,7 +12,8 @@ import { addRoutesToRows } from '../../../src/commands/list/pure/node-routes.ts'
 import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/commands/watch/page.ts';
 import type { Clock } from '../../../src/util/clock.ts';
-import { listOutcomes, warnsAboutDefaultRoute } from './verdict-properties.ts';
+import { mayRelyOnDefaultRoute } from './oracle.ts';
+import { listOutcomes } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
 
 export const CLOCK = { now: () => new Date(0) } as Clock;
@@ -81,10 +82,11 @@ export function checkList(world: World, { site, observed }: Observations, diagno
 
   return routes.flatMap(({ bigip, subnet, state }) => {
     const node = findNodeOfAddress(world, subnet.replace('/24', ''));
-    const fault = world.units.find(({ name }) => name === bigip)?.pathFaults.get(node?.id ?? 0);
+    const unit = world.units.find(({ name }) => name === bigip) as Unit;
+    const fault = unit.pathFaults.get(node?.id ?? 0);
     const isListedAsBroken = state === 'missing' || state === 'wrong';
     const isUnverified =
-      (state === 'unknown' || state === 'down') && warnsAboutDefaultRoute(diagnosis);
+      (state === 'unknown' || state === 'down') && mayRelyOnDefaultRoute(world, unit);
     if (fault !== 'detour' && !isUnverified && isListedAsBroken !== (fault !== undefined))
       return `list disagrees with the world: ${bigip} ${subnet} is ${state}`;
 
@@ -100,14 +102,18 @@ export function checkList(world: World, { site, observed }: Observations, diagno
   });
 }
 
-export function checkInvariance(before: Diagnosis, after: Diagnosis): string[] {
+export function checkInvariance(
+  [world, before]: readonly [World, Diagnosis],
+  [busyWorld, after]: readonly [World, Diagnosis],
+): string[] {
   const hasPool = [...before.applications.values()].every((applications) =>
     applications.some(({ members }) => members.length > 0),
   );
   const summarize = ({ verdict: { traffic, atRisk }, checks }: Diagnosis) =>
     JSON.stringify({ traffic, atRisk, ok: isHealthy(checks) });
   // An added node with a route shows that the default route is not the intended path.
-  const isDoubtResolved = warnsAboutDefaultRoute(before) && !isHealthy(after.checks);
+  const isInDoubt = (site: World) => site.units.some((unit) => mayRelyOnDefaultRoute(site, unit));
+  const isDoubtResolved = isInDoubt(world) && !isInDoubt(busyWorld);
   return hasPool && !isDoubtResolved && summarize(before) !== summarize(after)
     ? [`additions change the verdict: ${summarize(before)} becomes ${summarize(after)}`]
     : [];

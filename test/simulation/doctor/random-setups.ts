@@ -37,6 +37,7 @@ async function checkSetup(
     // An inband monitor and unanswered pings look the same whether or not the default route leads to the pods.
     const admitsDoubt =
       setup.site.hasInbandMonitor &&
+      setup.site.widerRoute === 'default' &&
       output.includes('or the routes to the pods are missing') &&
       output.includes('Traffic is not verified');
     if (truth !== 'untestable' && !(truth === 'lost' && admitsDoubt))
