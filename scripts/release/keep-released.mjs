@@ -142,18 +142,24 @@ async function recordEtcdFiles() {
   for (const name of ['site.yaml', 'store.json', 'plan.json', 'backup.json']) saveSample(name);
 }
 
-/** Records the store and the backup that `add` leaves, with which `restore` rolls back that run. */
-async function recordRun() {
+/** Records the store and the backups that `add` leaves, and those after `add`, its rollback and a second `add`. */
+async function recordRuns() {
+  const runInFolder = (commandLine) =>
+    runCli(
+      0,
+      `${commandLine} --yes --endpoints file:store.json --backup-dir backups -o json`,
+      {},
+      { cwd: 'run' },
+    );
+  const add = 'add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e';
   mkdirSync('run');
   writeFileSync('run/store.json', renderStoreFile(FAR_FUTURE));
-  const lease = '10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e';
-  await runCli(
-    0,
-    `add ${lease} --yes --endpoints file:store.json --backup-dir backups`,
-    {},
-    { cwd: 'run' },
-  );
+  const { run } = JSON.parse(await runInFolder(add));
   saveSample('run');
+
+  await runInFolder(`restore ${run}`);
+  await runInFolder(add);
+  saveSample('run', 'undone-run');
 }
 
 /** Records the state file of a migration from etcd v2 to v3. Its name contains the etcd cluster id. */
@@ -417,7 +423,7 @@ const [version, minorVersion, patch] = /(\d+\.\d+)\.(\d+)/.exec(await runCli(0, 
 mkdirSync(SAMPLE_FOLDER);
 createNodeInterfaces();
 await recordEtcdFiles();
-await recordRun();
+await recordRuns();
 await recordNewSiteFiles();
 await recordMigrationState();
 await recordBigipAndNodeFiles();

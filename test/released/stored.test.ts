@@ -314,6 +314,26 @@ it.each(listReleasesWith('run'))(
   },
 );
 
+it.each(listReleasesWith('undone-run'))(
+  'a run that version %s has rolled back is not rolled back again',
+  async (release) => {
+    const cwd = path.join(copyReleasedFiles(release), 'undone-run');
+    const backupFiles = readdirSync(path.join(cwd, 'backups')).map((name) =>
+      path.join(cwd, 'backups', name),
+    );
+    // The backups name the folder in which they were recorded.
+    for (const file of backupFiles)
+      writeFileSync(file, readFileSync(file, 'utf8').replaceAll('/mnt/run', cwd));
+    const { origin } = JSON.parse(readFileSync(backupFiles.toSorted()[0] ?? '', 'utf8'));
+
+    const restore = `restore ${origin.run} --yes --endpoints file:store.json --backup-dir backups`;
+    expect(await runCliFast(restore.split(' '), { cwd })).toEndWith(0, {
+      stdout: ['already rolled back'],
+    });
+    expect(readFileSync(path.join(cwd, 'store.json'), 'utf8')).toContain(LEASE);
+  },
+);
+
 it.each(listReleasesWith('site-plan.json'))(
   'a plan for a BIG-IP that version %s saved still opens, with a valid checksum',
   (release) => {
