@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { runCli, temporaryFolder } from '../support/cli/process.ts';
+import { LEASE_VALUE } from '../support/sites.ts';
 
 const GOOD = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
 const BAD = GOOD.replace('0.0/16', '0.1/16');
@@ -173,6 +174,16 @@ describe('a script that is valid as written still passes with --strict', () => {
       `${PUT} '${GOOD}'\nconfig='\${config}'\n${PUT} '\${config}'\n`,
       'a.sh:3: not checked',
     ],
+    [
+      'an export of unknown names',
+      `C='${GOOD}'\nexport $(xargs < .env)\n${PUT} "$C"\n`,
+      'a.sh:1: not checked',
+    ],
+    [
+      'a template that is edited in a process substitution',
+      `C='${GOOD.replace('10.244.0.0/16', 'NET')}'\ncat > >(echo "\${C/NET/$1}" | ${PUT})\n${PUT} '${GOOD}'\n`,
+      'a.sh:1: not checked',
+    ],
     ['nothing but a comment', `# ${PUT} '${GOOD}'\n`, 'a.sh:1: not checked'],
     ['jq', `echo '${GOOD}' | jq -c . | ${PUT}\n`, 'a.sh:1: not checked'],
     [
@@ -224,6 +235,21 @@ it('--recursive takes neither a tag nor a directive in Terraform for a wrong con
   expect(result).toEndWith(0);
   expect(result.stdout).not.toContain('role.tf');
 });
+
+it.each([
+  ['10.244.100.0', 3],
+  ['10.244.255.0', 0],
+])(
+  "--strict compares the BIG-IP's lease %s with a config that passes through jq",
+  async (subnet, status) => {
+    const config = GOOD.replace('"Backend"', '"SubnetMax":"10.244.200.0","Backend"');
+    const lease = `etcdctl put /coreos.com/network/subnets/${subnet}-24 '${LEASE_VALUE}'`;
+    const files = { 'a.sh': `echo '${config}' | jq -c . | ${PUT}\n${lease}\n` };
+    expect(await validate(files, '--strict', 'a.sh')).toEndWith(status, {
+      stdout: ['a.sh:1: not checked'],
+    });
+  },
+);
 
 it('--fix does not edit JSON that sed may rely on', async () => {
   const script = `echo '${GOOD.replace('Backend', 'backend')}' | sed s/backend/Backend/ | ${PUT}\n`;

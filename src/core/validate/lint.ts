@@ -122,8 +122,12 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const baseResult = { site: null, parsedSite: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
-  // A doubt withdraws the warnings too, because they would fail `--strict`.
-  if (config.doubt) return { ...baseResult, findings: [], isUnchecked: errors.length > 0 };
+  if (config.doubt) {
+    const isUnchecked = errors.length > 0;
+    // Warnings fail `--strict`, so a doubt withdraws them too. The one about a BIG-IP's lease stays, because that fault causes outages.
+    const rangeWarnings = findings.filter(({ rule }) => rule === 'range-includes-bigip');
+    return { ...baseResult, findings: isUnchecked ? [] : rangeWarnings, isUnchecked };
+  }
 
   const isCausedByPlaceholder = ({ span }: FileFinding) =>
     !parsed.ok || PLACEHOLDER.test(excerpt.text.slice(span?.start, span?.end));

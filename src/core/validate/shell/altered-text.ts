@@ -73,22 +73,24 @@ function listSteps(script: ParsedScript): Step[] {
   const findRoot = (node: SyntaxNode) =>
     [node, ...script.listAncestors(node)].findLast(({ type }) => STEP_TYPES.includes(type));
   const getText = ({ pos, end }: SyntaxNode) => script.source.text.slice(pos, end);
-  const expandsOutputFileName = (node: SyntaxNode) =>
-    node.type === 'ParameterExpansion' &&
-    script
-      .listAncestors(node)
-      .some((parent) => parent.type === 'Redirect' && parent.operator.includes('>'));
   return [...groupBy(script.nodes, findRoot)].flatMap(([root, nodes]) => {
     if (root === undefined) return [];
     return {
       root,
-      nodes: nodes.filter((node) => !expandsOutputFileName(node)),
+      nodes: nodes.filter((node) => !expandsOutputFileName(node, script)),
       commands: nodes.filter((node) => node.type === 'Command'),
       text: [root, ...nodes.filter(({ type }) => type === 'HereDocBody')].map(getText).join('\n'),
       functions: listEnclosingFunctions(root, script),
       outputs: nodes.flatMap(listOutputs),
     };
   });
+}
+
+/** An expansion in a file name, as in `> "${FOLDER%/}/net-conf.json"`, does not alter what is written to that file. */
+function expandsOutputFileName(node: SyntaxNode, { listAncestors }: ParsedScript): boolean {
+  if (node.type !== 'ParameterExpansion') return false;
+  const parent = listAncestors(node).find(({ type }) => type === 'Redirect' || type === 'Command');
+  return parent?.type === 'Redirect' && parent.operator.includes('>');
 }
 
 function listOutputs(node: SyntaxNode): string[] {

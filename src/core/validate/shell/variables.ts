@@ -51,7 +51,7 @@ export class ShellVariables {
   readonly #assignedNames: ReadonlySet<string>;
   readonly #constantNames: ReadonlySet<string>;
   readonly #possiblyChangedNames: ReadonlySet<string>;
-  readonly #hasSourcingFunction: boolean;
+  readonly #mayAnyValueChange: boolean;
   readonly #lastSourcingOffset: number;
   /** The total length of the values that have replaced variables so far. */
   #expandedLength = 0;
@@ -74,9 +74,9 @@ export class ShellVariables {
     );
 
     const sourcingCommands = nodes.filter(runsOtherCode);
-    this.#hasSourcingFunction = sourcingCommands.some(
-      (node) => listEnclosingFunctions(node, script).length > 0,
-    );
+    this.#mayAnyValueChange =
+      nodes.some(exportsUnknownNames) ||
+      sourcingCommands.some((node) => listEnclosingFunctions(node, script).length > 0);
     this.#lastSourcingOffset = sourcingCommands.at(-1)?.pos ?? -1;
   }
 
@@ -117,7 +117,7 @@ export class ShellVariables {
       if (!this.#constantNames.has(node.name) || this.#variables.size >= MAX_VARIABLES) continue;
       const value = readValue(node.value);
       const isUncertain =
-        this.#hasSourcingFunction ||
+        this.#mayAnyValueChange ||
         this.#possiblyChangedNames.has(node.name) ||
         this.hasUncertainValue(node.value);
       if (!UNFILLED_VALUE.test(value.text))
@@ -146,12 +146,15 @@ export function parseVariableName(text: string): string | undefined {
   return bareName ?? bracedName;
 }
 
-/** Another file, generated code, or `export $(cat .env)` may change any variable. */
+/** Another file, or generated code, may change any variable. */
 function runsOtherCode(node: SyntaxNode): boolean {
-  if (node.type !== 'Command') return false;
-  const name = node.name?.text ?? '';
-  if (/^(?:export|declare)$/.test(name)) return node.args.some(({ text }) => /^"?[$`]/.test(text));
-  return /^(?:source|\.|eval)$/.test(name);
+  return node.type === 'Command' && /^(?:source|\.|eval)$/.test(node.name?.text ?? '');
+}
+
+/** Returns whether a command sets variables that the script does not name, as `export $(cat .env)` does. */
+function exportsUnknownNames(node: SyntaxNode): boolean {
+  if (node.type !== 'Command' || !/^(?:export|declare)$/.test(node.name?.text ?? '')) return false;
+  return node.args.some(({ text }) => /^"?[$`]/.test(text));
 }
 
 function listVariablesSetBy(node: SyntaxNode): string[] {
