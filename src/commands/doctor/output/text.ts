@@ -22,7 +22,7 @@ export function formatDoctorReport(diagnosis: Diagnosis, style: Style, isVerbose
   const { nextStep, verdict } = diagnosis;
   const sections = listDisplaySections(diagnosis);
   const checks = sections.flatMap((section) => section.checks);
-  const isBrief = style.width !== null && !isVerbose;
+  const isBrief = isBriefReport(style, isVerbose);
   const grouped = isBrief ? groupByCause(diagnosis) : null;
   const joinWithHead = (...parts: readonly string[]) =>
     [
@@ -45,6 +45,10 @@ export function formatDoctorReport(diagnosis: Diagnosis, style: Style, isVerbose
       : formatSections(sections, style, { leadingCause }),
     formatEnding(diagnosis, leadingCause, style),
   );
+}
+
+export function isBriefReport({ width }: Style, isVerbose: boolean): boolean {
+  return width !== null && !isVerbose;
 }
 
 /** Names the cluster and the BIG-IPs, so that a wrong context is noticed first. */

@@ -11,26 +11,28 @@ export async function writeDiagnosis(
   { stdout, env, formatAdvice }: Runtime,
   isVerbose = false,
 ): Promise<void> {
-  const style = detectStyle(stdout, env);
-  const isBrief = format === 'text' && style.width !== null && !isVerbose;
-  const diagnosis = mapDiagnosisAdvice(isBrief ? abridgeDiagnosis(results) : results, formatAdvice);
+  const render = (diagnosis: Diagnosis<Advice>) => mapDiagnosisAdvice(diagnosis, formatAdvice);
   switch (format) {
     case 'json': {
       const { doctorReportToJson } = await import('./json.ts');
-      return writeDocument(stdout, 'json', doctorReportToJson(diagnosis));
+      return writeDocument(stdout, 'json', doctorReportToJson(render(results)));
     }
     case 'junit': {
       const { formatDoctorJunit } = await import('./junit.ts');
-      stdout.write(formatDoctorJunit(diagnosis));
+      stdout.write(formatDoctorJunit(render(results)));
       return;
     }
     case 'html': {
       const { renderDoctorPage } = await import('./html/page.ts');
-      stdout.write(renderDoctorPage(diagnosis));
+      stdout.write(renderDoctorPage(render(results)));
       return;
     }
     case 'text': {
-      const { formatDoctorReport } = await import('./text.ts');
+      const { formatDoctorReport, isBriefReport } = await import('./text.ts');
+      const style = detectStyle(stdout, env);
+      const diagnosis = render(
+        isBriefReport(style, isVerbose) ? abridgeDiagnosis(results) : results,
+      );
       writeLine(stdout, formatDoctorReport(diagnosis, style, isVerbose));
     }
   }
