@@ -361,12 +361,14 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
 
     it('is refused beside a site file, with the entry to add to that file', async () => {
       folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-      expect(await addWithoutWrites(clusterKeys(), '10.244.101.0/24', ...PEER_FLAGS)).toEndWith(
-        64,
-        {
-          stderr: ['flannel-bigip init', '    subnet: 10.244.101.0/24\n    publicIP: 10.1.10.246'],
-        },
-      );
+      const flags = [...PEER_FLAGS, '--bigip-self-ip', '10.244.101.10/16'];
+      expect(await addWithoutWrites(clusterKeys(), '10.244.101.0/24', ...flags)).toEndWith(64, {
+        stderr: [
+          'flannel-bigip init',
+          '    subnet: 10.244.101.0/24\n    publicIP: 10.1.10.246',
+          'selfIP: 10.244.101.10\n',
+        ],
+      });
     });
   });
 
