@@ -13,7 +13,7 @@ import { createDiagnoser } from '../../../src/commands/watch/diagnoser.ts';
 import { createWatchPage } from '../../../src/commands/watch/page.ts';
 import type { Clock } from '../../../src/util/clock.ts';
 import { mayRelyOnDefaultRoute } from './oracle.ts';
-import { listOutcomes } from './verdict-properties.ts';
+import { listOutcomes, warnsAboutDefaultRoute } from './verdict-properties.ts';
 import { findNodeOfAddress, type Unit, usesTunnel, type World } from './world.ts';
 
 export const CLOCK = { now: () => new Date(0) } as Clock;
@@ -86,7 +86,9 @@ export function checkList(world: World, { site, observed }: Observations, diagno
     const fault = unit.pathFaults.get(node?.id ?? 0);
     const isListedAsBroken = state === 'missing' || state === 'wrong';
     const isUnverified =
-      (state === 'unknown' || state === 'down') && mayRelyOnDefaultRoute(world, unit);
+      (state === 'unknown' || state === 'down') &&
+      warnsAboutDefaultRoute(diagnosis) &&
+      mayRelyOnDefaultRoute(world, unit);
     if (fault !== 'detour' && !isUnverified && isListedAsBroken !== (fault !== undefined))
       return `list disagrees with the world: ${bigip} ${subnet} is ${state}`;
 
@@ -113,7 +115,11 @@ export function checkInvariance(
     JSON.stringify({ traffic, atRisk, ok: isHealthy(checks) });
   // An added node with a route shows that the default route is not the intended path.
   const isInDoubt = (site: World) => site.units.some((unit) => mayRelyOnDefaultRoute(site, unit));
-  const isDoubtResolved = isInDoubt(world) && !isInDoubt(busyWorld);
+  const isDoubtResolved =
+    isInDoubt(world) &&
+    !isInDoubt(busyWorld) &&
+    warnsAboutDefaultRoute(before) &&
+    !isHealthy(after.checks);
   return hasPool && !isDoubtResolved && summarize(before) !== summarize(after)
     ? [`additions change the verdict: ${summarize(before)} becomes ${summarize(after)}`]
     : [];

@@ -75,7 +75,7 @@ function checkDefaultRoute(
   return isReported ? [] : ['untested default route without a warning'];
 }
 
-function warnsAboutDefaultRoute({ checks }: Diagnosis): boolean {
+export function warnsAboutDefaultRoute({ checks }: Diagnosis): boolean {
   return checks.some(({ message }) => message.includes('or the routes to the pods are missing'));
 }
 
