@@ -54,6 +54,8 @@ export interface RollbackRecord {
   readonly place: string;
   /** The description of the system that was changed, from `Provider.at`. */
   readonly at: string;
+  /** The hostname of the BIG-IP that was changed. Absent in backups of the Nodes, and in those of 0.11 and earlier. */
+  readonly hostname?: string;
   /** The changed objects, in the order in which they were written. */
   readonly objects: readonly RollbackEntry[];
   /** In a backup of the Nodes, the leases without TTL in the etcd that `store` describes. Absent in backups of 0.10 and earlier. */
@@ -70,7 +72,7 @@ export function getBackupSourceId(backup: Backup): string {
 
 /** Builds the backup for one provider's changes. Returns null if there is nothing to record. */
 export function buildRollbackRecord(
-  provider: { readonly name: string; readonly at: string },
+  provider: { readonly name: string; readonly at: string; readonly hostname?: string | undefined },
   changes: readonly Change[],
   createdAt: Date,
 ): RollbackRecord | null {
@@ -83,6 +85,7 @@ export function buildRollbackRecord(
     createdAt: createdAt.toISOString(),
     place: provider.name,
     at: provider.at,
+    ...(provider.hostname && { hostname: provider.hostname }),
     objects,
   };
 }

@@ -91,7 +91,8 @@ export function isContainedInEarlierBackup(backup: Backup, earlier: Backup): boo
 
 /** Serializes the values in a backup for comparison. Revisions and TTLs are omitted, because each renewal of a lease changes them. */
 function serializeBackupValues(backup: Backup): string[] {
-  if (backup.kind !== 'Backup') return backup.objects.map((entry) => JSON.stringify(entry));
+  if (backup.kind !== 'Backup')
+    return backup.objects.map((entry) => JSON.stringify([backup.hostname, entry]));
   const storedValues = [backup.config, ...backup.leases].map((stored) =>
     JSON.stringify([backup.clusterId, stored?.key, stored?.value, stored?.expires]),
   );

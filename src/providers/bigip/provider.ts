@@ -210,7 +210,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
         ...(selfIps.length > 0 && { selfIps }),
       });
     }
-    return buildRollbackRecord(this, objectChanges, now);
+    const source = { name: this.name, at: this.at, hostname: before?.device.hostname };
+    return buildRollbackRecord(source, objectChanges, now);
   }
 
   /** Applies the changes in order, and stops at the first failure. */

@@ -92,3 +92,18 @@ it('reports an unwritable folder with the same message at each attempt', async (
     expect(error).toHaveProperty('message', `Cannot write a backup to ${folder} (ENOTDIR).`);
   }
 });
+
+it('keeps the backup of a failed attempt whose URL has led to the other unit of an HA pair', async () => {
+  const attempt = prepareAttempts(temporaryFolder());
+  const attemptOn = (hostname: string) => {
+    const bigip = { name: 'bigip-1', at: 'https://10.1.10.247', hostname };
+    return attempt(
+      (now) => buildRollbackRecord(bigip, [buildDeletion('/Common/a')], now),
+      'unknown',
+    );
+  };
+  const first = await attemptOn('a.example.com');
+
+  expect(await attemptOn('a.example.com')).toBe(first);
+  expect(await attemptOn('b.example.com')).not.toBe(first);
+});

@@ -4,8 +4,10 @@ import {
   suggestMoreSubnets,
 } from '../../../core/leases/free-subnets.ts';
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
-import { isCisRoute } from '../../../core/model/bigip/objects.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import { isCisRoute, isFloating } from '../../../core/model/bigip/objects.ts';
 import { managesNetworkConfig, selectsCluster } from '../../../core/site/site.ts';
+import { formatUrlHost } from '../../../util/net/address.ts';
 import type { Answers, InitFacts } from './answers.ts';
 import { listPodRoutesViaNodes } from './existing/existing-path.ts';
 import { findUnmanageableTunnelWarning } from './existing/existing-tunnels.ts';
@@ -48,6 +50,7 @@ export function listNewSiteWarnings(
     ...tunnelBigips.flatMap((bigip) => describePodCidrConflict(bigip, facts) ?? []),
     ...listFullRangeWarnings(draft, facts),
     ...listCisRouteWarnings(draft, facts),
+    ...listFloatingUrlWarnings(draft, facts),
     ...listUnmanageableTunnelWarnings(draft, answers, facts),
   ];
 }
@@ -72,6 +75,21 @@ function listFullRangeWarnings(draft: SiteDraft, { etcdState }: InitFacts): read
   return listFullRanges(leases, config).map(
     (range) => `${describeFullRange(range)} ${suggestMoreSubnets(range, leases)}`,
   );
+}
+
+/** Warns about each management URL that is a floating self IP of an HA pair. Host names are not resolved. */
+function listFloatingUrlWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly string[] {
+  return bigips.flatMap(({ name, management }) => {
+    const url = management?.url ?? '';
+    const device = facts.bigipsByUrl.get(url)?.device;
+    if (!device || device.peers.length === 0) return [];
+
+    const floatingHosts = device.selfIps
+      .filter(isFloating)
+      .map(({ address }) => formatUrlHost(stripRouteDomainAndMask(address)));
+    if (!floatingHosts.includes(new URL(url).hostname)) return [];
+    return `The URL of ${name}, ${url}, is a floating self IP. After a failover, flannel-bigip would change the HA peer instead of ${device.hostname}. Declare each unit with its own management address in management.url.`;
+  });
 }
 
 /** Returns a warning if CIS already maintains the routes to the nodes, because `apply` would take those routes over. */

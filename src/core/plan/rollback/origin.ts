@@ -6,7 +6,12 @@ import { type DecodedSnapshot, describeOriginMismatch } from '../../flannel/snap
 import type { RollbackRecord } from '../../model/backup.ts';
 import { CliError } from '../../model/errors.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
-import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import {
+  getObservedDevice,
+  listActiveReadResults,
+  type ObservedState,
+  unwrapReadResult,
+} from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { assertSameSite } from './bigip/backup-owner.ts';
@@ -16,13 +21,14 @@ import type { SelectedBackups } from './request.ts';
 /** etcd derives its cluster ID from the peer URLs, so every etcd with one member and the default peer URL has this ID. */
 const DEFAULT_ETCD_CLUSTER_ID = 'cdf818194e3a8c32';
 
-/** @throws CliError (exit 1) if a backup is from another site, address, etcd cluster, store or prefix */
+/** @throws CliError (exit 1) if a backup is from another site, HA unit, address, etcd cluster, store or prefix */
 export function assertSameOrigin(
   { etcdBackups, objects }: SelectedBackups,
   site: Site | null,
   observed: ObservedState,
 ): void {
   if (site !== null) assertSameSite(objects, site.name, observed);
+  assertNoBackupFromHaPeer(objects, observed);
   assertBackupsFromSameAddresses(objects, observed);
   for (const backup of etcdBackups) {
     const mismatch = describeOriginMismatch(backup, unwrapReadResult(observed.etcd).keys.snapshot);
@@ -81,6 +87,27 @@ function compareNodes(
 /** Identifies each node by its subnet and IP. Its MAC changes with a reboot. */
 function listNodes({ leases }: DecodedSnapshot): string[] {
   return leases.filter(isNodeLease).map((lease) => `${lease.name} ${formatLeasePublicIP(lease)}`);
+}
+
+/**
+ * After a failover, a floating self IP leads to the other unit of an HA pair, whose objects have the same names and values. A hostname
+ * that no HA peer has is accepted, because the BIG-IP may have been replaced or renamed.
+ */
+function assertNoBackupFromHaPeer(
+  records: readonly RollbackRecord[],
+  observed: ObservedState,
+): void {
+  for (const { place: bigipName, hostname, origin } of records) {
+    const device = getObservedDevice(observed, bigipName);
+    if (device === null || device.hostname === hostname) continue;
+    if (!device.peers.some((peer) => peer.hostname === hostname)) continue;
+    throw new CliError(
+      `Run ${origin?.run} changed ${hostname}, but the URL of ${bigipName} now leads to its HA peer ${device.hostname}. Nothing was changed.`,
+      {
+        fix: `The URL may be a floating self IP, which moves at a failover. Set management.url of ${bigipName} to the management address of ${hostname}. Only then pass --other-cluster, which accepts the new URL.`,
+      },
+    );
+  }
 }
 
 function assertBackupsFromSameAddresses(
