@@ -97,7 +97,7 @@ describe('a cluster with three nodes in place of six', () => {
 
     for (const _attempt of [1, 2]) {
       const watch = await startWatch(site, '--prune-after', '1m');
-      const record = await watch.untilLogged('The cluster has no node for 10.244.14.0/24');
+      const record = await watch.untilLogged('The routes on bigip-1 do not fit this cluster');
       expect(record['reason']).toMatch(matchEdit());
       watch.clock.advance(70_000);
       await watch.untilMetric('pruning_blocked{bigip="bigip-1"} 1');
@@ -114,19 +114,113 @@ describe('a cluster with other subnets, whose new node gets a subnet of the site
   it.each([
     ['while watch runs', false],
     ['while watch restarts', true],
-  ])('takes no route %s', async (_, restarts) => {
+  ])('gets no route %s', async (_, restarts) => {
     await otherClient.fill(buildFlannelKeys({ 21: 201, 22: 202, 23: 203 }));
     const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
     for (const subnet of [11, 12, 13, 14]) setMemberState(device, subnet, 'unchecked');
+    const writes = listWriteRequests(device);
     let watch = await startWatch(site);
-    await watch.until("the other cluster's routes", () => findGateway(device, 23));
+    await watch.untilMetric('withheld_changes{bigip="bigip-1"} 3');
 
     if (restarts) await watch.stop();
     await otherClient.put(formatLeaseKey(11), nodeLease('10.1.10.204', '5a:7d:2e:91:00:cc'), 3600);
     if (restarts) watch = await startWatch(site);
 
-    await watch.untilLogged('most-routes-redirected');
-    expect(findGateway(device, 11)).toBe('10.1.10.151');
+    await watch.untilMetric('withheld_changes{bigip="bigip-1"} 4');
+    expect(listWriteRequests(device)).toEqual(writes);
+  });
+});
+
+describe('a cluster that has one subnet in common with the site', () => {
+  beforeEach(async () => {
+    await ownClient.fill(buildFlannelKeys({ 1: 101, 2: 102, 3: 103, 4: 104 }));
+    await otherClient.fill(buildFlannelKeys({ 2: 202, 21: 221, 22: 222 }));
+  });
+
+  async function createSiteInService() {
+    const created = await createMisdirectedSite({ mode: 'static-routes' });
+    for (const subnet of [1, 3, 4]) setMemberState(created.device, subnet, 'up');
+    setMemberState(created.device, 2, 'unchecked');
+    return { ...created, writes: listWriteRequests(created.device) };
+  }
+
+  it('gets routes from apply only with --confirm', async () => {
+    const { device, run, writes } = await createSiteInService();
+
+    const refused = await run('apply', '--yes');
+    expect(refused).toEndWith(64);
+    expect(refused.stderr).toMatch(matchEdit());
+    expect(listWriteRequests(device)).toEqual(writes);
+
+    expect(await run('apply', '--confirm', 'site-a')).toEndWith(0);
+    expect(findGateway(device, 2)).toBe('10.1.10.202');
+  });
+
+  it('gets no route from a saved plan with --yes, even if the plan was saved without an ID', async () => {
+    const { device, run, editSiteFile, writes } = await createSiteInService();
+    editSiteFile({ etcd: other, clusterId: undefined });
+    expect(await run('diff', '--only', 'etcd,bigip', '--save', 'plan.json')).toEndWith(2);
+    editSiteFile({ etcd: other });
+
+    const refused = await run('apply', '--plan', 'plan.json', '--yes');
+    expect(refused).toEndWith(64);
+    expect(refused.output).toContain('The routes on bigip-1 do not fit this cluster');
+    expect(refused.output).toMatch(matchEdit());
+    expect(listWriteRequests(device)).toEqual(writes);
+  });
+
+  it('gets no route from watch, which is unready until the site file accepts the ID', async () => {
+    const { site, device, editSiteFile, writes } = await createSiteInService();
+    const watch = await startWatch(site);
+
+    const record = await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(record['reason']).toMatch(matchEdit());
+    await watch.untilMetric('withheld_changes{bigip="bigip-1"} 3');
+    expect((await watch.fetchReadiness()).status).toBe(503);
+    expect(listWriteRequests(device)).toEqual(writes);
+
+    editSiteFile({ etcd: other, clusterId: readClusterId(other) });
+    await watch.until('the route', () => findGateway(device, 2) === '10.1.10.202');
+    await watch.until('readiness', async () => (await watch.fetchReadiness()).ok);
+  });
+
+  it('does not make remove ask for more', async () => {
+    const { device, run } = await createMisdirectedSite({ mode: 'static-routes' });
+    expect(await run('remove', 'bigip-1', '--yes')).toEndWith(0);
+    expect(findGateway(device, 1)).toBeUndefined();
+  });
+});
+
+describe('the rollback of a run that moved a route', () => {
+  /** Moves the route of 10.244.12.0/24 to a new address, points the site file at the other etcd, and rolls the run back. */
+  async function rollBackWith(otherNodes: Record<number, number>) {
+    const clusterId = readClusterId(own);
+    const { device, run, editSiteFile } = await createSite({
+      etcd: own,
+      clusterId,
+      mode: 'static-routes',
+    });
+    expect(await run('apply', '--yes')).toEndWith(0);
+    await ownClient.fill(buildFlannelKeys({ ...SIX_NODES, 12: 162 }));
+    const runId = JSON.parse((await run('apply', '--yes', '-o', 'json')).stdout).run;
+
+    await otherClient.fill(buildFlannelKeys(otherNodes));
+    editSiteFile({ etcd: other });
+    const result = await run('restore', runId, '--yes');
+    return { result, gateway: findGateway(device, 12) };
+  }
+
+  it('needs --confirm in another cluster', async () => {
+    const { result, gateway } = await rollBackWith({ 21: 221, 22: 222 });
+    expect(result).toEndWith(64);
+    expect(result.stderr).toMatch(matchEdit());
+    expect(gateway).toBe('10.1.10.162');
+  });
+
+  it('needs only --yes in a restored etcd', async () => {
+    const { result, gateway } = await rollBackWith(SIX_NODES);
+    expect(result).toEndWith(0);
+    expect(gateway).toBe('10.1.10.152');
   });
 });
 
@@ -141,14 +235,61 @@ describe('a restored etcd', () => {
     await watch.until('no drift', async () => (await run('diff')).code === 0);
   });
 
-  it('follows a node beside stale routes', async () => {
-    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 202 }));
+  it('follows a node beside stale routes, if the routes to two other machines fit', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 202, 16: 156 }));
     const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
     for (const subnet of [11, 12]) setMemberState(device, subnet, 'unchecked');
     for (const subnet of [13, 14, 15]) setMemberState(device, subnet, 'down');
 
     const watch = await startWatch(site);
     await watch.until('the route', () => findGateway(device, 12) === '10.1.10.202');
+  });
+
+  it('withholds that change if the route to only one machine fits, as in another cluster', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 202 }));
+    const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
+    for (const subnet of [11, 12]) setMemberState(device, subnet, 'unchecked');
+    for (const subnet of [13, 14, 15]) setMemberState(device, subnet, 'down');
+
+    const watch = await startWatch(site);
+    await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(findGateway(device, 12)).toBe('10.1.10.152');
+  });
+
+  it('routes a new node, follows a new address and prunes, and stays ready', async () => {
+    await ownClient.fill(buildFlannelKeys({ 11: 151, 12: 152 }));
+    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 152 }));
+    const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
+    const watch = await startWatch(site, '--prune-after', '1m');
+    await watch.until(
+      'readiness',
+      async () => (await watch.fetchReadiness().catch(() => null))?.ok,
+    );
+
+    await otherClient.put(formatLeaseKey(12), nodeLease('10.1.10.162', '5a:7d:2e:91:00:a2'), 3600);
+    await watch.until('the new address', () => findGateway(device, 12) === '10.1.10.162');
+    other.etcdctl(3, 'del', formatLeaseKey(12));
+    await watch.untilLogged('has stale routes');
+    watch.clock.advance(70_000);
+    await watch.until('the pruning', () => findGateway(device, 12) === undefined);
+    await otherClient.put(formatLeaseKey(13), nodeLease('10.1.10.153', '5a:7d:2e:91:00:99'), 3600);
+    await watch.until('the new node', () => findGateway(device, 13));
+
+    expect(watch.listRecords('"risk":"cluster-id-differs"')).toEqual([]);
+    expect((await watch.fetchReadiness()).status).toBe(200);
+  });
+
+  it('stays ready while it withholds nothing, and then withholds a join beside routes in use', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 151 }));
+    const { site, device } = await createMisdirectedSite({ mode: 'static-routes' });
+    for (const subnet of [12, 13, 14, 15, 16]) setMemberState(device, subnet, 'up');
+    const watch = await startWatch(site);
+    await watch.untilLogged('has stale routes');
+    await watch.until('readiness', async () => (await watch.fetchReadiness()).ok);
+
+    await otherClient.put(formatLeaseKey(21), nodeLease('10.1.10.221', '5a:7d:2e:91:00:dd'), 3600);
+    await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(findGateway(device, 21)).toBeUndefined();
   });
 
   it("gets the BIG-IP's lease back from a node", async () => {

@@ -1,14 +1,18 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import { BigIpSite, listWriteRequests } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { findGateway, useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { freePorts } from '../support/network/ports.ts';
+import { siteFileHeader } from '../support/sites.ts';
 import { requirePrograms, skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -16,6 +20,8 @@ const WARNING = 'but the site file has clusterId abc123';
 
 const etcd = useEtcd({ v2: true });
 const startWatch = useWatch();
+const startDevice = useBigipSimulators();
+const watchedSites = useWatchedSites();
 
 /** Runs `init`, and returns the ID that it wrote. */
 async function createSite(flags: readonly string[], cwd = temporaryFolder()) {
@@ -170,5 +176,64 @@ describe('a real API server', requirePrograms('kube-apiserver'), () => {
     site.declareOtherId();
     expect(await site.run('diff', ...deniedFlags)).toEndWith(0);
     expect(await site.readOutput('diff', ...deniedFlags)).not.toContain(WARNING);
+  });
+
+  describe('and a BIG-IP whose route leads to the only Node', () => {
+    const NODES = '/api/v1/nodes';
+    const deleteNode = (host: number) =>
+      cluster.request('admin', 'DELETE', `${NODES}/${leaseNode(host, 1).metadata.name}`);
+    afterEach(async () => {
+      for (const host of [151, 152, 201]) await deleteNode(host);
+      await cluster.must('admin', 'POST', NODES, leaseNode(151, 1));
+    });
+
+    /** Routes the Node, and then gives the site file an ID that the cluster does not have. */
+    async function createSiteWithOtherId() {
+      const device = await startDevice();
+      const bigip = {
+        name: 'bigip-1',
+        mode: 'static-routes',
+        publicIP: '10.1.10.245',
+        management: { url: device.url, ca: device.ca },
+      };
+      const siteFile = `${siteFileHeader('site-b')}subnetManager: kubernetes
+clusterId: abc123
+kubernetes: { kubeconfig: "${cluster.kubeconfig('admin')}" }
+network: { Network: 10.244.0.0/16 }
+bigips: [${JSON.stringify(bigip)}]
+`;
+      const site = new BigIpSite([device], { 'flannel-bigip.yaml': siteFile });
+      const applied = await site.run(['apply', '--yes', '-o', 'json']);
+      expect(applied).toEndWith(0);
+      return { site, device, runId: JSON.parse(applied.stdout).run };
+    }
+
+    it('lets watch route a new Node, and restore roll back, despite another ID', async () => {
+      const { site, device, runId } = await createSiteWithOtherId();
+      await cluster.must('admin', 'POST', NODES, leaseNode(152, 2));
+      const watch = await watchedSites.startWatch(site);
+      await watch.until('the route', () => findGateway(device, 2));
+      await watch.stop();
+
+      const restored = await site.run(['restore', runId, '--dry-run', '-o', 'json']);
+      expect(JSON.parse(restored.stdout).dangers.join()).not.toContain('clusterId');
+    });
+
+    it('withholds every write of watch, apply and restore if the Nodes are other machines', async () => {
+      const { site, device, runId } = await createSiteWithOtherId();
+      await deleteNode(151);
+      await cluster.must('admin', 'POST', NODES, leaseNode(201, 21));
+      const writes = listWriteRequests(device);
+
+      const watch = await watchedSites.startWatch(site);
+      await watch.untilLogged('"risk":"cluster-id-differs"');
+      await watch.stop();
+      for (const command of [['apply'], ['restore', runId]]) {
+        const refused = await site.run([...command, '--yes']);
+        expect(refused).toEndWith(64);
+        expect(refused.stderr).toContain('Set clusterId:');
+      }
+      expect(listWriteRequests(device)).toEqual(writes);
+    });
   });
 });

@@ -8,31 +8,35 @@ import { SLICE_READ_PATIENCE_MS } from './timing.ts';
 
 export type ClusterIdContext = Pick<
   WatchSession,
-  'lastRelistAt' | 'metrics' | 'observed' | 'updateObserved' | 'waitForRead' | 'watched'
+  'observed' | 'updateObserved' | 'waitForRead' | 'watched'
 >;
 
-/** Reads the ID of the Kubernetes cluster if the site file has one. After a failure, the last known ID remains. etcd's ID comes with its keys. */
-export async function refreshClusterId(session: ClusterIdContext): Promise<void> {
+/** Reads the ID of the Kubernetes cluster if the site file has one. Returns undefined after a failure. etcd's ID comes with its keys. */
+export async function readClusterId(session: ClusterIdContext): Promise<string | undefined> {
   const { site, access } = session.watched;
-  if (site.clusterId === undefined || !storesSubnetsInKubernetes(site)) return;
+  if (site.clusterId === undefined || !storesSubnetsInKubernetes(site)) return undefined;
   const kubernetes = getKubernetesProvider(access);
-  if (kubernetes === null || session.observed.nodes.state !== 'read') return;
+  if (kubernetes === null) return undefined;
 
   const result = await session.waitForRead(kubernetes.readClusterId(), SLICE_READ_PATIENCE_MS);
-  const kubernetesClusterId = result?.kubernetesClusterId;
+  return result?.kubernetesClusterId;
+}
+
+/** Adds the result of `readClusterId` to the observed state. After a failure, the last known ID remains. */
+export function publishClusterId(
+  session: ClusterIdContext,
+  kubernetesClusterId: string | undefined,
+): void {
   if (kubernetesClusterId && kubernetesClusterId !== session.observed.kubernetesClusterId)
     session.updateObserved({ kubernetesClusterId });
 }
 
-/** Warns while the cluster's ID differs from the site file. The ID is read again after each list of the Nodes, which may come from another cluster. */
-export function createClusterIdReporter(session: ClusterIdContext): Reconciler {
-  let checkedRelistAt: number | null = null;
+/** Warns while the cluster's ID differs from the site file. */
+export function createClusterIdReporter(
+  session: Pick<WatchSession, 'metrics' | 'observed' | 'watched'>,
+): Reconciler {
   return {
     async runRound() {
-      if (session.observed.nodes.state === 'read' && checkedRelistAt !== session.lastRelistAt) {
-        checkedRelistAt = session.lastRelistAt;
-        await refreshClusterId(session);
-      }
       const mismatches = checkClusterId(session.watched.site, session.observed);
       session.metrics.hasOtherClusterId.set(mismatches.length);
       return { conditions: mismatches.map(describeMismatch), isDone: true };

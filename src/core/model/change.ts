@@ -74,6 +74,10 @@ export function isDeviceChange(change: Change, target: ResourceKind): change is 
   return change.kind === 'device' && change.target === target;
 }
 
+export function isNotConfigSave(change: Change): boolean {
+  return !isDeviceChange(change, 'saved-config');
+}
+
 export function isEtcdChange(change: Change): change is EtcdChange {
   return change.kind === 'config' || change.kind === 'lease';
 }

@@ -72,6 +72,7 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'other-cluster': WRONG_SOURCE,
   'most-routes-redirected': WRONG_SOURCE,
   'most-fdb-records-deleted': WRONG_SOURCE,
+  'cluster-id-differs': { ...NEEDS_USER, cause: 'wrong-source', failsReadiness: true },
 
   'pools-unknown': { ...NEEDS_USER, cause: 'unread-state', evidence: 'pools' },
   'leases-unknown': { ...NEEDS_USER, cause: 'unread-state' },

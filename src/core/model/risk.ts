@@ -14,6 +14,7 @@ export type RiskId =
   | 'former-site-routes-deleted'
   | 'foreign-routes-adopted'
   | 'other-cluster'
+  | 'cluster-id-differs'
   | 'wider-route-in-use'
   | 'wider-route-unmonitored'
   | 'dynamic-route-overridden'

@@ -1,5 +1,5 @@
 import type { Lease } from '../flannel/lease.ts';
-import { checkClusterId } from '../leases/cluster-id.ts';
+import { checkClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { areLeasesUnknown, getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
 import { advise, citeCommand } from '../model/advice.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
@@ -146,6 +146,7 @@ function planDevices(
       canMoveRoutes,
       isLeaseStoreUnreachable,
       areLeasesUnknown: areLeasesUnknown(observed, site),
+      otherClusterId: findUnexpectedClusterId(site, observed),
     };
     const { keepingLeftovers, pruningLeftovers, isWaitingForPeer } = planBigip(input, observed);
 

@@ -56,6 +56,8 @@ export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, 
   readonly isLeaseStoreUnreachable?: boolean;
   /** True if the read of the leases failed, is still pending or is outdated, so that `leases` cannot be trusted. */
   readonly areLeasesUnknown?: boolean;
+  /** The ID of the connected cluster if it differs from the site's `clusterId`, and otherwise null. */
+  readonly otherClusterId?: string | null;
 }
 
 /**

@@ -40,7 +40,7 @@ import type { ProviderFilter } from './options.ts';
 
 /**
  * The risks that `remove` does not ask the user to confirm, because disconnecting a BIG-IP from all pods is the command's
- * purpose. A separate error blocks the removal if pool members would become unreachable.
+ * purpose. A separate error blocks the removal if pool members would become unreachable, whichever cluster is connected.
  */
 const INTENDED_EFFECTS: readonly RiskId[] = [
   'pods-unreachable',
@@ -49,6 +49,7 @@ const INTENDED_EFFECTS: readonly RiskId[] = [
   'most-routes-deleted',
   'former-site-routes-deleted',
   'leases-unknown',
+  'cluster-id-differs',
 ];
 
 /**

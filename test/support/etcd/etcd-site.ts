@@ -37,7 +37,7 @@ export function readClusterId(etcd: Etcd): string {
 interface EtcdSiteSettings {
   readonly etcd: Pick<Etcd, 'endpoints'>;
   readonly api?: 'auto' | 'v2' | 'v3';
-  readonly clusterId?: string;
+  readonly clusterId?: string | undefined;
   readonly mode?: 'vxlan' | 'static-routes';
   /** Whether CIS writes the tunnel's entries. The default is true. */
   readonly cis?: boolean;

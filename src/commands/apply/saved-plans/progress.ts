@@ -1,7 +1,7 @@
 // Determines which changes of a saved plan are already done. Progress is derived from the objects
 // themselves, so a run can resume after it was killed, and on another machine.
 
-import { type Change, isDeviceChange } from '../../../core/model/change.ts';
+import { type Change, isNotConfigSave } from '../../../core/model/change.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { ObservedObjects } from './object-states.ts';
@@ -13,10 +13,6 @@ export interface PlanProgress {
   readonly conflicts: readonly Change[];
   /** True if at least one change is done. */
   readonly isStarted: boolean;
-}
-
-export function isNotConfigSave(change: Change): boolean {
-  return !isDeviceChange(change, 'saved-config');
 }
 
 export function measureSavedPlanProgress(

@@ -12,6 +12,7 @@ import {
   type Change,
   filterDeviceChanges,
   isDeviceChange,
+  isNotConfigSave,
   mergePlans,
   type Plan,
 } from '../../../core/model/change.ts';
@@ -44,7 +45,7 @@ import {
   listModifiedValues,
 } from '../../../engine/saved-plans/value-ids.ts';
 import type { SitePlanDocument } from '../../../generated/documents.ts';
-import { isNotConfigSave, measureSavedPlanProgress } from './progress.ts';
+import { measureSavedPlanProgress } from './progress.ts';
 import { requireNoConflictingBigipObjects } from './started-plan.ts';
 
 /** @throws CliError (exit 1) if the site's name or desired state has changed since the plan was saved */

@@ -10,22 +10,17 @@ import {
   watchNodes,
 } from '../../../providers/kubernetes/watch-nodes.ts';
 import { createOverlapTest, parseRange, subnetToRange } from '../../../util/net/overlap.ts';
+import { type ClusterIdContext, publishClusterId, readClusterId } from '../cluster-id.ts';
 import { indexAddressesBySubnet } from '../ledger/origins.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { FRESHNESS_MS, LIST_MS_PER_NODE } from '../timing.ts';
 import { takeWaitingValues } from './batches.ts';
 
-type NodeFeedContext = Pick<
-  WatchSession,
-  | 'abortController'
-  | 'clock'
-  | 'lastRelistAt'
-  | 'ledger'
-  | 'recordConnectionStatus'
-  | 'service'
-  | 'updateObserved'
-  | 'watched'
->;
+type NodeFeedContext = ClusterIdContext &
+  Pick<
+    WatchSession,
+    'abortController' | 'clock' | 'lastRelistAt' | 'ledger' | 'recordConnectionStatus' | 'service'
+  >;
 
 /** Stands for the name of the Node in a full list or a lost connection. */
 const ALL_NODES = '*';
@@ -51,7 +46,12 @@ export class NodeFeed {
       this.#restart = new AbortController();
       const signal = AbortSignal.any([sessionSignal, this.#restart.signal]);
       const events = watchNodes(await this.provider.client(), signal);
-      for await (const batch of takeWaitingValues(events)) this.handleEvents(batch);
+      for await (const batch of takeWaitingValues(events)) {
+        // A list may come from another cluster. No plan may see its Nodes with the previous ID, or the previous Nodes with its ID.
+        if (batch.some(({ kind }) => kind === 'all'))
+          publishClusterId(this.session, await readClusterId(this.session));
+        this.handleEvents(batch);
+      }
     }
   }
 

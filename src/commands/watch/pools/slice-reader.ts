@@ -2,12 +2,13 @@ import type { CisDeployment } from '../../../core/model/cis.ts';
 import { createFailedReading, hasFailedTemporarily } from '../../../core/model/reading.ts';
 import { getKnownNodes, type ObservedState, type ReadResult } from '../../../core/model/state.ts';
 import { getKubernetesProvider } from '../../../engine/providers.ts';
-import { type ClusterIdContext, refreshClusterId } from '../cluster-id.ts';
+import { type ClusterIdContext, publishClusterId, readClusterId } from '../cluster-id.ts';
 import { attemptRead, type WatchSession } from '../session.ts';
 import { CIS_POLL_INTERVAL_MS, DEPLOYMENT_READ_INTERVAL_MS, FRESHNESS_MS } from '../timing.ts';
 import { OptionalRead } from './optional-read.ts';
 
-type SliceReaderContext = ClusterIdContext & Pick<WatchSession, 'clock' | 'hasEnded'>;
+type SliceReaderContext = ClusterIdContext &
+  Pick<WatchSession, 'clock' | 'hasEnded' | 'lastRelistAt'>;
 
 export type SliceState = Pick<ObservedState, 'serviceSlices' | 'cisDeployments'> &
   Partial<Pick<ObservedState, 'services'>>;
@@ -81,7 +82,7 @@ export class SliceReader {
       this.#services.refresh(() => kubernetes.readServices()),
       deploymentsWait,
       // Matching pods can end the suspicion of a wrong cluster, so the cluster's ID is read together with the pods.
-      refreshClusterId(this.session),
+      this.refreshClusterId(),
     ]);
     const deployments = this.#deployments.latest;
     const state = {
@@ -94,5 +95,14 @@ export class SliceReader {
     if (startedAt >= this.latest.startedAt)
       this.latest = { state, startedAt, hasFailed: hasFailedTemporarily(serviceSlices) };
     return state;
+  }
+
+  private async refreshClusterId(): Promise<void> {
+    const { session } = this;
+    if (session.observed.nodes.state !== 'read') return;
+    const { lastRelistAt } = session;
+    const clusterId = await readClusterId(session);
+    // A list of the Nodes that arrived in the meantime has brought a newer ID.
+    if (session.lastRelistAt === lastRelistAt) publishClusterId(session, clusterId);
   }
 }

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { findUnexpectedClusterId } from '../../../core/leases/cluster-id.ts';
 import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { isBlocking } from '../../../core/model/finding.ts';
@@ -62,12 +63,16 @@ export class RoutePlanner {
     this.#settled = null;
   }
 
-  /** The guards weigh an update or a deletion against all routes, so a partial plan counts only if it merely adds routes. */
+  /**
+   * The guards weigh an update or a deletion against all routes, so a partial plan counts only if it merely adds routes.
+   * In a cluster with another ID, they weigh a new route against all routes too.
+   */
   private planChangedNodes(
     bigipNames: readonly string[],
     observed: ObservedState,
   ): RoutePlanning | null {
-    if (this.#settled === null) return null;
+    if (this.#settled === null || findUnexpectedClusterId(this.site, observed) !== null)
+      return null;
     const known = this.#partialPlans.find((entry) => isDeepStrictEqual(entry.observed, observed));
     if (known) return known.planning;
     const plannedState = this.#settled.omitFrom(observed);

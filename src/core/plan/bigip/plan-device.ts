@@ -1,6 +1,7 @@
 import { CIS_START_WARNING } from '../../cis/advice.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
+import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { areLeasesUnknown } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -20,6 +21,7 @@ import {
 import { Traffic } from '../../traffic/traffic.ts';
 import { viewCluster } from '../nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
+import { assessOtherClusterId } from './cluster-id-risk.ts';
 import { assessMembersOfLeftoverNodes } from './leftover-node-risks.ts';
 import { addTmshCommandsToFixes } from './manual-steps.ts';
 import { describeMissingObject } from './path-wording.ts';
@@ -152,6 +154,7 @@ export function buildDevicePlanInput(
     pods,
     canMoveRoutes: false,
     areLeasesUnknown: areLeasesUnknown(observed, site),
+    otherClusterId: findUnexpectedClusterId(site, observed),
   };
   return markHiddenPools(input, options);
 }
@@ -219,6 +222,8 @@ function buildPlanWithRisks(
   const moves = before === after ? [] : listRouteMoves(before, after);
   const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
   const risks = [
+    // `input` lacks the routes that may belong to another site of the same name, which is how the routes look to a wrong cluster.
+    ...assessOtherClusterId(evidence?.input ?? input, changes),
     ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,
     ...assessMembersOfLeftoverNodes(traffic, after),

@@ -4,7 +4,6 @@
 
 import { type Family, formatSubnet, type Subnet } from '../../../util/net/address.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
-import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import {
@@ -24,7 +23,7 @@ import {
   isMarkedDown,
   isUntested,
 } from '../../traffic/member-state.ts';
-import { filterMembersIn, groupMembersBySubnet } from '../../traffic/members-by-subnet.ts';
+import { filterMembersIn } from '../../traffic/members-by-subnet.ts';
 import { PoolUsage } from '../../traffic/pools/pool-usage.ts';
 import { toCanonicalIP } from '../../traffic/pools/service-index.ts';
 import { findPodSubnet } from '../../traffic/route-subnets.ts';
@@ -42,11 +41,14 @@ import {
 } from './listed-pods.ts';
 import { omitRetiredMembers } from './retired-members.ts';
 
-type EvidenceInput = Pick<DevicePlanInput, 'bigip' | 'site' | 'device' | 'cluster' | 'unreadPools'>;
+type EvidenceInput = Pick<
+  DevicePlanInput,
+  'bigip' | 'site' | 'device' | 'cluster' | 'unreadPools' | 'otherClusterId'
+>;
 
 type ClusterEvidence = Pick<
   ObservedState,
-  'etcd' | 'kubernetesClusterId' | 'watchHistory' | 'pods' | 'serviceSlices' | 'ignoresPods'
+  'watchHistory' | 'pods' | 'serviceSlices' | 'ignoresPods'
 >;
 
 /** One of the site's routes, compared with the leases. */
@@ -116,33 +118,6 @@ export class SourceEvidence {
       .filter((subnet) => formerAddresses?.has(subnet));
   }
 
-  /** The ID of the connected cluster if it differs from the site file, and otherwise null. */
-  get otherClusterId(): string | null {
-    return findUnexpectedClusterId(this.input.site, this.cluster);
-  }
-
-  /** In a cluster with another ID, lists the routed pod subnets that the cluster does not know, although members in them are in service. */
-  listUnknownSubnetsInService(family: Family): string[] {
-    if (this.otherClusterId === null) return [];
-    const unknownRoutes = this.listContradictedRoutes().filter(({ isLeased }) => !isLeased);
-    const members = this.listMembersInService(unknownRoutes, family);
-    const membersByRoute = groupMembersBySubnet(
-      members,
-      unknownRoutes,
-      (route) => route.destination,
-    );
-    return [...membersByRoute.keys()].map(({ podSubnet }) => podSubnet);
-  }
-
-  /** Lists the pod subnets whose routes agree with the leases, but have no member in service. They may have been written for this source. */
-  listIdleAgreeingSubnets(family: Family): string[] {
-    const routes = this.routes.filter(({ status }) => status === 'agrees');
-    const subnets = routes.map(({ destination }) => destination);
-    const members = this.listMembersIn(subnets, family).filter(isInService);
-    const membersByRoute = groupMembersBySubnet(members, routes, (route) => route.destination);
-    return routes.filter((route) => !membersByRoute.has(route)).map(({ podSubnet }) => podSubnet);
-  }
-
   /** Lists the addresses that nodes had before an event changed or ended their lease. */
   listFormerNodeAddresses(): ReadonlySet<string> {
     const addressSets = this.cluster.watchHistory?.leaseEvents?.formerAddresses.values() ?? [];
@@ -151,7 +126,7 @@ export class SourceEvidence {
 
   /** Returns the reason to distrust the leases of an address family, or null if following them has nothing to lose. */
   findSuspicion(family: Family): Suspicion | null {
-    const hasOtherId = this.otherClusterId !== null;
+    const hasOtherId = Boolean(this.input.otherClusterId);
     if (this.input.unreadPools !== undefined && !hasOtherId) return NOT_READ;
 
     const contradictedRoutes = this.listContradictedRoutes();
@@ -323,8 +298,8 @@ export class SourceEvidence {
   }
 
   /**
-   * Lists the subnets that an event has leased. If the source has another ID, or contradicts the route of one of its other nodes, a
-   * new node may not take over an existing route.
+   * Lists the subnets that an event has leased. If the source contradicts the route of one of its other nodes, a new node may not take
+   * over an existing route.
    */
   private listSubnetsLeasedByEvents(): string[] {
     const { newSubnets = [], formerAddresses } = this.cluster.watchHistory?.leaseEvents ?? {};
@@ -334,9 +309,8 @@ export class SourceEvidence {
       ({ status, podSubnet, isLeased }) =>
         status === 'contradicted' && isLeased && !this.isNewSubnet(podSubnet),
     );
-    const mayTakeOverRoutes = this.otherClusterId === null && !contradictsOtherNode;
     return [
-      ...[...newSubnets].filter((subnet) => hasNoRoute(subnet) || mayTakeOverRoutes),
+      ...[...newSubnets].filter((subnet) => hasNoRoute(subnet) || !contradictsOtherNode),
       ...[...(formerAddresses?.keys() ?? [])].filter(hasNoRoute),
     ];
   }

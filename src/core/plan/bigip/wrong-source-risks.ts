@@ -58,10 +58,9 @@ export function assessWrongCluster(impact: PlanImpact): BigipRisk[] {
  */
 export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
   const { bigip, site, before, evidence } = impact;
-  const changedRoutes = impact.moves.filter(changesExistingRoute);
-  if (changedRoutes.length === 0) return [];
-
   const redirections = listRedirections(impact);
+  if (redirections.length === 0) return [];
+
   const getPodSubnet = createPodSubnetLookup(impact);
   const listCountedSubnets = (routes: readonly Pick<StaticRoute, 'network'>[]) =>
     [...new Set(routes.map(getPodSubnet))].filter(
@@ -75,24 +74,14 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
     const isInFamily = (route: Pick<StaticRoute, 'network'>) => getRouteFamily(route) === family;
     const routedSubnets = new Set(routes.map(getPodSubnet));
     const isRouted = (subnet: string) => routedSubnets.has(subnet);
-    const unknown = (evidence?.listUnknownSubnetsInService(family) ?? []).filter(isRouted);
-    // If the cluster does not know most subnets, a node with the same IP but another VTEP MAC counts as another node.
-    const areMostUnknown = unknown.length * 2 > routedSubnets.size;
-    const redirected = listCountedSubnets(areMostUnknown ? changedRoutes : redirections).filter(
-      isRouted,
-    );
+    const redirected = listCountedSubnets(redirections).filter(isRouted);
     const contradicted = listCountedSubnets(bypassingRoutes).filter(isRouted);
     const abandoned = (evidence?.listSubnetsLeftByOtherNode() ?? []).filter(isRouted);
-    const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned, ...unknown]);
+    const countedSubnets = new Set([...redirected, ...contradicted, ...abandoned]);
     const count = countedSubnets.size;
-    // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others. After a restart, it no
-    // longer knows which routes those are. Against unknown routes in service, a route therefore counts only if it has members too.
-    const idleSubnets = new Set(
-      unknown.length > 0 ? evidence?.listIdleAgreeingSubnets(family) : [],
-    );
-    const mayVouch = (subnet: string) => !evidence?.isNewSubnet(subnet) && !idleSubnets.has(subnet);
+    // `watch` wrote the routes of new nodes from the same source, so those routes must not outvote the others.
     const total = [...routedSubnets].filter(
-      (subnet) => countedSubnets.has(subnet) || mayVouch(subnet),
+      (subnet) => countedSubnets.has(subnet) || !evidence?.isNewSubnet(subnet),
     ).length;
     if (redirected.length === 0 || count < 2 || count * 2 <= total) return [];
 
@@ -100,11 +89,7 @@ export function assessRedirectedRoutes(impact: PlanImpact): BigipRisk[] {
       contradicted.length > 0
         ? ` The routes to ${truncatedList(contradicted)} bypass the tunnel, and also lead to nodes that do not have those subnets.`
         : '';
-    const unknownNote =
-      unknown.length > 0
-        ? ` The cluster has no node for ${truncatedList(unknown)}, where pool members are in service.`
-        : '';
-    const message = `${bigip.name} would point ${redirected.length} of its ${total} routes at different nodes: ${truncatedList(redirected)}.${bypassNote}${unknownNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
+    const message = `${bigip.name} would point ${redirected.length} of its ${total} routes at different nodes: ${truncatedList(redirected)}.${bypassNote} If the nodes belong to another cluster, the pods in those subnets become unreachable.`;
     const objects = listCountedSubnets(impact.moves.filter(isInFamily));
     return keepWhileSuspected({ id: 'most-routes-redirected', objects, message }, impact, family);
   });
@@ -178,7 +163,7 @@ function keepWhileSuspected(
 function addSuspicion(
   risk: BigipRisk,
   suspicion: Suspicion,
-  { otherClusterId }: SourceEvidence,
+  { input: { otherClusterId } }: SourceEvidence,
 ): BigipRisk {
   const sentences = [risk.message];
   if (suspicion.pools !== undefined) {
@@ -186,7 +171,7 @@ function addSuspicion(
       `The current routes serve ${truncatedList(suspicion.pools)}, where no member is a pod of this cluster.`,
     );
   }
-  if (otherClusterId !== null) sentences.push(describeOtherClusterId(otherClusterId));
+  if (otherClusterId) sentences.push(describeOtherClusterId(otherClusterId));
   return { ...risk, message: sentences.join(' '), suspicion };
 }
 

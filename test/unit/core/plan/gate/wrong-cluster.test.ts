@@ -137,8 +137,17 @@ describe('clusterId', () => {
   const otherId = { kubernetesClusterId: '1234' };
 
   it('keeps a risk that the pools would end, if the cluster has another ID', () => {
-    expect(listReasons({}, otherId)).toEqual(['other-cluster-id']);
-    expect(listReasons({ routes: ONE_MATCHING_ROUTE }, otherId)).toEqual(['other-cluster-id']);
+    const listRisks = (device: Partial<DeviceState>) =>
+      plan(device, otherId).risks.map(({ id, suspicion }) => [id, suspicion?.reason]);
+    expect(listRisks({})).toEqual([
+      ['cluster-id-differs', undefined],
+      ['other-cluster', 'other-cluster-id'],
+      ['most-routes-redirected', 'other-cluster-id'],
+    ]);
+    expect(listRisks({ routes: ONE_MATCHING_ROUTE })).toEqual([
+      ['cluster-id-differs', undefined],
+      ['most-routes-redirected', 'other-cluster-id'],
+    ]);
   });
 
   it('only warns about another ID if most routes match, and quotes an ID that looks like a number', () => {
