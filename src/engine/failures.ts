@@ -10,7 +10,7 @@ import {
 } from '../core/model/advice.ts';
 import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
-import { isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
+import { type Finding, isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
 import { getRuleTraits } from '../core/model/rule-traits.ts';
 import {
   listActiveReadResults,
@@ -227,6 +227,40 @@ export function summarizeWriteFailures(result: WriteOutcome, total: number): Cli
   });
 }
 
+/**
+ * Reads again if a run has written flannel's network config, and then found that another client had changed a lease. That client may be a
+ * new node that the config excludes. Returns `failure` itself if it is of another kind, or if the read shows no conflict.
+ */
+export async function addConflictsToWriteFailure(
+  failure: CliError,
+  job: Job,
+  providers: ProviderSet,
+  before: ObservedState,
+  { written, isInterrupted }: WriteOutcome,
+): Promise<CliError> {
+  const done = written.filter(({ status }) => status === 'done');
+  const hasNewConfig = done.some(({ change }) => change.kind === 'config');
+  const hasChangedLease = written.some(
+    ({ status, change }) => status === 'moved' && change.kind === 'lease',
+  );
+  if (!hasNewConfig || !hasChangedLease || isInterrupted || !job.checkAfterWriting) return failure;
+
+  const observed = await providers.readLeasesAgain(before);
+  if (observed.etcd.state !== 'read') {
+    const fix = advise`Do not restart flanneld yet, because a new node may have a subnet outside the allocation range. ${COMPARE_AGAIN_FIX}`;
+    return new WriteConflictError(failure.message, { fix, cause: failure });
+  }
+  const conflicts = job.checkAfterWriting(before, observed, done);
+  return conflicts.length === 0 ? failure : createConflictError(failure.message, conflicts);
+}
+
+function createConflictError(summary: string, conflicts: readonly Finding[]): WriteConflictError {
+  const listed = conflicts.slice(0, MAX_LISTED_ITEMS);
+  return new WriteConflictError([summary, ...listed.map(({ message }) => message)].join(' '), {
+    fix: joinFixes(listed.map(({ fix }) => fix)),
+  });
+}
+
 /** Returns the name under which an object was actually written, which can differ from its name in the plan. */
 function getWrittenName({ change, object = change.object }: WriteResult): string {
   return object;
@@ -276,19 +310,9 @@ export async function verifyWrites(
       if (readResult.state === 'failed' && writtenProviders.has(name)) throw readResult.why;
     }
 
-    const conflicts = (job.checkAfterWriting?.(before, observed, written) ?? []).slice(
-      0,
-      MAX_LISTED_ITEMS,
-    );
-    if (conflicts.length > 0) {
-      const messages = conflicts.map(({ message }) => message);
-      return new WriteConflictError(
-        `All changes were written, but verification failed. ${messages.join(' ')}`,
-        {
-          fix: joinFixes(conflicts.map(({ fix }) => fix)),
-        },
-      );
-    }
+    const conflicts = job.checkAfterWriting?.(before, observed, written) ?? [];
+    if (conflicts.length > 0)
+      return createConflictError('All changes were written, but verification failed.', conflicts);
 
     const newPlan = job.planAfterWriting?.(observed) ?? job.plan(observed);
     const remainingChanges = newPlan.changes.filter((change) => {

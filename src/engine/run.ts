@@ -42,6 +42,7 @@ import {
   skipsPrompt,
 } from './ask-approval.ts';
 import {
+  addConflictsToWriteFailure,
   listBackupsWithOldValues,
   listReasonsNotToWrite,
   summarizeReadFailures,
@@ -350,9 +351,11 @@ class JobRun {
       report.outcome = 'partial';
       report.run = result.runId;
     }
+    const writeFailure = summarizeWriteFailures(result, changes.length);
     const writeError =
-      summarizeWriteFailures(result, changes.length) ??
-      (await verifyWrites(job, providers, report.observed, result));
+      writeFailure === null
+        ? await verifyWrites(job, providers, report.observed, result)
+        : await addConflictsToWriteFailure(writeFailure, job, providers, report.observed, result);
 
     if (successfulWrites.length > 0) {
       await this.printSummary(result, changeCount, writeError, error === null);

@@ -79,6 +79,33 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
       });
     });
 
+    it("does not advise a restart if a node has taken the BIG-IP's subnet, and its rollback lets the node keep it", async () => {
+      await client.fill(clusterKeys());
+      const { result, rollBack } = await runWithLateWrite(() =>
+        client.put(leaseKey(100), NEW_NODE, 3600),
+      );
+
+      expect(result.stdout).not.toContain(RESTART_ADVICE);
+      expect(result).toEndWith(1, {
+        stderr: ['1 of 2 changes', '10.244.100.0-24 (10.1.10.160)', 'Roll back'],
+      });
+
+      expect(await rollBack()).toEndWith(0);
+      expect(await client.all()).toEqual({
+        ...clusterKeys(),
+        [leaseKey(100)]: { value: NEW_NODE, expires: true },
+      });
+    });
+
+    it("still advises the restart if another run has written the BIG-IP's lease", async () => {
+      await client.fill(clusterKeys());
+      const otherMacLease = LEASE_VALUE.replace('db:2e', 'db:99');
+      const { result } = await runWithLateWrite(() => client.put(leaseKey(100), otherMacLease));
+
+      expect(result).toEndWith(1, { stdout: [RESTART_ADVICE], stderr: ['1 of 2 changes'] });
+      expect(result.stderr).not.toContain('Roll back');
+    });
+
     it.each([
       ['public IP', LEASE_VALUE.replace('db:2e', 'db:99')],
       ['MAC', LEASE_VALUE.replace('.245', '.99')],

@@ -1,4 +1,4 @@
-import type { LeaseValue } from '../../core/flannel/lease.ts';
+import type { ReadableLease } from '../../core/flannel/lease.ts';
 import type { RestoredObjects } from '../../core/model/watch-status.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -38,7 +38,7 @@ export interface WatchService {
   /** Sets how long a subnet must have had no node before its routes are deleted. Undefined disables pruning. */
   readonly pruneAfterMs: number | undefined;
   /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
-  readonly lastLeases: Map<string, LeaseValue>;
+  readonly lastLeases: Map<string, ReadableLease>;
   /** Counts the restores of each BIG-IP's lease or Node, by BIG-IP name. SIGHUP clears the history. */
   readonly leaseRestores: RestoreHistory;
   /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */

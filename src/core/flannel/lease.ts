@@ -58,10 +58,11 @@ export function isReadableLeaseValue(value: Lease['value']): value is LeaseValue
   return typeof value !== 'string';
 }
 
+/** A lease whose value could be decoded. */
+export type ReadableLease = Lease & { readonly value: LeaseValue };
+
 /** Returns whether flannel-bigip could parse both the subnet in a lease's key and the lease's JSON value. */
-export function isReadableLease<L extends Lease>(
-  lease: L,
-): lease is L & { readonly value: LeaseValue } {
+export function isReadableLease<L extends Lease>(lease: L): lease is L & ReadableLease {
   return lease.subnets.length > 0 && isReadableLeaseValue(lease.value);
 }
 

@@ -15,6 +15,7 @@ import {
   isNodeLease,
   isReadableLease,
   isReadableLeaseValue,
+  type Lease,
   type LeaseValue,
   leasePublicIPs,
 } from '../flannel/lease.ts';
@@ -38,6 +39,10 @@ import {
   isBigipLease,
 } from './bigip-lease.ts';
 import { checkLeasesForConflicts } from './conflicts.ts';
+
+/** The fix for a node that has a BIG-IP's subnet, if the site's allocation range includes that subnet. */
+export const OTHER_SUBNET_FIX =
+  'Give the BIG-IP a different subnet. A restart of flanneld does not move the node, because the allocation range includes its subnet.';
 
 /** Checks every lease, individually and against the others. Returns the findings by etcd key. */
 export function checkLeases(store: DecodedSnapshot): Map<string, Finding[]> {
@@ -227,7 +232,7 @@ function checkAddressFamilies(
 
 /** Finds a subnet of the BIG-IP that overlaps a node's lease. */
 export function findBigipSubnetHeldByNode(
-  nodeLease: StoredLease,
+  nodeLease: Lease,
   { ipv4, ipv6 }: TunnelBigIp,
 ): Subnet | undefined {
   const bigipSubnets = ipv6 ? [ipv4.subnet, ipv6.subnet] : [ipv4.subnet];
@@ -238,14 +243,16 @@ export function findBigipSubnetHeldByNode(
 
 /** Reports nodes that use a subnet, public IP or VTEP MAC that the site file assigns to a BIG-IP. */
 export function checkNodeConflictsWithBigips(
-  site: Pick<Site, 'bigips'>,
+  site: Pick<Site, 'bigips'> & Partial<Pick<Site, 'network'>>,
   store: DecodedSnapshot,
 ): Finding[] {
   const nodeLeases = filterNodeLeases(store.leases, []);
   return vxlanBigips(site).flatMap((bigip) =>
     nodeLeases
       .filter((lease) => !isBigipLease(lease, bigip))
-      .flatMap((lease) => checkConflictsWithNodeLease(bigip, lease, store.config)),
+      .flatMap((lease) =>
+        checkConflictsWithNodeLease(bigip, lease, store.config, site.network?.config),
+      ),
   );
 }
 
@@ -253,6 +260,7 @@ function checkConflictsWithNodeLease(
   bigip: TunnelBigIp,
   nodeLease: StoredLease,
   config: NetworkConfig | null,
+  desiredConfig: NetworkConfig | undefined,
 ): Finding[] {
   const { ipv4, ipv6 } = bigip;
   const value = isReadableLeaseValue(nodeLease.value) ? nodeLease.value : null;
@@ -279,7 +287,10 @@ function checkConflictsWithNodeLease(
     const moveNode = mustNarrowRange
       ? advise`run ${apply} to narrow the allocation range, drain the node, and restart its flanneld. Then run ${apply} again.`
       : advise`drain the node and restart its flanneld. Then run ${apply}.`;
-    const fix = advise`Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, ${moveNode}`;
+    const isNodeStaying = desiredConfig && keepsSubnetOnRestart(nodeLease, desiredConfig);
+    const fix = isNodeStaying
+      ? OTHER_SUBNET_FIX
+      : advise`Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, ${moveNode}`;
     // In all flannel versions, a running node keeps using its subnet until flanneld restarts.
     findings.push({ ...toError('subnet-held-by-node', message, fix), leavesOut: true });
   }

@@ -4,7 +4,7 @@
  */
 
 import type { BackupDocument } from '../../generated/documents.ts';
-import type { LeaseValue } from '../flannel/lease.ts';
+import type { ReadableLease } from '../flannel/lease.ts';
 import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { RollbackRecord } from './backup.ts';
 import type { Attributes } from './bigip/attributes.ts';
@@ -145,7 +145,7 @@ export interface ObservedState extends OptionalReadings {
 /** What `watch` remembers of earlier states. Each part is passed only to the plans that need it. */
 interface WatchHistory {
   /** The last known lease of each BIG-IP, by the BIG-IP's name. */
-  readonly lastLeases?: ReadonlyMap<string, LeaseValue>;
+  readonly lastLeases?: ReadonlyMap<string, ReadableLease>;
   /** How the leases have changed while `watch` was connected. */
   readonly leaseEvents?: LeaseEvents;
   /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. */

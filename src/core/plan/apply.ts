@@ -1,6 +1,7 @@
 import type { Lease } from '../flannel/lease.ts';
 import { checkClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { areLeasesUnknown, getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
+import { checkUnconfirmedSubnets } from '../leases/unconfirmed-subnet.ts';
 import { advise, citeCommand } from '../model/advice.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
@@ -77,6 +78,9 @@ export function planApply(
       .filter(({ name, management }) => only(name) && !management)
       .map(createUncheckedRoutesWarning),
     ...reportUnwritableBigipLeases(effective, leasePlans, only),
+    ...(only('etcd')
+      ? checkUnconfirmedSubnets({ ...site, bigips: declaredSite.bigips }, observed)
+      : []),
     ...leasePlans.flatMap(({ changes }) => checkUnverifiedMacChanges(changes, observed, site)),
     ...checkAssumedPort(site, observed, only),
     ...checkFormerSiteNameInUse(site, observed, only),

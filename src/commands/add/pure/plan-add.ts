@@ -60,6 +60,8 @@ export function planAdd(
 function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd): Plan {
   const applyFindings = plan.findings
     .filter(({ rule }) => rule !== 'undeclared-reservation' && rule !== 'leases-in-kubernetes')
+    // `warnings` already says whether the range includes the subnet of this BIG-IP.
+    .filter(({ rule, about }) => rule !== 'range-includes-bigip' || about === undefined)
     .map((finding) => adaptFinding(finding, etcd));
   return {
     ...plan,

@@ -10,10 +10,16 @@ import {
   hasReservationKey,
   matchesReservation,
 } from '../../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { RESTORE_LOST_KEYS } from '../../../core/leases/lost-keys.ts';
+import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../core/leases/rules.ts';
+import {
+  describeMissingSelfIp,
+  isSubnetUnconfirmed,
+} from '../../../core/leases/unconfirmed-subnet.ts';
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
-import type { Plan } from '../../../core/model/change.ts';
+import type { Change, Plan } from '../../../core/model/change.ts';
 import { isBlocking, leavesPlanIncomplete } from '../../../core/model/finding.ts';
 import { listRiskMessages } from '../../../core/model/risk.ts';
 import {
@@ -28,7 +34,12 @@ import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
-import { type Address, addressToString, findByFamily } from '../../../util/net/address.ts';
+import {
+  type Address,
+  addressToString,
+  findByFamily,
+  formatSubnet,
+} from '../../../util/net/address.ts';
 import type { ReconcileTask } from '../writer.ts';
 
 /** The reason why a change must not be made automatically, and how the user can proceed. */
@@ -82,6 +93,7 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
     const decision = decideWrites(leasePlan, observed, { level: 'unattended' });
     const blocker =
       findNetworkConfigConflict(bigip, keys) ??
+      findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
       describeWithheldLease(decision) ??
       findTunnelMismatch(bigip, observed) ??
       findBlockingError(leasePlan);
@@ -92,6 +104,25 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
       objection: `The lease is ${leaseState}. ${blocker.objection}`,
     };
   });
+}
+
+/** Describes the conflict with a node that has a BIG-IP's subnet, unless `watch` knows that the node took the subnet from the BIG-IP. */
+function findNodeInUnconfirmedSubnet(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  site: Site,
+  observed: ObservedState,
+): Blocker | null {
+  if (!isSubnetUnconfirmed(bigip, site, observed)) return null;
+  const nodeLease = getObservedLeases(observed, site)?.find(
+    (lease) => isNodeLease(lease) && findBigipSubnetHeldByNode(lease, bigip),
+  );
+  // A plan for another key restores the lease of the subnet that the tunnel still uses, and does not affect the node.
+  if (nodeLease === undefined || changes.some(({ object }) => object !== nodeLease.object))
+    return null;
+
+  const objection = `The site file's allocation range includes ${formatSubnet(bigip.ipv4.subnet)}, and watch has not seen ${bigip.name} hold that subnet, so the node keeps it. ${describeMissingSelfIp(bigip, observed)}`;
+  return { objection, fix: OTHER_SUBNET_FIX };
 }
 
 /**
@@ -110,7 +141,7 @@ function findTunnelMismatch(
 
   const format = (address: Address | null | undefined) =>
     address ? addressToString(address) : null;
-  const lastLease = observed.watchHistory?.lastLeases?.get(name);
+  const lastLease = observed.watchHistory?.lastLeases?.get(name)?.value;
   const getLastIP = (family: 4 | 6) => format(findByFamily(family, lastLease?.publicIPs ?? []));
   const currentIPv4 = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : getLastIP(4);
   // If `watch` has access to the BIG-IP, it waits for a successful read instead of trusting the site file.

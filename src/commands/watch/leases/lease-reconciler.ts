@@ -1,10 +1,11 @@
-import { isReadableLeaseValue } from '../../../core/flannel/lease.ts';
+import { isReadableLease } from '../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { addWatchHistory } from '../../../core/model/state.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
 import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { vxlanBigips } from '../../../core/site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { combineRoundResults, type RoundResult, type WatchSession } from '../session.ts';
 import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
@@ -51,13 +52,17 @@ export async function reconcileLeases(
   return combineRoundResults(results);
 }
 
-/** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's IPs while the BIG-IP is unreachable. */
+/** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's subnet and IPs without the BIG-IP. */
 function planTasks(session: LeaseContext): LeaseTask[] {
   const { observed, watched, service } = session;
   const { site } = watched;
+  // A BIG-IP that has left the site file gives up its subnet, which a node may have by the time the BIG-IP returns.
+  for (const name of service.lastLeases.keys()) {
+    if (!vxlanBigips(site).some((bigip) => bigip.name === name)) service.lastLeases.delete(name);
+  }
   for (const lease of getObservedLeases(observed, site) ?? []) {
     const bigip = findBigipForLease(lease, site.bigips);
-    if (bigip && isReadableLeaseValue(lease.value)) service.lastLeases.set(bigip.name, lease.value);
+    if (bigip && isReadableLease(lease)) service.lastLeases.set(bigip.name, lease);
   }
   return createLeaseTasks(site, addWatchHistory(observed, { lastLeases: service.lastLeases }));
 }

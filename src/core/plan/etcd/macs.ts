@@ -51,7 +51,7 @@ export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState):
   const value =
     lease && isReadableLeaseValue(lease.value)
       ? lease.value
-      : watchHistory?.lastLeases?.get(bigip.name);
+      : watchHistory?.lastLeases?.get(bigip.name)?.value;
   return value?.vtepMAC ?? null;
 }
 

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { createLeaseTasks } from '../../../../src/commands/watch/leases/lease-policy.ts';
 import { describePlanErrors } from '../../../../src/commands/watch/route-conditions.ts';
-import { type LeaseValue, parseLeaseValue } from '../../../../src/core/flannel/lease.ts';
+import { isReadableLease, type ReadableLease } from '../../../../src/core/flannel/lease.ts';
+import { getObservedLeases } from '../../../../src/core/leases/leases.ts';
 import type { DeviceState } from '../../../../src/core/model/bigip/device-state.ts';
 import type { DeviceChange } from '../../../../src/core/model/change.ts';
 import { CliError, EXIT } from '../../../../src/core/model/errors.ts';
@@ -240,8 +241,12 @@ it('watch creates routes to directly connected nodes, and reports the others', (
   });
 });
 
-const NEVER_SEEN: ReadonlyMap<string, LeaseValue> = new Map();
-const SEEN = new Map([['bigip-1', parseLeaseValue(RESERVATION) as LeaseValue]]);
+const NEVER_SEEN: ReadonlyMap<string, ReadableLease> = new Map();
+const SEEN = new Map(
+  getObservedLeases(buildObservedState({ leases: [reservation(BIGIP_KEY, RESERVATION)] }), null)
+    ?.filter(isReadableLease)
+    .map((lease) => ['bigip-1', lease]),
+);
 
 describe('the task for the lease of a BIG-IP', () => {
   const site = buildSite();

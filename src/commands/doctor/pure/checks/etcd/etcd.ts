@@ -83,7 +83,7 @@ export function checkEtcd(
   const changes = plan.changes as readonly EtcdChange[];
   const taken = findTakenBigipSubnets(keys.leases, site);
   const configChange = changes.find(({ kind }) => kind === 'config');
-  if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, report);
+  if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, context);
   else if (configChange) reportConfigDrift(configChange, keys, plan, context);
   for (const change of changes) {
     if (change.kind === 'lease') reportLeaseDrift(change, plan, report);
@@ -345,6 +345,12 @@ function suggestLeaseRemovalAndFlanneldRestart(
   return dropsRoutes ? { ...remediation, interrupts: UNREADABLE_KEY_REMOVAL_IMPACT } : remediation;
 }
 
+/** The warning of each of these rules is omitted if the check fails, because that failure reports the same problem. */
+const SUPERSEDING_CHECKS: Partial<Record<RuleId, CheckId>> = {
+  'range-nearly-exhausted': 'etcd-range',
+  'range-includes-bigip': 'site-file',
+};
+
 /** Reports all findings of one rule as a single check result with a single fix. */
 function reportRuleViolations(
   findings: readonly Finding[],
@@ -372,6 +378,7 @@ function reportRuleViolations(
     };
   }
 
+  const supersedingCheck = SUPERSEDING_CHECKS[rule];
   const countSuffix =
     findings.length > 1
       ? ` Found ${pluralize(findings.length - 1, 'more problem')} of this kind.`
@@ -379,7 +386,7 @@ function reportRuleViolations(
   report.planFinding(selectCheckForEtcdFinding(firstFinding, keys), firstFinding, {
     message: `${message}${countSuffix}`,
     impact: topic === 'allocation-range' ? BREAKS_LATER : MAY_BREAK_ALL_PATHS,
-    supersededBy: rule === 'range-nearly-exhausted' ? [failureOf(['etcd-range'])] : [],
+    supersededBy: supersedingCheck ? [failureOf([supersedingCheck])] : [],
     subjects: leases.map(({ name }) => name),
     found: leases.length === 1 ? leases[0]?.stored.value : undefined,
     ...fix,

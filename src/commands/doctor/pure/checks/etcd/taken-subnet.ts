@@ -1,12 +1,13 @@
+import { keepsSubnetOnRestart } from '../../../../../core/flannel/allocation.ts';
 import type { StoredLease } from '../../../../../core/flannel/snapshot.ts';
 import { filterNodeLeases } from '../../../../../core/leases/bigip-lease.ts';
-import { findBigipSubnetHeldByNode } from '../../../../../core/leases/rules.ts';
+import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../../../core/leases/rules.ts';
 import { citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange } from '../../../../../core/model/change.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
-import type { Report } from '../../findings.ts';
+import type { CheckContext } from '../../check-context.ts';
 import { failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
 import { createFlanneldRestartFix, formatExpectedAndFound } from '../../fixes/remediation.ts';
 
@@ -30,23 +31,25 @@ export function findTakenBigipSubnets(leases: readonly StoredLease[], site: Site
 export function reportTakenBigipSubnets(
   { bigips, nodes }: ReturnType<typeof findTakenBigipSubnets>,
   configChange: EtcdChange | undefined,
-  report: Report,
+  { site, report }: CheckContext,
 ): void {
   const bigipNames = bigips.map(({ name }) => name);
   const nodeList = truncatedList(nodes.map((node) => formatLeasePublicIP(node) ?? node.name));
   const reason = configChange ? ' The allocation range in etcd includes that subnet.' : '';
   const applyCommand = citeCommand('apply');
   const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeList });
+  const remediation = {
+    commands: [...restartFix.commands, applyCommand],
+    interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
+  };
+  const isAnyNodeStaying = nodes.some((node) => keepsSubnetOnRestart(node, site.network.config));
 
   report.problem(configChange ? 'etcd-config' : 'etcd-bigip-lease', {
     rule: 'subnet-held-by-node',
     message: `flannel has allocated the subnet of ${truncatedList(bigipNames)} to node ${nodeList}.${reason}`,
     subjects: bigipNames,
     ...(configChange ? formatExpectedAndFound(configChange.fields) : {}),
-    remediation: {
-      commands: [...restartFix.commands, applyCommand],
-      interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
-    },
+    ...(isAnyNodeStaying ? { advice: OTHER_SUBNET_FIX } : { remediation }),
     impact: MAY_BREAK_ALL_PATHS,
   });
   if (configChange) {

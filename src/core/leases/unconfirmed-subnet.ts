@@ -1,0 +1,54 @@
+// A site file can ignore the rule that the allocation range excludes the BIG-IPs' subnets, as after `add --keep-range`. A BIG-IP's subnet
+// may then be one that flannel has allocated to a node. Such a subnet is "unconfirmed" until etcd or the BIG-IP shows that the BIG-IP uses it.
+
+import { formatSubnet } from '../../util/net/address.ts';
+import { isAddressInSubnet } from '../model/bigip/addresses.ts';
+import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
+import { type Finding, liveWarning } from '../model/finding.ts';
+import { getObservedDevice, type ObservedState } from '../model/state.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import { isBigipLease } from './bigip-lease.ts';
+import { storesSubnetsInKubernetes } from './leases.ts';
+import { findBigipInAllocationRange } from './unmanaged-config.ts';
+
+/**
+ * Returns whether the site's allocation range includes a BIG-IP's subnet, and the BIG-IP is known to have neither the lease nor a tunnel
+ * self IP in that subnet. A lease that `watch` saw earlier counts too.
+ */
+export function isSubnetUnconfirmed(
+  bigip: TunnelBigIp,
+  site: Site,
+  observed: ObservedState,
+): boolean {
+  const { etcd, watchHistory } = observed;
+  if (etcd.state !== 'read' || storesSubnetsInKubernetes(site)) return false;
+  if (!findBigipInAllocationRange({ ...site, bigips: [bigip] }, site.network.config)) return false;
+
+  const lastLease = watchHistory?.lastLeases?.get(bigip.name);
+  const knownLeases = [...etcd.value.keys.leases, ...(lastLease ? [lastLease] : [])];
+  if (knownLeases.some((lease) => isBigipLease(lease, bigip))) return false;
+
+  const device = getObservedDevice(observed, bigip.name);
+  const selfIps = device ? listTunnelSelfIps(device) : [];
+  return !selfIps.some(({ address }) => isAddressInSubnet(address, bigip.ipv4.subnet));
+}
+
+/** Says what is known about the self IP of a BIG-IP whose subnet is unconfirmed. */
+export function describeMissingSelfIp({ name }: TunnelBigIp, observed: ObservedState): string {
+  return getObservedDevice(observed, name)
+    ? `${name} has no tunnel with a self IP in that subnet.`
+    : `The self IPs of ${name} were not read.`;
+}
+
+/** Warns about each BIG-IP whose subnet is unconfirmed, even if the site file ignores the rule. */
+export function checkUnconfirmedSubnets(site: Site, observed: ObservedState): Finding[] {
+  return vxlanBigips(site)
+    .filter((bigip) => isSubnetUnconfirmed(bigip, site, observed))
+    .map((bigip) => {
+      const { name, ipv4 } = bigip;
+      const message = `The allocation range includes ${formatSubnet(ipv4.subnet)}, and ${name} does not have the lease of that subnet. ${describeMissingSelfIp(bigip, observed)}`;
+      const fix = `If ${name} is new, give it a subnet outside the allocation range. Inside the range, only a lease keeps flannel from allocating the subnet to a node.`;
+      const warning = liveWarning('range-includes-bigip', undefined, message, fix);
+      return { ...warning, place: 'etcd', about: name };
+    });
+}
