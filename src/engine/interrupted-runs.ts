@@ -1,8 +1,21 @@
-import type { BackupOrigin, RecordedOrigin, RollbackRecord } from '../core/model/backup.ts';
+import type { StoredLease } from '../core/flannel/snapshot.ts';
+import {
+  type BackupOrigin,
+  formatPendingWrite,
+  type RecordedOrigin,
+  type RollbackRecord,
+} from '../core/model/backup.ts';
 import { type Change, isDeviceChange } from '../core/model/change.ts';
 import { CliError } from '../core/model/errors.ts';
 import { listActiveReadResults, type ObservedState } from '../core/model/state.ts';
-import { listBackups, readNewestBackups, resolveBackupFolder } from '../io/files/backup.ts';
+import { listUnfinishedDeletions } from '../core/plan/etcd/unfinished-deletions.ts';
+import type { BackupDocument } from '../generated/documents.ts';
+import {
+  listBackups,
+  readNewestBackups,
+  readNewestEtcdBackups,
+  resolveBackupFolder,
+} from '../io/files/backup.ts';
 import { hasUnsavedMarkerFolder } from '../io/files/unsaved-device.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { groupBy } from '../util/group-by.ts';
@@ -10,10 +23,14 @@ import { groupBy } from '../util/group-by.ts';
 /** The search for interrupted runs reads at most this many files, because a folder that `watch` uses can hold thousands. */
 const MAX_SEARCHED_BACKUPS = 100;
 
+/** These commands may run at any time, also between an interrupted run and its repetition. */
+const BACKGROUND_COMMANDS: readonly string[] = ['watch', 'backup'];
+
 /** Returns a function that names a write, for `origin.pending` in a backup. Two runs that plan the same write give it the same name. */
 export function createWriteNamer(observed: ObservedState): (change: Change) => string {
   const locations = new Map(listActiveReadResults(observed).map(([name, { at }]) => [name, at]));
-  return ({ action, object, place }) => `${action} ${object} (${locations.get(place) ?? place})`;
+  return ({ action, object, place }) =>
+    formatPendingWrite(action, object, locations.get(place) ?? place);
 }
 
 /**
@@ -44,15 +61,37 @@ export function findContinuedRuns(
   return runIds;
 }
 
-/** Reads the origins of a site's backups, newest first. It skips `watch` and `backup`, which may run at any time. */
+/** Reads the origins of a site's backups, newest first. */
 function* readNewestOrigins(folder: string, site: string | null): Generator<RecordedOrigin> {
   try {
     for (const { origin } of readNewestBackups(folder, MAX_SEARCHED_BACKUPS)) {
-      if (origin?.site === site && !['watch', 'backup'].includes(origin.command)) yield origin;
+      if (origin?.site === site && !BACKGROUND_COMMANDS.includes(origin.command)) yield origin;
     }
   } catch (error) {
     // The writes have succeeded, so a folder that cannot be listed must not fail the run.
     if (!(error instanceof CliError)) throw error;
+  }
+}
+
+/** Finds the leases that interrupted runs deleted without the rewrites that must follow. Returns none if the backups cannot be read. */
+export function findUnfinishedDeletions(
+  { etcd }: ObservedState,
+  backupDir: string | undefined,
+  { env, cwd }: Pick<Runtime, 'env' | 'cwd'>,
+): StoredLease[] {
+  if (etcd.state !== 'read') return [];
+  try {
+    const backups = readEtcdBackupsOfUserRuns(resolveBackupFolder(backupDir, env, cwd));
+    return listUnfinishedDeletions(backups, etcd.value.keys, etcd.at);
+  } catch (error) {
+    if (error instanceof CliError) return [];
+    throw error;
+  }
+}
+
+function* readEtcdBackupsOfUserRuns(folder: string): Generator<BackupDocument> {
+  for (const backup of readNewestEtcdBackups(folder, MAX_SEARCHED_BACKUPS)) {
+    if (backup.origin && !BACKGROUND_COMMANDS.includes(backup.origin.command)) yield backup;
   }
 }
 

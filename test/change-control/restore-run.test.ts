@@ -75,6 +75,23 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(await client.all()).toEqual(appliedKeys);
   });
 
+  it('deletes the lease of add with only --yes, and warns about it', async () => {
+    const connection = ['--endpoints', etcd.endpoints.join(','), '--etcd-api', api];
+    const bigip = [
+      '10.244.100.0/24',
+      '--public-ip',
+      '10.1.10.200',
+      '--vtep-mac',
+      '00:0c:29:2e:db:10',
+    ];
+    const added = await run(['add', ...bigip, ...connection, '--yes']);
+
+    expect(await run([...extractRollbackArgs(added), '--yes'])).toEndWith(0, {
+      stdout: ['[bigip-lease-removed]'],
+    });
+    expect(await client.all()).toEqual(ORIGINAL_KEYS);
+  });
+
   it('keeps the range for the lease of a later run, until that lease is gone too', async () => {
     const first = await apply([100]);
     const second = await apply([100, 101]);

@@ -51,6 +51,8 @@ testInBatches<Outcome>(
           'a confirmed command excludes a node',
           'a finished rollback is repeated',
           'a rollback deletes a lease with a shared MAC',
+          'a repeated remove restores an FDB entry',
+          'a repeated apply restores an FDB entry',
           'three or more runs are rolled back in a row',
         ]),
       );

@@ -1,3 +1,4 @@
+import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
@@ -5,10 +6,12 @@ import { restrictPlanToPerNodeObjects } from '../../core/plan/bigip/vxlan/entrie
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
+import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
+import { findUnfinishedDeletions } from '../../engine/interrupted-runs.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
@@ -45,7 +48,7 @@ export async function applySite(
 }
 
 function createApplyJob(
-  { site, only, planOptions, entries, force }: ApplyRequest,
+  { site, only, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
   access: ProviderAccess,
   { runtime, options, formatRollback }: JobContext,
 ): Job {
@@ -53,6 +56,9 @@ function createApplyJob(
   const bigipsWithNewTunnel = new Set<string>();
   /** The BIG-IPs whose lease has a different MAC address than their tunnel, as of the latest read. */
   let bigipsWithStaleMac: readonly string[] = [];
+  // A saved plan allows only the changes that were reviewed.
+  const finishesDeletions = planOptions.prune && only('etcd') && restrictToSavedPlan === undefined;
+  let unfinishedDeletions: readonly StoredLease[] = [];
   return {
     siteName: site.name,
     summaryVerb: 'Applied',
@@ -62,10 +68,14 @@ function createApplyJob(
     formatRollback,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
-      const fullPlan = planApply(site, observed, only, planOptions);
+      if (finishesDeletions) {
+        unfinishedDeletions = findUnfinishedDeletions(observed, options.backupDir, runtime);
+      }
+      const fullPlan = planApply(site, observed, only, { ...planOptions, unfinishedDeletions });
       const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
+    listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     checkAfterWriting: checkLateLeases,
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);

@@ -1,13 +1,16 @@
+import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import type { Change } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
+import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import { findUnknownRemovalTargets, planRemoval } from '../../core/plan/remove.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { BigIp, Site } from '../../core/site/site.ts';
 import { assessCoverage } from '../../engine/coverage.ts';
+import { findUnfinishedDeletions } from '../../engine/interrupted-runs.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
@@ -41,6 +44,7 @@ export async function removeBigipsAndLeases(
   let allowsMissingTargets = ignoreNotFound;
   const removals: Change[] = [];
   let latestState: ObservedState | null = null;
+  let unfinishedDeletions: readonly StoredLease[] = [];
   const job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
@@ -51,14 +55,19 @@ export async function removeBigipsAndLeases(
     onChangeWritten: ({ change }) => removals.push(change),
     plan: (observed) => {
       latestState = observed;
+      if (only('etcd')) {
+        unfinishedDeletions = findUnfinishedDeletions(observed, options.backupDir, runtime);
+      }
       if (!allowsMissingTargets) {
-        rejectMissingTargets(findUnknownRemovalTargets(targets, observed, site), options, runtime);
+        const missing = findUnknownRemovalTargets(targets, observed, site, unfinishedDeletions);
+        rejectMissingTargets(missing, options, runtime);
       }
       // The job plans again after the removal, when the targets are expected to be missing.
       allowsMissingTargets = true;
-      const plan = planRemoval(targets, observed, site, only, force);
+      const plan = planRemoval(targets, observed, site, only, force, unfinishedDeletions);
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
+    listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     async finish() {
       if (!options.dryRun && options.output === 'table') {
         printEmptyFolderNote(removals, latestState, runtime);

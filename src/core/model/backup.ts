@@ -1,7 +1,7 @@
 import type { BackupDocument } from '../../generated/documents.ts';
 import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
-import { type Change, isDeviceChange, isEtcdChange } from './change.ts';
+import { type Change, type ChangeAction, isDeviceChange, isEtcdChange } from './change.ts';
 
 /**
  * The backup of one changed object. Files written by release 0.3 or earlier have only `object` and `before`, and
@@ -41,6 +41,11 @@ export interface RecordedOrigin extends BackupOrigin {
    * backups of release 0.9 and earlier, and in those of the `backup` command.
    */
   readonly pending?: string[];
+}
+
+/** Names a write in `RecordedOrigin.pending`. `location` describes the system that is written to. */
+export function formatPendingWrite(action: ChangeAction, object: string, location: string): string {
+  return `${action} ${object} (${location})`;
 }
 
 /** A backup that records what a command changed on a BIG-IP or in Nodes, so that `restore` can roll it back. */

@@ -87,7 +87,9 @@ export function planApply(
     ...(site.bigips.some(({ name }) => only(name)) ? checkAzureRouteTable(site, observed) : []),
     ...bigipFindings.filter(({ place = '' }) => only(place)),
   ];
-  const prunesLeases = options.prune && leasePlans.some(({ changes }) => changes.length > 0);
+  const prunesLeases =
+    options.prune &&
+    leasePlans.some(({ changes }) => changes.some(({ action }) => action !== 'rewrite'));
   const risks =
     prunesLeases && unreadBigips.length > 0 ? [createUncheckedRoutesRisk(unreadBigips, site)] : [];
 

@@ -1,4 +1,5 @@
 import type { Lease } from '../flannel/lease.ts';
+import type { StoredLease } from '../flannel/snapshot.ts';
 import type { Pod } from '../model/pod.ts';
 import type { ObservedBigip } from '../model/state.ts';
 import type { BigIp, Site } from '../site/site.ts';
@@ -13,6 +14,8 @@ export interface ApplyOptions {
   readonly prune: boolean;
   /** Writes leases even if they already have the desired value. */
   readonly rewrite: boolean;
+  /** The leases that an interrupted run deleted. The plan rewrites the reservations that have one of their MACs. */
+  readonly unfinishedDeletions: readonly StoredLease[];
   /** Recreates a tunnel that cannot be updated in place. */
   readonly replace: boolean;
   /** Turns off ConfigSync for tunnels. */
@@ -73,6 +76,7 @@ export interface DevicePlanTask<B extends BigIp = BigIp> extends DevicePlanInput
 export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   prune: false,
   rewrite: false,
+  unfinishedDeletions: [],
   replace: false,
   disableConfigsync: false,
   save: false,

@@ -56,6 +56,7 @@ const INTENDED_EFFECTS: readonly RiskId[] = [
  * Plans the `remove` command. For a BIG-IP, the objects on the device are deleted first, and then its lease.
  *
  * @param targets names of BIG-IPs, subnets or etcd keys
+ * @param unfinishedDeletions the leases that an interrupted run deleted without rewriting the reservations that have their MACs
  */
 export function planRemoval(
   targets: readonly string[],
@@ -63,6 +64,7 @@ export function planRemoval(
   declaredSite: Site | null,
   only: ProviderFilter,
   force: boolean,
+  unfinishedDeletions: readonly StoredLease[] = [],
 ): Plan {
   const site = declaredSite && resolveSite(declaredSite, observed);
   const bigips = site?.bigips ?? [];
@@ -74,7 +76,14 @@ export function planRemoval(
   const changedDevices = new Set(
     devicePlans.flatMap(({ changes }) => changes.map(({ place }) => place)),
   );
-  const leasePlan = planLeaseStoreRemoval(targets, observed, site, only, force);
+  const leasePlan = planLeaseStoreRemoval(
+    targets,
+    observed,
+    site,
+    only,
+    force,
+    unfinishedDeletions,
+  );
   const leaseChanges = leasePlan.changes.map((change) =>
     addBigipDependency(change, changedDevices),
   );
@@ -95,17 +104,18 @@ export function planRemoval(
   return mergePlans([plan, { ...EMPTY_PLAN, findings, risks }]);
 }
 
-/** Returns the arguments of `remove` that match neither a BIG-IP nor a lease. Returns none if etcd was not read. */
+/** Returns the arguments of `remove` that match no BIG-IP, lease or unfinished deletion. Returns none if etcd was not read. */
 export function findUnknownRemovalTargets(
   targets: readonly string[],
   observed: ObservedState,
   site: Site | null,
+  unfinishedDeletions: readonly StoredLease[],
 ): string[] {
   if (observed.etcd.state !== 'read') return [];
-  const { keys } = observed.etcd.value;
+  const leases = [...observed.etcd.value.keys.leases, ...unfinishedDeletions];
   return targets.filter((target) => {
     const isBigip = site?.bigips.some(({ name }) => name === target);
-    return !isBigip && findMatchingLeases(target, keys, site).length === 0;
+    return !isBigip && findMatchingLeases(target, leases, site).length === 0;
   });
 }
 
@@ -145,6 +155,7 @@ function planLeaseStoreRemoval(
   site: Site | null,
   only: ProviderFilter,
   force: boolean,
+  unfinishedDeletions: readonly StoredLease[],
 ): Plan {
   if (site !== null && storesSubnetsInKubernetes(site)) {
     const bigips = site.bigips.filter(({ name }) => targets.includes(name));
@@ -156,8 +167,8 @@ function planLeaseStoreRemoval(
   // A BIG-IP's lease is deleted after its objects, so the lease stays if the BIG-IP could not be read.
   const leases = targets
     .filter((target) => observed.bigips.get(target)?.state !== 'failed')
-    .flatMap((target) => findMatchingLeases(target, keys, site));
-  return planLeaseRemoval([...new Set(leases)], keys, site, force);
+    .flatMap((target) => findMatchingLeases(target, keys.leases, site));
+  return planLeaseRemoval([...new Set(leases)], keys, site, force, unfinishedDeletions);
 }
 
 /**
@@ -167,14 +178,14 @@ function planLeaseStoreRemoval(
  */
 function findMatchingLeases(
   target: string,
-  keys: DecodedSnapshot,
+  leases: readonly StoredLease[],
   site: Site | null,
 ): StoredLease[] {
   const bigip = site?.bigips.find(({ name }) => name === target);
-  if (bigip !== undefined) return keys.leases.filter((lease) => findBigipForLease(lease, [bigip]));
+  if (bigip !== undefined) return leases.filter((lease) => findBigipForLease(lease, [bigip]));
 
   const targetSubnet = parseLenientSubnet(target);
-  return keys.leases.filter(
+  return leases.filter(
     (lease) =>
       target === lease.name ||
       target === lease.stored.key ||
@@ -187,6 +198,7 @@ function planLeaseRemoval(
   keys: DecodedSnapshot,
   site: Site | null,
   force: boolean,
+  unfinishedDeletions: readonly StoredLease[],
 ): Plan {
   const bigips = site?.bigips ?? [];
   const getBigipName = (lease: StoredLease) => findBigipForLease(lease, bigips)?.name ?? null;
@@ -216,7 +228,7 @@ function planLeaseRemoval(
   return {
     changes: [
       ...leases.map((lease) => buildLeaseRemoval(lease, keys, getBigipName(lease))),
-      ...rewriteReservationsSharingMac(leases, keys),
+      ...rewriteReservationsSharingMac([...leases, ...unfinishedDeletions], keys),
     ],
     findings: findings.map((finding) => ({
       ...finding,

@@ -9,6 +9,7 @@ import {
   type StoredBackup,
 } from '../../core/model/backup.ts';
 import { CliError, fileAccessError } from '../../core/model/errors.ts';
+import type { BackupDocument } from '../../generated/documents.ts';
 import { parseBackupFile } from './backup-document.ts';
 import { writePrivateJson } from './private-file.ts';
 import { resolveStateFolder } from './state-folder.ts';
@@ -85,6 +86,18 @@ export function* readNewestBackups(folder: string, maxCount: number): Generator<
   }
 }
 
+/** Like `readNewestBackups`, but reads only backups of etcd. */
+export function* readNewestEtcdBackups(
+  folder: string,
+  maxCount: number,
+): Generator<BackupDocument> {
+  const names = listBackupFileNames(folder).filter((name) => ETCD_BACKUP_SUFFIX.test(name));
+  for (const name of names.slice(-maxCount).reverse()) {
+    const { backup } = readStoredBackup(folder, name);
+    if (backup?.kind === 'Backup') yield backup;
+  }
+}
+
 /** `findPreviousBackup` reads at most this many files, because `watch` may call it every few seconds. */
 const MAX_SEARCHED_BACKUPS = 20;
 
@@ -109,14 +122,22 @@ export function findPreviousBackup(file: string, backup: Backup): StoredBackup |
 
 function readStoredBackup(folder: string, name: string): StoredBackup {
   const file = path.join(folder, name);
-  // The file may be a dangling symlink.
-  const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+  const size = readFileSize(file);
   try {
     const backup = parseBackupFile(readFileText(file, folder, BACKUP_OR_PLAN_FILE), file);
     return { file, size, backup };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     return { file, size, backup: null };
+  }
+}
+
+/** Returns 0 for a file that cannot be reached, such as a broken symlink or a file in a folder that may only be listed. */
+function readFileSize(file: string): number {
+  try {
+    return statSync(file).size;
+  } catch {
+    return 0;
   }
 }
 

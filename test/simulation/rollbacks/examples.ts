@@ -15,6 +15,22 @@ const restoreLatest = (disturbance: Disturbance | null = null) =>
 const writePeerWithSameMac: Step = {
   event: { type: 'write-lease', bigip: { ...PEER, mac: BIGIP.mac }, hasTtl: false },
 };
+const KILL_AFTER_FIRST_WRITE: Disturbance = { write: 0, by: 'kill-after' };
+const repeat = (disturbance: Disturbance | null = null): Step => ({ repeats: true, disturbance });
+/** Leaves two leases with the MAC of `BIGIP`. The old one, in subnet 12, is the first lease. */
+const moveBigip: readonly Step[] = [
+  add(BIGIP),
+  { event: { type: 'write-lease', bigip: { ...BIGIP, subnet: 12 }, hasTtl: false } },
+];
+const REMOVE_OLD_LEASE: Command = { type: 'remove', pick: 0, force: false, confirm: false };
+const PRUNE_OLD_LEASE: Command = {
+  type: 'apply',
+  bigips: [BIGIP],
+  bounds: { max: 7 },
+  prune: true,
+  ignoresRange: false,
+  confirm: false,
+};
 
 interface Example extends History {
   readonly lastWrites: readonly string[];
@@ -41,10 +57,30 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     steps: [
       add(BIGIP),
       writePeerWithSameMac,
-      restoreLatest({ write: 0, by: 'kill-after' }),
+      restoreLatest(KILL_AFTER_FIRST_WRITE),
       run({ type: 'restore', runsBack: [1], confirm: false }),
     ],
     lastWrites: ['10.244.14.0-24'],
+  },
+  'a repeated `remove` rewrites the remaining lease, if it was killed after the deletion': {
+    bounds: { max: 7 },
+    steps: [...moveBigip, run(REMOVE_OLD_LEASE, KILL_AFTER_FIRST_WRITE), repeat()],
+    lastWrites: ['10.244.15.0-24'],
+  },
+  'a repeated `apply --prune` rewrites the remaining lease, if it was killed after the deletion': {
+    bounds: { max: 7 },
+    steps: [...moveBigip, run(PRUNE_OLD_LEASE, KILL_AFTER_FIRST_WRITE), repeat()],
+    lastWrites: ['10.244.15.0-24'],
+  },
+  'a third `remove` rewrites the remaining lease, if the second was killed too': {
+    bounds: { max: 7 },
+    steps: [
+      ...moveBigip,
+      run(REMOVE_OLD_LEASE, KILL_AFTER_FIRST_WRITE),
+      repeat({ write: 0, by: 'kill-before' }),
+      repeat(),
+    ],
+    lastWrites: ['10.244.15.0-24'],
   },
   'a rollback of two runs warns about a restored lease that was outside the range of its own run': {
     bounds: {},

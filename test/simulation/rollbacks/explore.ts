@@ -21,7 +21,7 @@ export async function explainFailure(history: History, store: Store): Promise<st
 function listSimplerHistories({ bounds, steps }: History): History[] {
   const shorter = steps.map((_, index) => steps.toSpliced(index, 1)).reverse();
   const calmer = steps.flatMap((step, index) =>
-    'command' in step && step.disturbance
+    'disturbance' in step && step.disturbance
       ? [steps.with(index, { ...step, disturbance: null })]
       : [],
   );

@@ -50,6 +50,8 @@ export interface Disturbance {
 
 export type Step =
   | { readonly event: Event }
+  /** The user types the previous command again. */
+  | { readonly repeats: true; readonly disturbance: Disturbance | null }
   | { readonly command: Command; readonly disturbance: Disturbance | null };
 
 export interface History {
@@ -109,7 +111,7 @@ const anyAdd: fc.Arbitrary<Command> = fc.record({
   confirm,
 });
 
-const anyApply: fc.Arbitrary<Command> = fc.record({
+const anyApply: fc.Arbitrary<Command & { type: 'apply' }> = fc.record({
   type: fc.constant('apply'),
   bigips: fc
     .subarray([0, 1, 2], { minLength: 1, maxLength: 2 })
@@ -142,16 +144,19 @@ const anyRestore: fc.Arbitrary<Command> = fc.record({
   confirm,
 });
 
+const anyInterruption = fc.constantFrom<Interruption>(
+  'kill-before',
+  'kill-after',
+  'ctrl-c',
+  'lost-reply',
+);
+
 const anyDisturbance: fc.Arbitrary<Disturbance> = fc.record({
   write: fc.oneof(weigh(4, fc.nat(1)), weigh(1, fc.nat(4))),
-  by: fc.oneof(
-    weigh<Disturbance['by']>(
-      2,
-      fc.constantFrom('kill-before', 'kill-after', 'ctrl-c', 'lost-reply'),
-    ),
-    weigh<Disturbance['by']>(1, anyEvent),
-  ),
+  by: fc.oneof(weigh<Disturbance['by']>(2, anyInterruption), weigh<Disturbance['by']>(1, anyEvent)),
 });
+
+const maybeDisturbance = fc.oneof(weigh(2, fc.constant(null)), weigh(1, anyDisturbance));
 
 const anyStep = fc.oneof(
   weigh<Step>(1, fc.record({ event: anyEvent })),
@@ -164,20 +169,56 @@ const anyStep = fc.oneof(
         weigh(1, anyRemove),
         weigh(5, anyRestore),
       ),
-      disturbance: fc.oneof(weigh(2, fc.constant(null)), weigh(1, anyDisturbance)),
+      disturbance: maybeDisturbance,
     }),
   ),
+);
+
+const anyRepetition: fc.Arbitrary<Step> = fc.record({
+  repeats: fc.constant(true),
+  disturbance: maybeDisturbance,
+});
+
+/** A BIG-IP gets a second lease, and the deletion of a lease is disturbed and repeated. Single steps rarely form this sequence. */
+const anyMove: fc.Arbitrary<Step[]> = fc
+  .record({
+    apply: anyApply,
+    oldSubnet: fc.constantFrom(8, 12, 13),
+    remove: fc.option(anyRemove, { freq: 2 }),
+    disturbance: anyDisturbance,
+    events: fc.array(fc.record({ event: anyEvent }), { maxLength: 1 }),
+    repetitions: fc.array(anyRepetition, { minLength: 1, maxLength: 2 }),
+  })
+  .map(({ apply, oldSubnet, remove, disturbance, events, repetitions }) => {
+    const oldLeases = apply.bigips.slice(0, 1).map(
+      (bigip): Step => ({
+        event: { type: 'write-lease', bigip: { ...bigip, subnet: oldSubnet }, hasTtl: false },
+      }),
+    );
+    return [
+      { command: apply, disturbance: null },
+      ...oldLeases,
+      { command: remove ?? { ...apply, prune: true }, disturbance },
+      ...events,
+      ...repetitions,
+    ];
+  });
+
+const anySequence = fc.oneof(
+  weigh<Step[]>(15, fc.tuple(anyStep)),
+  weigh<Step[]>(1, fc.tuple(anyRepetition)),
+  weigh(1, anyMove),
 );
 
 const anyHistory: fc.Arbitrary<History> = fc
   .record({
     bounds: fc.option(anyBounds, { freq: 12 }),
     firstNodes: fc.array(anyNodeStart, { maxLength: 2 }),
-    steps: fc.array(anyStep, { minLength: 4, maxLength: 12, size: 'max' }),
+    sequences: fc.array(anySequence, { minLength: 4, maxLength: 12, size: 'max' }),
   })
-  .map(({ bounds, firstNodes, steps }) => ({
+  .map(({ bounds, firstNodes, sequences }) => ({
     bounds,
-    steps: [...firstNodes.map((event) => ({ event })), ...steps],
+    steps: [...firstNodes.map((event) => ({ event })), ...sequences.flat()],
   }));
 
 export function generateHistory(seed: number): History {

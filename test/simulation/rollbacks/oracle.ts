@@ -20,11 +20,14 @@ export interface Violation {
 
 /** One execution of a command. */
 export interface Run {
+  readonly commandName: string;
   readonly isConfirmed: boolean;
   /** True if the site file ignores the rule about BIG-IPs inside the allocation range. */
   readonly ignoresRange: boolean;
   /** The runs that the command rolls back. */
   readonly undoes: readonly Run[];
+  /** The runs of the same command line that came directly before this run. */
+  readonly earlierAttempts: readonly Run[];
   readonly keysAtStart: Keys;
   /** The keys as of the command's last read, with its own writes since. */
   knownKeys: Readonly<Record<string, Entry | undefined>>;
@@ -63,6 +66,9 @@ export class Oracle {
     if (isChange) this.#lastWriters.set(key, run);
 
     const [written, previous] = [keysAfter, keysBefore].map((keys) => findLease(keys, key));
+    const deleter = written && this.#deletersOfFdbEntries.get(written.mac);
+    if (deleter && !isChange && run?.earlierAttempts.includes(deleter))
+      this.situations.add(`a repeated ${run.commandName} restores an FDB entry`);
     if (written) this.#deletersOfFdbEntries.delete(written.mac);
     else if (previous) this.#noteDeletedFdbEntry(previous.mac, run);
     if (run?.undoes.length && this.#findLeaseWithoutFdbEntry(run))
@@ -72,15 +78,13 @@ export class Oracle {
   /** @param status null if the command was killed */
   observeExit(run: Run, status: number | null): void {
     if (run.undoes.some(({ undoes }) => undoes.length > 0)) this.#finishedRollbacks.clear();
+    // `remove` fails if its lease is gone, and the user then has no reason to try again.
+    if (status === 0 || run.output.includes('No lease was found')) this.#checkFdbEntries(run);
     if (status !== 0) return;
 
     const node = this.#excludedNodes.get(run);
     if (node && run.isConfirmed) this.situations.add('a confirmed command excludes a node');
     else if (node) this.#report('node-subnet', `The range no longer includes ${node.key}.`);
-
-    const unreachable = this.#findLeaseWithoutFdbEntry(run);
-    if (unreachable)
-      this.#report('fdb-entry', `The nodes have no FDB entry for ${unreachable.key}.`);
 
     if (!run.output.includes('The rollback is complete.')) return;
     for (const undone of run.undoes) {
@@ -142,6 +146,12 @@ export class Oracle {
       this.#report('later-write', `The rollback changed ${key}, which someone else wrote last.`);
   }
 
+  #checkFdbEntries(run: Run): void {
+    const unreachable = this.#findLeaseWithoutFdbEntry(run);
+    if (unreachable)
+      this.#report('fdb-entry', `The nodes have no FDB entry for ${unreachable.key}.`);
+  }
+
   #noteDeletedFdbEntry(mac: string, run: Run | null): void {
     const hasUnreadLease = listLeases(this.keys).some(
       (lease) => lease.mac === mac && run && isUnread(lease.key, this.keys, run),
@@ -149,14 +159,14 @@ export class Oracle {
     this.#deletersOfFdbEntries.set(mac, hasUnreadLease ? null : run);
   }
 
-  /** Finds a lease without TTL whose FDB entry was deleted by a run, or by an earlier attempt at the same rollback. */
+  /** Finds a lease without TTL whose FDB entry was deleted by a run, or by an earlier attempt at the same command or rollback. */
   #findLeaseWithoutFdbEntry(run: Run): Lease | undefined {
     return listLeases(this.keys).find(({ mac, expires }) => {
       const deleter = this.#deletersOfFdbEntries.get(mac);
       if (expires || !deleter) return false;
-      const isEarlierAttempt =
+      const isSameRollback =
         deleter.undoes.length > 0 && deleter.undoes.every((undone) => run.undoes.includes(undone));
-      return deleter === run || isEarlierAttempt;
+      return deleter === run || run.earlierAttempts.includes(deleter) || isSameRollback;
     });
   }
 

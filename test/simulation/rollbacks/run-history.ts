@@ -18,6 +18,14 @@ export interface Outcome {
   readonly trace: string;
 }
 
+/** A command as the user typed it, with its runs so far. */
+interface Invocation {
+  readonly command: Command;
+  readonly args: string[];
+  readonly undoes: readonly Run[];
+  readonly attempts: Run[];
+}
+
 /** Matches the output of a command that was typed wrongly, or that crashed. */
 const UNEXPECTED_OUTPUT = /Unknown argument|unexpected error|internal error|\n +at .*:\d+/i;
 
@@ -39,6 +47,7 @@ class Simulation {
   /** The recorded runs that began after the last write of a node or a colleague. */
   #undisturbedRuns: Run[] = [];
   #latestRun: Run | null = null;
+  #latestInvocation: Invocation | null = null;
   #time = Date.UTC(2026, 0);
 
   constructor(
@@ -56,7 +65,9 @@ class Simulation {
     for (const step of steps) {
       if (oracle.violation) break;
       if ('event' in step) await this.#carryOut(step.event);
-      else await this.#execute(step.command, step.disturbance);
+      else if ('command' in step) await this.#execute(step.command, step.disturbance);
+      else if (this.#latestInvocation)
+        await this.#attempt(this.#latestInvocation, step.disturbance);
     }
     const lastWrites = [...(this.#latestRun?.writtenKeys ?? [])].map((key) => path.basename(key));
     await this.#rollBackUndisturbedRuns();
@@ -94,12 +105,16 @@ class Simulation {
     const undoes = [...new Set(runsBack.flatMap((count) => pickFrom(newestFirst, count) ?? []))];
     if (command.type === 'restore' && undoes.length === 0) return;
 
-    const { keys } = this.#oracle;
-    const args = buildArgs(
-      command,
-      keys,
-      undoes.map((run) => this.#idsByRun.get(run) ?? ''),
-    );
+    const runIds = undoes.map((run) => this.#idsByRun.get(run) ?? '');
+    const args = buildArgs(command, this.#oracle.keys, runIds);
+    this.#latestInvocation = { command, args, undoes, attempts: [] };
+    await this.#attempt(this.#latestInvocation, disturbance);
+  }
+
+  async #attempt(
+    { command, args, undoes, attempts }: Invocation,
+    disturbance: Disturbance | null,
+  ): Promise<void> {
     this.#trace.push(`$ ${args.slice(0, -3).join(' ')}`);
     if (command.type === 'apply') {
       writeFileSync(path.join(this.folder, SITE_FILE), renderSiteFile(command));
@@ -112,15 +127,18 @@ class Simulation {
       );
     }
     const run: Run = {
+      commandName: command.type,
       isConfirmed: command.confirm,
       ignoresRange: command.type === 'apply' && command.ignoresRange,
       undoes,
-      keysAtStart: keys,
+      earlierAttempts: [...attempts],
+      keysAtStart: this.#oracle.keys,
       knownKeys: {},
       writtenKeys: new Set(),
       output: '',
       intendedWrites: [],
     };
+    attempts.push(run);
     this.#latestRun = run;
     this.#undisturbedRuns.push(run);
 

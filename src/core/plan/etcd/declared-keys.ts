@@ -70,7 +70,8 @@ import {
   assessReservationPruneRisks,
 } from './risks.ts';
 
-export interface EtcdPlanOptions extends Pick<ApplyOptions, 'prune' | 'rewrite' | 'reclaimLease'> {
+export interface EtcdPlanOptions
+  extends Pick<ApplyOptions, 'prune' | 'rewrite' | 'unfinishedDeletions' | 'reclaimLease'> {
   /** The BIG-IPs that still depend on the reservation of their previous tunnel or subnet. */
   readonly bigipsNeedingOldLease: readonly BigIp[];
   /** The names of the BIG-IPs whose tunnel this plan creates. Such a tunnel's MAC is read once the tunnel exists. */
@@ -105,7 +106,8 @@ export function planConfigAndReservations(
     ...prunedLate.map((lease) => buildLeaseRemoval(lease, store)),
   ];
   const changedKeys = new Set(orderedChanges.map(({ object }) => object));
-  const rewrites = rewriteReservationsSharingMac(pruned, store).filter(
+  const deleted = [...pruned, ...options.unfinishedDeletions];
+  const rewrites = rewriteReservationsSharingMac(deleted, store).filter(
     ({ object }) => !changedKeys.has(object),
   );
   const changes = [...orderedChanges, ...rewrites];

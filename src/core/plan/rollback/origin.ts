@@ -68,6 +68,17 @@ export function isProvablyFromEtcd(backup: BackupDocument, keys: DecodedSnapshot
   return hasUniqueId || compareNodes(backup, keys) === 'shared';
 }
 
+/** Returns whether a backup is provably from this etcd, or was made at the same `location` and nothing indicates another etcd. */
+export function isLikelyFromEtcd(
+  backup: BackupDocument,
+  keys: DecodedSnapshot,
+  location: string,
+): boolean {
+  if (isProvablyFromEtcd(backup, keys)) return true;
+  const hasSameOrigin = describeOriginMismatch(backup, keys.snapshot) === null;
+  return hasSameOrigin && backup.store === location && compareNodes(backup, keys) !== 'different';
+}
+
 export function reportOtherEndpoints(recordedEtcd: string, currentEtcd: string): Finding {
   const message = `The run used ${recordedEtcd}, but this command uses ${currentEtcd}. Cannot tell whether both are the same etcd.`;
   const fix = 'Check --endpoints and ETCDCTL_ENDPOINTS.';

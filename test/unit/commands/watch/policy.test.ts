@@ -57,6 +57,7 @@ const EVERYTHING = {
   reclaimLease: true,
   ignoreCisEntries: true,
   countsReachableNodes: true,
+  unfinishedDeletions: [],
 };
 const listSafeChanges = (observed: ObservedState) =>
   decideUnattended(
