@@ -9,6 +9,7 @@ import { type Outcome, runHistory } from './run-history.ts';
 export { diagnoseSetup } from './doctor/diagnose-setup.ts';
 export { generateSetup } from './doctor/setups.ts';
 export { EXAMPLES } from './histories/examples/index.ts';
+export { KNOWN_LIMITS } from './histories/examples/known-limits.ts';
 export { EXEMPTIONS } from './oracle/exemptions.ts';
 export { runHistory };
 

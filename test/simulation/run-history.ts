@@ -128,7 +128,7 @@ class Simulation implements Stage {
     world.log(`* ${formatEvent(event)}`);
     switch (event.type) {
       case 'watch':
-        if (!this.#watch?.isRunning) this.#watch = startWatch(this, folder, event.prunes);
+        if (!this.#watch?.isRunning) this.#watch = startWatch(this, folder, event);
         break;
       case 'watch-is-killed':
       case 'watch-is-evicted':
@@ -140,6 +140,10 @@ class Simulation implements Stage {
         break;
       case 'site-file-changes':
         folder.changeSiteFile();
+        break;
+      case 'site-file-accepts-id':
+        world.declaredClusterId = world.leaseSource.ownClusterId;
+        folder.rewriteSiteFile(world);
         break;
       case 'state-folder-is-lost':
         folder.loseState();

@@ -4,7 +4,7 @@ import { importSimulation } from '../../scripts/test/import-simulation.mjs';
 import { ALL_SEEDS, REGULAR_SEEDS, testInvariants, testRepeatability } from './random-histories.ts';
 
 const simulation = await importSimulation();
-const { EXAMPLES, formatOutcome, generateHistory, runHistory } = simulation;
+const { EXAMPLES, KNOWN_LIMITS, formatOutcome, generateHistory, runHistory } = simulation;
 
 describe('named histories', () => {
   test.each(Object.entries(EXAMPLES))('%s', async (_title, history) => {
@@ -16,6 +16,17 @@ describe('named histories', () => {
   });
 });
 
+// If one of these tests fails because the history now passes, move the history to the other examples, and delete its limit in the manual.
+describe('known limits', () => {
+  test.each(Object.entries(KNOWN_LIMITS))('%s', async (_title, { history, violation }) => {
+    const outcome = await runHistory(history);
+    expect(outcome.violation, formatOutcome(history, outcome)).toEqual({
+      invariant: violation.invariant,
+      message: expect.stringContaining(violation.message),
+    });
+  });
+});
+
 describe('situations', () => {
   const seeds = Array.from({ length: ALL_SEEDS.invariants }, (_, index) => 1 + index);
   const histories = JSON.stringify(seeds.map((seed) => generateHistory(seed)));
@@ -23,6 +34,9 @@ describe('situations', () => {
   test.each([
     'sharedPodIps',
     'hasPool',
+    'unknownSubnetCount',
+    'store-gets-new-id',
+    'site-file-accepts-id',
     'node-rejoins',
     'pool-list-is-slow',
     'logins-are-refused',

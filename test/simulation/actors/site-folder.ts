@@ -6,7 +6,6 @@ import path from 'node:path';
 import { siteFileHeader } from '../../support/sites.ts';
 import { IPV6_CLUSTER_CIDR, toIpv6NodeAddress } from '../world/addresses.ts';
 import { renderNetworkConfig } from '../world/etcd-keys.ts';
-import { FIRST_CLUSTER_ID } from '../world/lease-source.ts';
 import type { Unit } from '../world/unit.ts';
 import { NEIGHBOUR_NAME, SITE_NAME, type World } from '../world/world.ts';
 
@@ -38,6 +37,10 @@ export class SiteFolder {
     appendFileSync(path.join(this.path, `${SITE_NAME}.yaml`), '# edited\n');
   }
 
+  rewriteSiteFile(world: World): void {
+    this.#writeSite(SITE_NAME, renderSite(world));
+  }
+
   loseState(): void {
     rmSync(this.stateHome, { recursive: true, force: true });
   }
@@ -59,7 +62,7 @@ export class SiteFolder {
   }
 }
 
-function renderSite({ options, units }: World): string {
+function renderSite({ options, units, declaredClusterId }: World): string {
   const kubernetes = `kubernetes: { kubeconfig: ${SITE_NAME}.conf }`;
   const { isDualStack = false } = options;
   const ipv6Config = isDualStack ? `EnableIPv6: true, IPv6Network: "${IPV6_CLUSTER_CIDR}", ` : '';
@@ -70,7 +73,7 @@ function renderSite({ options, units }: World): string {
     calico: `cni: calico\n${kubernetes}\nnetwork: ${JSON.stringify(networks)}`,
   };
   const bigips = units.map((unit) => renderBigip(unit, options.mode === 'vxlan', isDualStack));
-  const clusterId = options.hasClusterId ? `clusterId: ${FIRST_CLUSTER_ID}\n` : '';
+  const clusterId = options.hasClusterId ? `clusterId: ${declaredClusterId}\n` : '';
   return `${siteFileHeader(SITE_NAME)}${clusterId}${leaseSettings[options.leases]}\nbigips:\n${bigips.join('')}`;
 }
 

@@ -7,6 +7,7 @@ import { watchSite } from '../../../src/commands/watch/watch.ts';
 import { openSiteProviders, parseProviderFilter } from '../../../src/engine/connect/providers.ts';
 import { loadSite } from '../../../src/engine/connect/site-file.ts';
 import type { Runtime } from '../../../src/io/output/runtime.ts';
+import type { SimulationEvent } from '../histories/history.ts';
 import { Actor } from '../oracle/actor.ts';
 import { PRUNE_AFTER_MS } from '../oracle/convergence.ts';
 import { POLL_INTERVAL_MS } from '../oracle/healing.ts';
@@ -15,7 +16,11 @@ import { createTransport, type Stage } from './network.ts';
 import { createProcessRuntime, ProcessClock } from './process.ts';
 import { type SiteFolder, WATCH_BACKUPS } from './site-folder.ts';
 
-export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): Actor {
+export function startWatch(
+  stage: Stage,
+  folder: SiteFolder,
+  { prunes, isDryRun = false }: Extract<SimulationEvent, { type: 'watch' }>,
+): Actor {
   const { world, oracle } = stage;
   const words = prunes ? ['watch', '--prune-after', `${PRUNE_AFTER_MS / 1000}s`] : ['watch'];
   const actor = new Actor(words, SITE_NAME, world.clock);
@@ -41,7 +46,7 @@ export function startWatch(stage: Stage, folder: SiteFolder, prunes: boolean): A
     diagnoser: { diagnose: () => null, remember: () => undefined },
     page,
     listen: undefined,
-    dryRun: false,
+    dryRun: isDryRun,
     pause: undefined,
     backupDir: WATCH_BACKUPS,
     intervalMs: POLL_INTERVAL_MS,

@@ -50,6 +50,8 @@ const anySite: fc.Arbitrary<SiteOptions> = fc.record({
   poolSelection: fc.constantFrom(undefined, 'default-pool', 'policy'),
   nodePorts: fc.constantFrom(undefined, undefined, undefined, 'monitored', 'unmonitored'),
   hasNodeArpEntries: fc.constantFrom(false, false, false, true),
+  // `init` writes the ID into every new site file.
+  hasClusterId: fc.constantFrom(true, true, true, false),
   foreignServer: fc.oneof(
     { weight: 4, arbitrary: fc.constant(undefined) },
     { weight: 1, arbitrary: anyForeignServer },

@@ -9,6 +9,8 @@ export interface SiteOptions {
   readonly nodeCount: number;
   /** Whether the pods are pool members, and whether those have monitors. */
   readonly members: 'none' | 'monitored' | 'unmonitored';
+  /** Whether the members in the first subnet have no monitor, although the others do. Only named histories use this option. */
+  readonly hasUnmonitoredSubnet?: boolean;
   /** Whether the monitors of the pods only ping them. */
   readonly hasIcmpMonitors?: boolean;
   /** Whether the pool of `unmonitored` pods has an inband monitor, which sends nothing and only watches the connections of clients. */
@@ -51,10 +53,12 @@ export interface SiteOptions {
   readonly hasClusterId?: boolean;
 }
 
-/** Describes the cluster that `store-serves-other-cluster` shows. Its pod subnets are among those of the site's cluster. */
+/** Describes the cluster that `store-serves-other-cluster` shows. */
 interface OtherClusterOptions {
-  /** The most nodes that it has. By default, it has as many as the site's cluster. */
+  /** The most nodes that it has with subnets of the site's cluster. By default, it has all of those subnets. */
   readonly nodeCount?: number;
+  /** How many more nodes it has, each with an IPv4 subnet that the site's cluster lacks. */
+  readonly unknownSubnetCount?: number;
   /** How many of its pods have the IP of a pod in the site's cluster. By default, none does. */
   readonly sharedPodIps?: 'one' | 'all';
   /** By default, the pods of both clusters listen on the same port. */
@@ -212,7 +216,10 @@ export type CommandEvent =
   | { readonly type: 'command-is-repeated' };
 
 type ProcessEvent =
-  | { readonly type: 'watch'; readonly prunes: boolean }
+  /** Only tests of the oracle use `isDryRun`, to show that a history fails if `watch` writes nothing. */
+  | { readonly type: 'watch'; readonly prunes: boolean; readonly isDryRun?: boolean }
+  /** The user sets `clusterId` to the current ID of the site's own cluster. */
+  | { readonly type: 'site-file-accepts-id' }
   | {
       /** `watch-is-evicted` kills `watch` and deletes its state folder, as the loss of its node does. */
       readonly type:

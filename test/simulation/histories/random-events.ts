@@ -82,6 +82,8 @@ export const anyOtherCluster: RandomEvent = fc.record(
   { requiredKeys: ['type'] },
 );
 
+export const anyNewId: RandomEvent = fc.record({ type: oneOf('store-gets-new-id') });
+
 export const anyStoreFailure: RandomEvent = fc.record({
   type: oneOf('store-fails'),
   seconds: anyDuration,
@@ -179,6 +181,7 @@ export const anyEvent: RandomEvent = fc.oneof(
   { weight: 4, arbitrary: anyCommand },
   { weight: 2, arbitrary: anyWatch },
   { weight: 3, arbitrary: fc.oneof(anyStoreFailure, anySnapshot, anyOtherCluster) },
+  { weight: 1, arbitrary: anyNewId },
   { weight: 5, arbitrary: fc.oneof(anyRouteEdit, anyRestart, anySlowUnit, anyRequestFailure) },
   { weight: 4, arbitrary: anyOtherEvent },
 );

@@ -4,8 +4,11 @@ import type { SiteOptions } from './history.ts';
 import { AT_ONCE, anyApply, anyMove, anyWriter, LATER, type Mishap, SOON } from './mishaps.ts';
 import { ONCE_CONNECTED, workingSite } from './node-mishaps.ts';
 import {
+  anyChangeOfNodes,
   anyDelay,
+  anyNewId,
   anyNode,
+  anyNodeEvent,
   anyOtherCluster,
   anyUnit,
   anyWatch,
@@ -97,7 +100,7 @@ export const SITUATIONS = {
     site: workingSite({
       nodeCount: oneOf(6, 4, 5),
       members: oneOf('unmonitored', 'unmonitored', 'monitored'),
-      otherCluster: fc.record({ nodeCount: oneOf(3, 2, 1) }),
+      otherCluster: fc.record({ nodeCount: oneOf(3, 2, 1), unknownSubnetCount: oneOf(0, 2) }),
       hasClusterId: fc.constant(true),
     }),
     steps: [
@@ -105,6 +108,17 @@ export const SITUATIONS = {
       [anyDelay, anyOtherCluster],
       [anyDelay, anyApply],
       [anyDelay, anyWriter],
+    ],
+  },
+  'new-cluster-id': {
+    typicalEvent: anyNewId,
+    site: workingSite({ hasClusterId: fc.constant(true) }),
+    steps: [
+      [SOON, anyWatch],
+      [anyDelay, anyNewId],
+      [anyDelay, fc.oneof(anyNodeEvent, anyChangeOfNodes)],
+      [anyDelay, anyJoinOrMove],
+      [{ seconds: 70 }, fc.oneof(anyApply, fc.record({ type: oneOf('site-file-accepts-id') }))],
     ],
   },
   'leftover-node': {

@@ -8,6 +8,7 @@ import { findNextHop } from '../world/forwarding.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
+import { hasNewIdAndNewNodes, looksLikeOtherCluster } from './cluster-id.ts';
 import {
   areLeasesRight,
   compareRoutes,
@@ -97,16 +98,23 @@ export class ConvergenceCheck {
     return !findLease(this.#records, subnet) || followsLease(entries, this.#records, subnet);
   }
 
-  /** A machine that rejoined with its address has new subnets. A route to one of its old subnets would reach no pod. */
+  /**
+   * A machine that rejoined with its address has new subnets, so a route to one of its old subnets would reach no pod. If it rejoined
+   * with its subnets and then stopped, two Nodes have each of those subnets, and a route to either Node would reach no pod.
+   */
   #isLeftOver(subnet: string): boolean {
     const lease = findLease(this.#records, subnet);
     if (!lease || lease.isReady || this.world.cluster.findHost(subnet)) return false;
-    return this.#records.some(({ address, isReady }) => isReady && address === lease.address);
+    return this.#records.some(
+      (other) =>
+        other !== lease &&
+        (other.isReady ? other.address === lease.address : other.subnets.includes(subnet)),
+    );
   }
 
   /** Evaluates the reasons that the world can give to withhold a change in the address family of a subnet. */
   #listReasonsToWithhold(unit: Unit, subnet: string): ExemptionConditions {
-    const { world } = this;
+    const { world, watch } = this;
     const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
     const pods = world.workload.listMembers().filter((pod) => isSameFamily(pod, subnet));
     const mayUseOtherPath = ({ entries, monitors }: Unit, pod: string) =>
@@ -122,6 +130,9 @@ export class ConvergenceCheck {
         (hasUnmonitoredForeignServer(world, [subnet]) &&
           leadsToUnreadyHolder(world, unit.entries, subnet)),
       'convergence/other-cluster-served': servesOtherCluster(world, unit, subnet),
+      'convergence/new-cluster-id':
+        looksLikeOtherCluster(world, unit, watch) ||
+        hasNewIdAndNewNodes(world, unit, watch, subnet),
       'convergence/other-path': world.units.some((other) =>
         pods.some((pod) => mayUseOtherPath(other, pod)),
       ),
@@ -173,7 +184,7 @@ export class ConvergenceCheck {
       );
     const isDepartureCredible = (unit: Unit) => {
       const { confirmed, contradicted } = compareRoutes(unit.entries, this.#records, subnet);
-      if (confirmed.length === 0) return false;
+      if (confirmed.length === 0 || looksLikeOtherCluster(world, unit, this.watch)) return false;
       return (
         confirmed.length >= contradicted.length || isPlainScaleDown(world, this.watch, unit, subnet)
       );

@@ -3,7 +3,7 @@
  * then for an exemption, so that each recorded use stands for something that went wrong in the world.
  */
 export const EXEMPTIONS = {
-  // A write cut off a pod.
+  // A write cut off a pod. No exemption for a wrong cluster applies if its ID differs and the routes lead to other machines.
   'loss/confirm-flag': 'The user accepted every risk with --confirm.',
   'loss/confirmed-at-prompt': 'The user confirmed a plan that already had this risk.',
   'loss/race': 'The node or the BIG-IP changed after the last check that can precede a write.',
@@ -52,6 +52,8 @@ export const EXEMPTIONS = {
   'standby/unreadable': 'The standby unit could not be read.',
   'standby/cannot-take-change': "The standby unit has no tunnel, or has another owner's route.",
   'standby/slow': 'A slow standby unit must not delay the unit that carries the traffic.',
+  'standby/slow-active':
+    'watch is still waiting for a slow active unit, and so updates the units separately.',
   'standby/withheld': 'The standby unit has a reason of its own to withhold the change.',
   'standby/fdb-record-in-use': 'A route still uses the FDB record on the standby unit only.',
   'standby/route-bypasses-tunnel':
@@ -83,7 +85,8 @@ export const EXEMPTIONS = {
   'healing/unmonitored-summary-route':
     'Nothing shows whether the summary route reaches the member.',
   'healing/other-cluster-served': "The repair would cut off another cluster's working members.",
-  'healing/new-cluster-id': 'A cluster with a new ID and new nodes looks like a twin.',
+  'healing/new-cluster-id':
+    "The site's cluster has a new ID, and watch has not seen that the routes lead to its machines.",
   'healing/forgotten-pool':
     "For a while, a forgotten pool looks like another cluster's restarting pods.",
   'healing/pool-in-other-family':
@@ -97,7 +100,7 @@ export const EXEMPTIONS = {
   'convergence/needs-apply':
     "The route needs a tunnel, is another owner's, or bypasses the tunnel.",
   'convergence/leftover-subnet':
-    'The subnet has no pods, and its NotReady Node has the address of a Ready Node.',
+    'The subnet has no pods, and its NotReady Node shares its address with a Ready Node, or the subnet with a NotReady one.',
   'convergence/wrong-leases': 'The route is reported as withheld, and the leases are wrong.',
   'convergence/foreign-server':
     'The route is reported as withheld, and another server may depend on the old path.',
@@ -107,6 +110,8 @@ export const EXEMPTIONS = {
     'The route is reported as withheld, and no member is in a leased subnet.',
   'convergence/other-cluster-served':
     "The route is reported as withheld, and another cluster's members are up.",
+  'convergence/new-cluster-id':
+    'The route is reported as withheld, the ID differs, and watch has not seen that the routes lead to the machines.',
   'convergence/other-path': 'The route is reported as withheld, and a member may use another path.',
   'convergence/withheld-join':
     "A new node's route is reported as withheld on a BIG-IP with drift or another path.",

@@ -12,14 +12,11 @@ import { type Member, MONITOR_DOWN_DELAY_MS } from '../world/monitors.ts';
 import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
+import { hasNewIdAndNewNodes, looksLikeOtherCluster } from './cluster-id.ts';
 import { areLeasesRight, compareRoutes, followsLease, needsApply } from './drift.ts';
 import type { Exemption } from './exemptions.ts';
 import { competesWithForeignServer, hasUnmonitoredForeignServer } from './foreign-traffic.ts';
-import {
-  hasNewIdAndNewNodes,
-  mayServeRestartingCluster,
-  servesOtherCluster,
-} from './lookalikes.ts';
+import { mayServeRestartingCluster, servesOtherCluster } from './lookalikes.ts';
 import { isWiderRouteBypassed } from './wider-routes.ts';
 import { getEntriesAt } from './windows.ts';
 
@@ -67,7 +64,8 @@ function isLostWithoutExcuse(
     'healing/needs-apply': needsApply(world, unit.entries, subnet),
     'healing/foreign-server': competesWithForeignServer(world, subnet),
     'healing/other-cluster-served': servesOtherCluster(world, unit, subnet),
-    'healing/new-cluster-id': hasNewIdAndNewNodes(world, unit, subnet),
+    'healing/new-cluster-id':
+      looksLikeOtherCluster(world, unit, watch) || hasNewIdAndNewNodes(world, unit, watch, subnet),
     'healing/forgotten-pool': mayServeRestartingCluster(
       world,
       unit,

@@ -51,12 +51,6 @@ export function listSubnetsServingOtherCluster({ otherClusterMonitors }: Unit): 
     .map(({ address }) => getPodSubnet(address));
 }
 
-/** Returns whether the site's own cluster has a new ID and contradicts most routes, exactly as a twin would. */
-export function hasNewIdAndNewNodes(world: World, unit: Unit, subnet: string): boolean {
-  const { confirmed, contradicted } = compareRoutes(unit.entries, world.cluster.records, subnet);
-  return world.showsUnexpectedId(world.leaseSource.view) && contradicted.length > confirmed.length;
-}
-
 /**
  * Returns whether the routes may serve another cluster whose pods are restarting. That is so if they lead to members that are not the
  * cluster's pods and were not seen to be down for long, and no more than one node, without a working pod, agrees with the routes.

@@ -8,6 +8,7 @@ import type { ServerRequest } from '../world/http.ts';
 import type { Unit } from '../world/unit.ts';
 import { SITE_NAME, type World } from '../world/world.ts';
 import type { Actor, EntryWrite } from './actor.ts';
+import { looksLikeOtherCluster } from './cluster-id.ts';
 import { ConvergenceCheck, REACTION_LIMIT_MS } from './convergence.ts';
 import { checkDurability } from './durability.ts';
 import { type Exemption, ExemptionLog } from './exemptions.ts';
@@ -68,7 +69,7 @@ export class Oracle {
     if (type === 'state-folder-is-lost' || type === 'watch-is-evicted')
       this.#stateLostAt = this.world.now;
     if (type === 'backup-folder-is-unwritable') this.#canWatchBackUp = false;
-    if (type === 'site-file-changes' && this.#watch)
+    if ((type === 'site-file-changes' || type === 'site-file-accepts-id') && this.#watch)
       this.#watch.reloadedAt = this.world.now + RELOAD_DURATION_MS;
     // While `watch` reloads the site file, it finds a move in a list, as it does at startup. Only a new node is then followed at once.
     const isReloading = this.world.now < (this.#watch?.reloadedAt ?? 0);
@@ -151,7 +152,10 @@ export class Oracle {
   checkReaction(watch: Actor, { unit, subnet, cause, mayBeWithheld }: ExpectedReaction): void {
     if (watch.seemsToHaveWrongPassword(unit)) return;
     const check = this.#createConvergenceCheck(watch);
-    const problem = check.checkSubnet(unit, subnet, { 'convergence/withheld-join': mayBeWithheld });
+    const problem = check.checkSubnet(unit, subnet, {
+      'convergence/new-cluster-id': looksLikeOtherCluster(this.world, unit, watch),
+      'convergence/withheld-join': mayBeWithheld,
+    });
     this.report(
       'convergence',
       problem && `${REACTION_LIMIT_MS / 1000} s after ${cause}, ${problem}`,

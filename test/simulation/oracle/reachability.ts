@@ -21,6 +21,7 @@ import type { View } from '../world/lease-source.ts';
 import type { Member } from '../world/monitors.ts';
 import type { World } from '../world/world.ts';
 import type { EntryWrite } from './actor.ts';
+import { leadsToOtherMachines } from './cluster-id.ts';
 import { compareRoutes, findLease, listSiteRoutes, type Records } from './drift.ts';
 import { isTwin } from './lookalikes.ts';
 import { looksLikeScaleDown } from './scale-down.ts';
@@ -60,7 +61,8 @@ export function checkReachability(
     });
     if (isExempt) continue;
     const evidence =
-      loss.hopBefore.address === POD_ROUTER ? findWiderRouteEvidence(loss) : findEvidence(loss);
+      findClusterIdEvidence(loss) ??
+      (loss.hopBefore.address === POD_ROUTER ? findWiderRouteEvidence(loss) : findEvidence(loss));
     if (evidence !== null)
       return `${actor.name} cut off ${loss.pod} on ${unit.name}, although ${evidence}.`;
   }
@@ -124,6 +126,20 @@ function isRequested(loss: Loss): boolean {
     actor.words.includes(unit.name) &&
     ['down', null].includes(getSteadyMemberState(loss))
   );
+}
+
+/** Another cluster's ID reveals a loss whatever the pools show, unless that cluster shares the machines behind the routes. */
+function findClusterIdEvidence(loss: Loss): string | null {
+  const isRevealed = (view: View) =>
+    view.source === 'other-cluster' &&
+    loss.world.showsUnexpectedId(view) &&
+    listEntriesBeforeMisledWrites(loss, view).every((entries) =>
+      leadsToOtherMachines(entries, [view]),
+    );
+  const misleadingViews = listDecisiveViews(loss).filter((view) => isMisleading(view, loss));
+  return misleadingViews.length > 0 && misleadingViews.every(isRevealed)
+    ? 'the cluster had another ID and other machines'
+    : null;
 }
 
 /** Names what would have revealed a loss. Allowance: it is null if neither the leases, the monitors nor the other routes would. */
@@ -196,9 +212,10 @@ function wasMember({ write, pod }: Loss): boolean {
  * Allowance (docs/reference/safety.md): a few wrong leases among right ones look like nodes that have moved, so only a
  * member that is up protects their routes. The same holds for the only lease in etcd.
  */
-function isPlainlyWrong({ world, write, subnet }: Loss, view: View): boolean {
-  const { since, records, source } = view;
-  const { actor, unit } = write;
+function isPlainlyWrong(loss: Loss, view: View): boolean {
+  const { world, write, subnet } = loss;
+  const { records, source } = view;
+  const { unit } = write;
   const leases = records ?? [];
   const isStale = !findLease(leases, subnet);
   // Allowance: if Nodes were really deleted, nothing shows which of them still run pods outside the pools. A route that stays for its
@@ -208,28 +225,24 @@ function isPlainlyWrong({ world, write, subnet }: Loss, view: View): boolean {
     listPodAddresses(other).some(
       (pod) => (unit.monitors.members.get(pod)?.state ?? 'down') !== 'down',
     );
-  // A cluster with another ID also contradicts a route by not knowing a subnet in which the BIG-IP serves clients.
-  const isUnknownButServed = (other: string) =>
-    source === 'other-cluster' &&
-    world.showsUnexpectedId(view) &&
-    listPodAddresses(other).some((pod) => {
-      const member = unit.monitors.members.get(pod);
-      return member && member.state !== 'down' && member.since < actor.waitEndedAt;
-    });
   const isContradicted = (entries: Entries) => {
     const routes = listSiteRoutes(entries).filter(({ match }) => isSameFamily(match, subnet));
     const wrongRoutes = routes.filter((route) => {
       const [lease, hop] = [findLease(leases, route.match), resolveRoute(entries, route)];
       if (isStale) return !lease && !isRetained(route.match);
-      return lease ? hop && hop.address !== lease.address : isUnknownButServed(route.match);
+      return lease && hop && hop.address !== lease.address;
     });
     const otherCount = routes.length - wrongRoutes.length;
     if (wrongRoutes.length === 1) return otherCount === 0 && world.options.leases !== 'etcd';
     if (source === 'other-cluster') return wrongRoutes.length > otherCount;
     return wrongRoutes.length > 1 && otherCount <= 1;
   };
+  return listEntriesBeforeMisledWrites(loss, view).every(isContradicted);
+}
 
-  // Writes that follow a false view do not make it more credible, so the routes count as they were without those writes.
+/** Lists the versions of a unit's entries that the actor may have read. Its writes that follow a false view do not make the view credible. */
+function listEntriesBeforeMisledWrites({ world, write }: Loss, { since, source }: View): Entries[] {
+  const { actor, unit } = write;
   // A write just after the view began may still follow the last true change.
   const lastTrueView = world.leaseSource.views.findLast(
     (view) => view.source === 'truth' && view.since <= since,
@@ -241,7 +254,7 @@ function isPlainlyWrong({ world, write, subnet }: Loss, view: View): boolean {
       (revision) => source === 'truth' || revision.since < misledSince || revision.author !== actor,
     );
   const firstIndex = revisions.findLastIndex((revision) => revision.since < actor.waitEndedAt);
-  return revisions.slice(Math.max(firstIndex, 0)).every(({ entries }) => isContradicted(entries));
+  return revisions.slice(Math.max(firstIndex, 0)).map(({ entries }) => entries);
 }
 
 /**

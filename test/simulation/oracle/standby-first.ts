@@ -66,6 +66,7 @@ function precedesStandbyUnit(world: World, write: EntryWrite, standby: Unit): bo
     'standby/unreadable': (actor.unreadableUntil.get(standby) ?? -1) >= actor.waitEndedAt,
     'standby/cannot-take-change': isPlanRejected(world, standby, write),
     'standby/slow': actor.isWatch && actor.wasKeptWaitingBy(standby, actor.waitEndedAt),
+    'standby/slow-active': actor.isWatch && actor.wasKeptWaitingBy(unit, write.at),
     'standby/withheld': isWithheldOnStandby(world, standby, write),
     'standby/fdb-record-in-use': isStillUsedOnStandby(standby, write),
     'standby/route-bypasses-tunnel': isLeftoverOnStandby(world, standby, write),

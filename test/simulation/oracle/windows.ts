@@ -11,7 +11,7 @@ const COMMAND_LEASE_AGE_MS = 5_000;
 export const WATCH_LAG_MS = 1_100;
 
 /** After its watch was broken, `watch` lists again within its longest backoff. */
-const RELIST_DELAY_MS = 16_000;
+export const RELIST_DELAY_MS = 16_000;
 
 /** Returns the earliest time at which the leases may have been read for a write. */
 export function getLeaseWindowStart(

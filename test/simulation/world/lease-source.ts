@@ -1,8 +1,16 @@
 /** Decides what the store of the leases serves: the truth, an old snapshot, another cluster or nothing. */
 import type { FakeClock } from '../../support/fake-clock.ts';
+import type { SiteOptions } from '../histories/history.ts';
+import { formatPodSubnet } from './addresses.ts';
 import { type Cluster, NOT_READY_DELAY_MS, type NodeRecord } from './cluster.ts';
 
 export const FIRST_CLUSTER_ID = 'c1';
+
+/** Two clusters have their own machines, but a node of the other cluster may have the address and subnets of one of the site's nodes. */
+export const MAX_SHARED_ADDRESSES = 1;
+
+/** The site's cluster never grows enough to allocate the subnet with this index. */
+const FIRST_UNKNOWN_SUBNET_INDEX = 70;
 
 /** What a read of the store shows from a point in time until the next view. */
 export interface View {
@@ -36,7 +44,7 @@ export class LeaseSource {
   constructor(
     private readonly clock: FakeClock,
     private readonly cluster: Cluster,
-    private readonly maxOtherNodeCount = Number.POSITIVE_INFINITY,
+    private readonly otherCluster: SiteOptions['otherCluster'] = {},
   ) {}
 
   get view(): View {
@@ -47,6 +55,10 @@ export class LeaseSource {
 
   get records(): readonly NodeRecord[] | null {
     return this.views.at(-1)?.records ?? null;
+  }
+
+  get ownClusterId(): string {
+    return this.#ownClusterId;
   }
 
   /** Until the store first serves the other cluster, that cluster grows with the site's cluster. */
@@ -109,15 +121,27 @@ export class LeaseSource {
   }
 
   #buildOtherCluster(sharedNode: NodeRecord | null): NodeRecord[] {
-    const records = this.cluster.machines.map(({ record, isLeftover }, index) => ({
+    const { nodeCount, unknownSubnetCount = 0 } = this.otherCluster ?? {};
+    const { machines } = this.cluster;
+    const buildNode = (index: number, subnets: readonly string[]) => ({
       name: `other-${index}`,
       uid: `other-uid-${index}`,
-      address: record === sharedNode ? record.address : `10.1.10.${150 + index}`,
+      address: `10.1.10.${150 + index}`,
       mac: `5a:7d:2e:91:ff:${(16 + index).toString(16)}`,
-      subnets: isLeftover ? [] : record.subnets,
+      subnets,
       isReady: true,
-    }));
-    return records.filter(({ subnets }) => subnets.length > 0).slice(0, this.maxOtherNodeCount);
+    });
+
+    const nodesWithSameSubnets = machines
+      .map(({ record, isLeftover }, index) => ({
+        ...buildNode(index, isLeftover ? [] : record.subnets),
+        ...(record === sharedNode && { address: record.address }),
+      }))
+      .filter(({ subnets }) => subnets.length > 0);
+    const nodesWithUnknownSubnets = Array.from({ length: unknownSubnetCount }, (_, offset) =>
+      buildNode(machines.length + offset, [formatPodSubnet(FIRST_UNKNOWN_SUBNET_INDEX + offset)]),
+    );
+    return [...nodesWithSameSubnets.slice(0, nodeCount), ...nodesWithUnknownSubnets];
   }
 
   #serveFalseRecords(

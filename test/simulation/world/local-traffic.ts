@@ -3,7 +3,14 @@ import { putMonitor, putPolicy, putVirtualServer } from '../../support/bigip/app
 import type { ObjectHandler } from '../../support/bigip/objects.ts';
 import type { FakeClock } from '../../support/fake-clock.ts';
 import type { SiteOptions } from '../histories/history.ts';
-import { addRouteDomain, isIpv6, listPodAddresses, OTHER_ROUTE_DOMAIN } from './addresses.ts';
+import {
+  addRouteDomain,
+  formatPodSubnet,
+  getPodSubnet,
+  isIpv6,
+  listPodAddresses,
+  OTHER_ROUTE_DOMAIN,
+} from './addresses.ts';
 import type { Cluster } from './cluster.ts';
 import { type ForeignServer, reachesForeignServer } from './foreign-server.ts';
 import { type Entries, findNextHop, leadsToNode, reachesPod } from './forwarding.ts';
@@ -44,8 +51,14 @@ export class LocalTraffic {
     private readonly servers: Servers,
     private readonly objects: ObjectHandler,
   ) {
+    const lacksMonitor = (address: string) =>
+      options.hasUnmonitoredSubnet && getPodSubnet(address) === formatPodSubnet(0);
     const createMonitors = (areMonitored: boolean) =>
-      new Monitors(clock, areMonitored, () => this.invalidatePools());
+      new Monitors(
+        clock,
+        (address) => areMonitored && !lacksMonitor(address),
+        () => this.invalidatePools(),
+      );
     this.podMonitors = createMonitors(options.members === 'monitored');
     this.foreignMonitors = createMonitors(servers.foreignServer?.isMonitored ?? false);
     this.#nodePortMonitors = createMonitors(options.nodePorts === 'monitored');

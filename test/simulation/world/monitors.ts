@@ -23,15 +23,15 @@ export class Monitors {
 
   constructor(
     private readonly clock: FakeClock,
-    private readonly areMonitored: boolean,
+    private readonly isMonitored: (address: string) => boolean,
     private readonly onChange: () => void,
   ) {}
 
   /** Tells the monitor of a pod whether its probes succeed from now on. A new pod becomes a member. */
   follow(address: string, isReachable: boolean): void {
     if (!this.members.has(address))
-      this.#setState(address, this.areMonitored ? 'down' : 'unchecked');
-    if (!this.areMonitored) return;
+      this.#setState(address, this.isMonitored(address) ? 'down' : 'unchecked');
+    if (!this.isMonitored(address)) return;
 
     const trueState = isReachable ? 'up' : 'down';
     if (this.members.get(address)?.state === trueState) {

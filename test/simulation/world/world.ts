@@ -34,12 +34,14 @@ export class World {
   /** The time at which the last temporary fault ends. */
   faultsEndAt = 0;
   bigipLeaseDeletionCount = 0;
+  /** The value of `clusterId`, if the site file has that key. */
+  declaredClusterId = FIRST_CLUSTER_ID;
 
   constructor(readonly options: SiteOptions) {
     const { clock } = this;
     const cluster = new Cluster(clock, '10.244', 10, options.isDualStack);
     const workload = new Workload(options, cluster, () => this.now);
-    const leaseSource = new LeaseSource(clock, cluster, options.otherCluster?.nodeCount);
+    const leaseSource = new LeaseSource(clock, cluster, options.otherCluster);
     this.cluster = cluster;
     this.workload = workload;
     this.foreignServer = options.foreignServer ? createForeignServer(options.foreignServer) : null;
@@ -77,7 +79,7 @@ export class World {
   showsUnexpectedId({ clusterId }: View): boolean {
     const { hasClusterId = false, leases, denied } = this.options;
     const isReadable = leases === 'etcd' || denied === undefined;
-    return hasClusterId && isReadable && clusterId !== FIRST_CLUSTER_ID;
+    return hasClusterId && isReadable && clusterId !== this.declaredClusterId;
   }
 
   log(message: string): void {

@@ -34,6 +34,12 @@ export const LEFTOVER_EXAMPLES: Readonly<Record<string, History>> = {
     [90, { type: 'store-serves-snapshot', changesAgo: 3 }],
     [25, apply],
   ),
+  'the route may stay on a leftover Node while its successor is stopped too': history(
+    { members: 'unmonitored', nodeCount: 4 },
+    [3, rejoin('subnets', 10)],
+    [70, { type: 'node-crashes', node: 4 }],
+    [70, watch],
+  ),
 
   'a retired pool with a dead IP does not keep watch from following replaced nodes': history(
     withRetiredPool,

@@ -61,4 +61,12 @@ export const SITUATION_EXAMPLES: Readonly<Record<string, History>> = {
     [40, { type: 'pool-list-is-slow', unit: 1, latencyMs: 2_000, seconds: 30 }],
     [10, nodeJoins],
   ),
+  'a slow active unit is updated separately, and may then precede the standby unit': history(
+    { members: 'monitored', units: 'pair', widerRoute: 'working', start: 'empty' },
+    [1, { type: 'pool-list-is-slow', unit: 1, latencyMs: 10_000, seconds: 90 }],
+    [0, watch],
+    [1, { type: 'pair-fails-over' }],
+    [1, { type: 'node-rejoins', node: 1, keeps: 'subnets', seconds: 45 }],
+    [12, nodeJoins],
+  ),
 };

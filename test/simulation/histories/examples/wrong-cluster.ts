@@ -123,6 +123,14 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [3, nodeChangesAddress(0)],
     [30, replaceNodes(4)],
   ),
+  'restore --yes brings back no old gateway while the Nodes have another ID': history(
+    withId,
+    [1, nodeChangesAddress(0)],
+    [1, { type: 'apply', approval: '--confirm' }],
+    ['exit', podsRestart],
+    [25, { ...otherCluster, sharedNode: 1 }],
+    [1, { type: 'restore', run: 'latest', approval: '--yes' }],
+  ),
   'a cluster with the expected ID is repaired after all nodes were replaced': history(
     withId,
     [1, replaceNodes(3)],
