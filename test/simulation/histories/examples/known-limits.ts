@@ -27,6 +27,19 @@ const nodeRejoins = {
 } as const;
 
 export const KNOWN_LIMITS: Readonly<Record<string, KnownLimit>> = {
+  'after an old snapshot was restored, watch prunes the routes of newer nodes that have no pool members':
+    {
+      history: history(
+        { members: 'monitored', pooledPods: 'one' },
+        [1, { type: 'nodes-change', change: 'rebuilt', count: 2, secondsApart: 5 }],
+        [3, pruningWatch],
+        [25, { type: 'store-serves-snapshot', changesAgo: 5, beginsWithOutage: true, seconds: 30 }],
+      ),
+      violation: {
+        invariant: 'reachability',
+        message: 'watch cut off 10.244.13.10 on bigip-1, although the leases were plainly wrong',
+      },
+    },
   'apply --yes overrides an unlisted BGP path while the BIG-IP rejects the request for its pools': {
     history: history(
       { members: 'monitored', widerRoute: 'unlisted-bgp', start: 'empty' },
