@@ -184,6 +184,13 @@ describe('a cluster that has one subnet in common with the site', () => {
     await watch.until('readiness', async () => (await watch.fetchReadiness()).ok);
   });
 
+  it('does not make doctor call the change of the routes harmless', async () => {
+    const { run } = await createSiteInService();
+    const { output } = await run('doctor');
+    expect(output).toContain('10.244.22.0/24 are out of sync.');
+    expect(output).not.toContain('Traffic does not depend');
+  });
+
   it('does not make remove ask for more', async () => {
     const { device, run } = await createMisdirectedSite({ mode: 'static-routes' });
     expect(await run('remove', 'bigip-1', '--yes')).toEndWith(0);

@@ -14,6 +14,7 @@ import {
   type Plan,
 } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
+import { RISK_TRAITS } from '../../../../../core/model/risk-traits.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../../../../core/plan/bigip/vxlan/entries-only.ts';
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
@@ -98,6 +99,9 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
     bigip.mode === 'vxlan' &&
     !analysis.doesCisWriteFdbAndArp &&
     paths.some(({ reaches }) => reaches === 'listed');
+  // If the leases may be another cluster's, traffic to the site's own pods may depend on the current routes.
+  const maySeeWrongCluster = plan.risks.some(({ id }) => RISK_TRAITS[id].cause === 'wrong-source');
+  const trafficNote = maySeeWrongCluster ? '' : ' Traffic does not depend on this difference.';
   const drift = listDriftChanges(plan).filter(({ target }) => TRACED_KINDS.includes(target));
   for (const [id, changes] of groupChangesByCheck(drift, 'bigip-routes')) {
     const details = { ...describeDrift(analysis, changes), ...suggestApply(plan) };
@@ -108,7 +112,7 @@ export function reportRouteArpAndFdbDrift(analysis: PathAnalysis, context: Check
       report.warn(id, {
         ...details,
         supersededBy: [failureOf([id], name)],
-        message: `${details.message} Traffic does not depend on this difference.`,
+        message: `${details.message}${trafficNote}`,
       });
     }
   }
