@@ -1,7 +1,7 @@
 // After `add --keep-range`, the site file ignores `range-includes-bigip` for all its BIG-IPs, so any of them can have a node's subnet.
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { BIGIP_FLAGS, configWithRange, NODE_LEASES, PEER_LEASE, WIDE_CONFIG } from '../add/keys.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
@@ -11,6 +11,8 @@ import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { CONFIG_KEY, formatLeaseKey } from '../support/etcd/etcd-site.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { LEASE_VALUE, nodeLease } from '../support/sites.ts';
 
@@ -169,6 +171,59 @@ describe("a second BIG-IP with a running node's subnet", () => {
     const watch = await startWatch(site);
     await untilLease(watch, FREE, PEER_LEASE);
     await expectConflict(watch);
+  });
+});
+
+describe('a second BIG-IP with a subnet that a node has reserved without TTL', () => {
+  const reservation = { value: nodeLease('10.1.10.152', '5a:7d:2e:91:0c:45'), expires: false };
+
+  /** The node reserves its subnet after `init`, which would take the reservation for a BIG-IP's. */
+  async function createSiteWithReservation(device?: BigIpSimulator) {
+    const created = await createKeptRangeSite(device);
+    await client.put(formatLeaseKey(TAKEN), reservation.value);
+    return created;
+  }
+
+  async function startCluster(...hosts: number[]) {
+    const server = await startApiServer(hosts.map((host) => nodeObject(host)));
+    onTestFinished(() => server.stop());
+    return { kubernetes: { kubeconfig: server.kubeconfig('admin') } };
+  }
+
+  it('does not get the lease from watch, although it has a tunnel', async () => {
+    const device = await startSecondBigip(TAKEN);
+    device.drop('net/self/~Common~overlay');
+    const { site, declareSecondBigip } = await createSiteWithReservation(device);
+    declareSecondBigip(TAKEN);
+
+    const watch = await startWatch(site, '--interval=5s');
+    await watch.untilLogged('second has no tunnel with a self IP in that subnet');
+    await watch.untilMetric('ready 0');
+    expect(await readLease(TAKEN)).toEqual(reservation);
+
+    // With that self IP, the lease is the BIG-IP's own, from before its public IP changed.
+    device.put('net/self', {
+      name: 'overlay',
+      address: '10.244.57.10/16',
+      vlan: '/Common/fl-tunnel',
+    });
+    await untilLease(watch, TAKEN, PEER_LEASE);
+  });
+
+  it('gets the lease of a Node from apply only with --confirm', async () => {
+    const { run, declareSecondBigip } = await createSiteWithReservation();
+    declareSecondBigip(TAKEN, await startCluster(151, 152));
+
+    expect(await run('apply', '--yes')).toEndWith(64, { stderr: ['of Node node-152 to a BIG-IP'] });
+    expect(await readLease(TAKEN)).toEqual(reservation);
+  });
+
+  it('gets the lease with --yes if no Node has it, as after a change of its public IP', async () => {
+    const { run, declareSecondBigip } = await createSiteWithReservation();
+    declareSecondBigip(TAKEN, await startCluster(151));
+
+    expect(await run('apply', '--yes')).toEndWith(0);
+    expect((await readLease(TAKEN))?.value).toBe(PEER_LEASE);
   });
 });
 

@@ -2,13 +2,14 @@
 // may then be one that flannel has allocated to a node. Such a subnet is "unconfirmed" until etcd or the BIG-IP shows that the BIG-IP uses it.
 
 import { formatSubnet } from '../../util/net/address.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { isBigipLease } from './bigip-lease.ts';
-import { storesSubnetsInKubernetes } from './leases.ts';
+import { hasReservationKey, isBigipLease } from './bigip-lease.ts';
+import { getObservedLeases, storesSubnetsInKubernetes } from './leases.ts';
 import { findBigipInAllocationRange } from './unmanaged-config.ts';
 
 /**
@@ -31,6 +32,22 @@ export function isSubnetUnconfirmed(
   const device = getObservedDevice(observed, bigip.name);
   const selfIps = device ? listTunnelSelfIps(device) : [];
   return !selfIps.some(({ address }) => isAddressInSubnet(address, bigip.ipv4.subnet));
+}
+
+/**
+ * Finds the lease without TTL that reserves a BIG-IP's unconfirmed subnet for another public IP. The lease may belong to a node, or to the
+ * BIG-IP before its public IP changed.
+ */
+export function findReservationInUnconfirmedSubnet(
+  bigip: TunnelBigIp,
+  site: Site,
+  observed: ObservedState,
+): Lease | undefined {
+  if (!isSubnetUnconfirmed(bigip, site, observed)) return undefined;
+  return getObservedLeases(observed, site)?.find(
+    (lease) =>
+      hasReservationKey(lease, bigip) && !isNodeLease(lease) && leasePublicIPs(lease).length > 0,
+  );
 }
 
 /** Says what is known about the self IP of a BIG-IP whose subnet is unconfirmed. */

@@ -11,7 +11,7 @@ import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
 import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { checkTunnelMacs, fillKnownTunnelMacs } from './etcd/macs.ts';
-import { assessForeignLeaseRisks } from './etcd/risks.ts';
+import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './etcd/risks.ts';
 import { planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
@@ -140,6 +140,7 @@ function planEtcdLeases(
     risks: [
       ...plan.risks,
       ...assessForeignLeaseRisks(plan.changes, site, observed),
+      ...assessNodeReservationOverwriteRisks(plan.changes, site, observed),
       ...bigipsInUse.map(createWrongEtcdPrefixRisk),
     ],
     changes: plan.changes.map((change) =>

@@ -15,6 +15,7 @@ import { RESTORE_LOST_KEYS } from '../../../core/leases/lost-keys.ts';
 import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../core/leases/rules.ts';
 import {
   describeMissingSelfIp,
+  findReservationInUnconfirmedSubnet,
   isSubnetUnconfirmed,
 } from '../../../core/leases/unconfirmed-subnet.ts';
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
@@ -95,6 +96,7 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
       findNetworkConfigConflict(bigip, keys) ??
       findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
       describeWithheldLease(decision) ??
+      describePossibleNodeReservation(bigip, site, observed) ??
       findTunnelMismatch(bigip, observed) ??
       findBlockingError(leasePlan);
     if (blocker === null) return { ...emptyTask, changes: decision.changes };
@@ -123,6 +125,20 @@ function findNodeInUnconfirmedSubnet(
 
   const objection = `The site file's allocation range includes ${formatSubnet(bigip.ipv4.subnet)}, and watch has not seen ${bigip.name} hold that subnet, so the node keeps it. ${describeMissingSelfIp(bigip, observed)}`;
   return { objection, fix: OTHER_SUBNET_FIX };
+}
+
+/** Describes a lease without TTL that may be a node's reservation of the BIG-IP's subnet, or returns null. */
+function describePossibleNodeReservation(
+  bigip: TunnelBigIp,
+  site: Site,
+  observed: ObservedState,
+): Blocker | null {
+  const reservation = findReservationInUnconfirmedSubnet(bigip, site, observed);
+  if (reservation === undefined) return null;
+
+  const objection = `It has the public IP ${formatLeasePublicIP(reservation)} and no TTL, so it may be a node's reservation. ${describeMissingSelfIp(bigip, observed)}`;
+  const fix = advise`If a node has that IP, give ${bigip.name} a different subnet. Otherwise, run ${citeCommand('apply')}.`;
+  return { objection, fix };
 }
 
 /**

@@ -7,10 +7,12 @@ import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { describeOtherClusterId, findUnexpectedClusterId } from '../../leases/cluster-id.ts';
+import { findReservationInUnconfirmedSubnet } from '../../leases/unconfirmed-subnet.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
-import type { ObservedState } from '../../model/state.ts';
-import type { Site } from '../../site/site.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { type Site, vxlanBigips } from '../../site/site.ts';
+import { findNodeReservations } from '../nodes/node-reservations.ts';
 
 /** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
 export function assessConfigRisks(
@@ -63,6 +65,25 @@ export function assessNodeLeaseOverwriteRisks(
     if (lease === undefined) return [];
     const message = `flannel has allocated the subnet of ${bigipName} to a node. This plan overwrites that node's lease ${lease.name} to get the subnet back. Pods that the node has started in that subnet become unreachable.`;
     return [{ id: 'lease-reclaimed', place: 'etcd', objects: [object], message }];
+  });
+}
+
+/** Describes the risk of giving a BIG-IP a subnet inside the allocation range that one of the Nodes has reserved. */
+export function assessNodeReservationOverwriteRisks(
+  changes: readonly Change[],
+  site: Site,
+  observed: ObservedState,
+): Risk[] {
+  const overwritten = vxlanBigips(site)
+    .flatMap((bigip) => findReservationInUnconfirmedSubnet(bigip, site, observed) ?? [])
+    .filter((lease) => changes.some(({ object }) => object === lease.object));
+  if (overwritten.length === 0) return [];
+
+  const nodes = getKnownNodes(observed.nodes);
+  const nodeNamesByLease = findNodeReservations(overwritten, nodes, site.kubernetes.nodes);
+  return [...nodeNamesByLease].map(([{ name, object }, nodeName]): Risk => {
+    const message = `This plan gives the lease ${name} of Node ${nodeName} to a BIG-IP, so that node's pods would become unreachable. To avoid that, give the BIG-IP a different subnet.`;
+    return { id: 'lease-reclaimed', place: 'etcd', objects: [object], message };
   });
 }
 
