@@ -63,6 +63,7 @@ export function buildSite(
     cni?: string;
     etcd?: object;
     kubernetes?: object;
+    ignore?: readonly object[];
   } = {},
 ): Site {
   const { network = NETWORK, bigips = [BIGIP], ...otherFields } = parts;

@@ -1,7 +1,6 @@
 // A site file can ignore the rule that the allocation range excludes the BIG-IPs' subnets, as after `add --keep-range`. A BIG-IP's subnet
 // may then be one that flannel has allocated to a node. Such a subnet is "unconfirmed" until etcd or the BIG-IP shows that the BIG-IP uses it.
 
-import { formatSubnet } from '../../util/net/address.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
@@ -10,7 +9,7 @@ import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { hasReservationKey, isBigipLease } from './bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from './leases.ts';
-import { findBigipInAllocationRange } from './unmanaged-config.ts';
+import { listSubnetsInAllocationRange } from './unmanaged-config.ts';
 
 /**
  * Returns whether the site's allocation range includes a BIG-IP's subnet, and the BIG-IP is known to have neither the lease nor a tunnel
@@ -23,7 +22,7 @@ export function isSubnetUnconfirmed(
 ): boolean {
   const { etcd, watchHistory } = observed;
   if (etcd.state !== 'read' || storesSubnetsInKubernetes(site)) return false;
-  if (!findBigipInAllocationRange({ ...site, bigips: [bigip] }, site.network.config)) return false;
+  if (listSubnetsInAllocationRange(bigip, site.network.config).length === 0) return false;
 
   const lastLease = watchHistory?.lastLeases?.get(bigip.name);
   const knownLeases = [...etcd.value.keys.leases, ...(lastLease ? [lastLease] : [])];
@@ -62,8 +61,9 @@ export function checkUnconfirmedSubnets(site: Site, observed: ObservedState): Fi
   return vxlanBigips(site)
     .filter((bigip) => isSubnetUnconfirmed(bigip, site, observed))
     .map((bigip) => {
-      const { name, ipv4 } = bigip;
-      const message = `The allocation range includes ${formatSubnet(ipv4.subnet)}, and ${name} does not have the lease of that subnet. ${describeMissingSelfIp(bigip, observed)}`;
+      const { name } = bigip;
+      const [subnet] = listSubnetsInAllocationRange(bigip, site.network.config);
+      const message = `The allocation range includes ${subnet}, and ${name} does not have the lease of that subnet. ${describeMissingSelfIp(bigip, observed)}`;
       const fix = `If ${name} is new, give it a subnet outside the allocation range. Inside the range, only a lease keeps flannel from allocating the subnet to a node.`;
       const warning = liveWarning('range-includes-bigip', undefined, message, fix);
       return { ...warning, place: 'etcd', about: name };

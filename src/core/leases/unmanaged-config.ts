@@ -1,6 +1,7 @@
 // With `etcd.manageConfig: false`, flannel-bigip only reads flannel's network config in etcd. If that config differs from the site
 // file only in fields that do not affect the BIG-IPs, it is used instead of the site file's. Other differences are reported.
 
+import { formatSubnet } from '../../util/net/address.ts';
 import { suggestRangeFix } from '../allocation/range-findings.ts';
 import { isBigipSubnetInRange } from '../flannel/allocation.ts';
 import {
@@ -44,11 +45,19 @@ export function findBigipInAllocationRange(
   site: Site,
   config: NetworkConfig,
 ): TunnelBigIp | undefined {
-  return vxlanBigips(site).find(
-    ({ ipv4, ipv6 }) =>
-      (config.ipv4 && isBigipSubnetInRange(ipv4.subnet, config.ipv4)) ||
-      (config.ipv6 && ipv6 && isBigipSubnetInRange(ipv6.subnet, config.ipv6)),
-  );
+  return vxlanBigips(site).find((bigip) => listSubnetsInAllocationRange(bigip, config).length > 0);
+}
+
+/** Lists those of a BIG-IP's IPv4 and IPv6 subnets that flannel could allocate to a node, in CIDR notation. */
+export function listSubnetsInAllocationRange(
+  { ipv4, ipv6 }: TunnelBigIp,
+  config: NetworkConfig,
+): string[] {
+  const subnets = [
+    config.ipv4 && isBigipSubnetInRange(ipv4.subnet, config.ipv4) ? [ipv4.subnet] : [],
+    config.ipv6 && ipv6 && isBigipSubnetInRange(ipv6.subnet, config.ipv6) ? [ipv6.subnet] : [],
+  ];
+  return subnets.flat().map(formatSubnet);
 }
 
 /** With `etcd.manageConfig: false`, replaces the site file's network config with the one in etcd, unless the two conflict. */

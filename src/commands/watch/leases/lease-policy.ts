@@ -18,6 +18,7 @@ import {
   findReservationInUnconfirmedSubnet,
   isSubnetUnconfirmed,
 } from '../../../core/leases/unconfirmed-subnet.ts';
+import { listSubnetsInAllocationRange } from '../../../core/leases/unmanaged-config.ts';
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../core/model/change.ts';
@@ -35,12 +36,7 @@ import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
-import {
-  type Address,
-  addressToString,
-  findByFamily,
-  formatSubnet,
-} from '../../../util/net/address.ts';
+import { type Address, addressToString, findByFamily } from '../../../util/net/address.ts';
 import type { ReconcileTask } from '../writer.ts';
 
 /** The reason why a change must not be made automatically, and how the user can proceed. */
@@ -123,7 +119,8 @@ function findNodeInUnconfirmedSubnet(
   if (nodeLease === undefined || changes.some(({ object }) => object !== nodeLease.object))
     return null;
 
-  const objection = `The site file's allocation range includes ${formatSubnet(bigip.ipv4.subnet)}, and watch has not seen ${bigip.name} hold that subnet, so the node keeps it. ${describeMissingSelfIp(bigip, observed)}`;
+  const [subnet] = listSubnetsInAllocationRange(bigip, site.network.config);
+  const objection = `The site file's allocation range includes ${subnet}, and watch has not seen ${bigip.name} hold that subnet, so the node keeps it. ${describeMissingSelfIp(bigip, observed)}`;
   return { objection, fix: OTHER_SUBNET_FIX };
 }
 
