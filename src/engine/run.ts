@@ -15,7 +15,7 @@ import {
   type WriteResult,
 } from '../core/model/state.ts';
 import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
-import type { Approval } from '../core/plan/gate/approval.ts';
+import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWriteOrder, type WriteDecision } from '../core/plan/gate/gate.ts';
 import { listPromptWarnings } from '../core/plan/lease-warnings.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
@@ -294,6 +294,7 @@ class JobRun {
     const textOptions = {
       ...buildPlanTextOptions(this.job, report.observed, report.plan),
       showsReadErrors: hasChanges && !options.dryRun,
+      passedConfirmation: flags.confirm,
     };
     for (const stream of streams) {
       const style = detectAdviceStyle(stream, runtime);
@@ -432,11 +433,11 @@ function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): Pl
   const inSyncMessage = job.isIncomplete?.(plan)
     ? 'The remaining differences from the backup cannot be rolled back automatically.'
     : job.noChangesMessage;
-  // The root prefix is stored without its slash.
-  const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix || '/' : '';
+  const confirmation =
+    etcd.state === 'read' ? getConfirmationValue(site, etcd.value.keys.snapshot.prefix) : site;
   return {
     site,
-    confirmation: site ?? prefix,
+    confirmation: confirmation ?? '',
     commandName: job.commandName,
     coverage: job.coverage,
     notes: job.listPlanNotes?.() ?? [],

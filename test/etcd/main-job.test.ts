@@ -159,7 +159,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
   it("does not remove the lease of a running node, unless forced with the site's name", async () => {
     await client.put(NODE_KEY, NODE_VALUE, 3600);
     expect(await command('remove', '10.244.23.0/24', '--yes')).toEndWith(1, {
-      stderr: ['10.244.23.0-24 is the lease of a running node'],
+      stderr: ['10.244.23.0-24 is the lease of a node that may be running'],
     });
     expect(Object.keys(await client.all())).toContain(NODE_KEY);
 
@@ -168,6 +168,34 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
     expect(await command(...forced, '--confirm', 'site-a')).toEndWith(0);
     expect(Object.keys(await client.all())).not.toContain(NODE_KEY);
   });
+
+  it.each([
+    ['with a site file', { 'flannel-bigip.yaml': DEFAULT_SITE_YAML }, 'site-a'],
+    ['without a site file', {}, ETCD_PREFIX],
+  ])(
+    "prints a complete command that deletes a node's lease, %s",
+    async (_, files, confirmation) => {
+      folder = temporaryFolder(files);
+      await client.put(NODE_KEY, NODE_VALUE, 3600);
+      const requirement = `Requires --confirm ${confirmation}.`;
+
+      const refused = await command('remove', '10.244.23.0/24');
+      expect(refused).toEndWith(1, { stdout: [requirement] });
+      expect(await command('remove', '10.244.23.0/24', '--force', '--confirm', 'wrong')).toEndWith(
+        64,
+        {
+          stdout: [requirement],
+        },
+      );
+
+      const [, advised = ''] = /^ +flannel-bigip (remove .*)$/m.exec(refused.stdout) ?? [];
+      expect(advised).toContain(`remove 10.244.23.0/24 --force --confirm ${confirmation} `);
+      const removed = await runCliFast(advised.split(' '), { cwd: folder });
+      expect(removed).toEndWith(0, { stdout: ['disruptive change', 'may be running'] });
+      expect(removed.stdout).not.toContain('Requires');
+      expect(Object.keys(await client.all())).not.toContain(NODE_KEY);
+    },
+  );
 
   it('removes undeclared reservations only with --prune', async () => {
     const stray = `${ETCD_PREFIX}/subnets/10.244.120.0-24`;

@@ -1,4 +1,5 @@
 import { sameSubnet } from '../../util/net/address.ts';
+import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize } from '../../util/wording.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import { isRejectedByFlannel } from '../flannel/exceeded-limits.ts';
@@ -11,7 +12,7 @@ import { checkClusterId } from '../leases/cluster-id.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { checkLeases, filterFindingsThatNeedRestart } from '../leases/rules.ts';
-import { advise, citeCommand } from '../model/advice.ts';
+import { type Advice, advise, citeCommand, onOwnLine } from '../model/advice.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import type { DeviceState } from '../model/bigip/device-state.ts';
 import { isCisRoute } from '../model/bigip/objects.ts';
@@ -34,6 +35,7 @@ import { requireKnownPools } from './bigip/restricted-access.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { buildLeaseRemoval, rewriteReservationsSharingMac } from './etcd/key-changes.ts';
 import { assessForeignLeaseRisks } from './etcd/risks.ts';
+import { getConfirmationValue } from './gate/approval.ts';
 import { checkRemovedBigipLeases } from './lease-warnings.ts';
 import { planBigipNodesRemoval } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
@@ -165,10 +167,10 @@ function planLeaseStoreRemoval(
 
   const { keys } = observed.etcd.value;
   // A BIG-IP's lease is deleted after its objects, so the lease stays if the BIG-IP could not be read.
-  const leases = targets
-    .filter((target) => observed.bigips.get(target)?.state !== 'failed')
-    .flatMap((target) => findMatchingLeases(target, keys.leases, site));
-  return planLeaseRemoval([...new Set(leases)], keys, site, force, unfinishedDeletions);
+  const removableTargets = targets.filter(
+    (target) => observed.bigips.get(target)?.state !== 'failed',
+  );
+  return planLeaseRemoval(removableTargets, keys, site, force, unfinishedDeletions);
 }
 
 /**
@@ -194,22 +196,30 @@ function findMatchingLeases(
 }
 
 function planLeaseRemoval(
-  leases: readonly StoredLease[],
+  targets: readonly string[],
   keys: DecodedSnapshot,
   site: Site | null,
   force: boolean,
   unfinishedDeletions: readonly StoredLease[],
 ): Plan {
+  const leases = [
+    ...new Set(targets.flatMap((target) => findMatchingLeases(target, keys.leases, site))),
+  ];
   const bigips = site?.bigips ?? [];
   const getBigipName = (lease: StoredLease) => findBigipForLease(lease, bigips)?.name ?? null;
   // A lease that flannel cannot parse is of no use to a node, even if it has a TTL.
   const nodeLeases = leases.filter(
     (lease) => getBigipName(lease) === null && isNodeLease(lease) && !isRejectedByFlannel(lease),
   );
+  const nodeTargets = targets.filter(
+    (target) => findMatchingLeases(target, nodeLeases, site).length > 0,
+  );
+  const confirmation = getConfirmationValue(site?.name ?? null, keys.snapshot.prefix);
+  const forceFix = suggestForcedRemoval(nodeTargets, confirmation);
 
   const findingsByKey = checkLeases(keys);
   const findings = leases.flatMap((lease) => [
-    ...(force || !nodeLeases.includes(lease) ? [] : [createNodeLeaseError(lease)]),
+    ...(force || !nodeLeases.includes(lease) ? [] : [createNodeLeaseError(lease, forceFix)]),
     ...filterFindingsThatNeedRestart(findingsByKey.get(lease.stored.key) ?? []),
   ]);
   const invalidKeyRisks = leases
@@ -221,7 +231,7 @@ function planLeaseRemoval(
         : [];
     });
   const nodeRisks = nodeLeases.map(({ name, object }): Risk => {
-    const message = `${name} is the lease of a running node. Deleting it makes the node's pods unreachable.`;
+    const message = `${name} is the lease of a node that may be running. Deleting it makes that node's pods unreachable.`;
     return { id: 'node-lease-deleted', place: 'etcd', objects: [object], message };
   });
 
@@ -241,11 +251,15 @@ function planLeaseRemoval(
   };
 }
 
-function createNodeLeaseError({ name, stored }: StoredLease): Finding {
-  const message = `${name} is the lease of a running node.`;
-  const fix =
-    "If the node no longer exists, wait up to 24 hours for its lease to expire. To delete the lease now, pass --force and --confirm with the site's name.";
+function createNodeLeaseError({ name, stored }: StoredLease, fix: Advice): Finding {
+  const message = `${name} is the lease of a node that may be running.`;
   return liveError('subnet-held-by-node', stored.key, message, fix);
+}
+
+function suggestForcedRemoval(targets: readonly string[], confirmation: string): Advice {
+  const flags = ['--force', formatShellOption('confirm', confirmation)];
+  const command = citeCommand('remove', ...targets.map(quoteShellWord), ...flags);
+  return advise`If the node no longer exists, wait up to 24 hours for its lease to expire, or delete the lease now:${onOwnLine(command)}`;
 }
 
 /** Warns that `watch` would recreate the removed BIG-IP. The warning is part of the plan, so the user sees it before any deletion. */

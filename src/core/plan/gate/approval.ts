@@ -41,3 +41,9 @@ export interface SubnetFact {
   /** The pod subnet in CIDR notation, without a route domain. */
   readonly subnet: string;
 }
+
+/** Returns the value that `--confirm` requires: the site's name, or the etcd prefix without a site file. */
+export function getConfirmationValue(siteName: string | null, etcdPrefix: string): string {
+  // The root prefix is stored without its slash.
+  return siteName ?? (etcdPrefix || '/');
+}

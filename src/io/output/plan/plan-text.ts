@@ -38,6 +38,8 @@ export interface PlanTextOptions {
   readonly site: string | null;
   /** The value that `--confirm` requires if the plan has risks. */
   readonly confirmation: string;
+  /** The value that the user has passed to `--confirm`. */
+  readonly passedConfirmation?: string | undefined;
   /** The sentence that follows "No changes." if the live state is in sync. */
   readonly inSyncMessage?: string;
   /** The targets that were and were not compared. Absent if the command always compares all of its targets. */
@@ -276,10 +278,16 @@ function formatFinding(
   return wrapLine(`  ${marker} ${escapeUnprintable(text)} ${colour.dim(`[${rule}]`)}`, style, 4);
 }
 
-function formatRisk(risk: string, { confirmation }: PlanTextOptions, style: AdviceStyle): string {
-  const text = escapeUnprintable(
-    `${formatRiskSentence(risk)} Requires ${formatShellOption('confirm', confirmation)}.`,
-  );
+function formatRisk(
+  risk: string,
+  { confirmation, passedConfirmation }: PlanTextOptions,
+  style: AdviceStyle,
+): string {
+  const requirement =
+    passedConfirmation === confirmation
+      ? ''
+      : ` Requires ${formatShellOption('confirm', confirmation)}.`;
+  const text = escapeUnprintable(`${formatRiskSentence(risk)}${requirement}`);
   return wrapLine(`  ${style.colour.red('x disruptive change:')} ${text}`, style, 4);
 }
 
