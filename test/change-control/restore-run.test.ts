@@ -198,6 +198,20 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(Object.keys(await client.all())).toEqual([CONFIG]);
   });
 
+  it('ends by naming a config that stays, also if repeated, and calls only other rollbacks complete', async () => {
+    await client.fill({});
+    const creation = await apply([100]);
+    const addition = await apply([100, 101]);
+    const keptConfig =
+      /\netcd keeps the network config that the run created\. The rest is rolled back\.\n$/;
+
+    expect(await restore(addition)).toEndWith(0, {
+      stdout: expect.stringMatching(/\nThe rollback is complete\.\n$/),
+    });
+    expect(await restore(creation)).toEndWith(0, { stdout: expect.stringMatching(keptConfig) });
+    expect(await restore(creation)).toEndWith(0, { stdout: expect.stringMatching(keptConfig) });
+  });
+
   it("brings back a node's lease with a TTL, unless another node has taken the subnet", async () => {
     await apply([100]);
     const keys = await client.all();

@@ -1,3 +1,4 @@
+import { sortBackupsByAge } from '../../core/model/backup.ts';
 import type { Plan } from '../../core/model/change.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -85,12 +86,14 @@ function createRunJob(
   { runtime, options }: JobContext,
 ): Job {
   let undoneRuns: readonly string[] = [];
+  let hasCreatedConfig = false;
   const job: Job = {
     ...sharedParts,
     noChangesMessage: 'Nothing is left to roll back.',
     plan(observed) {
       const { plan, undoes } = planRunRollback(request, site, observed);
       undoneRuns = undoes;
+      hasCreatedConfig = hasConfigCreatedByRuns(request, observed);
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
     listUndoneRuns: () => undoneRuns,
@@ -104,6 +107,11 @@ function createRunJob(
       const isUnverified = plan.findings.some(
         ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
       );
+      const keptKeys = describeKeptKeys(plan, hasCreatedConfig);
+      if (keptKeys !== null) {
+        const caveat = isUnverified ? ', unless a warning above applies' : '';
+        return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.`;
+      }
       return isUnverified
         ? 'The rollback is complete, unless a warning above applies.'
         : 'The rollback is complete.';
@@ -119,6 +127,24 @@ function createRunJob(
     },
   };
   return job;
+}
+
+/** Names the keys that the runs created, and that a rollback leaves because flanneld needs them. Returns null if there are none. */
+function describeKeptKeys({ findings }: Plan, hasCreatedConfig: boolean): string | null {
+  const keepsNodeLeases = findings.some(
+    ({ rule, object }) => rule === 'not-in-backup' && !object?.endsWith('/config'),
+  );
+  const names = [hasCreatedConfig && 'the network config', keepsNodeLeases && 'the node leases'];
+  return names.filter(Boolean).join(' and ') || null;
+}
+
+/** Returns whether etcd has a network config that the runs created. The backups tell, because a repeated rollback has no findings. */
+function hasConfigCreatedByRuns({ backups }: RunHistory, { etcd }: ObservedState): boolean {
+  if (etcd.state !== 'read' || etcd.value.keys.snapshot.config === null) return false;
+  const firstConfigWriter = sortBackupsByAge(
+    backups.filter((backup) => backup.kind === 'Backup'),
+  ).find(({ changes }) => changes?.some(({ key }) => key.endsWith('/config')));
+  return firstConfigWriter?.config === null;
 }
 
 /** In an etcd that may not be the run's, finding nothing to roll back proves nothing. */

@@ -86,7 +86,7 @@ export class Oracle {
     if (node && run.isConfirmed) this.situations.add('a confirmed command excludes a node');
     else if (node) this.#report('node-subnet', `The range no longer includes ${node.key}.`);
 
-    if (!run.output.includes('The rollback is complete.')) return;
+    if (!/The rollback is complete\.|The rest is rolled back\./.test(run.output)) return;
     for (const undone of run.undoes) {
       if (this.#finishedRollbacks.has(undone))
         this.situations.add('a finished rollback is repeated');
