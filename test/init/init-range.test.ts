@@ -185,3 +185,31 @@ describe('init for a new network', () => {
     expect(readNetwork(folder)).not.toHaveProperty('SubnetMax');
   });
 });
+
+describe('init --from-live', () => {
+  const importNetwork = (subnetMax: string) => {
+    const config = { Network: '10.244.0.0/16', SubnetMax: subnetMax, Backend: { Type: 'vxlan' } };
+    const store = storeWith({
+      config: JSON.stringify(config),
+      'subnets/10.244.100.0-24': LEASE_VALUE,
+    });
+    return runBuiltCli(['init', '--from-live', '--yes', '--endpoints', 'file:store.json'], {
+      cwd: temporaryFolder({ 'store.json': store }),
+    });
+  };
+
+  it("says if the range that it writes differs from etcd's", async () => {
+    expect(await importNetwork('10.244.120.0')).toEndWith(0, {
+      stderr: [
+        'Allocation range: 10.244.1.0 to 10.244.99.0',
+        'differs from the one in etcd, which is 10.244.1.0 to 10.244.120.0.',
+      ],
+    });
+  });
+
+  it('says nothing about a range that it copies', async () => {
+    expect(await importNetwork('10.244.99.0')).toEndWith(0, {
+      stderr: expect.not.stringContaining('range'),
+    });
+  });
+});

@@ -11,7 +11,7 @@ import { keepRangeAroundEnclosedSubnets } from './existing/enclosed-subnets.ts';
 import { keepReservedTunnelNames } from './existing/existing-tunnels.ts';
 import { buildImportNotes } from './existing/import-live.ts';
 import type { InitOptions } from './options.ts';
-import { describeRangeChanges } from './range-changes.ts';
+import { describeRangeChanges, describeRangesThatDifferFromEtcd } from './range-changes.ts';
 import type { SiteNotes } from './render-site.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listNewSiteWarnings } from './warnings.ts';
@@ -26,7 +26,7 @@ export interface NewSite {
   readonly etcdLeases: readonly StoredLease[];
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
   readonly warnings: readonly Advice[];
-  /** One line for each allocation range that the file creates or changes. */
+  /** The lines that describe each allocation range that the file creates or changes. */
   readonly rangeChanges: readonly string[];
 }
 
@@ -50,7 +50,10 @@ export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOpti
   const notes = buildImportNotes(draft, facts.etcdState);
   const etcdLeases = facts.etcdState?.leases ?? [];
   const observed = buildObservedState(draft, facts);
-  const rangeChanges = describeRangeChanges(draft, facts);
+  const rangeChanges = [
+    ...describeRangeChanges(draft, facts),
+    ...(flags.fromLive ? describeRangesThatDifferFromEtcd(draft, facts) : []),
+  ];
   return { draft, notes, observed, etcdLeases, warnings, rangeChanges };
 }
 

@@ -1,8 +1,9 @@
-import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
+import { describeRangeCapacity, formatRangeBounds } from '../../../core/allocation/capacity.ts';
 import {
   type AllocationRange,
   getDefaultAllocationRange,
 } from '../../../core/flannel/network-config.ts';
+import { nameCommand } from '../../../core/model/advice.ts';
 import { findByFamily } from '../../../util/net/address.ts';
 import type { InitFacts } from './answers.ts';
 import { RANGE_INPUTS } from './range-input.ts';
@@ -46,4 +47,16 @@ export function describeRangeChanges(draft: SiteDraft, facts: InitFacts): readon
     .map(
       ({ range }) => `${RANGE_INPUTS[range.family].label}: ${describeRangeCapacity(range, leases)}`,
     );
+}
+
+/** Returns a line for each allocation range that differs from etcd's, because a user of `--from-live` expects an exact copy. */
+export function describeRangesThatDifferFromEtcd(
+  draft: SiteDraft,
+  facts: InitFacts,
+): readonly string[] {
+  return listDraftRanges(draft, facts).flatMap(({ current, isChanged }) =>
+    current && isChanged
+      ? `The site file's range differs from the one in etcd, which is ${formatRangeBounds(current)}. ${nameCommand('apply')} will write the new range, and flanneld then needs a restart on every node.`
+      : [],
+  );
 }
