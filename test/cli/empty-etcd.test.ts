@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { CONFIG_VALUE, storeWith } from '../support/sites.ts';
+import { CONFIG_VALUE, DEFAULT_SITE_YAML, storeWith } from '../support/sites.ts';
 
 const LIST = ['list', '--endpoints', 'file:store.json'];
 
@@ -11,6 +11,18 @@ it('list says in a terminal how to start with an empty etcd, and mentions restor
   expect(screen.replace(/\s+/g, ' ')).toMatch(
     /To start a new network, run `flannel-bigip add --endpoints file:store.json`\. .* If etcd has lost its keys, run `flannel-bigip restore [^`]*` before you restart any flanneld\. $/,
   );
+});
+
+it('list mentions leases in Kubernetes, unless a site file says that they are in etcd', async () => {
+  const readScreen = async (files: Record<string, string>) =>
+    (await runWithPromptsInProcess(LIST, temporaryFolder(files))).screen.replace(/\s+/g, ' ');
+
+  expect(await readScreen({})).toMatch(
+    /may keep its leases in Kubernetes .* `flannel-bigip init`\./,
+  );
+  const withSiteFile = await readScreen({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
+  expect(withSiteFile).toContain('To start a new network');
+  expect(withSiteFile).not.toContain('Kubernetes');
 });
 
 it('list gives no advice to a script, or if etcd has a network config', async () => {

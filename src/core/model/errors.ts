@@ -37,6 +37,9 @@ export class CliError extends Error {
 /** The error for a cluster that needs no per-node routes, or whose pods such routes cannot reach. */
 export class UnsupportedClusterError extends CliError {}
 
+/** The error for an etcd in which no network config was found, in either store or under another prefix. */
+export class EmptyEtcdError extends CliError {}
+
 /** Joins an error's message and its fix. The result has several lines if the fix has commands on lines of their own. */
 export function formatErrorWithFix({ message, fix }: Pick<CliError, 'message' | 'fix'>): Advice {
   if (fix === undefined) return message;

@@ -13,7 +13,7 @@ import {
 import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
 import { suggestPrefixes } from '../../core/leases/other-prefixes.ts';
 import { advise } from '../../core/model/advice.ts';
-import { CliError } from '../../core/model/errors.ts';
+import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { EtcdConnection } from './connection.ts';
@@ -250,7 +250,8 @@ async function selectStoreWithKeys(
     prefixFix === null
       ? `${newNetworkFix}\nIf the network exists already, check --prefix.`
       : `${prefixFix}\nIn a site file, set etcd.prefix.\n${newNetworkFix}`;
-  return new CliError(
+  const ErrorClass = prefixFix === null ? EmptyEtcdError : CliError;
+  return new ErrorClass(
     `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}.`,
     { fix: advise`${fix}${endpointHint}\n${RESTORE_EMPTY_ETCD}` },
   );

@@ -1,4 +1,11 @@
-import { EXIT, type ExitCode, usageError } from '../../../core/model/errors.ts';
+import { advise } from '../../../core/model/advice.ts';
+import {
+  CliError,
+  EmptyEtcdError,
+  EXIT,
+  type ExitCode,
+  usageError,
+} from '../../../core/model/errors.ts';
 import { inferCniFromNodes, type KubeNode } from '../../../core/model/kube-node.ts';
 import {
   NO_OPTIONAL_READINGS,
@@ -13,7 +20,11 @@ import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { createListChangeFormatter, formatListChangesAsJsonLines } from '../output/lease-events.ts';
-import { type LeaseListView, printLeaseList } from '../output/write-leases.ts';
+import {
+  LEASES_IN_KUBERNETES_HINT,
+  type LeaseListView,
+  printLeaseList,
+} from '../output/write-leases.ts';
 import { type LeaseListing, listLeases } from '../pure/lease-list.ts';
 import { diffLeaseListings } from '../pure/list-changes.ts';
 import type { NodeReader } from './node-names.ts';
@@ -33,6 +44,10 @@ export async function showLeases(
   readNodesForNames: NodeReader,
 ): Promise<ExitCode> {
   const observed = await providers.read();
+  if (observed.etcd.state === 'failed' && observed.etcd.why instanceof EmptyEtcdError) {
+    const { message, fix = '' } = observed.etcd.why;
+    throw new CliError(message, { fix: advise`${LEASES_IN_KUBERNETES_HINT}${fix}` });
+  }
   // This throws if the leases could not be read.
   unwrapReadResult<unknown>(observed[provider.name]);
 

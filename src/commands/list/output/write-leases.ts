@@ -1,6 +1,6 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { advise, citeCommand, renderAdviceIn } from '../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile, renderAdviceIn } from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
@@ -26,6 +26,15 @@ interface LeaseListOptions extends LeaseListView {
   /** The Nodes whose names are shown for the leases in etcd. */
   readonly nodesForNames: readonly KubeNode[];
 }
+
+/** etcd's flags would make `init` use etcd. */
+const INIT_WITHOUT_ETCD = { ...citeCommand('init'), omitsEtcdFlags: true } as const;
+
+/** A line of advice for an etcd without flannel's keys. A site file already says where the leases are. */
+export const LEASES_IN_KUBERNETES_HINT = ifSiteFile(
+  '',
+  advise`flannel may keep its leases in Kubernetes (--kube-subnet-mgr), as it does in most clusters. To list those, first create a site file with ${INIT_WITHOUT_ETCD}.\n`,
+);
 
 export async function printLeaseList(
   observed: ObservedState,
@@ -66,7 +75,7 @@ export async function printLeaseList(
   // The advice is printed only on a terminal, because scripts count the lines of the output.
   if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
     const start = citeCommand(site === null ? 'add' : 'apply');
-    const advice = advise`\nTo start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
+    const advice = advise`\n${LEASES_IN_KUBERNETES_HINT}To start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
     writeAdvice(stdout, advice, runtime);
   }
 }
