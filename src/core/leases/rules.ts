@@ -157,10 +157,7 @@ function checkLeaseValue(
 ): Finding[] {
   const networkBackend = config?.backendType.toLowerCase();
   if (networkBackend !== undefined && value.backendType !== networkBackend) {
-    const leaseBackend = value.backendType ?? 'not set';
-    const message = `flannel ignores lease ${lease.name}, because its backend is ${leaseBackend} and the network config's backend is ${networkBackend}.`;
-    // flannel v0.12 and v0.20 ignore a lease of another backend.
-    return [liveWarning('lease-other-backend', undefined, message)];
+    return checkOtherBackend(lease, value.backendType, networkBackend);
   }
 
   const findings: Finding[] = [];
@@ -177,6 +174,22 @@ function checkLeaseValue(
     findings.push(liveWarning('lease-no-vtep-mac', undefined, message));
   }
   return findings;
+}
+
+/** Checks a lease whose `BackendType` is not the network's. flannel v0.12 and v0.20 ignore a lease of another backend. */
+function checkOtherBackend(
+  lease: StoredLease,
+  backendType: string | null,
+  networkBackend: string,
+): Finding[] {
+  // flanneld writes no `BackendType` with the backends udp and alloc. In a lease without TTL, another client may have omitted it.
+  const isUdpNode = backendType === null && isNodeLease(lease);
+  if (isUdpNode && ['udp', 'alloc'].includes(networkBackend)) return [];
+
+  const leaseBackend = backendType ?? (isUdpNode ? 'udp' : 'not set');
+  const message = `flannel ignores lease ${lease.name}, because its backend is ${leaseBackend} and the network config's backend is ${networkBackend}.`;
+  const fix = 'Restart flanneld on that node, so that it reads the current network config.';
+  return [liveWarning('lease-other-backend', undefined, message, isUdpNode ? fix : undefined)];
 }
 
 /** Warns about a BIG-IP's lease that some nodes skip for its VNI. It is no drift, because the cluster need not have such nodes. */

@@ -174,8 +174,14 @@ const CASES: readonly LiveCase[] = [
   [
     'lease-other-backend',
     "warning at 10.244.20.0-24: flannel ignores lease 10.244.20.0-24, because its backend is not set and the network config's backend is vxlan.",
-    { leases: [node(20, { BackendType: undefined })] },
+    { leases: [reservation('10.244.20.0-24', '{"PublicIP":"10.1.10.20"}')] },
     { leases: [node(20)] },
+  ],
+  [
+    'lease-other-backend',
+    "warning at 10.244.20.0-24: flannel ignores lease 10.244.20.0-24, because its backend is udp and the network config's backend is vxlan. Restart flanneld on that node, so that it reads the current network config.",
+    { leases: [node(20, { BackendType: undefined })] },
+    { config: { ...NETWORK, Backend: undefined }, leases: [node(20, { BackendType: undefined })] },
   ],
   [
     'lease-host-bits',
