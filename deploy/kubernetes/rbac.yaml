@@ -17,6 +17,10 @@ rules:
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
     verbs: [list]
+  # Before Kubernetes 1.21, the pods are read from Endpoints. Such a cluster needs the previous rule too.
+  - apiGroups: [""]
+    resources: [endpoints]
+    verbs: [list]
   # Services tie pools, node ports and load balancer addresses to applications.
   - apiGroups: [""]
     resources: [services]

@@ -1,6 +1,6 @@
-# A read-only service account for the network team. It can read only Nodes, pod subnets, EndpointSlices, Services,
-# Deployments, namespaces, external gateway policies, Ingresses, Gateways, HTTPRoutes, NetworkPolicies and F5's custom
-# resources. Use reader.conf.tmpl to generate its kubeconfig (docs/reference/permissions.md, "Kubernetes permissions").
+# A read-only service account for the network team. It can read only Nodes, pod subnets, EndpointSlices, Endpoints,
+# Services, Deployments, namespaces, external gateway policies, Ingresses, Gateways, HTTPRoutes, NetworkPolicies and F5's
+# custom resources. Use reader.conf.tmpl to generate its kubeconfig (docs/reference/permissions.md, "Kubernetes permissions").
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -25,6 +25,10 @@ rules:
   # init, diff and doctor read pod IPs and their nodes from EndpointSlices, so they need no access to Pods.
   - apiGroups: [discovery.k8s.io]
     resources: [endpointslices]
+    verbs: [list]
+  # Before Kubernetes 1.21, the pods are read from Endpoints. Such a cluster needs the previous rule too.
+  - apiGroups: [""]
+    resources: [endpoints]
     verbs: [list]
   # Services tie pools, node ports and load balancer addresses to applications.
   - apiGroups: [""]

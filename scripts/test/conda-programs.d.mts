@@ -1,1 +1,2 @@
 export function addCondaProgramsToPath(): void;
+export function findOldKubernetes(): string | null;

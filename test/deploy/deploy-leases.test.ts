@@ -104,7 +104,7 @@ it.each([
     'the network team',
     reader,
     [
-      ...COMMON_PERMISSIONS,
+      ...COMMON_PERMISSIONS.toSpliced(SUBNETS.length + 1, 0, ['endpoints', ['list']]),
       ...CIS_PERMISSIONS,
       ['gateways', ['list']],
       ['httproutes', ['list']],

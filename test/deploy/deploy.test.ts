@@ -28,11 +28,12 @@ const { containers, serviceAccountName, volumes } = deployment.spec.template.spe
 const [container] = containers as [Container];
 
 describe('the deployment', () => {
-  it('has exactly the Node permissions with which watch is tested, and may list EndpointSlices and Services', () => {
+  it('has exactly the Node permissions with which watch is tested, and may list EndpointSlices, Endpoints and Services', () => {
     const [account, role, binding] = documents('rbac.yaml');
     expect(role.rules).toEqual([
       { apiGroups: [''], resources: ['nodes'], verbs: ROLES['annotator'] },
       { apiGroups: ['discovery.k8s.io'], resources: ['endpointslices'], verbs: ['list'] },
+      { apiGroups: [''], resources: ['endpoints'], verbs: ['list'] },
       { apiGroups: [''], resources: ['services'], verbs: ['list'] },
     ]);
     expect(account.metadata.name).toEqual(serviceAccountName);

@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import type { ApiServer } from '../support/kubernetes/api-server.ts';
+import { endpointsOf, serveEndpoints } from '../support/kubernetes/endpoints.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { serviceOf } from '../support/kubernetes/services.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
@@ -235,6 +236,30 @@ it('only warns if one member without a pod is still selected', async () => {
     `warning PoolMembersStale ${POOL}`,
     `warning TrafficLost ${POOL} stale`,
   ]);
+});
+
+it('reports no loss for a member that may be a terminating pod on Kubernetes 1.18', async () => {
+  const rollOut = (scene: Scene) => {
+    serveEndpoints(scene.server, [endpointsOf('web', PODS)]);
+    putPool(scene, [...PODS, '10.244.12.70'], { state: 'unchecked', port: 8080 });
+  };
+  expect(await summarize(rollOut)).toEqual([`warning PoolMembersStale ${POOL}`]);
+});
+
+it('pages on Kubernetes 1.18 if the pool has none of the ready pods', async () => {
+  // The name that CIS gives the pool ties it to the Service.
+  const name = 'web_80_shop';
+  const missRollout = (scene: Scene) => {
+    serveEndpoints(scene.server, [endpointsOf('web', PODS)]);
+    putPool(scene, ['10.244.11.70', '10.244.12.70'], { name, state: 'unchecked', port: 8080 });
+    for (const unit of [scene.active, scene.standby])
+      unit.put('ltm/virtual', {
+        name,
+        destination: '/Common/10.2.1.6:443',
+        pool: `/Common/${name}`,
+      });
+  };
+  expect(await summarize(missRollout)).toContain(`critical PoolDown /Common/${name} stale`);
 });
 
 it('only warns if the standby unit has no routes', async () => {

@@ -30,6 +30,8 @@ export interface ServiceSlice {
   readonly withoutPod?: readonly string[];
   /** Present if a user or another controller chose the endpoints, as for a Service without a selector. */
   readonly isCustom?: true;
+  /** Present if the slice comes from the Endpoints of a cluster before Kubernetes 1.21, which do not list terminating pods. */
+  readonly omitsTerminating?: true;
 }
 
 /** Omits custom slices. They may be outdated or copied from another cluster, so no plan may rely on them. */

@@ -18,6 +18,10 @@ import { NAMESPACES_PATH } from './ovn-gateways.ts';
 
 const INGRESS_CLASSES_PATH = '/apis/networking.k8s.io/v1/ingressclasses';
 
+/** Every cluster can have Ingresses, so a missing API does not mean that there are none. */
+const OLD_INGRESS_API =
+  'flannel-bigip reads them only from networking.k8s.io/v1, which has them since Kubernetes 1.19';
+
 /** Not every cluster has these API groups, so an export often omits them. Only an object of a group shows that the group was requested. */
 const KINDS_BY_OPTIONAL_GROUP: readonly (readonly ResourceKind[])[] = [
   ['VirtualServer', 'TransportServer', 'IngressLink'],
@@ -48,7 +52,7 @@ export async function listCisResources(
   };
 }
 
-/** Lists the objects of a kind, or says why that failed. A kind that is not installed has no objects. */
+/** Lists the objects of a kind, or says why that failed. A custom kind that is not installed has no objects. */
 export async function listOptionalKind<Kind extends string, T>(
   client: KubernetesClient,
   kind: Kind,
@@ -64,10 +68,8 @@ export async function listOptionalKind<Kind extends string, T>(
     // The API server checks permissions first, so it also denies requests for a kind that is not installed.
     const isInstalled =
       status === 403 ? await client.servesCollection(path, kind).catch(() => true) : status !== 404;
-    return {
-      items: [],
-      unread: isInstalled ? [{ kind, ...explainUnreadKind(kind, error) }] : [],
-    };
+    if (isInstalled) return { items: [], unread: [{ kind, ...explainUnreadKind(kind, error) }] };
+    return { items: [], unread: kind === 'Ingress' ? [{ kind, reason: OLD_INGRESS_API }] : [] };
   }
 }
 

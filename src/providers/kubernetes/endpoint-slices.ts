@@ -24,10 +24,15 @@ export interface EndpointSlice {
         readonly conditions?: { readonly ready?: boolean; readonly terminating?: boolean };
       }[]
     | null;
+  /** This field is not part of the API. It is true if the slice was converted from Endpoints. */
+  readonly omitsTerminating?: boolean;
 }
 
+export const SERVICE_NAME_LABEL = 'kubernetes.io/service-name';
+export const CONTROLLER_LABEL = 'endpointslice.kubernetes.io/managed-by';
+
 /** The `managed-by` label of the controller that derives EndpointSlices from the selectors of Services. */
-const BUILT_IN_CONTROLLER = 'endpointslice-controller.k8s.io';
+export const BUILT_IN_CONTROLLER = 'endpointslice-controller.k8s.io';
 
 /** OVN-Kubernetes copies slices with the addresses that pods have in its secondary networks. */
 const OVN_CONTROLLER_SUFFIX = '.ovn.org';
@@ -83,6 +88,7 @@ export function extractServiceSlice(slice: EndpointSlice): ServiceSlice | null {
     terminating,
     ...(withoutPod.length > 0 && { withoutPod }),
     ...(getController(slice.metadata) !== BUILT_IN_CONTROLLER && { isCustom: true }),
+    ...(slice.omitsTerminating && { omitsTerminating: true }),
   };
 }
 
@@ -102,14 +108,14 @@ function indexNodesByIP(
 
 /** Returns a slice's Service as `NAMESPACE/NAME`. Returns null if it has none, or if the slice describes a secondary network. */
 function findServiceName(metadata: EndpointSlice['metadata']): string | null {
-  const name = metadata?.labels?.['kubernetes.io/service-name'];
+  const name = metadata?.labels?.[SERVICE_NAME_LABEL];
   const controller = getController(metadata);
   if (controller.endsWith(OVN_CONTROLLER_SUFFIX)) return null;
   return name || controller === BUILT_IN_CONTROLLER ? `${metadata?.namespace}/${name}` : null;
 }
 
 function getController(metadata: EndpointSlice['metadata']): string {
-  return String(metadata?.labels?.['endpointslice.kubernetes.io/managed-by'] ?? '');
+  return String(metadata?.labels?.[CONTROLLER_LABEL] ?? '');
 }
 
 /** Selects the pods whose Node object does not exist, without duplicates. `selectPodNetworkPods` omits them. */

@@ -23,6 +23,7 @@ interface KubeApiErrorOptions extends CliErrorOptions {
   readonly retryAfterSeconds?: unknown;
   readonly accountOrigin?: AccountOrigin;
   readonly serviceAccount?: string | undefined;
+  readonly deniedResource?: string;
 }
 
 export class KubeApiError extends CliError {
@@ -32,6 +33,8 @@ export class KubeApiError extends CliError {
   readonly accountOrigin: AccountOrigin;
   /** The service account whose request was denied, as `NAMESPACE:NAME`. */
   readonly serviceAccount: string | undefined;
+  /** The resource for which the permission is missing, by its name in RBAC. */
+  readonly deniedResource: string | undefined;
 
   constructor(
     message: string,
@@ -41,12 +44,14 @@ export class KubeApiError extends CliError {
       retryAfterSeconds,
       accountOrigin = 'unknown',
       serviceAccount,
+      deniedResource,
       ...options
     }: KubeApiErrorOptions = {},
   ) {
     super(message, options);
     this.accountOrigin = accountOrigin;
     this.serviceAccount = serviceAccount;
+    this.deniedResource = deniedResource;
     const seconds = Number(retryAfterSeconds);
     this.retryAfterMs = seconds > 0 ? seconds * 1000 : null;
   }
@@ -154,5 +159,11 @@ function explainDenial(
   const accountOrigin = identifyAccountOrigin(cause.body, pod);
   const fix = suggestPermissionFix(permission, accountOrigin);
   const serviceAccount = findServiceAccount(cause.body);
-  return new KubeApiError(message, 403, { fix, cause, accountOrigin, serviceAccount });
+  return new KubeApiError(message, 403, {
+    fix,
+    cause,
+    accountOrigin,
+    serviceAccount,
+    deniedResource: permission.resource,
+  });
 }

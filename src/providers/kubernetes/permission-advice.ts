@@ -87,7 +87,7 @@ function adviseOnRead({ resource }: Permission, origin: AccountOrigin): string {
     case 'kustomization':
       return adviseApplyingManifest(KUSTOMIZATION_RBAC);
     case 'deployment':
-      return ['nodes', 'endpointslices', 'services'].includes(name)
+      return ['nodes', 'endpointslices', 'endpoints', 'services'].includes(name)
         ? adviseApplyingManifest(DEPLOYMENT_RBAC)
         : `copy the rule for ${name} from ${READER} to ${DEPLOYMENT_RBAC}, and apply that file`;
     case 'reader':

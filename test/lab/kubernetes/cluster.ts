@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
+import path from 'node:path';
 import {
   createCertificateCredentials,
   writeKubeconfig,
@@ -38,6 +39,8 @@ export class LabCluster {
   readonly #certificates = getTestCertificates();
   readonly #kubeconfigs = new Map<string, string>();
   readonly #processes: ChildProcess[] = [];
+  /** The folder with the programs. An empty string means that they are on PATH. */
+  #programFolder = '';
 
   /** @param cidr the cluster CIDR, from which Nodes are allocated their subnets */
   constructor(
@@ -49,7 +52,7 @@ export class LabCluster {
   }
 
   /** Starts only the API server. etcd must already be running. */
-  async serve(): Promise<void> {
+  async serve(options: Readonly<Record<string, string>> = {}): Promise<void> {
     const { ca, server } = this.#certificates;
     const apiServer = this.launch('kube-apiserver', {
       'etcd-servers': this.at.etcd,
@@ -64,6 +67,7 @@ export class LabCluster {
       'service-account-signing-key-file': server.key,
       'authorization-mode': 'Node,RBAC',
       'service-cluster-ip-range': '10.96.0.0/16',
+      ...options,
     });
 
     const hasExited = () => apiServer.exitCode !== null;
@@ -93,10 +97,25 @@ export class LabCluster {
     });
   }
 
+  /** Starts the API server and the Endpoints controller of Kubernetes 1.18, without the fixed ports that they open by default. */
+  async startOldKubernetes(programFolder: string): Promise<void> {
+    this.#programFolder = programFolder;
+    await this.serve({ 'insecure-port': '0' });
+    this.launch('kube-controller-manager', {
+      kubeconfig: this.kubeconfig('admin'),
+      'leader-elect': 'false',
+      controllers: 'endpoint',
+      port: '0',
+      'secure-port': '0',
+    });
+  }
+
   private launch(program: string, options: Readonly<Record<string, string>>): ChildProcess {
     const log = openSync(`${this.folder}/${program}.log`, 'a');
     const args = Object.entries(options).map(([name, value]) => `--${name}=${value}`);
-    const child = spawn(program, args, { stdio: ['ignore', log, log] });
+    const child = spawn(path.join(this.#programFolder, program), args, {
+      stdio: ['ignore', log, log],
+    });
     this.#processes.push(child);
     return child;
   }

@@ -9,7 +9,14 @@ import type { View } from './lease-source.ts';
 
 const NODES_PATH = '/api/v1/nodes';
 const CALICO_API_PATH = '/apis/crd.projectcalico.org/v1';
-const LISTED_RESOURCES = ['daemonsets', 'deployments', 'endpointslices', 'pods', 'services'];
+const LISTED_RESOURCES = [
+  'daemonsets',
+  'deployments',
+  'endpointslices',
+  'ingresses',
+  'pods',
+  'services',
+];
 
 export class KubernetesApi {
   /** Responses that never change, by path. */

@@ -52,6 +52,9 @@ const DEPLOYMENTS_PATH = /^\/apis\/apps\/v1\/(?:namespaces\/([^/]+)\/)?deploymen
 /** Matches the path that lists the pods of a namespace, and the path of a pod's log. */
 const PODS_PATH = /^\/api\/v1\/namespaces\/([^/]+)\/pods(?:\/([^/]+)\/log)?$/;
 
+/** Matches the path that lists Ingresses. A 404 would mean Kubernetes 1.18, so the list is empty unless a test sets it. */
+const INGRESSES_PATH = /^\/apis\/networking\.k8s\.io\/v1\/(?:namespaces\/[^/]+\/)?ingresses$/;
+
 /** Matches the path that lists the NetworkPolicies of a namespace. Tests add them with `addObjects`. */
 const POLICIES_PATH = /^\/apis\/networking\.k8s\.io\/v1\/namespaces\/([^/]+)\/networkpolicies$/;
 
@@ -211,8 +214,7 @@ class FakeApiServer implements ApiServer {
     try {
       const user = resolveImpersonation(authenticate(request, this.#tokens), request);
       const url = new URL(request.url ?? '', this.url);
-      const failureStatus = this.listFailures.get(url.pathname);
-      if (failureStatus !== undefined) throw new ApiStatusError(failureStatus, 'injected');
+      this.#throwListFailure(url.pathname);
 
       const [, configMap] =
         /^\/api\/v1\/namespaces\/(.+\/configmaps\/.+)$/.exec(url.pathname) ?? [];
@@ -223,6 +225,8 @@ class FakeApiServer implements ApiServer {
         send(response, 200, this.#listDeployments(user, namespace));
       } else if (this.lists.has(url.pathname)) {
         this.#handleListRequest(response, url, user);
+      } else if (INGRESSES_PATH.test(url.pathname)) {
+        send(response, 200, { kind: 'IngressList', items: [] });
       } else if (POLICIES_PATH.test(url.pathname)) {
         send(response, 200, this.#listObjects(user, url, this.#listPolicies(url.pathname)));
       } else if (PODS_PATH.test(url.pathname)) {
@@ -234,6 +238,11 @@ class FakeApiServer implements ApiServer {
       if (!(error instanceof ApiStatusError)) throw error;
       send(response, error.code, error.status);
     }
+  }
+
+  #throwListFailure(path: string): void {
+    const status = this.listFailures.get(path);
+    if (status !== undefined) throw new ApiStatusError(status, 'injected');
   }
 
   #handleListRequest(response: ServerResponse, url: URL, user: User): void {

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { TestOptions } from 'vitest';
+import { findOldKubernetes } from '../../../scripts/test/conda-programs.mjs';
 import { supportsV2Store } from '../etcd/server.ts';
 
 declare module 'vitest' {
@@ -39,7 +40,16 @@ export function skipWithoutV2Store(): TestOptions {
  * @throws if a program is missing and CI=true, because CI must run these tests
  */
 export function requirePrograms(...programs: readonly string[]): TestOptions {
-  const options = skipWithout(...programs);
+  return forbidSkipInCi(skipWithout(...programs));
+}
+
+/** Like `requirePrograms`, for the programs of Kubernetes 1.18, which are not on PATH. */
+export function requireOldKubernetes(): TestOptions {
+  const skipped = { skip: true, meta: { skipReason: 'Kubernetes 1.18 is not installed' } };
+  return forbidSkipInCi(findOldKubernetes() === null ? skipped : {});
+}
+
+function forbidSkipInCi(options: TestOptions): TestOptions {
   if (options.skip && process.env['CI'] === 'true') {
     throw new Error(`${options.meta?.skipReason}. Run: npm run test:setup -- --all`);
   }

@@ -170,12 +170,20 @@ function requireCisDeployments({
   return { skip: { message: `Cannot read the CIS Deployments: ${cisDeployments.why}` } };
 }
 
-function requireCisInUse({ cisDeployments, publications, observed }: DiagnosisBasis): Input<null> {
+function requireCisInUse({
+  cisDeployments,
+  cisResources,
+  publications,
+  observed,
+}: DiagnosisBasis): Input<null> {
   if (observed.nodes.state !== 'read') return markNotApplicable('The cluster was not read');
 
-  return isCisAbsent(cisDeployments) && !publications.some(({ isRelevant }) => isRelevant)
-    ? markNotApplicable('No CIS Deployment, and no resource for CIS, was found')
-    : AVAILABLE;
+  if (!isCisAbsent(cisDeployments) || publications.some(({ isRelevant }) => isRelevant))
+    return AVAILABLE;
+
+  const absence = 'No CIS Deployment, and no resource for CIS, was found';
+  const areIngressesUnread = cisResources?.unread.some(({ kind }) => kind === 'Ingress');
+  return markNotApplicable(areIngressesUnread ? `${absence}. Ingresses were not read` : absence);
 }
 
 function requirePods({ observed: { pods }, trafficByBigip }: DiagnosisBasis): Input<null> {

@@ -118,7 +118,9 @@ export class MemberEvaluator {
     if (absence !== null && !this.losesClientsWhileUnready(observed, absence)) {
       const isDead = isSelected && this.isCertainlyDead(observed, absence);
       const isRollout =
-        isDead && OUTDATED_MEMBER_PROBLEMS.includes(absence) && this.isRollingOut(backend);
+        isDead &&
+        OUTDATED_MEMBER_PROBLEMS.includes(absence) &&
+        (this.isRollingOut(backend) || this.mayBeUnlistedTerminatingPod(observed));
       const isServing = isSelected && absence === 'stale' && !isDead;
       const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(pool);
       return { member, problem: absence, isServing, losesTraffic };
@@ -202,6 +204,20 @@ export class MemberEvaluator {
       .filter(isSelectable)
       .filter((member) => member.endpoint === 'stale' || this.belongsToOtherService(member, pool));
     return outdatedMembers.length <= unreadyPods.length;
+  }
+
+  /**
+   * Before Kubernetes 1.21, a terminating pod looks like one that is gone. A pool that has none of its Service's ready pods is not excused,
+   * because that is also what remains after CIS has missed a whole rollout.
+   */
+  private mayBeUnlistedTerminatingPod({ member, pool, pods }: ObservedMember): boolean {
+    const { cluster } = this.traffic;
+    if (!cluster.getEndpoints()?.omitsTerminatingPods || pods === null) return false;
+    if (member.endpoint !== 'stale' || cluster.isNodeReady(member.node ?? '') !== true)
+      return false;
+
+    const hasReadyMember = pool.clusterMembers.some(({ endpoint }) => endpoint === 'ready');
+    return hasReadyMember || !pods.some(({ isReady }) => isReady);
   }
 
   /** A firewall may drop pings to all nodes, so a missing reply counts only if another node replies. */

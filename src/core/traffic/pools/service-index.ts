@@ -46,11 +46,14 @@ export function toCanonicalIP(bigipAddress: string): string {
 
 /** An index of EndpointSlices by pod IP. All addresses are in canonical form, without a route domain. */
 export class ServiceIndex {
+  /** True if an address that no slice lists may still belong to a terminating pod. */
+  readonly omitsTerminatingPods: boolean;
   readonly #endpointsByAddress = new Map<string, Endpoint[]>();
   readonly #slicesByService: ReadonlyMap<string, readonly ServiceSlice[]>;
   readonly #addressesWithoutPod: ReadonlySet<string>;
 
   constructor(slices: readonly ServiceSlice[]) {
+    this.omitsTerminatingPods = slices.some(({ omitsTerminating }) => omitsTerminating);
     this.#addressesWithoutPod = new Set(
       slices.flatMap(({ withoutPod = [] }) => withoutPod.map(toCanonicalIP)),
     );

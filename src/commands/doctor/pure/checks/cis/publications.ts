@@ -44,7 +44,7 @@ export function checkPublications(cisResources: CisResources, context: CheckCont
   for (const group of groupBy(problems, ({ cause }) => cause?.id).values())
     reportResultsWithSameCause(group, context);
   reportUncheckedResults(results, context);
-  reportRemainingResults(results, context);
+  reportRemainingResults(results, cisResources, context);
   reportProblemsOfOtherBigips(context);
 }
 
@@ -123,11 +123,12 @@ function reportUncheckedResults(
 
 function reportRemainingResults(
   results: readonly PublicationResult[],
+  cisResources: CisResources,
   { cisDeployments, publications, report }: CheckContext,
 ): void {
   const published = results.filter(({ match }) => match?.state === 'published');
   if (results.length === 0) {
-    report.skip(CHECK_ID, explainWhyNothingWasChecked(publications));
+    report.skip(CHECK_ID, explainWhyNothingWasChecked(publications, cisResources));
   } else if (published.length > 0) {
     const count = pluralize(listResourceNames(published).length, 'resource');
     report.pass(CHECK_ID, `${count} published on ${listBigipNames(published).join(', ')}`);
@@ -172,13 +173,20 @@ function reportProblemsOfOtherBigips({ publications, report }: CheckContext): vo
   }
 }
 
-function explainWhyNothingWasChecked(results: readonly PublicationResult[]): string {
+function explainWhyNothingWasChecked(
+  results: readonly PublicationResult[],
+  { unread }: CisResources,
+): string {
   if (results.some(({ isIgnored }) => isIgnored)) return 'Every resource is ignored';
 
   const omitted = results.filter(
     ({ isForOtherBigip, publication }) => isForOtherBigip && isMeantForCis(publication),
   );
-  if (omitted.length === 0) return 'Found no resource to check. AS3 ConfigMaps are not read';
+  if (omitted.length === 0) {
+    return unread.some(({ kind }) => kind === 'Ingress')
+      ? 'Ingresses and AS3 ConfigMaps were not read, and no other resource was found'
+      : 'Found no resource to check. AS3 ConfigMaps are not read';
+  }
 
   const count = pluralize(listResourceNames(omitted).length, 'resource');
   return `Left out ${count} whose CIS names another host in --bigip-url. A DNS alias is recognized only after CIS has created a pool of this cluster`;
