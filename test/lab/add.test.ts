@@ -8,9 +8,12 @@ import { LAB_TIMEOUT_MS } from './time-limits.ts';
 
 type LabResult = Awaited<ReturnType<typeof addAndRollBack>>;
 
+const PASSED = ['works in both directions', '0 warnings, 1 passed'];
+
 function expectPingResults(pings: LabResult['pings']): void {
-  expect(pings.withCisEntries).toEndWith(0, { stdout: ['from pod 10.244.10.2: 3/3 replies'] });
-  expect(pings.withCisEntries.stdout).not.toContain('warning');
+  expect(pings.withCisEntries).toEndWith(0, {
+    stdout: ['from pod 10.244.10.2: 3/3 replies', ...PASSED],
+  });
 
   const { withoutEntries, withMistypedMac, onBusyNode } = pings;
   for (const silence of [withoutEntries, withMistypedMac, onBusyNode]) {
@@ -22,12 +25,13 @@ function expectPingResults(pings: LabResult['pings']): void {
   expect(withMistypedMac.stdout).toContain(MISTYPED_MAC);
 
   for (const result of [pings.withoutAutoLastHop, pings.withSiteFile]) {
-    expect(result).toEndWith(0, { stdout: ['from 10.244.10.0: 0/3 replies', '1 warning'] });
+    expect(result).toEndWith(0, { stdout: ['from 10.244.10.0: 0/3 replies', ...PASSED] });
   }
   expect(JSON.parse(pings.asJson.stdout)).toMatchObject({
     ok: true,
-    checks: [{ id: 'packets', status: 'warn' }],
+    checks: [{ id: 'packets', status: 'pass' }],
   });
+  expect(pings.withPodRoutes).toEndWith(0, { stdout: ['1 warning', 'should have an ARP entry'] });
   expect(pings.withOtherPoolMember).toEndWith(0, {
     stdout: ['from pod 10.244.10.3: 3/3 replies'],
   });

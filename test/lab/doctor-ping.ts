@@ -44,10 +44,15 @@ async function pingWithoutAutoLastHop(lab: EtcdLab, ping: Ping) {
   const withoutAutoLastHop = await ping();
   const asJson = await ping('-o json');
   const { url, tls } = lab.etcd;
-  const withSiteFile = await lab.runOnNode(
-    node,
-    `flannel-bigip doctor ping --endpoints ${url} --cacert ${tls?.ca} --cert ${tls?.client.cert} --key ${tls?.client.key} ${REQUEST_TIMEOUT_FLAG}`,
-  );
+  const pingWithSiteFile = () =>
+    lab.runOnNode(
+      node,
+      `flannel-bigip doctor ping --endpoints ${url} --cacert ${tls?.ca} --cert ${tls?.client.cert} --key ${tls?.client.key} ${REQUEST_TIMEOUT_FLAG}`,
+    );
+  const withSiteFile = await pingWithSiteFile();
+  lab.writeSite({ mode: 'pod-routes' });
+  const withPodRoutes = await pingWithSiteFile();
+  lab.writeSite();
 
   // A second pod replaces the first one as the pool member on this node.
   await node.addPod();
@@ -68,5 +73,5 @@ async function pingWithoutAutoLastHop(lab: EtcdLab, ping: Ping) {
   device.drop(`net/arp/~Common~k8s-${ip}`);
   lab.cis.restart();
   await lab.vtep.setAutoLastHop(true);
-  return { withoutAutoLastHop, asJson, withSiteFile, withOtherPoolMember };
+  return { withoutAutoLastHop, asJson, withSiteFile, withPodRoutes, withOtherPoolMember };
 }

@@ -88,6 +88,19 @@ describe('doctor --only host without a site file', () => {
   });
 });
 
+describe('doctor without a site file', () => {
+  it("offers --only etcd,nodes only if flanneld's unit names an etcd, and then checks that etcd", async () => {
+    const withoutUnit = await runDoctor();
+    expect(withoutUnit).toEndWith(3);
+    expect(withoutUnit.stderr).not.toContain('--only etcd');
+    expect(await runDoctor('--only', 'etcd')).toEndWith(3, { stderr: ['--endpoints'] });
+
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+    expect(await runDoctor()).toEndWith(3, { stderr: ['doctor --only etcd,nodes'] });
+    expect(await runDoctor('--only', 'etcd')).toEndWith(0, { stdout: ['10.244.100.0-24'] });
+  });
+});
+
 describe('doctor ping without a site file', () => {
   const ping = (...args: string[]) => runDoctor('ping', ...args, '--endpoints', 'file:etcd.json');
 
@@ -113,7 +126,9 @@ describe('doctor ping without a site file', () => {
   });
 
   it('names the flags to pass if it finds no etcd or no network config', async () => {
-    expect(await runDoctor('ping', '10.244.100.10')).toEndWith(3, { stderr: ['--endpoints'] });
+    expect(await runDoctor('ping', '10.244.100.10')).toEndWith(3, {
+      stderr: ['no readable systemd unit flanneld.service', '--endpoints'],
+    });
     expect(await ping('10.244.100.10', '--prefix', '/other')).toEndWith(1, {
       stderr: ['no valid flannel network config', '--prefix'],
     });

@@ -24,13 +24,16 @@ import {
   withProviders,
 } from '../../engine/providers.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
+import { DEFAULT_FLANNELD_UNIT, findLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { isWatchPausedInPod } from '../../io/files/pause-file.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import type { ProbeContext } from './probes/context.ts';
 import {
   DOCTOR_SELECTORS,
   expandAbbreviatedCheckIds,
   isSiteFileOptional,
   selectsOnlyCisChecks,
+  selectsOnlyEtcdAndNodes,
 } from './pure/check-selection.ts';
 
 const FORMS_WITHOUT_SITE_FILE: readonly Advice[] = [
@@ -39,8 +42,8 @@ const FORMS_WITHOUT_SITE_FILE: readonly Advice[] = [
 ];
 
 /**
- * Creates the context for `doctor` from the loaded site file. If `--only` selects only checks of this
- * host, the site file is optional, because the etcd settings can be taken from this host's flanneld.
+ * Creates the context for `doctor` from the loaded site file. If `--only` selects only checks of this host, or only etcd and the Nodes,
+ * the site file is optional, because the etcd settings can be taken from flags or from this host's flanneld.
  *
  * @throws CliError (exit 3) if there is no site file, and the checks cannot run without one
  */
@@ -51,14 +54,27 @@ export async function openProbeContext(
 ): Promise<ProbeContext> {
   if (isSiteFileOptional(flags.only)) return openHostProbeContext(flags, loaded, context);
 
+  if (loaded !== null) return createProbeContext(flags, loaded, context);
+  if (selectsOnlyEtcdAndNodes(flags.only)) return openHostProbeContext(flags, null, context);
+
   const { runtime } = context;
-  if (loaded === null)
-    throwMissingSiteFile(runtime, FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice));
-  return createProbeContext(flags, loaded, context);
+  const alternatives = FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice);
+  throwMissingSiteFile(runtime, alternatives, offerLeaseChecks(flags, runtime));
+}
+
+/** Offers `doctor --only etcd,nodes` if a flag, a variable or this host's flanneld names an etcd. */
+function offerLeaseChecks(flags: ConnectionFlags, runtime: Runtime): Advice | undefined {
+  if (!isEtcdSettingOverridden('endpoints', flags, runtime) && findLocalFlanneld() === null)
+    return undefined;
+  const kubeconfigFlags = flags.kubeconfig ? [] : ['--kubeconfig FILE'];
+  const command = citeCommand('doctor', '--only etcd,nodes', ...kubeconfigFlags);
+  return runtime.formatAdvice(
+    advise`To check flannel's leases and the Nodes without a site file, run:${onOwnLine(command)}`,
+  );
 }
 
 /**
- * Creates the context for a command that needs only this host and etcd.
+ * Creates the context for a command that needs etcd, but no BIG-IP.
  *
  * @throws CliError (exit 3) if neither a site file, a flag nor this host's flanneld names an etcd
  */
@@ -71,10 +87,10 @@ export async function openHostProbeContext(
   const flanneldRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
   if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
     throw new CliError(
-      `No site file was found in ${runtime.cwd}, and flanneld's etcd settings were not found on this host.`,
+      `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown, because this host has no readable systemd unit ${DEFAULT_FLANNELD_UNIT}.`,
       {
         exit: EXIT.invalid,
-        fix: 'Run the command as root on a node, or pass --endpoints or --file.',
+        fix: 'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',
       },
     );
   }

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { advise, ifSiteFile } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { usesDefaultKubeconfig, vxlanBigips } from '../../core/site/site.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
@@ -76,7 +77,7 @@ export function openNodesForAnnotations(
   }
   throw usageError(
     'No kubeconfig is set.',
-    'Pass --kubeconfig, or set kubernetes.kubeconfig in the site file.',
+    advise`Pass --kubeconfig${ifSiteFile(', or set kubernetes.kubeconfig in the site file')}.`,
   );
 }
 

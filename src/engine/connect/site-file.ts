@@ -125,14 +125,20 @@ export async function loadOptionalSiteWithFindings(
   return { ...siteFile, site, findings };
 }
 
+/** @param preferredAlternative is printed before the advice to pass or create a site file */
 export function throwMissingSiteFile(
   { cwd }: Runtime,
   alternatives: readonly Advice[] = [],
+  preferredAlternative?: Advice,
 ): never {
   throw new CliError(`No site file was found in ${cwd}.`, {
     exit: EXIT.invalid,
     fix: joinAdvice(
-      [advise`Pass --file, or run ${citeCommand('init')} to create a site file.`, ...alternatives],
+      [
+        ...(preferredAlternative ? [preferredAlternative] : []),
+        advise`Pass --file, or run ${citeCommand('init')} to create a site file.`,
+        ...alternatives,
+      ],
       '\n',
     ),
   });

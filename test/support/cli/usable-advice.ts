@@ -43,7 +43,9 @@ function needsSiteFile({ words, flags }: Invocation): boolean {
   const isEmpty = (list: unknown) => [list ?? []].flat().length === 0;
   if (file !== undefined) return false;
   if (words === 'doctor ping') return isEmpty(to);
-  if (words.startsWith('doctor')) return !(bigip || from || only === 'host' || only === 'cis');
+  if (words.startsWith('doctor'))
+    return !(bigip || from || /^(host|cis|etcd|nodes|etcd,nodes)$/.test(`${only}`));
+  if (words === 'apply' && only === 'nodes') return false;
   if (words === 'list') return !isEmpty(bigips);
   if (words === 'validate') return isEmpty(files);
   return ['diff', 'apply', 'watch', 'init fill'].includes(words);

@@ -74,7 +74,7 @@ export function pingReportToJson(
 function locateLoss(ping: SentPing, pingsToDestination: readonly SentPing[]): LossLocation {
   if (hasNoPacketLoss(ping)) return 'none';
   const { moved: counters, said: errorOutput } = ping;
-  if (counters === null) return 'unknown';
+  if (counters === null || ping.bypassesTunnel) return 'unknown';
 
   const localPings = pingsToDestination.filter(({ moved }) => moved !== null);
   const total = (field: 'sent' | 'received') =>

@@ -28,8 +28,10 @@ import {
   isProviderNeededForChecks,
   selectsCisChecks,
   selectsHostChecks,
+  selectsOnlyEtcdAndNodes,
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
+import { diagnoseFromLeases } from '../pure/derived/diagnose-leases.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
 import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
 import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
@@ -85,7 +87,11 @@ export async function diagnoseLive(
   }
 
   const cisVersion = flags.cisVersion ?? site.kubernetes.cisVersion ?? null;
-  const access = await openDoctorProviders(context, isSelected, flags, pingOptions);
+  const derivesSiteFromLeases =
+    !context.hasSiteFile && !derivation && selectsOnlyEtcdAndNodes(flags.only);
+  // Only the Nodes tell a node's reservation from a BIG-IP's lease, so `--only etcd` reads them too if there is a kubeconfig.
+  const isRead = derivesSiteFromLeases ? context.selectChecks('etcd,nodes') : isSelected;
+  const access = await openDoctorProviders(context, isRead, flags, pingOptions);
   const checksCis = selectsCisChecks(isSelected);
   const trace =
     flags.target === undefined ? null : { target: flags.target.trim(), address: flags.address };
@@ -126,6 +132,7 @@ export async function diagnoseLive(
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
   const runChecks = (observations: Observations): Diagnosis<Advice> => {
     if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected);
+    if (derivesSiteFromLeases) return diagnoseFromLeases(observations, isSelected);
     const diagnosis = diagnose(observations, { extent, isSelected });
     if (!isHealthy(diagnosis.checks)) return diagnosis;
     const probeOffer = offerProbe(diagnosis);

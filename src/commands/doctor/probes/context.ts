@@ -11,7 +11,7 @@ import type { Derivation } from '../pure/derived/derivation.ts';
 export interface ProbeContext {
   readonly runtime: Runtime;
   readonly site: Site;
-  /** If false, `site` is a placeholder, and only this host can be checked. */
+  /** If false, `site` is a placeholder, and no BIG-IP can be read. */
   readonly hasSiteFile: boolean;
   /** Set if `doctor --bigip` built the site from the live systems, without a site file. */
   readonly derivation?: Derivation;

@@ -1,8 +1,10 @@
+import type { PacketTrace } from '../../../core/model/host.ts';
 import { unwrapReadResult } from '../../../core/model/state.ts';
 import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress } from '../output/ping.ts';
-import { findCausesOfLoss, warnAboutOptionalPing } from '../pure/causes/ping-causes.ts';
+import { findCausesOfLoss } from '../pure/causes/ping-causes.ts';
+import { describeTunnelBypass } from '../pure/causes/tunnel-bypass.ts';
 import type { Check } from '../pure/check.ts';
 import { deriveSiteFromLeases } from '../pure/derived/leased-bigips.ts';
 import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
@@ -13,12 +15,13 @@ import {
   resolvePingDestinations,
   type SentPing,
 } from '../pure/ping.ts';
+import { interpretBigipReplies } from '../pure/ping-replies.ts';
 import { diagnoseLive, openDoctorProviders, resolveBigipSubnets } from './collect.ts';
 import type { ProbeContext } from './context.ts';
 
 /**
  * Implements `doctor ping`. It pings BIG-IPs or pods from this host, and pings pods from the BIG-IPs
- * too. The returned `checks` explain any packet loss.
+ * too. The returned `checks` explain any packet loss, and say what the replies of a BIG-IP show.
  *
  * @param args BIG-IP names, self IPs or pod IPs; an empty list selects every BIG-IP in VXLAN mode
  * @param count the number of packets of each size that this host sends
@@ -51,10 +54,12 @@ export async function pingDestinations(
   const endpoints = new Set(
     lossyDestinations.flatMap(({ name, pings }) => [name, ...pings.map(({ from }) => from)]),
   );
-  const warnings = pinged.flatMap(({ name, pings }) =>
-    pings.flatMap((ping) => warnAboutOptionalPing(name, ping) ?? []),
-  );
-  return { pinged, checks: [...findCausesOfLoss(targets, endpoints, diagnosis), ...warnings] };
+  const replyResults = pinged.flatMap(({ name, address, pings }) => {
+    const trace = findTrace(address, diagnosis);
+    const isBigip = diagnosis.site.bigips.some((bigip) => bigip.name === name);
+    return trace && isBigip ? interpretBigipReplies(name, pings, trace, diagnosis) : [];
+  });
+  return { pinged, checks: [...findCausesOfLoss(targets, endpoints, diagnosis), ...replyResults] };
 }
 
 /** Without a site file, replaces the placeholder site with the network in etcd and the BIG-IPs that have the self IPs. */
@@ -75,12 +80,18 @@ async function addBigipsFromLeases(
   return { ...context, site: deriveSiteFromLeases(context.site, keys, selfIPs) };
 }
 
+function findTrace(address: string, { observed: { host } }: Diagnosis): PacketTrace | undefined {
+  return host.state === 'read' ? host.value.traces?.find(({ to }) => to === address) : undefined;
+}
+
 function collectPingResults(
   { name, selfIP: address, publicIP }: PingDestination,
-  { observed: { host }, pings }: Diagnosis,
+  diagnosis: Diagnosis,
 ): PingedAddress {
-  const traces = host.state === 'read' ? host.value.traces : null;
-  const trace = traces?.find(({ to }) => to === address);
+  const { localNode, pings } = diagnosis;
+  const trace = findTrace(address, diagnosis);
+  const bypassesTunnel =
+    trace && publicIP && localNode && describeTunnelBypass(trace, publicIP, localNode) !== null;
   const hasBigipRepliedToPod =
     publicIP !== null && trace?.pings.some(({ isPod, received }) => isPod && received > 0);
   const hostPings =
@@ -89,6 +100,7 @@ function collectPingResults(
         ...ping,
         moved: trace.moved,
         ...(hasBigipRepliedToPod && !ping.isPod ? { isOptional: true } : {}),
+        ...(bypassesTunnel ? { bypassesTunnel } : {}),
       }),
     ) ?? [];
 

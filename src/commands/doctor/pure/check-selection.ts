@@ -78,6 +78,11 @@ export function isSiteFileOptional(only: string | undefined): boolean {
   return only?.split(',').every(needsNoSiteFile) ?? false;
 }
 
+/** Returns whether `--only` names only etcd and the Nodes, whose checks can take the BIG-IPs from the leases instead of a site file. */
+export function selectsOnlyEtcdAndNodes(only: string | undefined): boolean {
+  return only?.split(',').every((selector) => selector === 'etcd' || selector === 'nodes') ?? false;
+}
+
 export function selectsCisChecks(isSelected: ProviderFilter): boolean {
   return ['nodes', ...CIS_CHECKS].some((selector) => isSelected(selector));
 }

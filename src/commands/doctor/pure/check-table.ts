@@ -32,6 +32,7 @@ import { checkPoolHealth } from './checks/connectivity/pools.ts';
 import { checkBigipToPods, checkInboundPacketFilter } from './checks/connectivity/probe-results.ts';
 import { checkStandbyHasPools } from './checks/connectivity/standby-pools.ts';
 import { checkEtcd, checkNodeBackends } from './checks/etcd/etcd.ts';
+import { checkRangeExcludesLeasedBigips, reportLeasedBigips } from './checks/etcd/leased-bigips.ts';
 import { checkHost } from './checks/host/host.ts';
 import { checkKernelEntries } from './checks/host/host-entries.ts';
 import { checkVxlanDevice } from './checks/host/vxlan-device.ts';
@@ -60,6 +61,8 @@ export function listCheckSteps(context: Context): readonly CheckStep[] {
   switch (context.extent.kind) {
     case 'site':
       return [siteSteps, hostSteps, nodeSteps, bigipSteps, pingSteps, cisSteps, poolSteps].flat();
+    case 'leases':
+      return [listLeaseSteps(inputs, context), nodeSteps, cisSteps].flat();
     case 'pools':
       return [nodeSteps, bigipSteps, cisSteps, poolSteps].flat();
     case 'host':
@@ -87,6 +90,25 @@ function listSiteSteps(
         context.report.pass('etcd-reachable', etcd.at);
         checkNodeBackends(context);
         checkEtcd(filterPlanByProvider(plan, 'etcd'), etcd.value, unmatched, context);
+      },
+    }),
+  ];
+}
+
+function listLeaseSteps(
+  { comparison, etcdInUse, etcd, networkConfig }: CheckInputs,
+  context: Context,
+): CheckStep[] {
+  return [
+    defineStep({
+      needs: { comparison, etcdInUse, etcd, networkConfig },
+      skips: [...listSectionCheckIds('etcd'), 'nodes-annotations'],
+      run({ comparison: { plan, unmatched }, etcd }) {
+        context.report.pass('etcd-reachable', etcd.at);
+        checkNodeBackends(context);
+        checkEtcd(filterPlanByProvider(plan, 'etcd'), etcd.value, unmatched, context);
+        checkRangeExcludesLeasedBigips(etcd.value.keys, context);
+        reportLeasedBigips(context);
       },
     }),
   ];

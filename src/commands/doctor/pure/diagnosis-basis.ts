@@ -27,7 +27,9 @@ export type Extent =
   | { readonly kind: 'site' }
   /** Only CIS, the pools and the pings, for a derived site whose cluster cannot have static routes to its nodes. */
   | { readonly kind: 'pools'; readonly routesUncheckedBecause: string }
-  /** Only this host, compared with etcd. The other checks need a site file to know which leases belong to BIG-IPs. */
+  /** Only etcd, the Nodes and CIS, for a site that was derived from the leases. */
+  | { readonly kind: 'leases' }
+  /** Only this host, compared with etcd. */
   | { readonly kind: 'host' }
   /** Only CIS and its resources, for a user who has neither a site file nor access to a BIG-IP. */
   | { readonly kind: 'cis' };
@@ -55,6 +57,7 @@ export function prepareDiagnosis(input: Observations, extent: Extent): Diagnosis
   const defaults = { extent, comparison: null, leases: null, localNode: null };
   switch (extent.kind) {
     case 'site':
+    case 'leases':
       return { ...defaults, ...prepareSite(input) };
     case 'pools':
       return { ...defaults, ...preparePools(input) };

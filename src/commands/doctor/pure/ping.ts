@@ -23,8 +23,10 @@ export interface SentPing extends PingResult {
    * JSON output, so it cannot be renamed.
    */
   readonly moved: PacketCounters | null;
-  /** Set on the ping from the flannel device to a BIG-IP that has replied to a pod. Its loss is only a warning. */
+  /** Set on the ping from the flannel device to a BIG-IP that has replied to a pod. Its loss is no failure. */
   readonly isOptional?: true;
+  /** Set if flannel's `DirectRouting` sent the ping to a BIG-IP without VXLAN. `moved` then does not count its packets. */
+  readonly bypassesTunnel?: true;
 }
 
 export function isFailedPing(ping: SentPing): boolean {

@@ -4,11 +4,11 @@ import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placemen
 import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { BigIp } from '../../../../core/site/site.ts';
-import { type Check, type CheckId, hasNoPacketLoss } from '../check.ts';
+import type { Check, CheckId } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import type { PingDestination, SentPing } from '../ping.ts';
+import type { PingDestination } from '../ping.ts';
 
 /** These checks test end to end whether packets arrive. */
 const CONNECTIVITY_CHECKS: readonly CheckId[] = ['packets', 'bigip-to-pods'];
@@ -46,17 +46,6 @@ export function findCausesOfLoss(
     .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))
     .filter((check) => !isReplaced(check));
   return [...new Set([...generalCauses, ...tracedCauses])];
-}
-
-/** Returns a warning if a BIG-IP replied to a pod, but not to the flannel device. */
-export function warnAboutOptionalPing(bigipName: string, ping: SentPing): Check | null {
-  if (!ping.isOptional || hasNoPacketLoss(ping)) return null;
-  return {
-    id: 'packets',
-    status: 'warn',
-    subjects: [bigipName],
-    message: `${bigipName} replies to the pod, but pings from this node's flannel device (${ping.from}) are lost. The BIG-IP may have no ARP entry for that address, because CIS writes them only for pods.`,
-  };
 }
 
 /**

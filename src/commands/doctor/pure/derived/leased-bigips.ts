@@ -1,4 +1,5 @@
-// Without a site file, `doctor ping` learns about a BIG-IP from the lease that contains its self IP.
+// Without a site file, `doctor` learns about BIG-IPs from their leases. `doctor ping` takes the lease that contains a self IP, and
+// `doctor --only etcd,nodes` takes every reservation that is not a node's.
 
 import {
   ipv4Subnet,
@@ -6,18 +7,24 @@ import {
   isReadableLeaseValue,
   type Lease,
 } from '../../../../core/flannel/lease.ts';
+import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import type { DecodedSnapshot } from '../../../../core/flannel/snapshot.ts';
+import { hasReservationKey } from '../../../../core/leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
 import { advise, citeCommand, nameCommand } from '../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
 import { CliError, usageError } from '../../../../core/model/errors.ts';
+import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
+import { findNodeReservations } from '../../../../core/plan/nodes/node-reservations.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import {
+  type Address,
   addressToString,
   findByFamily,
   formatSubnet,
   parseAddress,
+  subnetContains,
 } from '../../../../util/net/address.ts';
 
 const SELF_IP_FIX = "Specify the IPv4 self IP of the BIG-IP's tunnel.";
@@ -51,9 +58,37 @@ export function deriveSiteFromLeases(
   return { ...placeholder, network: { ...placeholder.network, config }, bigips };
 }
 
+/**
+ * Completes the placeholder site with the network config in etcd, and with a BIG-IP for each valid reservation that belongs to no known
+ * Node. Without a valid config, it returns the placeholder.
+ */
+export function deriveSiteFromReservations(
+  placeholder: Site,
+  { etcd, nodes }: ObservedState,
+): Site {
+  if (etcd.state !== 'read') return placeholder;
+  const { config, leases, snapshot } = etcd.value.keys;
+  if (config === null || snapshot.config === null) return placeholder;
+
+  const nodeReservations = findNodeReservations(leases, getKnownNodes(nodes));
+  const bigips = leases
+    .filter((lease) => !isNodeLease(lease) && !nodeReservations.has(lease))
+    .flatMap((lease) => {
+      const bigip = convertLeaseToBigip(lease, null);
+      return bigip && hasReservationKey(lease, bigip) && fitsNetwork(bigip, config) ? bigip : [];
+    });
+  const pods = [config.ipv4, config.ipv6].flatMap((range) => range?.network ?? []);
+  return { ...placeholder, network: { text: snapshot.config.value, config, pods }, bigips };
+}
+
+function fitsNetwork({ ipv4 }: TunnelBigIp, config: NetworkConfig): boolean {
+  return (
+    isVxlan(config) && config.ipv4 !== null && subnetContains(config.ipv4.network, ipv4.subnet)
+  );
+}
+
 function describeLeasedBigip(selfIP: string, lease: Lease | undefined): TunnelBigIp {
-  const subnet = ipv4Subnet(lease);
-  if (lease === undefined || subnet === null) {
+  if (lease === undefined) {
     throw usageError(
       `No lease contains ${selfIP}, so the nodes have no route to it.`,
       advise`${SELF_IP_FIX} ${LIST_FIX} If the BIG-IP has no lease yet, create one with ${nameCommand('add')}.`,
@@ -66,14 +101,21 @@ function describeLeasedBigip(selfIP: string, lease: Lease | undefined): TunnelBi
     );
   }
 
+  const bigip = convertLeaseToBigip(lease, parseAddress(selfIP));
+  if (bigip !== null) return bigip;
+  throw new CliError(
+    `The lease ${lease.name} contains ${selfIP}, but is not a VXLAN lease with a public IP and a MAC.`,
+    { fix: LIST_FIX },
+  );
+}
+
+/** Returns null unless the lease is a VXLAN lease with an IPv4 subnet, a public IP and a MAC. */
+function convertLeaseToBigip(lease: Lease, selfIP: Address | null): TunnelBigIp | null {
+  const subnet = ipv4Subnet(lease);
   const value = isReadableLeaseValue(lease.value) ? lease.value : null;
   const publicIP = findByFamily(4, value?.publicIPs ?? []);
-  if (value?.backendType !== 'vxlan' || value.vtepMAC === null || publicIP === null) {
-    throw new CliError(
-      `The lease ${lease.name} contains ${selfIP}, but is not a VXLAN lease with a public IP and a MAC.`,
-      { fix: LIST_FIX },
-    );
-  }
+  if (subnet === null || publicIP === null) return null;
+  if (value?.backendType !== 'vxlan' || value.vtepMAC === null) return null;
 
   const ipv6Subnet = findByFamily(6, lease.subnets);
   const publicIPv6 = findByFamily(6, value.publicIPs);
@@ -81,7 +123,7 @@ function describeLeasedBigip(selfIP: string, lease: Lease | undefined): TunnelBi
   return {
     mode: 'vxlan',
     name,
-    ipv4: { subnet, publicIP, vtepMAC: value.vtepMAC, selfIP: parseAddress(selfIP) },
+    ipv4: { subnet, publicIP, vtepMAC: value.vtepMAC, selfIP },
     ipv6: ipv6Subnet &&
       publicIPv6 && {
         subnet: ipv6Subnet,

@@ -20,7 +20,13 @@ import { isServedByLowerPriority } from '../report/application-wording.ts';
 export interface VerdictInput
   extends Pick<
     CheckContext,
-    'site' | 'observed' | 'trafficByBigip' | 'publications' | 'cisDeployments' | 'cisResources'
+    | 'site'
+    | 'observed'
+    | 'trafficByBigip'
+    | 'publications'
+    | 'cisDeployments'
+    | 'cisResources'
+    | 'isSiteDerived'
   > {
   /** The results that `--only` selects. */
   readonly checks: readonly Check<unknown>[];

@@ -280,7 +280,7 @@ export function describeApplications(
 export function describeRisk(
   { id, effect, subjects }: Check<unknown>,
   isVerified: boolean,
-  { trafficByBigip }: VerdictInput,
+  { trafficByBigip, isSiteDerived }: VerdictInput,
 ): string[] {
   if (effect === undefined)
     return isVerified ? [`Some checks did not run, because ${id} failed.`] : [];
@@ -288,7 +288,8 @@ export function describeRisk(
   const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
   const isOnStandby =
     subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
-  if (hasActiveUnit && !isOnStandby && !isVerified && effect === 'broken')
+  const mayHaveActiveUnit = hasActiveUnit || (isSiteDerived && trafficByBigip.size === 0);
+  if (mayHaveActiveUnit && !isOnStandby && !isVerified && effect === 'broken')
     return [`Traffic may be lost, because ${id} failed.`];
   if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
   const risk = `failover to ${truncatedList(subjects)} would lose traffic, because ${id} failed there.`;

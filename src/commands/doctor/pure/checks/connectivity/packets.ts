@@ -11,12 +11,14 @@ import { addressToString } from '../../../../../util/net/address.ts';
 import {
   checkStrictRpFilter,
   type DropCause,
+  explainForwardDrop,
   explainInputDrop,
   explainLocalDrop,
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../../causes/packet-drops.ts';
 import { listBigipSilenceCauses } from '../../causes/silent-bigip.ts';
+import { describeTunnelBypass, TUNNEL_BYPASS_ADVICE } from '../../causes/tunnel-bypass.ts';
 import { hasNoPacketLoss, listSectionCheckIds } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import {
@@ -60,6 +62,8 @@ interface Destination {
   readonly assumedPortNote: string | null;
   /** The reasons for which the BIG-IP itself may not reply, each with its fix. Empty for a pod. */
   readonly silenceCauses: readonly Advice[];
+  /** Sentences that say how the pings bypass the BIG-IP's tunnel. It is null if they do not, or if the destination is a pod. */
+  readonly bypassNote: string | null;
 }
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
@@ -84,7 +88,8 @@ export function checkHostPings(
         trace,
         node,
       );
-      const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses };
+      const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
+      const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses, bypassNote };
       reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
       const message = advise`Cannot ping ${name}, because ${ifSiteFile('the site file sets no selfIP for it', 'its tunnel has no self IP')}`;
@@ -127,6 +132,7 @@ function checkPodPings(
         monitorsLocalPods: false,
         assumedPortNote: null,
         silenceCauses: [],
+        bypassNote: null,
       };
       reportPingResult(trace, destination, node, report);
     } else {
@@ -142,7 +148,7 @@ function reportPingResult(
   node: HostNode,
   report: Report,
 ): void {
-  const { name } = destination;
+  const { name, bypassNote } = destination;
   const [smallPing, largePing] = trace.pings;
   if (smallPing === undefined || largePing === undefined) return;
   const { sent, said: pingError } = smallPing;
@@ -157,17 +163,49 @@ function reportPingResult(
   const source = `${smallPing.isPod ? 'a pod' : 'this node'} (${smallPing.from})`;
   const path = `from ${source} to ${name === trace.to ? 'the pod' : name} (${trace.to})`;
   if (!hasNoPacketLoss(smallPing) || !hasNoPacketLoss(largePing)) {
-    reportPacketLoss(trace, destination, path, node, report);
+    const reportLoss = bypassNote === null ? reportPacketLoss : reportLossOutsideTunnel;
+    reportLoss(trace, destination, path, node, report);
     return;
   }
 
-  report.pass('packets', `Small and large pings ${path} succeed`, name);
+  const success = `Small and large pings ${path} succeed`;
+  if (bypassNote === null) {
+    report.pass('packets', success, name);
+  } else {
+    const message = `${success}. ${bypassNote}`;
+    report.warn('packets', { message, subjects: [name], advice: TUNNEL_BYPASS_ADVICE });
+  }
   report.pass('linux-underlay', `${name} is reachable over the underlay network`, name);
   if (smallPing.isPod) {
     report.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
   } else if (!node.host.isRoot) {
     report.skip('linux-packet-filter', { ...REQUIRES_ROOT, subjects: [name] });
   }
+}
+
+/** Neither the tunnel's MAC and port nor the counters of the flannel device can explain the loss of pings that bypass the tunnel. */
+function reportLossOutsideTunnel(
+  trace: PacketTrace,
+  { name, monitorsLocalPods, bypassNote }: Destination,
+  path: string,
+  node: HostNode,
+  report: Report,
+): void {
+  const subjects = [name];
+  const forwardDrop = isOnlyForwardingBroken(trace) ? explainForwardDrop(trace, node) : null;
+  if (forwardDrop)
+    report.problem(forwardDrop.id, { subjects, ...forwardDrop, impact: MAY_BREAK_LOCAL_NODE });
+
+  const [smallPing] = trace.pings;
+  const lostPings = smallPing && hasNoPacketLoss(smallPing) ? 'Large pings' : 'Pings';
+  const details = {
+    message: `${lostPings} ${path} are lost. ${bypassNote}`,
+    subjects,
+    advice: TUNNEL_BYPASS_ADVICE,
+    causedBy: forwardDrop ? [failureOf([forwardDrop.id], name)] : [],
+  };
+  if (monitorsLocalPods) report.warn('packets', details);
+  else report.problem('packets', { ...details, impact: MAY_BREAK_LOCAL_NODE });
 }
 
 function reportPacketLoss(

@@ -1,0 +1,74 @@
+// Without a site file, the BIG-IPs are derived from their leases, so there is nothing to compare those leases with.
+
+import { suggestRangeFix } from '../../../../../core/allocation/range-findings.ts';
+import type { RangeConflict } from '../../../../../core/allocation/verdict.ts';
+import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
+import { formatReservationKey } from '../../../../../core/leases/bigip-lease.ts';
+import { assessSiteRange } from '../../../../../core/leases/site-range.ts';
+import { advise, citeCommand, onOwnLine } from '../../../../../core/model/advice.ts';
+import { getKnownNodes } from '../../../../../core/model/state.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { formatSubnet } from '../../../../../util/net/address.ts';
+import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { BREAKS_CHECKS, failureOf } from '../../findings.ts';
+
+/** Reports the lease of each BIG-IP with the MAC that the user has to compare, or fails if no BIG-IP has a lease. */
+export function reportLeasedBigips({ site, observed, report }: CheckContext): void {
+  const bigips = vxlanBigips(site);
+  if (bigips.length === 0) {
+    report.problem('etcd-bigip-lease', {
+      rule: 'bigip-lease-missing',
+      message:
+        'No BIG-IP has a valid lease in etcd, so the nodes cannot reach a BIG-IP through a tunnel.',
+      advice: advise`A BIG-IP's lease has no TTL. To write one, run:${onOwnLine(citeCommand('add'))}\nA BIG-IP with static routes needs no lease. To check such a BIG-IP, run:${onOwnLine(citeCommand('doctor', '--bigip https://BIGIP-ADDRESS'))}`,
+      impact: BREAKS_CHECKS,
+    });
+    const causedBy = [failureOf(['etcd-bigip-lease'])];
+    report.skip('nodes-annotations', { message: 'No BIG-IP has a lease', causedBy });
+    return;
+  }
+
+  const nodeNote =
+    observed.nodes.state === 'read'
+      ? ''
+      : " The Nodes were not read, so the lease may also be a node's reservation.";
+  for (const bigip of bigips) {
+    report.inconclusive('etcd-bigip-lease', {
+      message: `${bigip.name} has the lease ${formatReservationKey(bigip)} with the MAC ${bigip.ipv4.vtepMAC}. Compare that MAC with \`tmsh show net tunnels tunnel all-properties\`.${nodeNote}`,
+      subjects: [bigip.name],
+    });
+  }
+}
+
+/** Warns if the allocation range includes a BIG-IP's subnet. That is no failure, because flannel does not allocate a leased subnet. */
+export function checkRangeExcludesLeasedBigips(
+  keys: DecodedSnapshot,
+  { site, observed, report }: CheckContext,
+): void {
+  const { leases } =
+    assignReservationsToNodes(keys, getKnownNodes(observed.nodes)).etcdState ?? keys;
+  for (const range of [keys.config?.ipv4, keys.config?.ipv6]) {
+    const verdict = range ? assessSiteRange(range, site, leases) : null;
+    if (verdict === null || verdict.kind === 'excluded') continue;
+
+    const subnets = verdict.includedSubnets.map(formatSubnet).join(' and ');
+    report.warn('etcd-range', {
+      rule: 'range-includes-bigip',
+      message: `flannel's allocation range includes ${subnets}. Only a BIG-IP's lease keeps flannel from allocating its subnet to a node.`,
+      advice: suggestSafeRange(verdict, observed.nodes.state === 'read'),
+    });
+  }
+}
+
+function suggestSafeRange(verdict: RangeConflict, areNodesRead: boolean): string {
+  const { fix, correction } = suggestRangeFix(verdict);
+  if (correction === undefined)
+    return "Do not delete a BIG-IP's lease. No narrower range keeps the subnets of all nodes.";
+
+  // A range without a node's reservation would cost that node its subnet.
+  const condition = areNodesRead
+    ? 'Narrow'
+    : 'If that lease belongs to a node, change nothing. With --kubeconfig, doctor recognizes nodes. Otherwise, narrow';
+  return `${condition} the range in the network config in etcd. ${fix} Then restart flanneld on each node, one at a time.`;
+}

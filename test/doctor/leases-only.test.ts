@@ -1,0 +1,155 @@
+// `doctor --only etcd,nodes` without a site file.
+
+import { expect, it, onTestFinished } from 'vitest';
+import { clusterKeys, leaseKey, PEER_LEASE, WIDE_CONFIG } from '../add/keys.ts';
+import { runBuiltCli } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { listUnusableAdvice } from '../support/cli/usable-advice.ts';
+import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { CONFIG_VALUE, LEASE_VALUE, nodeLease } from '../support/sites.ts';
+
+const SELECTIONS = ['etcd', 'nodes', 'etcd,nodes'];
+const HEALTHY_KEYS = clusterKeys(CONFIG_VALUE, { 100: LEASE_VALUE });
+const NODE_RESERVATION = { 57: nodeLease('10.1.10.152', '5a:7d:2e:91:0c:45') };
+const NO_LEASE = 'No BIG-IP has a valid lease';
+
+const etcd = useEtcd();
+const store = createEtcdTestClient(etcd, 'v3');
+
+/** Runs a command in a terminal with 80 columns, and returns the last 23 rows as one line. The prompt takes the 24th. */
+async function run(args: readonly string[]) {
+  const options = { cwd: temporaryFolder(), columns: 80, env: { NO_COLOR: '1' } };
+  const { code, stdout, stderr } = await runBuiltCli(args, options);
+  const output = stdout + stderr;
+  expect(await listUnusableAdvice(args, output, false), output).toEqual([]);
+
+  const lines = output.trimEnd().split('\n');
+  const rows = lines.flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
+  return { code, output, screen: rows.slice(-23).join(' ').replace(/\s+/g, ' ') };
+}
+
+/** Starts a cluster whose Nodes are annotated for the healthy leases, and then writes the keys to etcd. */
+async function startCluster(keys: Keyspace) {
+  const kubernetes = await startApiServer([nodeObject(151), nodeObject(152)]);
+  onTestFinished(() => kubernetes.stop());
+  const endpoints = ['--endpoints', etcd.endpoints.join(',')];
+  const connection = [...endpoints, '--kubeconfig', kubernetes.kubeconfig('admin')];
+
+  await store.fill(HEALTHY_KEYS);
+  expect((await run(['apply', '--only', 'nodes', '--yes', ...connection])).code).toBe(0);
+  await store.fill(keys);
+  return {
+    check: (only: string) => run(['doctor', '--only', only, ...connection]),
+    runWithoutKubeconfig: (...args: string[]) => run(['doctor', ...args, ...endpoints]),
+  };
+}
+
+it.each(SELECTIONS)(
+  'passes --only %s for an HA pair, and says that no BIG-IP was checked',
+  async (only) => {
+    const { check } = await startCluster(
+      clusterKeys(CONFIG_VALUE, { 100: LEASE_VALUE, 101: PEER_LEASE }),
+    );
+
+    const { code, output, screen } = await check(only);
+
+    expect(code).toBe(0);
+    expect(screen).toContain('no BIG-IP was checked');
+    expect(screen).toContain('flannel-bigip doctor ping SELF-IP');
+    expect(output).toMatch(/10\.1\.10\.245.*10\.1\.10\.246/);
+    expect(output).not.toMatch(/^[!✗]|site file/m);
+  },
+);
+
+it.each(SELECTIONS)('fails --only %s if no BIG-IP has a lease', async (only) => {
+  const { check } = await startCluster(clusterKeys(CONFIG_VALUE));
+
+  const { code, screen } = await check(only);
+
+  expect(code).toBe(2);
+  expect(screen).toContain(NO_LEASE);
+  expect(screen).toContain('flannel-bigip add');
+});
+
+it.each([
+  [
+    'has no MAC',
+    clusterKeys(CONFIG_VALUE, { 100: '{"PublicIP":"10.1.10.245","BackendType":"vxlan"}' }),
+  ],
+  [
+    'has another backend than the network',
+    clusterKeys(CONFIG_VALUE.replace('vxlan', 'host-gw'), { 100: LEASE_VALUE }),
+  ],
+  ["is a node's", clusterKeys(CONFIG_VALUE, NODE_RESERVATION)],
+])('does not count a reservation that %s', async (_, keys) => {
+  const { check } = await startCluster(keys);
+  expect(await check('etcd')).toMatchObject({ code: 2, screen: expect.stringContaining(NO_LEASE) });
+});
+
+it("does not warn about a node's reservation in the range, unless the Nodes are unknown", async () => {
+  const cluster = await startCluster(
+    clusterKeys(CONFIG_VALUE, { ...NODE_RESERVATION, 100: LEASE_VALUE }),
+  );
+
+  const withNodes = await cluster.check('etcd');
+  expect(withNodes.code).toBe(0);
+  expect(withNodes.output).not.toMatch(/10\.1\.10\.152|etcd-range/);
+
+  const withoutNodes = await cluster.runWithoutKubeconfig('--only', 'etcd');
+  expect(withoutNodes.code).toBe(0);
+  expect(withoutNodes.output.replace(/\s+/g, ' ')).toContain(
+    'If that lease belongs to a node, change nothing.',
+  );
+});
+
+it.each([
+  [100, 'SubnetMax: 10.244.99.0'],
+  [40, "Do not delete a BIG-IP's lease"],
+])('warns about a range that includes the subnet 10.244.%i.0/24', async (octet, advice) => {
+  const { check } = await startCluster(clusterKeys(WIDE_CONFIG, { [octet]: LEASE_VALUE }));
+
+  const { code, screen } = await check('etcd,nodes');
+
+  expect(code).toBe(0);
+  expect(screen).toContain(
+    `! etcd-range: flannel's allocation range includes 10.244.${octet}.0/24`,
+  );
+  expect(screen).toContain(advice);
+});
+
+it("repairs the annotation of a node's new MAC with the printed command", async () => {
+  const rebootedNode = { value: nodeLease('10.1.10.151', '5a:7d:2e:91:0c:99'), expires: true };
+  const { check } = await startCluster({ ...HEALTHY_KEYS, [leaseKey(23)]: rebootedNode });
+
+  const { code, output, screen } = await check('nodes');
+  expect(code).toBe(2);
+  expect(screen).toContain('Traffic may be lost, because nodes-annotations failed.');
+  expect(screen).toContain('flannel-bigip apply --only nodes');
+
+  const [, repair = ''] = /^ {2}flannel-bigip (.*)/m.exec(output) ?? [];
+  const repaired = await run([...repair.split(' '), '--yes']);
+  expect(repaired).toMatchObject({ code: 0, screen: expect.stringContaining('Restart CIS') });
+  expect((await check('nodes')).code).toBe(0);
+});
+
+it('needs --kubeconfig for the Nodes', async () => {
+  const { runWithoutKubeconfig } = await startCluster(HEALTHY_KEYS);
+  expect(await runWithoutKubeconfig('--only', 'etcd,nodes')).toMatchObject({
+    code: 64,
+    screen: 'error: No kubeconfig is set. Pass --kubeconfig.',
+  });
+});
+
+it('exits with status 3 for a missing --file, and without --only', async () => {
+  const { runWithoutKubeconfig } = await startCluster(HEALTHY_KEYS);
+  expect((await runWithoutKubeconfig('--only', 'etcd', '--file', 'missing.yaml')).code).toBe(3);
+
+  const { code, output } = await runWithoutKubeconfig();
+  expect(code).toBe(3);
+  expect(/flannel-bigip \w.*/.exec(output)?.[0]).toContain(
+    'doctor --only etcd,nodes --kubeconfig FILE',
+  );
+});
