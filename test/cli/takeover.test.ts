@@ -162,8 +162,8 @@ async function createManualSetup(reservedNodeSubnet: string, paths: TunnelPaths 
 }
 
 describe.each([
-  ['docs/guides/flannel-etcd.md', 'Takeover with REST access'],
-  ['docs/guides/flannel-etcd.md', 'Takeover without REST access'],
+  ['docs/guides/flannel-site-file.md', 'Takeover with REST access'],
+  ['docs/guides/flannel-site-file.md', 'Takeover without REST access'],
   ['docs/zh/quick-start.md', '可以使用 REST 接口'],
   ['docs/zh/quick-start.md', '无法使用 REST 接口'],
 ])('%s, %s', (page, title) => {
@@ -282,7 +282,7 @@ describe('a Node whose lease has no TTL', () => {
     const setup = await createManualSetup('10.244.61.0');
     const records = 'net/fdb/tunnel/~Common~flannel_vxlan/records';
     setup.bigip.put(records, { name: '5a:7d:2e:91:0c:44', endpoint: '10.1.10.151' });
-    await setup.followSection('docs/guides/flannel-etcd.md', 'Takeover with REST access');
+    await setup.followSection('docs/guides/flannel-site-file.md', 'Takeover with REST access');
     const diagnose = () => setup.run('doctor', '--only', 'etcd,bigip,nodes', '-o', 'json');
     const findFdbChecks = async () =>
       JSON.parse((await diagnose()).stdout).checks.filter(

@@ -12,6 +12,7 @@ import { callsIn } from './command-lines.ts';
 import { readPage } from './markdown.ts';
 
 const FLANNEL_GUIDE = 'docs/guides/flannel-etcd.md';
+const SITE_FILE_GUIDE = 'docs/guides/flannel-site-file.md';
 const NODE_SUBNETS = ['10.244.23.0/24', '10.244.57.0/24'];
 const PROMPTING_COMMANDS = ['add', 'init', 'apply', 'remove', 'restore'];
 
@@ -51,7 +52,9 @@ async function createEtcdCluster() {
     hasBigipLease: () => readFileSync(store, 'utf8').includes('10.1.10.245'),
     listGuideCommands: (...titles: string[]) =>
       titles
-        .flatMap((title) => listCommands(FLANNEL_GUIDE, title))
+        .flatMap((title) =>
+          [FLANNEL_GUIDE, SITE_FILE_GUIDE].flatMap((page) => listCommands(page, title)),
+        )
         .map((args) => replaceInArgs(args, '/etc/kubernetes/admin.conf', api.kubeconfig('admin'))),
   };
 }
@@ -81,6 +84,7 @@ describe(FLANNEL_GUIDE, () => {
 
   it('adds, lists and removes a lease without a site file', async () => {
     const { cwd, env, hasBigipLease, listGuideCommands } = await createEtcdCluster();
+    cpSync('examples/net-conf.json', path.join(cwd, 'net-conf.json'));
     const commands = listGuideCommands(
       'Add the lease with one command',
       'List the leases',
@@ -92,6 +96,7 @@ describe(FLANNEL_GUIDE, () => {
       'add 0',
       'list 0',
       'list 0',
+      'validate 0',
       'remove 0',
       'remove 0',
     ]);
@@ -102,7 +107,7 @@ describe(FLANNEL_GUIDE, () => {
     const { cwd, env, listGuideCommands } = await createEtcdCluster();
     const commands = listGuideCommands(
       'Nodes on both sides of the subnet',
-      "The BIG-IP's MAC has changed",
+      "The BIG-IP's MAC or address has changed",
       'A dead node still has a lease',
     );
 
@@ -110,6 +115,47 @@ describe(FLANNEL_GUIDE, () => {
     const store = readFileSync(path.join(cwd, 'store.json'), 'utf8');
     expect(store).toContain('00:0c:29:2e:db:99');
     expect(store).not.toContain('10.244.57.0-24');
+  });
+
+  it('creates the tunnel with the commands that diff --tmsh prints', async () => {
+    const { cwd, env, listGuideCommands } = await createEtcdCluster();
+    const setup = listGuideCommands('Add the lease with one command', 'Without a BIG-IP account');
+    await runCommands(setup, cwd, env);
+    const siteFile = path.join(cwd, 'flannel-bigip.yaml');
+    const site = parse(readFileSync(siteFile, 'utf8'));
+    writeFileSync(
+      siteFile,
+      JSON.stringify({ ...site, bigips: [{ ...site.bigips[0], selfIP: '10.244.100.10' }] }),
+    );
+    const listCreateCommands = (text: string) => text.match(/^create .*/gm);
+
+    const { stdout } = await runBuiltCli(['diff', '--tmsh'], { cwd, env });
+
+    expect(listCreateCommands(stdout)).toHaveLength(3);
+    expect(listCreateCommands(readFileSync(FLANNEL_GUIDE, 'utf8'))).toEqual(
+      listCreateCommands(stdout),
+    );
+  });
+
+  it("moves the BIG-IP to another subnet, and repairs and checks the Nodes' annotations", async () => {
+    const { cwd, env, listGuideCommands } = await createEtcdCluster();
+    const commands = listGuideCommands(
+      'Nodes on both sides of the subnet',
+      'Moving the BIG-IP to another subnet',
+      "A node's MAC has changed",
+      'Finding a fault',
+    );
+
+    expect(await runCommands(commands, cwd, env)).toEqual([
+      'add 0',
+      'remove 0',
+      'add 0',
+      'apply 0',
+      'doctor 0',
+    ]);
+    const store = readFileSync(path.join(cwd, 'store.json'), 'utf8');
+    expect(store).toContain('10.244.200.0-24');
+    expect(store).not.toContain('10.244.100.0-24');
   });
 
   it('continues from add with a site file, without a BIG-IP account', async () => {
@@ -140,7 +186,7 @@ describe(FLANNEL_GUIDE, () => {
     const cwd = temporaryFolder();
     cpSync('examples/quick-start', cwd, { recursive: true });
     const commands = ['Validate the site file', 'Preview and apply'].flatMap((title) =>
-      listCommands(FLANNEL_GUIDE, title),
+      listCommands(SITE_FILE_GUIDE, title),
     );
 
     expect(await runCommands(commands, cwd)).toEqual([

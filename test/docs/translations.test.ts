@@ -15,6 +15,7 @@ it('the Chinese quick start uses only commands of the English guides', () => {
     'README.md',
     'docs/guides/static-routes.md',
     'docs/guides/flannel-etcd.md',
+    'docs/guides/flannel-site-file.md',
     'docs/guides/diagnose.md',
   ].flatMap(listCommands);
   const chineseCommands = listCommands('docs/zh/quick-start.md');
