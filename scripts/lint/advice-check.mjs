@@ -30,7 +30,6 @@ const EXEMPTIONS = {
   'If Node ... is no longer needed': 'an object in Kubernetes',
   'Run ... to see the differences': 'the whole site is being removed',
   'When the routes on ... are correct': 'needs a ConfigSync, which flannel-bigip never starts',
-  'If the node no longer exists, wait': 'a lease in etcd',
   'If ... is wrong, delete it': 'a lease in etcd',
   'Delete the reservation if it is unused': 'a lease in etcd',
   'If no flanneld uses the ... store yet': 'a network config in etcd',
