@@ -137,12 +137,13 @@ describe(FLANNEL_GUIDE, () => {
     );
   });
 
-  it("moves the BIG-IP to another subnet, and repairs the Nodes' annotations", async () => {
+  it("moves the BIG-IP to another subnet, and repairs and checks the Nodes' annotations", async () => {
     const { cwd, env, listGuideCommands } = await createEtcdCluster();
     const commands = listGuideCommands(
       'Nodes on both sides of the subnet',
       'Moving the BIG-IP to another subnet',
       "A node's MAC has changed",
+      'Finding a fault',
     );
 
     expect(await runCommands(commands, cwd, env)).toEqual([
@@ -150,6 +151,7 @@ describe(FLANNEL_GUIDE, () => {
       'remove 0',
       'add 0',
       'apply 0',
+      'doctor 0',
     ]);
     const store = readFileSync(path.join(cwd, 'store.json'), 'utf8');
     expect(store).toContain('10.244.200.0-24');
