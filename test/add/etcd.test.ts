@@ -192,6 +192,13 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       });
     });
 
+    it('gets a warning about subnet.env with --keep-range, but only on the v2 store', async () => {
+      await client.fill(clusterKeys());
+      const result = await add('10.244.40.0/24', ...BIGIP_FLAGS, '--keep-range');
+      expect(result).toEndWith(0, { stdout: ['Do not delete the lease'] });
+      expect(/v0\.8 to v0\.17 .*subnet\.env/.test(result.stdout)).toBe(api === 'v2');
+    });
+
     it('is excluded from the range if it already has the lease, but lies above all nodes', async () => {
       await client.fill(clusterKeys(WIDE_CONFIG, { 100: LEASE_VALUE }));
       expect(await add(SUBNET, ...BIGIP_FLAGS)).toEndWith(0, { stdout: ['verified: 1 change.'] });

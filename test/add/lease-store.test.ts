@@ -18,7 +18,9 @@ import {
   clusterKeys,
   configWithRange,
   leaseKey,
+  PEER_LEASE,
   permanent,
+  WIDE_CONFIG,
 } from './keys.ts';
 
 const etcd = useEtcd({ v2: true });
@@ -39,10 +41,10 @@ async function startCluster(nodes: readonly NodeObject[]) {
 
 describe("Kubernetes's own etcd", () => {
   const DAEMON_SET_KEY = '/registry/daemonsets/kube-flannel/kube-flannel-ds';
-  /** The start of a DaemonSet in protobuf, and its container's arguments. */
-  const daemonSet = (argument: string) => ({
+  /** The start of a DaemonSet in protobuf, its container's arguments, and the start of its status. */
+  const daemonSet = (argument: string, podCount = '\u0002') => ({
     [DAEMON_SET_KEY]: permanent(
-      `k8s\0\n\u0014\n\u0007apps/v1"\t--ip-masq"\u0011${argument}*\u001e`,
+      `k8s\0\n\u0014\n\u0007apps/v1"\t--ip-masq"\u0011${argument}*\u001e\u001a\u0010\b${podCount}\u0010\0\u0018${podCount} ${podCount}`,
     ),
   });
 
@@ -54,7 +56,24 @@ describe("Kubernetes's own etcd", () => {
     expect(await v3.all()).toEqual(daemonSet('--kube-subnet-mgr'));
   });
 
-  it.each(['--etcd-endpoints=https://10.1.10.151:2379', '--kube-subnet-mgr=false'])(
+  it('is written if that DaemonSet has no scheduled pods', async () => {
+    await v3.fill(daemonSet('--kube-subnet-mgr', '\0'));
+    expect(await add()).toEndWith(0, { stdout: ['Applied and verified: 2 changes.'] });
+  });
+
+  it('gets no advice to omit --kubeconfig, which would not help', async () => {
+    await v3.fill(daemonSet('--kube-subnet-mgr=1'));
+    const { flags } = await startCluster([leaseNode(151, 1)]);
+    const result = await add(...flags);
+    expect(result).toEndWith(1, { stderr: ['remove that flag from the DaemonSet'] });
+    expect(result.stderr).not.toContain('omit --kubeconfig');
+  });
+
+  it.each([
+    '--etcd-endpoints=https://10.1.10.151:2379',
+    '--kube-subnet-mgr=false',
+    '--kube-subnet-mgr=0',
+  ])(
     'is written if its flannel DaemonSet has %s, and still waits for a config',
     async (argument) => {
       await v3.fill(daemonSet(argument));
@@ -132,6 +151,53 @@ describe('with --kubeconfig', () => {
     expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
   });
 
+  it('says to omit --kubeconfig if the sign is a leftover, which --confirm does not replace', async () => {
+    await v3.fill({});
+    const { flags } = await startCluster([leaseNode(151, 1)]);
+    const result = await add(...flags, '--confirm', '/coreos.com/network');
+
+    expect(result).toEndWith(1, { stderr: [/If flanneld does use etcd.* omit --kubeconfig/] });
+    expect(result.stderr).not.toContain('Another prefix');
+    expect(await v3.all()).toEqual({});
+    expect(await add()).toEndWith(0, { stdout: ['Applied and verified: 2 changes.'] });
+  });
+
+  it.each([
+    ['no config', {}],
+    ['a config without leases', { [CONFIG_KEY]: permanent(WIDE_CONFIG) }],
+  ])("names another prefix's config first if this prefix has %s", async (_, keys) => {
+    await v3.fill({ ...keys, '/atomic.io/network/config': permanent(WIDE_CONFIG) });
+    const { flags } = await startCluster([leaseNode(151, 1)]);
+    expect(await add(...flags)).toEndWith(1, {
+      stderr: [/--prefix \/atomic.io\/network\n.*flannel-bigip init.*omit --kubeconfig/s],
+    });
+  });
+
+  it("takes a Node's lease without TTL for proof that flannel uses etcd", async () => {
+    const keys = {
+      [CONFIG_KEY]: permanent(configWithRange(1, 99)),
+      [leaseKey(23)]: permanent(nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44')),
+    };
+    await v3.fill(keys);
+    const { flags } = await startCluster([leaseNode(151, 1)]);
+    const result = await add(...flags);
+
+    expect(result).toEndWith(0, { stdout: ['Applied and verified: 2 changes.'] });
+    expect(result.stdout).not.toMatch(/kube-subnet-mgr|start flanneld/);
+    expect(await v3.all()).toEqual({ ...keys, [leaseKey(100)]: permanent(LEASE_VALUE) });
+  });
+
+  it("does not take another BIG-IP's lease for that proof, even if it has a placeholder Node", async () => {
+    const keys = { [leaseKey(101)]: permanent(PEER_LEASE) };
+    await v3.fill(keys);
+    const annotations = { 'flannel.alpha.coreos.com/public-ip': '10.1.10.246' };
+    const placeholder = { ...nodeObject(246, { annotations }), status: {} };
+    const { flags } = await startCluster([leaseNode(151, 1), placeholder]);
+
+    expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
+    expect(await v3.all()).toEqual(keys);
+  });
+
   it("does not take the BIG-IP's own lease with a TTL for proof that flannel uses etcd", async () => {
     const keys = { [leaseKey(100)]: { value: LEASE_VALUE, expires: true } };
     await v3.fill(keys);
@@ -156,13 +222,14 @@ describe('if no node has a lease in etcd', () => {
     return cluster;
   }
 
-  const flannelDaemonSet = (argument: string) => ({
+  const flannelDaemonSet = (argument: string, currentNumberScheduled = 2) => ({
     apiVersion: 'apps/v1',
     kind: 'DaemonSet',
     metadata: { namespace: 'kube-flannel', name: 'kube-flannel-ds' },
     spec: {
       template: { spec: { containers: [{ name: 'flannel', args: ['--ip-masq', argument] }] } },
     },
+    status: { currentNumberScheduled },
   });
 
   async function addWithoutEtcd(...args: string[]) {
@@ -249,6 +316,13 @@ describe('if no node has a lease in etcd', () => {
     api.addObjects([flannelDaemonSet('--kube-subnet-mgr')]);
     expect(await add(...flags)).toEndWith(1, { stderr: ['kube-flannel/kube-flannel-ds'] });
     expect(await v3.all()).toEqual({});
+  });
+
+  it('does not refuse because of a DaemonSet without scheduled pods', async () => {
+    await v3.fill({});
+    const { api, flags } = await startCluster([nodeObject(151)]);
+    api.addObjects([flannelDaemonSet('--kube-subnet-mgr', 0)]);
+    expect(await add(...flags)).toEndWith(0, { stdout: ['Applied and verified: 2 changes.'] });
   });
 
   it('only warns if it may not list DaemonSets', async () => {

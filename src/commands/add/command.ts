@@ -1,7 +1,5 @@
-import { advise, citeCommand, joinAdvice } from '../../core/model/advice.ts';
-import { stripMask } from '../../core/model/bigip/addresses.ts';
-import { type CliError, usageError } from '../../core/model/errors.ts';
-import { formatListItemLines } from '../../core/site/snippets.ts';
+import { ignoreCliError, usageError } from '../../core/model/errors.ts';
+import type { BigIp } from '../../core/site/site.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
@@ -15,12 +13,14 @@ import {
   WRITE_OPTIONS,
 } from '../../io/command-line/options.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
-import { canPrompt } from '../../io/output/runtime.ts';
+import { readTextInput } from '../../io/files/text-file.ts';
+import { canPrompt, type Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { addBigip } from './job.ts';
-import { hasNodeLease } from './pure/lease-store.ts';
-import { cleanRequest, type PartialAddRequest, requireCompleteRequest } from './pure/request.ts';
+import { isEtcdUsedByNodes } from './pure/lease-store.ts';
+import { cleanRequest, requireCompleteRequest } from './pure/request.ts';
+import { createSiteFileError } from './pure/site-file-error.ts';
 
 export const addCommand = defineCommand({
   usage: 'add [subnet]',
@@ -111,14 +111,16 @@ export const addCommand = defineCommand({
       keepRange: flags.keepRange === true,
     });
     const siteFile = findDefaultSiteFile(runtime.cwd);
-    if (siteFile !== null) throw createSiteFileError(siteFile, given);
+    if (siteFile !== null)
+      throw createSiteFileError(siteFile, await readDeclaredBigips(siteFile, runtime), given);
     if (!canPrompt(runtime)) requireCompleteRequest(given);
 
     const etcd = new EtcdProvider(
       await resolveEtcdAccess(flags, null, runtime, {
         readOtherStore: () => true,
-        searchNetworks: ({ snapshot }) => snapshot.config === null,
-        searchDaemonSets: ({ leases }) => !hasNodeLease(leases, given),
+        searchNetworks: ({ snapshot, leases }) =>
+          snapshot.config === null || !isEtcdUsedByNodes(leases, [], given),
+        searchDaemonSets: ({ leases }) => !isEtcdUsedByNodes(leases, [], given),
       }),
     );
     const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
@@ -128,26 +130,10 @@ export const addCommand = defineCommand({
   },
 });
 
-/** With a site file, the next `apply` would undo the new range, and report the lease as undeclared. */
-function createSiteFileError(siteFile: string, given: PartialAddRequest): CliError {
-  const { subnet = 'SUBNET', publicIP = 'PUBLIC-IP', vtepMAC = 'MAC', selfIP } = given;
-  const entry = {
-    name: 'NAME',
-    subnet,
-    publicIP,
-    vtepMAC,
-    ...(selfIP && { selfIP: stripMask(selfIP) }),
-  };
-  const entryLines = formatListItemLines(entry).map((line) => `  ${line}`);
-  return usageError(
-    `This folder has the site file ${siteFile}, so its next apply would undo what add writes.`,
-    joinAdvice(
-      [
-        advise`Run ${citeCommand('init')} to add the BIG-IP to that file, or add this entry under bigips:`,
-        ...entryLines,
-        advise`Then run ${citeCommand('doctor', '--only', 'etcd')}, which names an allocation range that keeps the nodes' subnets, and ${citeCommand('apply')}.`,
-      ],
-      '\n',
-    ),
-  );
+/** Returns the BIG-IPs of a site file, or none if the file cannot be read or parsed. */
+async function readDeclaredBigips(siteFile: string, runtime: Runtime): Promise<readonly BigIp[]> {
+  const text = await readTextInput(siteFile, runtime).catch(ignoreCliError);
+  if (text === null) return [];
+  const { checkDocument } = await import('../../core/validate/document.ts');
+  return checkDocument(text, siteFile).parsedSite?.bigips ?? [];
 }

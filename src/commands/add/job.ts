@@ -12,7 +12,7 @@ import { executeJob } from '../../engine/run.ts';
 import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
-import { checkLeaseStore, hasNodeLease } from './pure/lease-store.ts';
+import { checkLeaseStore, isEtcdUsedByNodes } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import type { PartialAddRequest } from './pure/request.ts';
 import { askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
@@ -29,7 +29,8 @@ export async function addBigip(
   const { runtime, options } = context;
   const observed = await providers.read();
   const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
-  const mayUseKubernetes = observed.nodes.state === 'read' && !hasNodeLease(leases, given);
+  const mayUseKubernetes =
+    observed.nodes.state === 'read' && !isEtcdUsedByNodes(leases, observed.nodes.value, given);
   const cluster = mayUseKubernetes ? getKubernetesProvider(providers.access) : null;
   const daemonSet = (await cluster?.findKubeSubnetManager()) ?? null;
   const execute = (request: PartialAddRequest, state?: ObservedState) =>

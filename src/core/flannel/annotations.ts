@@ -39,9 +39,13 @@ export function buildFlannelAnnotations(
   } as Record<ManagedAnnotation, string>;
 }
 
-/** Returns whether a text with flanneld's command line has `--kube-subnet-mgr`, with which flanneld keeps its leases on the Nodes. */
+/** The values that Go's `strconv.ParseBool` reads as true. */
+const GO_TRUE_VALUES = ['1', 't', 'T', 'true', 'TRUE', 'True'];
+
+/** Returns whether a text with flanneld's command line turns on `--kube-subnet-mgr`, with which flanneld keeps its leases on the Nodes. */
 export function enablesKubeSubnetManager(commandLine: string): boolean {
-  return /--?kube-subnet-mgr(?!=false)/.test(commandLine);
+  const lastFlag = [...commandLine.matchAll(/-kube-subnet-mgr\b(?:=["']?(\w*))?/g)].at(-1);
+  return lastFlag !== undefined && GO_TRUE_VALUES.includes(lastFlag[1] ?? 'true');
 }
 
 /**

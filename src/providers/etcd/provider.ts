@@ -292,12 +292,20 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   }
 }
 
+/**
+ * The status of a DaemonSet without scheduled pods, in protobuf and in JSON. The protobuf has `currentNumberScheduled` and
+ * `numberMisscheduled` with the value 0, followed by the tag of `desiredNumberScheduled`.
+ */
+const UNSCHEDULED_STATUS_TEXTS = ['\x08\x00\x10\x00\x18', '"currentNumberScheduled":0,'];
+
 /** Kubernetes stores objects as protobuf, in which a container's arguments are plain text. */
 async function findKubeSubnetManager(
   store: KeyStore,
 ): Promise<Pick<ObservedEtcd, 'kubeSubnetManagerKey'>> {
   const daemonSets = (await store.readDaemonSets?.().catch(ignoreCliError)) ?? [];
-  const daemonSet = daemonSets.find(({ value }) => enablesKubeSubnetManager(value));
+  const daemonSet = daemonSets
+    .filter(({ value }) => !UNSCHEDULED_STATUS_TEXTS.some((status) => value.includes(status)))
+    .find(({ value }) => enablesKubeSubnetManager(value));
   return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }
 

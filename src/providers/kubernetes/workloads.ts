@@ -95,10 +95,15 @@ function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelect
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
 
 /** Returns a DaemonSet's name, as `NAMESPACE/NAME`, if it runs flanneld with `--kube-subnet-mgr`. Otherwise, it returns null. */
-export function nameKubeSubnetManager({ metadata, spec }: V1DaemonSet): string | null {
+export function nameKubeSubnetManager({ metadata, spec, status }: V1DaemonSet): string | null {
+  // Old manifests of flannel have a DaemonSet for each architecture, and most of those never get a pod.
+  if (!status?.currentNumberScheduled) return null;
+
   const containers = spec?.template.spec?.containers ?? [];
   const words = containers.flatMap(({ command = [], args = [] }) => [...command, ...args]);
-  return words.some(enablesKubeSubnetManager) ? `${metadata?.namespace}/${metadata?.name}` : null;
+  return enablesKubeSubnetManager(words.join(' '))
+    ? `${metadata?.namespace}/${metadata?.name}`
+    : null;
 }
 
 /** Lists the ConfigMaps that a flannel DaemonSet mounts, as `NAMESPACE/configmaps/NAME`. */

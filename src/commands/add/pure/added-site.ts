@@ -107,6 +107,7 @@ function excludeBigipFromRange(
   const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, {
     hasLease,
     keepRange: request.keepRange,
+    api: keys.snapshot.api,
   });
   if (rangeFinding?.severity === 'error') return rangeFinding;
 

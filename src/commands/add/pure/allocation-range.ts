@@ -6,9 +6,10 @@ import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { RangeBounds } from '../../../core/flannel/range-text.ts';
+import type { StoreApi } from '../../../core/flannel/snapshot.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { formatAddress, formatSubnet, type Subnet } from '../../../util/net/address.ts';
-import { suggestWorkingSubnet } from './choose-subnet.ts';
+import { NEW_SELF_IP_ADVICE, suggestWorkingSubnet } from './choose-subnet.ts';
 import { createRefusal } from './refusal.ts';
 import type { AddRequest } from './request.ts';
 
@@ -40,23 +41,28 @@ export function checkSubnetIsExcluded(
   subnet: Subnet,
   range: AllocationRange,
   otherLeases: readonly Lease[],
-  { hasLease, keepRange }: { readonly hasLease: boolean; readonly keepRange: boolean },
+  {
+    hasLease,
+    keepRange,
+    api,
+  }: { readonly hasLease: boolean; readonly keepRange: boolean; readonly api: StoreApi },
 ): Finding | null {
   const { kind } = assessAllocationRange(range, [subnet], otherLeases);
   if (kind === 'excluded') return null;
 
   if (keepRange || (hasLease && kind !== 'can-narrow')) {
     const message = `The allocation range includes ${formatSubnet(subnet)}, so a node could take that subnet if the BIG-IP's lease is ever deleted.`;
-    return liveWarning(
-      RULE,
-      undefined,
-      message,
-      'Do not delete the lease while the BIG-IP is in use.',
-    );
+    // `tryAcquireLease` in flannel's `subnet/etcdv2/local_manager.go` reuses any lease of the node's previous subnet.
+    const v2Exception =
+      api === 'v2'
+        ? ' flannel v0.8 to v0.17 also overwrites the lease if a node still has that subnet in its subnet.env. Check /run/flannel/subnet.env on stopped nodes before they start flanneld.'
+        : '';
+    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception}`;
+    return liveWarning(RULE, undefined, message, fix);
   }
   if (kind === 'between-nodes') {
     const message = `The subnet lies between the subnets of nodes. ${describeEnclosedSubnets([subnet])}`;
-    const fix = `${suggestWorkingSubnet(range, otherLeases)} The tunnel then needs a self IP in that subnet. To keep ${formatSubnet(subnet)}, pass --keep-range, which writes only the lease.`;
+    const fix = `${suggestWorkingSubnet(range, otherLeases)} ${NEW_SELF_IP_ADVICE} To keep ${formatSubnet(subnet)}, pass --keep-range, which writes only the lease.`;
     return createRefusal(RULE, message, fix);
   }
   const message = `The allocation range would be ${formatRangeBounds(range)}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;

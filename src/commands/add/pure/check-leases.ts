@@ -17,7 +17,7 @@ import type { Risk } from '../../../core/model/risk.ts';
 import { listLeaseMacs } from '../../../core/plan/etcd/key-changes.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
-import { suggestWorkingSubnet } from './choose-subnet.ts';
+import { NEW_SELF_IP_ADVICE, suggestWorkingSubnet } from './choose-subnet.ts';
 import { createRefusal } from './refusal.ts';
 
 /**
@@ -47,7 +47,7 @@ export function checkOtherLeases(
 
   const subnetHolder = otherLeases.find((lease) => findBigipSubnetHeldByNode(lease, bigip));
   if (subnetHolder) {
-    const selfIpAdvice = selfIP ? ' The tunnel then needs a self IP in that subnet.' : '';
+    const selfIpAdvice = selfIP ? ` ${NEW_SELF_IP_ADVICE}` : '';
     return createRefusal(
       isNodeLease(subnetHolder) ? 'subnet-held-by-node' : 'subnets-overlap',
       `The subnet ${formatSubnet(subnet)} is in use by ${describeLease(subnetHolder)}.`,

@@ -77,6 +77,9 @@ export function findSelfIpProblem(selfIP: string, { network }: AllocationRange):
   return `With the mask /${address.length}, the self IP gives the BIG-IP no route to the pods. Change it on the BIG-IP to /${network.length}. If the BIG-IP has other routes to the pods, omit the mask here.`;
 }
 
+/** Follows `suggestWorkingSubnet` if the tunnel may already have a self IP. */
+export const NEW_SELF_IP_ADVICE = 'The tunnel then needs a self IP in that subnet.';
+
 /** Suggests a free subnet that an allocation range can exclude without excluding a node. */
 export function suggestWorkingSubnet(range: AllocationRange, leases: readonly Lease[]): string {
   const subnet = proposeFreeSubnet(range, leases);

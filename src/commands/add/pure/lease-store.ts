@@ -1,15 +1,27 @@
 // Most clusters run flanneld with `--kube-subnet-mgr`, which ignores etcd. A node's lease in etcd proves the opposite. Without one, such
-// a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on proof.
+// a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on a
+// sign that flanneld has, or once had, that flag.
 
 import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
-import { isNodeLease, type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
-import { advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
+import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../../core/model/advice.ts';
 import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
-import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import {
+  checkForKubeSubnetManager,
+  hasNodeLease,
+} from '../../../core/plan/nodes/subnet-manager.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
+import { suggestOtherPrefixes } from './check-etcd.ts';
 import { createRefusal } from './refusal.ts';
 import type { PartialAddRequest } from './request.ts';
 
@@ -25,11 +37,20 @@ const INIT_FLAGS = {
   selfIP: 'bigip-self-ip',
 } as const;
 
-/** A lease with the BIG-IP's public IP does not count, although it has a TTL. */
-export function hasNodeLease(leases: readonly Lease[], { publicIP }: PartialAddRequest): boolean {
-  const hasBigipIP = (lease: Lease) =>
-    leasePublicIPs(lease).some((address) => addressToString(address) === publicIP);
-  return leases.some((lease) => isNodeLease(lease) && !hasBigipIP(lease));
+/**
+ * Returns whether a node has a lease in etcd. A lease with the BIG-IP's public IP does not count, even if it has a TTL.
+ *
+ * @param nodes empty if the Nodes were not read
+ */
+export function isEtcdUsedByNodes(
+  leases: readonly Lease[],
+  nodes: readonly KubeNode[],
+  { publicIP }: PartialAddRequest,
+): boolean {
+  const otherLeases = leases.filter((lease) =>
+    leasePublicIPs(lease).every((address) => addressToString(address) !== publicIP),
+  );
+  return hasNodeLease(otherLeases, nodes, []);
 }
 
 /**
@@ -45,8 +66,9 @@ export function checkLeaseStore(
   daemonSet: string | null,
 ): Finding | null {
   const { etcd } = observed;
-  if (etcd.state === 'read' && hasNodeLease(etcd.value.keys.leases, request)) return null;
   const nodes = getKnownNodes(observed.nodes);
+  if (etcd.state === 'read' && isEtcdUsedByNodes(etcd.value.keys.leases, nodes, request))
+    return null;
   const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
   const init = onOwnLine(buildInitCommand(request));
 
@@ -58,12 +80,8 @@ export function checkLeaseStore(
     const evidence = isWrittenByFlanneld
       ? 'The Nodes have values that only flanneld writes.'
       : `The DaemonSet ${flanneldDaemonSet} has that flag.`;
-    const message = `flannel keeps its leases in Kubernetes (--kube-subnet-mgr), so it would ignore a lease in etcd. ${evidence}`;
-    return createRefusal(
-      RULE,
-      message,
-      advise`Create a site file for this cluster instead:${init}`,
-    );
+    const message = `flannel appears to keep its leases in Kubernetes (--kube-subnet-mgr), so it would ignore a lease in etcd. ${evidence}`;
+    return createRefusal(RULE, message, adviseOnRefusal(observed, init));
   }
 
   const areNodesAnnotated = nodes.some(
@@ -77,6 +95,22 @@ export function checkLeaseStore(
   const message = `${etcdStatus} may keep its leases in Kubernetes, as it does in most clusters.${annotations}`;
   const fix = advise`If flanneld runs with --kube-subnet-mgr, it ignores etcd. In that case, create a site file instead:${init}`;
   return { ...liveWarning(RULE, undefined, message, fix), place: 'etcd' };
+}
+
+/** A sign of `--kube-subnet-mgr` can be a leftover, so the advice covers both cases. */
+function adviseOnRefusal({ etcd }: ObservedState, init: Advice): Advice {
+  const observedEtcd = etcd.state === 'read' ? etcd.value : null;
+  const otherPrefixAdvice = observedEtcd && suggestOtherPrefixes(observedEtcd);
+  const leftoverAdvice =
+    observedEtcd?.kubeSubnetManagerKey === undefined
+      ? 'omit --kubeconfig until a node has a lease in etcd'
+      : 'remove that flag from the DaemonSet';
+  const lines = [
+    ...(otherPrefixAdvice === null ? [] : [otherPrefixAdvice]),
+    advise`If flanneld runs with --kube-subnet-mgr, create a site file for this cluster instead:${init}`,
+    `If flanneld does use etcd, check --endpoints and --prefix. If they are right, ${leftoverAdvice}.`,
+  ];
+  return joinAdvice(lines, '\n');
 }
 
 function buildInitCommand(given: PartialAddRequest) {

@@ -4,11 +4,12 @@ import type { CliError } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import { getKnownNodes, type ObservedEtcd, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
+import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { draftAddedSite } from './added-site.ts';
 import { checkEtcdSupportsAdd, suggestOtherPrefixes } from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
-import { checkLeaseStore } from './lease-store.ts';
+import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
 import { listRemainingSteps } from './remaining-steps.ts';
 import { type PartialAddRequest, requireCompleteRequest } from './request.ts';
@@ -32,13 +33,13 @@ export function planAdd(
 ): AddPlan {
   if (observed.etcd.state !== 'read') return { plan: EMPTY_PLAN };
   const etcd = observed.etcd.value;
+  const nodes = getKnownNodes(observed.nodes);
   const leaseStoreFinding = checkLeaseStore(request, observed, daemonSet);
   const warnings = leaseStoreFinding?.severity === 'warning' ? [leaseStoreFinding] : [];
 
   const refusal =
     leaseStoreFinding?.severity === 'error' ? leaseStoreFinding : checkEtcdSupportsAdd(etcd);
-  const draft =
-    refusal ?? draftAddedSite(requireCompleteRequest(request), etcd, getKnownNodes(observed.nodes));
+  const draft = refusal ?? draftAddedSite(requireCompleteRequest(request), etcd, nodes);
   if ('rule' in draft) {
     return {
       plan: { ...EMPTY_PLAN, findings: [draft, ...warnings] },
@@ -48,10 +49,15 @@ export function planAdd(
 
   const isTarget = (name: string) => name === 'etcd' || name === 'nodes';
   const applyPlan = planApply(draft.site, observed, isTarget, DEFAULT_APPLY_OPTIONS);
+  const { leases } = etcd.keys;
+  const progress = {
+    hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
+    hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
+  };
   return {
     plan: adaptPlan(applyPlan, [...draft.warnings, ...warnings], etcd),
     notes: draft.notes,
-    remainingSteps: listRemainingSteps(draft, etcd.keys.leases, getKnownNodes(observed.nodes)),
+    remainingSteps: listRemainingSteps(draft, applyPlan, progress),
     isLeaseStoreInDoubt: warnings.length > 0,
   };
 }

@@ -1,54 +1,88 @@
+import { CIS_START_WARNING, RESTART_CIS_HINT } from '../../../core/cis/advice.ts';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
-import type { Lease } from '../../../core/flannel/lease.ts';
-import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
-import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { Change, Plan } from '../../../core/model/change.ts';
 import {
-  matchManagedNodesToLeases,
+  addsFirstAnnotations,
   PIN_MAC_COMMANDS,
+  replacesNodeMac,
 } from '../../../core/plan/nodes/annotations.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
 
+const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`;
+const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
+const ANNOTATE_AND_START_CIS =
+  'For F5 Container Ingress Services (CIS), run this command again with --kubeconfig to annotate the Nodes. Then start CIS, and publish a Service.';
+const RESTART_CIS = `Restart F5 Container Ingress Services (CIS), which still has a node's old MAC. ${CIS_START_WARNING} ${RESTART_CIS_HINT}`;
+const PIN_MACS = advise`A node's next reboot changes its MAC, which breaks its annotations. To prevent that, run as root on each node:${PIN_MAC_COMMANDS}`;
+const CREATE_SITE_FILE = advise`To use diff and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
+
+interface ClusterProgress {
+  readonly hasNodeLeases: boolean;
+  /** True if Nodes have flannel's annotations once the plan is applied. False if the Nodes were not read. */
+  readonly hasAnnotatedNodes: boolean;
+}
+
 /**
- * Lists, in order, what the user must do after `add` has written the lease.
- *
- * @param nodes empty if the Nodes were not read
+ * Lists, in order, what the user must do after `add` has applied a plan. A plan that repairs an existing setup, after a node's reboot
+ * or a change of the BIG-IP's tunnel, gets only the steps that complete the repair.
  */
 export function listRemainingSteps(
-  { site, bigip }: AddedSite,
-  leases: readonly Lease[],
-  nodes: readonly KubeNode[],
+  addedSite: AddedSite,
+  plan: Plan,
+  { hasNodeLeases, hasAnnotatedNodes }: ClusterProgress,
 ): Advice[] {
-  const hasNodeLeases = filterNodeLeases(leases, [bigip]).length > 0;
-  const hasAnnotatedNodes = matchManagedNodesToLeases(nodes, leases, site).matched.length > 0;
+  const isFirstSetup = !hasNodeLeases || plan.changes.some(isFirstWrite);
+  const repairSteps = isFirstSetup ? [] : listRepairSteps(addedSite, plan);
+  if (repairSteps.length > 0) return repairSteps;
 
+  const startCis = hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS;
+  return [
+    ...(hasNodeLeases ? [] : [START_FLANNELD]),
+    describeTunnelCheck(addedSite),
+    ...(needsCisRestart(plan)
+      ? [RESTART_CIS, describePing(addedSite, 'a published Service')]
+      : [startCis, describePing(addedSite, 'that Service')]),
+    ...(hasAnnotatedNodes ? [PIN_MACS] : []),
+    CREATE_SITE_FILE,
+  ];
+}
+
+function listRepairSteps(addedSite: AddedSite, plan: Plan): Advice[] {
+  const isLeaseChanged = plan.changes.some(({ kind }) => kind === 'lease');
+  return [
+    ...(isLeaseChanged ? [describeTunnelCheck(addedSite)] : []),
+    ...(needsCisRestart(plan) ? [RESTART_CIS] : []),
+    ...(isLeaseChanged ? [describePing(addedSite, 'a published Service')] : []),
+    ...(plan.changes.some(replacesNodeMac) ? [PIN_MACS] : []),
+  ];
+}
+
+function isFirstWrite(change: Change): boolean {
+  return (change.kind === 'lease' && change.action === 'create') || addsFirstAnnotations(change);
+}
+
+function needsCisRestart({ findings }: Plan): boolean {
+  return findings.some(({ rule }) => rule === 'stale-arp-entry');
+}
+
+function describeTunnelCheck({ site, bigip }: AddedSite): string {
   const { config } = site.network;
   const { subnet, publicIP, selfIP } = bigip.ipv4;
   const prefixLength = getIpv4Range(site).network.length;
   const selfIpDescription = selfIP
     ? `the self IP ${addressToString(selfIP)}/${prefixLength}`
     : `a self IP in ${formatSubnet(subnet)} with the network's mask, /${prefixLength}`;
+  return `On the BIG-IP, check the tunnel: local address ${addressToString(publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, and ${selfIpDescription}.`;
+}
+
+function describePing({ bigip }: AddedSite, service: string): Advice {
+  const { selfIP } = bigip.ipv4;
   const ping = {
     ...citeCommand('doctor ping', selfIP ? addressToString(selfIP) : 'SELF-IP'),
     overrides: { kubeconfig: undefined, context: undefined },
   };
-
-  return [
-    ...(hasNodeLeases
-      ? []
-      : [advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`]),
-    `On the BIG-IP, check the tunnel: local address ${addressToString(publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, and ${selfIpDescription}.`,
-    hasAnnotatedNodes
-      ? 'Start F5 Container Ingress Services (CIS), and publish a Service.'
-      : 'For F5 Container Ingress Services (CIS), run this command again with --kubeconfig to annotate the Nodes. Then start CIS, and publish a Service.',
-    advise`As root on a node with a pod of that Service, ping that self IP:${onOwnLine(ping)}`,
-    ...(hasAnnotatedNodes
-      ? [
-          advise`A node's next reboot changes its MAC, which breaks its annotations. To prevent that, run as root on each node:${PIN_MAC_COMMANDS}`,
-        ]
-      : []),
-    advise`To use diff and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`,
-  ];
+  return advise`As root on a node with a pod of ${service}, ping that self IP:${onOwnLine(ping)}`;
 }

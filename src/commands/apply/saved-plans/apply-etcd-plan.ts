@@ -25,13 +25,12 @@ export function applyEtcdPlan(
   { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
-  const createPlanner =
-    (planEtcdChanges: typeof planRemainingChanges) => (observed: ObservedState) => {
-      const { snapshot } = unwrapReadResult(observed.etcd).keys;
-      return saved.kind === 'Plan'
-        ? planEtcdChanges(saved, snapshot)
-        : resumeWithEtcdAlone(saved, site, observed);
-    };
+  const planWith = (planEtcdChanges: typeof planRemainingChanges, observed: ObservedState) => {
+    const { snapshot } = unwrapReadResult(observed.etcd).keys;
+    return saved.kind === 'Plan'
+      ? planEtcdChanges(saved, snapshot)
+      : resumeWithEtcdAlone(saved, site, observed);
+  };
   const job: Job = {
     siteName: saved.site,
     summaryVerb: 'Applied',
@@ -39,8 +38,8 @@ export function applyEtcdPlan(
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
     formatRollback,
     checkAfterWriting: checkLateLeases,
-    plan: createPlanner(planRemainingChanges),
-    planAfterWriting: createPlanner(planMissingChanges),
+    plan: (observed) => planWith(planRemainingChanges, observed),
+    planAfterWriting: (observed) => planWith(planMissingChanges, observed),
   };
   return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
 }

@@ -18,7 +18,13 @@ import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { advise, citeCommand, ifSiteFile, joinAdvice, onOwnLine } from '../../model/advice.ts';
-import { EMPTY_PLAN, mergePlans, type NodeChange, type Plan } from '../../model/change.ts';
+import {
+  type Change,
+  EMPTY_PLAN,
+  mergePlans,
+  type NodeChange,
+  type Plan,
+} from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
@@ -197,6 +203,21 @@ export function buildNodeChange(
     ttl: null,
     resourceVersion,
   };
+}
+
+/** Returns whether a change annotates a machine's Node that has none of flannel's annotations yet. */
+export function addsFirstAnnotations({ kind, about, fields }: Change): boolean {
+  const addedFields = fields.filter(({ before }) => before === undefined);
+  return kind === 'node' && about === null && addedFields.length === MANAGED_ANNOTATIONS.length;
+}
+
+/** Returns whether a change replaces the VTEP MAC in a Node's annotations. */
+export function replacesNodeMac(change: Change): boolean {
+  if (change.kind !== 'node') return false;
+  const [oldMac, newMac] = [change.before, change.after].map((annotations) =>
+    parseVtepMacAsJson(annotations?.[BACKEND_DATA] ?? ''),
+  );
+  return oldMac !== null && oldMac !== newMac;
 }
 
 /** Warns if the MAC of a running node changes, because CIS recomputes its ARP entries only when pods start or stop. */

@@ -6,6 +6,7 @@
 import { getObjectName, getParentFolder } from '../../../core/model/bigip/full-paths.ts';
 import { splitVlanEntryPath } from '../../../core/model/bigip/route-domain-vlans.ts';
 import type { ChangeAction, DeviceChange } from '../../../core/model/change.ts';
+import { addsFirstAnnotations } from '../../../core/plan/nodes/annotations.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
 import type { NetChange } from './net-changes.ts';
@@ -28,6 +29,8 @@ interface ChangeGroup {
 }
 
 const MIN_NAME_WIDTH = 22;
+/** If more Nodes than this get their first annotations, a terminal shows only their count, so that the rest of the plan stays visible. */
+const MAX_LISTED_FIRST_ANNOTATIONS = 5;
 const ACTION_SYMBOLS = { create: '+', update: '~', delete: '-', rewrite: '=' } as const;
 const ACTION_COLOURS = {
   create: 'green',
@@ -49,6 +52,16 @@ export function formatProviderChanges(
   style: Style,
   formatSingleChange: (change: NetChange) => readonly string[],
 ): readonly string[] {
+  const firstAnnotationCount = changes.filter(addsFirstAnnotations).length;
+  if (style.width !== null && firstAnnotationCount > MAX_LISTED_FIRST_ANNOTATIONS) {
+    const title = formatActionTitle('update', `${firstAnnotationCount} Nodes`, style);
+    const otherChanges = changes.filter((change) => !addsFirstAnnotations(change));
+    return [
+      wrapLine(`  ${title}    get flannel's annotations (-o json lists the values)`, style, 6),
+      ...formatProviderChanges(otherChanges, providerByGroupText, style, formatSingleChange),
+    ];
+  }
+
   return groupChanges(changes).flatMap(({ firstChange, entries }) => {
     const [firstEntry] = entries;
     if (firstEntry === undefined) return formatSingleChange(firstChange);

@@ -4,6 +4,7 @@ import {
   BACKEND_DATA,
   buildFlannelAnnotations,
   diffFlannelAnnotations,
+  enablesKubeSubnetManager,
   parseVtepMacAsJson,
   parseVtepMacByQuotes,
 } from '../../../../src/core/flannel/annotations.ts';
@@ -89,4 +90,20 @@ describe('the annotations of a Node', () => {
       Object.entries(RIGHT).map(([annotation, after]) => ({ annotation, before: null, after })),
     );
   });
+});
+
+describe('enablesKubeSubnetManager', () => {
+  it.each(['', '=1', '=t', '=T', '=true', '=TRUE', '=True', '="true"', '=0 -kube-subnet-mgr'])(
+    'reads --kube-subnet-mgr%s as on',
+    (rest) => {
+      expect(enablesKubeSubnetManager(`flanneld --kube-subnet-mgr${rest} --ip-masq`)).toBe(true);
+    },
+  );
+
+  it.each(['=0', '=f', '=F', '=false', '=FALSE', '=False', '=$(VALUE)', ' --kube-subnet-mgr=0'])(
+    'does not read --kube-subnet-mgr%s as on',
+    (rest) => {
+      expect(enablesKubeSubnetManager(`flanneld --kube-subnet-mgr${rest} --ip-masq`)).toBe(false);
+    },
+  );
 });
