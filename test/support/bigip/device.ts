@@ -42,6 +42,7 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   deniedToReaders: [],
   restrictions: {},
   addsTunnelsToRouteDomain: false,
+  arpEntriesBlockSelfIpDeletion: false,
   peer: null,
   peerAddress: '',
   address: '127.0.0.1',

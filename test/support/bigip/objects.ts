@@ -17,7 +17,12 @@ import {
 } from './responses.ts';
 import { RestrictedAccount } from './restrictions.ts';
 import type { JsonFields, ParsedRestRequest, SimulatorSettings } from './types.ts';
-import { OBJECT_VALIDATORS, validateDeletion, validateFdbRecord } from './validation.ts';
+import {
+  OBJECT_VALIDATORS,
+  requireNoArpEntryInNetwork,
+  validateDeletion,
+  validateFdbRecord,
+} from './validation.ts';
 
 /** A request for more objects than this times out. */
 const MAX_ITEMS_PER_RESPONSE = 1000;
@@ -77,6 +82,9 @@ export class ObjectHandler {
 
   #delete(collection: string, existing: ConfigObject): SimulatorResponse {
     validateDeletion(collection, existing, this.configuration);
+    if (collection === 'net/self' && this.settings.arpEntriesBlockSelfIpDeletion) {
+      requireNoArpEntryInNetwork(existing, this.configuration);
+    }
     this.configuration.remove(collection, existing.fullPath);
     if (collection === 'sys/folder' && existing['subPath'] === '/') {
       this.configuration.remove('auth/partition', existing.name);

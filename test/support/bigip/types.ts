@@ -83,6 +83,8 @@ export interface BigIpOptions {
   readonly restrictions?: AccountRestrictions;
   /** Adds a new tunnel to the default route domain of its partition. No recording of a real device confirms this. */
   readonly addsTunnelsToRouteDomain?: boolean;
+  /** Refuses to delete a self IP while a static ARP entry lies in its network. No recording shows whether a real device does. */
+  readonly arpEntriesBlockSelfIpDeletion?: boolean;
   /** The hostname of the HA peer. */
   readonly peer?: string | null;
   /** The management address of the HA peer. By default, none is reported. */

@@ -276,3 +276,17 @@ export function validateDeletion(
     );
   }
 }
+
+/** Rejects the deletion of a self IP if a static ARP entry of any partition lies in its network. The error names no entry. */
+export function requireNoArpEntryInNetwork(
+  selfIp: ConfigObject,
+  configuration: SimulatorConfiguration,
+): void {
+  const network = configuration.addressOf(selfIp, selfIp['address']);
+  const isInNetwork = (entry: ConfigObject) => {
+    const address = configuration.addressOf(entry, entry['ipAddress']);
+    return network !== null && address !== null && networkContainsAddress(network, address);
+  };
+  if (configuration.all('net/arp').some(isInNetwork))
+    throw unrecordedError(`self IP (${selfIp.fullPath}) cannot be deleted because it is in use`);
+}
