@@ -26,7 +26,7 @@ import { ownValue } from '../util/json-object.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Job } from './job.ts';
 import { getKubernetesProvider, type ProviderAccess, type ProviderSet } from './providers.ts';
-import type { WriteOutcome } from './write.ts';
+import { isDeniedSave, type WriteOutcome } from './write.ts';
 
 /** The maximum number of reasons or objects that one error message lists. The printed plan has the complete list. */
 const MAX_LISTED_ITEMS = 5;
@@ -218,7 +218,8 @@ export function summarizeWriteFailures(result: WriteOutcome, total: number): Cli
       failed.map(({ error }) => error?.message ?? 'A write failed for an unknown reason.'),
     ),
   ];
-  const cause = failed[0]?.error;
+  // A change that is not in effect needs its fix more urgently than one that is only unsaved.
+  const cause = (failed.find((write) => !isDeniedSave(write)) ?? failed[0])?.error;
   const reason = isInterrupted ? 'Interrupted.' : reasons.slice(0, MAX_LISTED_ITEMS).join(' ');
   return new CliError(`${reason}${uncertainty} ${progress}${formatBackupHint(result)}`, {
     exit: isInterrupted ? EXIT.interrupted : EXIT.failed,

@@ -1,5 +1,10 @@
 import { isReadableLease } from '../core/flannel/lease.ts';
-import { type Change, isEtcdChange, isNodeDeletion } from '../core/model/change.ts';
+import {
+  type Change,
+  isEtcdChange,
+  isNeverRolledBack,
+  isNodeDeletion,
+} from '../core/model/change.ts';
 import type { ObservedState } from '../core/model/state.ts';
 import { resolveBackupFolder } from '../io/files/backup.ts';
 import { findContinuedRuns } from './interrupted-runs.ts';
@@ -46,7 +51,7 @@ const CONTINUED_RUN_NOTE =
 
 /** Returns whether `restore RUN` reverts a change. It keeps a new network config or node lease, and writes nothing that flannel cannot parse. */
 export function isRevertible(change: Change, { etcd }: ObservedState): boolean {
-  if (change.kind === 'device') return change.target !== 'saved-config';
+  if (change.kind === 'device') return !isNeverRolledBack(change);
   if (!isEtcdChange(change)) return change.kind === 'node';
   if (etcd.state !== 'read' || change.value === change.liveValue) return false;
 

@@ -1,5 +1,10 @@
 import type { BackupFileRef } from '../core/model/backup.ts';
-import { type Change, type ChangeGroup, groupChangesByProvider } from '../core/model/change.ts';
+import {
+  type Change,
+  type ChangeGroup,
+  groupChangesByProvider,
+  isDeviceChange,
+} from '../core/model/change.ts';
 import { CliError } from '../core/model/errors.ts';
 import type { Finding } from '../core/model/finding.ts';
 import type { ObservedState, Provider, WriteResult } from '../core/model/state.ts';
@@ -9,6 +14,7 @@ import { completeChangeWithMac } from '../core/plan/etcd/macs.ts';
 import type { ApprovedChanges } from '../core/plan/gate/gate.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { ProgressBar } from '../io/output/terminal/progress.ts';
+import { isDeniedToRole } from '../providers/bigip/errors.ts';
 import { parseSubnet, type Subnet } from '../util/net/address.ts';
 import { describeProvider, type ProviderSet } from './providers.ts';
 import { needsRecheck, OutdatedChangeError, type Recheck } from './recheck.ts';
@@ -64,6 +70,14 @@ export async function writeChanges(
   const isInterrupted = runtime.signal.aborted && written.length < changes.length;
   const { runId, recordingError } = backups;
   return { written, backups: await backups.finish(written), isInterrupted, runId, recordingError };
+}
+
+/**
+ * Returns whether a BIG-IP has denied a save to the user's role. Its other changes are in effect, and no retry would succeed, so the
+ * changes that depend on that BIG-IP are still written.
+ */
+export function isDeniedSave({ change, error }: WriteResult): boolean {
+  return isDeniedToRole(error) && isDeviceChange(change, 'saved-config');
 }
 
 function createRetryLaterError(message: string): CliError {
@@ -225,6 +239,6 @@ class ChangeWriter {
   private recordResult(provider: Provider, result: WriteResult): void {
     this.written.push(result);
     if (result.status === 'done') this.options.onChangeWritten?.(result);
-    else this.#failedProviders.add(provider.name);
+    else if (!isDeniedSave(result)) this.#failedProviders.add(provider.name);
   }
 }

@@ -1,6 +1,5 @@
 /** The temporary local accounts with which the suite tests roles. None of them can change the configuration or use a shell. */
 import { randomUUID } from 'node:crypto';
-import { DeviceError } from '../../src/providers/bigip/errors.ts';
 
 export interface TestAccount {
   readonly name: string;
@@ -33,8 +32,4 @@ export const ACCOUNT_PASSWORD = `AZ-az-09-${randomUUID()}`;
 /** Returns an account as tmsh names it. */
 export function nameAccount({ name }: TestAccount): string {
   return `auth user ${name}`;
-}
-
-export function isDeniedToRole(error: unknown): boolean {
-  return error instanceof DeviceError && error.kind === 'role';
 }

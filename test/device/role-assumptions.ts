@@ -1,5 +1,5 @@
 /** Assumptions about what accounts with a read-only role can see. Each test compares a temporary account with the Administrator. */
-import { DeviceError } from '../../src/providers/bigip/errors.ts';
+import { DeviceError, isDeniedToRole } from '../../src/providers/bigip/errors.ts';
 import { getCollectionItems } from '../../src/providers/bigip/objects.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
 import {
@@ -14,7 +14,6 @@ import {
   AUDITOR,
   COMMON_GUEST,
   GUEST,
-  isDeniedToRole,
   nameAccount,
   type TestAccount,
 } from './accounts.ts';

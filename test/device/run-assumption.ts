@@ -1,7 +1,10 @@
 /** Tests one assumption, so that its failure cannot affect the results of the others. */
 import { CliError } from '../../src/core/model/errors.ts';
-import { DeviceError, isDeviceRejection } from '../../src/providers/bigip/errors.ts';
-import { isDeniedToRole } from './accounts.ts';
+import {
+  DeviceError,
+  isDeniedToRole,
+  isDeviceRejection,
+} from '../../src/providers/bigip/errors.ts';
 import {
   type Assumption,
   notTestable,

@@ -1,7 +1,7 @@
 import type { BackupDocument } from '../../generated/documents.ts';
 import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
-import { type Change, type ChangeAction, isDeviceChange, isEtcdChange } from './change.ts';
+import { type Change, type ChangeAction, isEtcdChange, isNeverRolledBack } from './change.ts';
 
 /**
  * The backup of one changed object. Files written by release 0.3 or earlier have only `object` and `before`, and
@@ -116,7 +116,7 @@ function listRollbackEntries(changes: readonly Change[]): RollbackEntry[] {
   // A change cannot be recorded if its addresses depend on a subnet that Kubernetes has not allocated yet.
   return changes
     .filter((change) => !(change.kind === 'device' && change.awaitsSubnet))
-    .filter((change) => !isDeviceChange(change, 'saved-config'))
+    .filter((change) => !isNeverRolledBack(change))
     .map((change) => ({
       object: change.object,
       target: getTargetKind(change),

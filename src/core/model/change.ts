@@ -3,6 +3,7 @@
 import type { FieldChange } from '../flannel/compare-config.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
+import { addsTunnelToRouteDomainZero } from './bigip/route-domain-vlans.ts';
 import type { Finding } from './finding.ts';
 import type { Risk } from './risk.ts';
 
@@ -76,6 +77,12 @@ export function isDeviceChange(change: Change, target: ResourceKind): change is 
 
 export function isNotConfigSave(change: Change): boolean {
   return !isDeviceChange(change, 'saved-config');
+}
+
+/** Returns whether a change is of a kind that backups omit, because no rollback reverts it. */
+export function isNeverRolledBack(change: Change): boolean {
+  if (change.kind !== 'device') return false;
+  return change.target === 'saved-config' || addsTunnelToRouteDomainZero(change);
 }
 
 export function isEtcdChange(change: Change): change is EtcdChange {

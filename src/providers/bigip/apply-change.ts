@@ -15,7 +15,7 @@ import { getAttributeDefinitions, getExternalAttributeName } from '../../core/mo
 import { type FdbRecord, mergeFdbRecords } from '../../core/model/bigip/objects.ts';
 import type { DeviceChange } from '../../core/model/change.ts';
 import type { DeviceClient } from './client.ts';
-import { DeviceError, isTagLikeTextRefused, isVlanNotReady } from './errors.ts';
+import { DeviceError, isDeniedToRole, isTagLikeTextRefused, isVlanNotReady } from './errors.ts';
 import {
   getStringField,
   parseRestArpEntry,
@@ -164,7 +164,8 @@ async function saveConfiguration(client: DeviceClient): Promise<undefined> {
       if (reply === null) throw missingEndpointError(client, SAVE_CONFIG_URL);
       return;
     } catch (error) {
-      if (!(error instanceof DeviceError && error.kind === 'lost')) throw error;
+      if (!(error instanceof DeviceError && error.kind === 'lost'))
+        throw explainDeniedSave(client, error);
       if (isDeviceTimeout(error.cause)) throw saveTimeoutError(client, error);
       if (attempt === MAX_WRITE_ATTEMPTS) throw error;
     }
@@ -373,6 +374,18 @@ function missingEndpointError({ host }: DeviceClient, url: string): DeviceError 
       fix: "Check that the BIG-IP's software version is supported.",
     },
   );
+}
+
+/** Replaces the general error about roles with one that says what an unsaved configuration means. Returns other errors unchanged. */
+function explainDeniedSave({ host }: DeviceClient, cause: unknown): unknown {
+  if (!isDeniedToRole(cause)) return cause;
+  const message = `The BIG-IP at ${host} does not allow this user's role to save the configuration. The routes and other changes work until the next reboot.`;
+  const fix = [
+    'To keep the changes, run this command on the BIG-IP:',
+    '  tmsh save sys config',
+    'flannel-bigip cannot detect a manual save, and keeps trying to save. To avoid that, use an account with the Administrator role.',
+  ].join('\n');
+  return new DeviceError('role', message, { fix, cause });
 }
 
 function saveTimeoutError({ host }: DeviceClient, cause: DeviceError): DeviceError {

@@ -77,6 +77,10 @@ export function isDeviceRejection(error: unknown): error is DeviceError {
   return error instanceof DeviceError && ['role', 'refused', 'truncated-list'].includes(error.kind);
 }
 
+export function isDeniedToRole(error: unknown): boolean {
+  return error instanceof DeviceError && error.kind === 'role';
+}
+
 /** Returns whether iControl REST rejected a request because a value in it looks like an HTML tag. */
 export function isTagLikeTextRefused(error: unknown): boolean {
   return error instanceof DeviceError && /HTML Tag-like Content/i.test(error.message);

@@ -118,6 +118,7 @@ export async function readDevice(
     ...selfIps.map(({ address }) => parseRouteDomain(address)),
     ...Object.values(routeDomains),
   ].some((id) => id !== 0);
+  const mayAddTunnelToDomainZero = withTunnelSettings && names.partition !== 'Common';
 
   const addresses = new LtmAddresses(client, optional);
   const device = {
@@ -136,7 +137,7 @@ export async function readDevice(
     routes: await readCollection(client, collectionUrl('route'), parseRestRoute),
     folders,
     routeDomains,
-    ...(usesRouteDomains ? { routeDomainVlans: allRouteDomains ?? [] } : {}),
+    ...includeVlanListsIf(usesRouteDomains || mayAddTunnelToDomainZero, allRouteDomains),
     ...indexRoutingProtocolsByRouteDomain(allRouteDomains),
   };
 
@@ -156,6 +157,13 @@ export async function readDevice(
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
     ...(unreadParts.length > 0 ? { unreadParts } : {}),
   };
+}
+
+function includeVlanListsIf(
+  areNeeded: boolean,
+  routeDomains: DeviceState['routeDomainVlans'] | null,
+): Pick<DeviceState, 'routeDomainVlans'> {
+  return areNeeded ? { routeDomainVlans: routeDomains ?? [] } : {};
 }
 
 /** Reads the objects around the site's tunnel. Without a `profilePath`, only the ARP entries are read, which also affect static routes. */

@@ -43,7 +43,8 @@ export class SimulatorBackend {
     const { objects, configuration, settings } = this;
     const { hostname, peer, peerAddress, failoverState, underlay } = settings;
     objects.put('auth/partition', { name: 'Common' });
-    objects.put('net/route-domain', { name: '0', id: 0 });
+    const vlans = ['/Common/http-tunnel', '/Common/socks-tunnel', '/Common/internal'];
+    objects.put('net/route-domain', { name: '0', id: 0, vlans });
     const deviceGroup = peer === null ? 'none' : '/Common/dg1';
     objects.put('sys/folder', { name: 'Common', subPath: '/', deviceGroup });
     objects.put('sys/db', { name: 'iptunnel.configsync', value: 'enable' });

@@ -77,9 +77,8 @@ export class SimulatorConfiguration {
     this.clear(fdbRecordsCollection(fullPath));
   }
 
-  addToDefaultRouteDomain({ partition, fullPath }: ConfigObject): void {
-    const defaultId = this.domainOf(partition);
-    const routeDomain = this.all('net/route-domain').find(({ id }) => id === defaultId);
+  addToRouteDomain({ fullPath }: ConfigObject, domainId: number): void {
+    const routeDomain = this.all('net/route-domain').find(({ id }) => id === domainId);
     if (routeDomain === undefined) return;
     this.set('net/route-domain', { ...routeDomain, vlans: [...listVlans(routeDomain), fullPath] });
   }

@@ -42,6 +42,8 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   deniedToReaders: [],
   restrictions: {},
   addsTunnelsToRouteDomain: false,
+  joinsRouteDomainZero: true,
+  letsResourceAdminSave: true,
   arpEntriesBlockSelfIpDeletion: false,
   peer: null,
   peerAddress: '',

@@ -22,6 +22,7 @@ import {
   requireNoArpEntryInNetwork,
   validateDeletion,
   validateFdbRecord,
+  validateVlanInRouteDomainZero,
 } from './validation.ts';
 
 /** A request for more objects than this times out. */
@@ -159,6 +160,8 @@ export class ObjectHandler {
     const others = configuration.all(collection).filter((other) => other.fullPath !== fullPath);
     OBJECT_VALIDATORS[collection]?.(object, others, configuration);
     if (tunnel) validateFdbRecord(object, tunnel, configuration);
+    if (collection === 'net/self' && !this.settings.joinsRouteDomainZero)
+      validateVlanInRouteDomainZero(object, configuration);
     if (before) {
       const parseIp = ({ address }: JsonFields) => String(address).split('/')[0];
       const hasNewIp = parseIp(before) !== parseIp(object);
@@ -172,14 +175,22 @@ export class ObjectHandler {
   }
 
   #applySideEffects(collection: string, object: ConfigObject, isNew: boolean): void {
-    const { configuration, settings } = this;
-    if (isNew && collection === 'net/tunnels/tunnel' && settings.addsTunnelsToRouteDomain) {
-      configuration.addToDefaultRouteDomain(object);
-    }
+    const { configuration } = this;
+    if (isNew && collection === 'net/tunnels/tunnel') this.#joinRouteDomain(object);
     // A folder under the root is a partition.
     if (collection === 'sys/folder' && object['subPath'] === '/') {
       configuration.set('auth/partition', { name: object.name, fullPath: object.name });
     }
+  }
+
+  #joinRouteDomain(tunnel: ConfigObject): void {
+    const { configuration, settings } = this;
+    const defaultDomain = configuration.domainOf(tunnel['partition']);
+    const isInDomainZero = configuration.addressOf(tunnel, tunnel['localAddress'])?.domain === 0;
+    const joins = isInDomainZero
+      ? settings.joinsRouteDomainZero || tunnel['partition'] === 'Common'
+      : settings.addsTunnelsToRouteDomain;
+    if (joins) configuration.addToRouteDomain(tunnel, isInDomainZero ? 0 : defaultDomain);
   }
 
   #checkFolderExists({ partition, subPath }: ConfigObject): void {

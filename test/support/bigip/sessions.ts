@@ -15,6 +15,7 @@ import type { BigIpRequest, ParsedRestRequest, SimulatorSettings } from './types
 
 const TOKENS_PATH = '/mgmt/shared/authz/tokens';
 const LOGIN_PATH = '/mgmt/shared/authn/login';
+const SAVE_PATH = '/mgmt/tm/sys/config';
 const MAX_TOKENS_PER_USER = 100;
 
 /** Returns the authentication method that a request uses. */
@@ -89,6 +90,12 @@ export class Sessions {
     }
     if (role === 'none') throw this.#unauthorized(call);
     if (isWrite && role === 'manager') throw accessDeniedError(user, 'create', call.path);
+    if (role === 'resource-admin' && this.#isDeniedToResourceAdmin(call.path))
+      throw this.#unauthorized(call);
+  }
+
+  #isDeniedToResourceAdmin(path: string): boolean {
+    return path === SAVE_PATH && !this.settings.letsResourceAdminSave;
   }
 
   #checkToken(token: string): void {

@@ -85,6 +85,13 @@ export interface BigIpOptions {
   readonly addsTunnelsToRouteDomain?: boolean;
   /** Refuses to delete a self IP while a static ARP entry lies in its network. No recording shows whether a real device does. */
   readonly arpEntriesBlockSelfIpDeletion?: boolean;
+  /**
+   * Whether a new tunnel outside /Common joins route domain 0 by itself, which is the default. Otherwise, it gets no self IP until a client
+   * adds it to the VLAN list. No recording shows what a real device does.
+   */
+  readonly joinsRouteDomainZero?: boolean;
+  /** Whether the role `resource-admin` may save the configuration, which is the default. No recording shows what a real device does. */
+  readonly letsResourceAdminSave?: boolean;
   /** The hostname of the HA peer. */
   readonly peer?: string | null;
   /** The management address of the HA peer. By default, none is reported. */

@@ -92,8 +92,24 @@ function checkVlanInRouteDomain(
   const domain = configuration.addressOf(selfIp, selfIp['address'])?.domain ?? 0;
   const routeDomain = routeDomains.find(({ id }) => id === domain) ?? null;
   if (domain === 0 || listVlans(routeDomain).includes(String(selfIp['vlan']))) return;
+  throw vlanNotInRouteDomainError(selfIp);
+}
+
+/** Rejects a self IP in route domain 0 whose VLAN or tunnel is outside /Common, and not in that route domain's list. */
+export function validateVlanInRouteDomainZero(
+  selfIp: ConfigObject,
+  configuration: SimulatorConfiguration,
+): void {
+  const vlan = String(selfIp['vlan']);
+  const domain = configuration.addressOf(selfIp, selfIp['address'])?.domain;
+  if (domain !== 0 || vlan.startsWith('/Common/')) return;
+  if (!listVlans(configuration.get('net/route-domain', '/Common/0')).includes(vlan))
+    throw vlanNotInRouteDomainError(selfIp);
+}
+
+function vlanNotInRouteDomainError(selfIp: ConfigObject) {
   // Only the last words of this message are known from a real device.
-  throw unrecordedError(
+  return unrecordedError(
     `the vlan of self IP (${selfIp.fullPath}) must be one of the vlans in the associated route domain`,
   );
 }

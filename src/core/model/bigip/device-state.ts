@@ -108,7 +108,10 @@ export interface DeviceState extends PoolListing {
   readonly hasOnboarding?: boolean;
   /** The default route domains of partitions. Absent in support bundles of release 0.3 and earlier. */
   readonly routeDomains?: RouteDomains;
-  /** The route domains with their VLAN lists. Absent if only route domain 0 is in use, and in support bundles of release 0.5 and earlier. */
+  /**
+   * The route domains with their VLAN lists. Absent if only route domain 0 is in use, unless the site's tunnel is outside /Common. Also
+   * absent in support bundles of release 0.5 and earlier.
+   */
   readonly routeDomainVlans?: readonly Named<RouteDomain>[];
   /** The dynamic routing protocols by route domain ID. Absent if no route domain runs one, and null without permission to read them. */
   readonly routingProtocols?: Readonly<Record<number, readonly string[]>> | null;

@@ -3,6 +3,8 @@
  * edit that list, so plans and backups record only whether it contains the tunnel, under the path `ROUTE-DOMAIN TUNNEL`.
  */
 
+import type { Attributes } from './attributes.ts';
+
 /** Builds the path `ROUTE-DOMAIN TUNNEL`, which identifies a tunnel's membership in a route domain's VLAN list. */
 export function buildVlanEntryPath(routeDomainPath: string, tunnelPath: string): string {
   return `${routeDomainPath} ${tunnelPath}`;
@@ -14,6 +16,17 @@ export function splitVlanEntryPath(path: string): {
 } {
   const [routeDomain = '', tunnel = ''] = path.split(' ');
   return { routeDomain, tunnel };
+}
+
+/**
+ * Returns whether a change adds a tunnel to route domain 0. That is never rolled back, because the BIG-IP may have added the tunnel
+ * itself, and drops it from the list when the tunnel is deleted.
+ */
+export function addsTunnelToRouteDomainZero(change: {
+  readonly target: string;
+  readonly after: Attributes | null;
+}): boolean {
+  return change.target === 'route-domain-vlan' && change.after?.['id'] === 0;
 }
 
 /** Adds a tunnel to a route domain's VLAN list, or removes it if `isListed` is false. The other VLANs keep their order. */

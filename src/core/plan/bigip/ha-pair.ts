@@ -251,9 +251,12 @@ function findPeerWaitPointsForVlanList(
       .filter((change) => isDeviceChange(change, 'route-domain-vlan'))
       .map(({ action }) => action),
   );
-  // If the plan both removes the tunnel from the VLAN list and adds it, the tunnel is being recreated. The units do that one
-  // after the other, so that a failure on the standby unit does not leave the active unit without a tunnel.
-  if (listActions.size !== 1) return [];
+  const deletesTunnel = [...changes, ...peerChanges].some(
+    (change) => isDeviceChange(change, 'tunnel') && change.action === 'delete',
+  );
+  // The units recreate a tunnel one after the other, so that a failure on the standby unit does not leave the active unit without a tunnel.
+  const recreatesTunnel = listActions.has('create') && deletesTunnel;
+  if (listActions.size !== 1 || recreatesTunnel) return [];
 
   const findTunnelChange = (action: Change['action']) =>
     changes.findIndex((change) => isDeviceChange(change, 'tunnel') && change.action === action);

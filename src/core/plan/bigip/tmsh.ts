@@ -9,7 +9,10 @@ import {
   type ResourceKind,
 } from '../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../model/bigip/objects.ts';
-import { splitVlanEntryPath } from '../../model/bigip/route-domain-vlans.ts';
+import {
+  addsTunnelToRouteDomainZero,
+  splitVlanEntryPath,
+} from '../../model/bigip/route-domain-vlans.ts';
 import type { ManualStep } from '../../model/finding.ts';
 
 type WordQuoter = (word: string) => string;
@@ -49,6 +52,7 @@ export function renderTmshCommands(
   ];
 
   const rollbackSteps = changes
+    .filter((step) => !addsTunnelToRouteDomainZero(step))
     .map((step) => ({ ...step, before: step.after, after: step.before }))
     .reverse();
   return { make: renderScript(changes), undo: renderScript(rollbackSteps) };

@@ -1,9 +1,10 @@
 // A tunnel can have a self IP in a route domain only if it is in that route domain's VLAN list. This file plans adding and removing
-// the tunnel. The BIG-IP maintains the list of route domain 0 itself.
+// the tunnel. Nothing is ever removed from the list of route domain 0.
 
 import { asSiteEdit } from '../../../model/advice.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import { getPartition } from '../../../model/bigip/full-paths.ts';
 import { buildVlanEntryPath, splitVlanEntryPath } from '../../../model/bigip/route-domain-vlans.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { buildDeviceStep, type DeviceStep } from '../step.ts';
@@ -17,7 +18,8 @@ export function planAddingTunnelToRouteDomain(
   const selfIpDomains = listTunnelSelfIps(device).map(({ address }) => parseRouteDomain(address));
   // A tunnel is in only one route domain, so adding it to this one would cut off its other self IPs.
   const servesOtherDomain = selfIpDomains.some((selfIpDomain) => selfIpDomain !== id);
-  if (id === 0 || servesOtherDomain) return [];
+  if (servesOtherDomain || (id === 0 && !mayBeLeftOutOfRouteDomainZero(device, tunnelPath)))
+    return [];
 
   const routeDomain = device.routeDomainVlans?.find((candidate) => candidate.id === id);
   // If the VLAN list was not read, a self IP on the tunnel proves that the tunnel is already in the route domain.
@@ -26,6 +28,19 @@ export function planAddingTunnelToRouteDomain(
 
   const path = buildVlanEntryPath(routeDomain?.path ?? `/Common/${id}`, tunnelPath);
   return [buildDeviceStep('route-domain-vlan', path, null, { id })];
+}
+
+/**
+ * A tunnel in /Common joins route domain 0 by itself, and no recording shows whether other tunnels do. The provider therefore reads the
+ * list again after creating such a tunnel, and writes it only if the tunnel is missing.
+ */
+function mayBeLeftOutOfRouteDomainZero(device: DeviceState, tunnelPath: string): boolean {
+  // The list always has the built-in tunnels. If it seems empty, it is unknown, and a write would replace its VLANs.
+  const isListKnown = (device.routeDomainVlans ?? []).some(
+    ({ id, vlans }) => id === 0 && vlans.length > 0,
+  );
+  const hasSelfIp = listTunnelSelfIps(device).length > 0;
+  return getPartition(tunnelPath) !== 'Common' && !hasSelfIp && isListKnown;
 }
 
 /** Plans removing a tunnel from the VLAN list of its route domain. Its self IPs must be deleted first. */
