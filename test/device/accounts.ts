@@ -1,9 +1,9 @@
-/** The temporary local accounts with which the suite tests roles. None of them can change the configuration or use a shell. */
+/** The temporary local accounts with which the suite tests roles. None of them can use a shell. */
 import { randomUUID } from 'node:crypto';
 
 export interface TestAccount {
   readonly name: string;
-  readonly role: 'auditor' | 'guest';
+  readonly role: 'auditor' | 'guest' | 'resource-admin';
   /** The partition to which the account has access. */
   readonly partition: 'all-partitions' | 'Common';
 }
@@ -24,7 +24,13 @@ export const COMMON_GUEST: TestAccount = {
   role: 'guest',
   partition: 'Common',
 };
-export const ACCOUNTS = [AUDITOR, GUEST, COMMON_GUEST];
+/** This is the only account that may change the configuration. The suite uses it only to save. */
+export const RESOURCE_ADMIN: TestAccount = {
+  name: 'flannel-test-resource-admin',
+  role: 'resource-admin',
+  partition: 'all-partitions',
+};
+export const ACCOUNTS = [AUDITOR, GUEST, COMMON_GUEST, RESOURCE_ADMIN];
 
 /** The password has every class of character that a password policy can require. It is never stored or printed. */
 export const ACCOUNT_PASSWORD = `AZ-az-09-${randomUUID()}`;

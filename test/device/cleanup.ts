@@ -75,7 +75,10 @@ export class CleanupStack {
     const { client } = this;
     // No recording shows how a BIG-IP responds to a PATCH of a missing object, so it is read first.
     if (method === 'PATCH') {
-      if ((await client.get(url)) !== null) await client.write(method, url, body);
+      const current = await client.get(url);
+      if (current === null) return;
+      const differs = Object.entries(body ?? {}).some(([field, value]) => current[field] !== value);
+      if (differs) await client.write(method, url, body);
       return;
     }
 

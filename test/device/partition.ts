@@ -1,6 +1,6 @@
 /**
  * The suite's own partition. Every configuration change of the suite goes through this class, which
- * can address nothing outside the partition except the temporary accounts. It records how to delete
+ * can address nothing outside the partition except the temporary accounts and `accept-ip-options`. It records how to delete
  * an object before creating it, so an object is also deleted if the reply to its creation was lost.
  */
 import { randomUUID } from 'node:crypto';
@@ -11,6 +11,7 @@ import { partitionUrl, TM_URL } from '../../src/providers/bigip/urls.ts';
 import { ACCOUNT_PASSWORD, ACCOUNTS, nameAccount, type TestAccount } from './accounts.ts';
 import { buildDeletionStep, CleanupStack } from './cleanup.ts';
 import { type SuiteClient, UnavailableEndpointError } from './client.ts';
+import { buildIpOptionsResetStep, IP_OPTIONS_SETTING, readAcceptIpOptions } from './ip-options.ts';
 
 export const PARTITION = 'flannel-test';
 export const ROUTE_DOMAIN = 65000;
@@ -65,6 +66,8 @@ export class TestPartition {
   /** Identifies the partition as this run's if the reply to its creation was lost. */
   readonly #description = `flannel-bigip device test ${randomUUID()}`;
   #ownership: 'none' | 'unknown' | 'owned' = 'none';
+  /** The value of `accept-ip-options` before the run. Empty if the BIG-IP does not report it. */
+  #originalIpOptions = '';
 
   constructor(
     private readonly client: SuiteClient,
@@ -96,6 +99,7 @@ export class TestPartition {
 
   /** Creates the partition, and a route domain as its default. */
   async setUp(): Promise<void> {
+    this.#originalIpOptions = await readAcceptIpOptions(this.client);
     await this.#createFolder();
     await this.create('net/route-domain', 'test', { id: ROUTE_DOMAIN });
 
@@ -108,10 +112,14 @@ export class TestPartition {
 
   /** Schedules the deletion of an object that the suite, or the CLI that it runs, is about to create. */
   track(collection: string, name: string): void {
+    const isTunnel = collection === 'net/tunnels/tunnel';
+    if (isTunnel && this.#originalIpOptions !== '')
+      this.#cleanup.push(buildIpOptionsResetStep(this.#originalIpOptions));
+
     const url = urlInPartition(collection, name);
     this.#cleanup.push(buildDeletionStep(url, nameObject(collection, name)));
     // F5's own tools empty the FDB before they delete a tunnel.
-    if (collection !== 'net/tunnels/tunnel') return;
+    if (!isTunnel) return;
     const object = nameObject('net/fdb/tunnel', name);
     this.#cleanup.push({
       method: 'PATCH',
@@ -134,7 +142,7 @@ export class TestPartition {
     return this.#post(`${TM_URL}/${collection}`, body, urlInPartition(collection, name));
   }
 
-  /** Creates a read-only account without a shell. An existing account of that name is left alone. */
+  /** Creates an account without a shell. An existing account of that name is left alone. */
   async createAccount(account: TestAccount): Promise<void> {
     const { name, role, partition } = account;
     const url = `${USERS_URL}/${name}`;
@@ -200,13 +208,16 @@ export class TestPartition {
         (await this.client.get(`${USERS_URL}/${account.name}`).catch(() => 'unknown')) !== null;
       if (isLeft) accounts.push(nameAccount(account));
     }
+    const ipOptions = await readAcceptIpOptions(this.client);
+    const settings =
+      ipOptions === this.#originalIpOptions ? [] : [`${IP_OPTIONS_SETTING} ${ipOptions}`];
     // A BIG-IP deletes a folder only if it is empty.
-    if ((await this.client.get(FOLDER_URL)) === null) return accounts;
+    if ((await this.client.get(FOLDER_URL)) === null) return [...accounts, ...settings];
 
     const objects: string[] = [];
     for (const collection of SEARCHED_COLLECTIONS)
       objects.push(...(await this.#listObjects(collection)));
-    return [...accounts, ...objects, FOLDER_OBJECT];
+    return [...accounts, ...settings, ...objects, FOLDER_OBJECT];
   }
 
   /** A collection that cannot be listed is represented by the objects whose deletion has failed. */

@@ -1,4 +1,4 @@
-/** Assumptions about what accounts with a read-only role can see. Each test compares a temporary account with the Administrator. */
+/** Assumptions about what other roles than Administrator can see and do. Each test uses a temporary account. */
 import { DeviceError, isDeniedToRole } from '../../src/providers/bigip/errors.ts';
 import { getCollectionItems } from '../../src/providers/bigip/objects.ts';
 import type { RestObject } from '../../src/providers/bigip/reply.ts';
@@ -15,6 +15,7 @@ import {
   COMMON_GUEST,
   GUEST,
   nameAccount,
+  RESOURCE_ADMIN,
   type TestAccount,
 } from './accounts.ts';
 import {
@@ -34,12 +35,17 @@ import {
 } from './doctor-requests.ts';
 import { OVERLAY_OBJECTS } from './network.ts';
 import { nameObject, PARTITION, pathInPartition, USERS_URL } from './partition.ts';
+import { saveConfiguration } from './save-assumption.ts';
 import { createOverlayWithMac, hasMacInTunnelStats } from './tunnel-assumptions.ts';
 
 /** A new account may take a moment to reach the REST service. A login is tried only once, to avoid a lockout. */
 const ACCOUNT_DELAY_MS = 3_000;
 
-const ROLE_NAMES = { auditor: 'Auditor', guest: 'Guest' };
+const ROLE_NAMES = {
+  auditor: 'Auditor',
+  guest: 'Guest',
+  'resource-admin': 'Resource Administrator',
+};
 
 export const ROLE_ASSUMPTIONS: readonly Assumption[] = [
   buildDoctorAssumption('read-only-role', AUDITOR),
@@ -56,6 +62,13 @@ export const ROLE_ASSUMPTIONS: readonly Assumption[] = [
       await partition.createAccount(COMMON_GUEST);
     },
     test: (context) => testAsAccount(context, COMMON_GUEST, inspectInaccessiblePartition),
+  },
+  {
+    id: 'save-as-resource-admin',
+    statement: 'The Resource Administrator role can save the configuration',
+    creates: [nameAccount(RESOURCE_ADMIN)],
+    prepare: ({ partition }) => partition.createAccount(RESOURCE_ADMIN),
+    test: (context) => testAsAccount(context, RESOURCE_ADMIN, trySaving),
   },
 ];
 
@@ -125,6 +138,16 @@ async function testAsAccount(
     return notTestable(`The temporary local account cannot log in. ${error.message}`);
   } finally {
     await reader.close();
+  }
+}
+
+async function trySaving(client: SuiteClient): Promise<Verdict> {
+  try {
+    await saveConfiguration(client);
+    return confirmed();
+  } catch (error) {
+    if (!isDeniedToRole(error)) throw error;
+    return refuted(describeRequestFailure(error));
   }
 }
 

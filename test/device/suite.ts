@@ -138,7 +138,7 @@ async function warnBeforeWriting(
   );
   if (accounts.length > 0) {
     const names = accounts.map(({ name }) => name).join(', ');
-    log(`warning: The suite also creates and deletes these read-only accounts: ${names}`);
+    log(`warning: The suite also creates and deletes these accounts: ${names}`);
   }
   if (!isInteractive) return;
   log(

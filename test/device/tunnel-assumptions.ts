@@ -6,11 +6,13 @@ import {
   type Assumption,
   confirmed,
   confirmedIf,
+  isRejected,
   notTestable,
   refuted,
   type TestContext,
 } from './assumption.ts';
 import type { SuiteClient } from './client.ts';
+import { readAcceptIpOptions } from './ip-options.ts';
 import {
   createArpEntry,
   createOverlay,
@@ -91,6 +93,18 @@ export const TUNNEL_ASSUMPTIONS: readonly Assumption[] = [
     },
   },
   {
+    id: 'tunnel-keeps-ip-options',
+    statement: 'Creating a VXLAN tunnel does not switch on `accept-ip-options`',
+    creates: TUNNEL_OBJECTS,
+    async test(context) {
+      const before = await readAcceptIpOptions(context.client);
+      await createTunnel(context);
+      if (before !== 'disabled') return notTestable(`The setting was ${before || 'not reported'}.`);
+      const after = await readAcceptIpOptions(context.client);
+      return confirmedIf(after === before, 'The new tunnel switched it on.');
+    },
+  },
+  {
     id: 'tunnel-entries',
     statement: 'A tunnel accepts an FDB record, a static ARP entry and a route to a pod subnet',
     creates: OBJECTS_WITH_PATH_TO_PODS,
@@ -98,6 +112,23 @@ export const TUNNEL_ASSUMPTIONS: readonly Assumption[] = [
     async test(context) {
       await createPathToPods(context);
       return confirmed();
+    },
+  },
+  {
+    id: 'arp-before-self-ip',
+    statement: 'A self IP can be deleted after the static ARP entries in its network',
+    creates: [...OVERLAY_OBJECTS, nameObject('net/arp', 'next-hop')],
+    async prepare(context) {
+      await createOverlay(context);
+      await createArpEntry(context.partition, 'next-hop', OVERLAY_NEXT_HOP, NODE.vtepMac);
+    },
+    async test({ partition }) {
+      const needsOrder = await isRejected(partition.delete('net/self', 'overlay'));
+      if (!needsOrder) return confirmed('The BIG-IP also accepts the other order.');
+
+      await partition.delete('net/arp', 'next-hop');
+      await partition.delete('net/self', 'overlay');
+      return confirmed('The BIG-IP rejects the other order.');
     },
   },
   {

@@ -150,7 +150,7 @@ async function assertSupportsSingleFdbRecords(client: DeviceClient): Promise<voi
   const { version } = await client.version();
   if (!hasInlineFdbRecordsOnly(version)) return;
   const message = `The BIG-IP at ${client.host} runs version ${version}, which cannot write individual FDB records.`;
-  throw new DeviceError('refused', message, { fix: 'Upgrade the BIG-IP to 12.1 or later.' });
+  throw new DeviceError('refused', message, { fix: 'Upgrade the BIG-IP to 14.1 or later.' });
 }
 
 /**

@@ -50,6 +50,7 @@ export class SimulatorBackend {
     objects.put('sys/db', { name: 'iptunnel.configsync', value: 'enable' });
     const value = String(settings.disableBash);
     objects.put('sys/db', { name: 'systemauth.disablebash', value });
+    objects.put('ltm/global-settings', { name: 'traffic-control', acceptIpOptions: 'disabled' });
     objects.put('net/tunnels/vxlan', { name: 'vxlan' });
     objects.put('ltm/profile/http', { name: 'http' });
     objects.put('ltm/profile/client-ssl', { name: 'clientssl' });

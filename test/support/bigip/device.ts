@@ -44,6 +44,7 @@ export const DEFAULT_SIMULATOR_SETTINGS: SimulatorSettings = {
   addsTunnelsToRouteDomain: false,
   joinsRouteDomainZero: true,
   letsResourceAdminSave: true,
+  tunnelsEnableIpOptions: false,
   arpEntriesBlockSelfIpDeletion: false,
   peer: null,
   peerAddress: '',

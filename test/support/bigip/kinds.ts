@@ -66,6 +66,7 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   'cm/device': { type: 'device', fields: [] },
   'cm/device-group': { type: 'device group', fields: [] },
   'ltm/data-group/internal': { type: 'value list', fields: ['type', 'records'] },
+  'ltm/global-settings': { type: 'setting', fields: ['acceptIpOptions'], isGlobal: true },
   'ltm/monitor/external': describeMonitor('run'),
   'ltm/monitor/gateway-icmp': describeMonitor(),
   'ltm/monitor/http': describeMonitor('send', 'recv', 'username', 'password'),

@@ -20,6 +20,7 @@ const COLLECTIONS = [
   'net/arp',
   'net/tunnels/vxlan',
   'net/tunnels/tunnel',
+  'ltm/global-settings',
   'ltm/monitor/http',
   'ltm/node',
   'ltm/pool',

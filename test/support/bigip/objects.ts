@@ -175,8 +175,12 @@ export class ObjectHandler {
   }
 
   #applySideEffects(collection: string, object: ConfigObject, isNew: boolean): void {
-    const { configuration } = this;
-    if (isNew && collection === 'net/tunnels/tunnel') this.#joinRouteDomain(object);
+    const { configuration, settings } = this;
+    if (isNew && collection === 'net/tunnels/tunnel') {
+      this.#joinRouteDomain(object);
+      if (settings.tunnelsEnableIpOptions)
+        this.put('ltm/global-settings', { name: 'traffic-control', acceptIpOptions: 'enabled' });
+    }
     // A folder under the root is a partition.
     if (collection === 'sys/folder' && object['subPath'] === '/') {
       configuration.set('auth/partition', { name: object.name, fullPath: object.name });

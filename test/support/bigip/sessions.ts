@@ -11,7 +11,7 @@ import {
   type SimulatorResponse,
   UNAUTHORIZED,
 } from './responses.ts';
-import type { BigIpRequest, ParsedRestRequest, SimulatorSettings } from './types.ts';
+import type { BigIpRequest, JsonFields, ParsedRestRequest, SimulatorSettings } from './types.ts';
 
 const TOKENS_PATH = '/mgmt/shared/authz/tokens';
 const LOGIN_PATH = '/mgmt/shared/authn/login';
@@ -24,7 +24,7 @@ export function detectAuthMethod(headers: IncomingHttpHeaders): BigIpRequest['au
   return /^Basic /i.test(headers.authorization ?? '') ? 'basic' : 'none';
 }
 
-/** Authenticates the simulator's main user and the read-only accounts in `auth/user`, and manages their tokens. */
+/** Authenticates the simulator's main user and the accounts in `auth/user`, and manages their tokens. */
 export class Sessions {
   readonly tokens = new Set<string>();
   readonly issued: string[] = [];
@@ -107,6 +107,9 @@ export class Sessions {
   #authorizeReader({ method, path }: ParsedRestRequest, headers: IncomingHttpHeaders): void {
     const reader = this.#readersByToken.get(String(headers['x-f5-auth-token']));
     if (reader === undefined) return;
+    const grants = this.configuration.get('auth/user', reader)?.['partitionAccess'] ?? [];
+    const isResourceAdmin = (grants as JsonFields[]).some(({ role }) => role === 'resource-admin');
+    if (isResourceAdmin && !this.#isDeniedToResourceAdmin(path)) return;
     const isWrite = method !== 'GET' && path.startsWith('/mgmt/tm');
     const isDenied = isWrite || this.settings.deniedToReaders.some((part) => path.includes(part));
     if (isDenied) throw accessDeniedError(reader, 'the necessary', path);

@@ -78,7 +78,7 @@ export interface BigIpOptions {
   readonly showsMac?: boolean;
   /** `resource-admin` may not use bash, `manager` may only read, `none` may not use REST. */
   readonly role?: 'administrator' | 'resource-admin' | 'manager' | 'none';
-  /** Substrings of the paths that the accounts in `auth/user` may not read. Those accounts can never write. */
+  /** Substrings of the paths that the accounts in `auth/user` may not read. Only a `resource-admin` among them can write. */
   readonly deniedToReaders?: readonly string[];
   readonly restrictions?: AccountRestrictions;
   /** Adds a new tunnel to the default route domain of its partition. No recording of a real device confirms this. */
@@ -92,6 +92,8 @@ export interface BigIpOptions {
   readonly joinsRouteDomainZero?: boolean;
   /** Whether the role `resource-admin` may save the configuration, which is the default. No recording shows what a real device does. */
   readonly letsResourceAdminSave?: boolean;
+  /** Switches on `accept-ip-options` whenever a tunnel is created. It is unknown which releases do this. */
+  readonly tunnelsEnableIpOptions?: boolean;
   /** The hostname of the HA peer. */
   readonly peer?: string | null;
   /** The management address of the HA peer. By default, none is reported. */
