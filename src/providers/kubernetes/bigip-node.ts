@@ -28,8 +28,9 @@ export async function writeBigipNode(
     return await (isCreate ? createBigipNode(client, change) : deleteBigipNode(client, change));
   } catch (error) {
     if (!(error instanceof KubeApiError)) throw error;
-    if (isCreate && error.status === 409) return { change, status: 'moved', error };
-    return { change, status: error.status === null ? 'unknown' : 'failed', error };
+    // A repeated request can conflict with the Node that its own first attempt has created.
+    if (error.mayBeApplied) return { change, status: 'unknown', error };
+    return { change, status: isCreate && error.status === 409 ? 'moved' : 'failed', error };
   }
 }
 
@@ -115,8 +116,8 @@ async function deleteBigipNode(client: KubernetesClient, change: NodeChange): Pr
       await client.deleteNode(name, node.resourceVersion);
       return { change, status: 'done' };
     } catch (error) {
-      // Retry after a conflict, because Kubernetes occasionally updates the Node's status.
-      if (!(error instanceof KubeApiError) || error.status !== 409) throw error;
+      // Read the Node again if it has changed or is already gone. Kubernetes occasionally updates its status.
+      if (!(error instanceof KubeApiError) || ![404, 409].includes(error.status ?? 0)) throw error;
     }
   }
   return buildConflictResult(

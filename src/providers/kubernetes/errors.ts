@@ -19,6 +19,9 @@ import {
 } from './permission-advice.ts';
 import { HttpStatusError } from './transport.ts';
 
+/** The API server, or a proxy in front of it, can send these HTTP statuses although a write has reached etcd. */
+const INCONCLUSIVE_STATUSES = [500, 502, 504];
+
 interface KubeApiErrorOptions extends CliErrorOptions {
   readonly retryAfterSeconds?: unknown;
   readonly accountOrigin?: AccountOrigin;
@@ -35,6 +38,8 @@ export class KubeApiError extends CliError {
   readonly serviceAccount: string | undefined;
   /** The resource for which the permission is missing, by its name in RBAC. */
   readonly deniedResource: string | undefined;
+  /** True if the API server may have executed the request, in the last attempt or in an earlier one. */
+  mayBeApplied: boolean;
 
   constructor(
     message: string,
@@ -52,6 +57,7 @@ export class KubeApiError extends CliError {
     this.accountOrigin = accountOrigin;
     this.serviceAccount = serviceAccount;
     this.deniedResource = deniedResource;
+    this.mayBeApplied = status === null || INCONCLUSIVE_STATUSES.includes(status);
     const seconds = Number(retryAfterSeconds);
     this.retryAfterMs = seconds > 0 ? seconds * 1000 : null;
   }
