@@ -175,6 +175,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'tunnel-twin': ORDINARY,
   'self-ip-elsewhere': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },
   'self-ip-undeclared': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },
+  'self-ip-has-arp-entries': { ...SIDE_EFFECT, isRepeatedInPrompt: true },
   'local-address-no-self-ip': { ...NON_BLOCKING, bigipCheck: 'bigip-self-ip' },
   'route-domain-vlans': TUNNEL_DRIFT,
   'tunnel-in-use': ORDINARY,

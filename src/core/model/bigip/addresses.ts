@@ -61,6 +61,14 @@ export function isAddressInSubnet(address: string, network: Subnet | null): bool
   return containsAddress(network, parsed.value);
 }
 
+/** Returns whether an address lies in the network and the route domain of a self IP, such as `10.0.0.1%2/24`. */
+export function isInSelfIpNetwork(address: string, selfIpAddress: string): boolean {
+  return (
+    parseRouteDomain(address) === parseRouteDomain(selfIpAddress) &&
+    isAddressInSubnet(address, parseBigipSubnet(selfIpAddress))
+  );
+}
+
 /** Appends the route domain to an address as `%N`, unless it is 0. */
 export function appendRouteDomain(address: string, routeDomain: number): string {
   return routeDomain === 0 ? address : `${address}%${routeDomain}`;

@@ -38,6 +38,7 @@ import { type DeviceStep, stepsToChanges } from './step.ts';
 import { assessWiderRouteTakeovers } from './takeovers.ts';
 import { assessUnknownPaths } from './unknown-path-risks.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
+import { orderArpEntriesAroundSelfIps } from './vxlan/arp-entry-order.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 
 /**
@@ -114,9 +115,10 @@ function planAndSimulate(
     bigip.mode === 'vxlan'
       ? planTunnelBigip({ ...task, bigip })
       : planRoutedBigip({ ...task, bigip }, observed);
-  const changes = stepsToChanges(bigip.name, modePlan.steps, task.unsaved, task.save);
+  const ordered = orderArpEntriesAroundSelfIps(modePlan, device, task.site);
+  const changes = stepsToChanges(bigip.name, ordered.steps, task.unsaved, task.save);
   const findings = labelFindingsWithBigip(bigip, [
-    ...modePlan.findings,
+    ...ordered.findings,
     ...nameCollisions,
     ...checkDeclarativeOnboarding(bigip, device, task.site),
   ]);
@@ -171,13 +173,14 @@ export function buildPlanFromSteps(
   observed?: ObservedState,
 ): Plan {
   const { bigip, device, unsaved } = input;
-  const changes = stepsToChanges(bigip.name, steps, unsaved);
+  const ordered = orderArpEntriesAroundSelfIps({ steps, findings }, device, input.site);
+  const changes = stepsToChanges(bigip.name, ordered.steps, unsaved);
   const deviceAfter = simulateChanges(device, changes);
   const traffic = new Traffic(bigip, device, input.cluster);
   const evidence = observed && new SourceEvidence(input, observed, traffic.trace('anyone'));
   const simulation = {
     changes,
-    findings: labelFindingsWithBigip(bigip, findings),
+    findings: labelFindingsWithBigip(bigip, ordered.findings),
     isWaitingForPeer: false,
     deviceAfter,
     reachabilityAfter: traffic.trace('anyone', deviceAfter),

@@ -44,8 +44,8 @@ export function planVtepRemoval(
   const steps = [
     // A BIG-IP does not delete a self IP while a route needs it, so the routes are deleted first.
     ...buildDeleteSteps('route', listOwnedRoutes(device, site)),
-    ...(declaredSelfIp ? buildDeleteSteps('self-ip', [declaredSelfIp]) : []),
     ...buildDeleteSteps('arp-entry', arpEntries),
+    ...(declaredSelfIp ? buildDeleteSteps('self-ip', [declaredSelfIp]) : []),
     ...(tunnel
       ? [
           ...planFdbReplacement(tunnel.path, device.fdb, []),

@@ -29,8 +29,11 @@ export function planObjectRollback(
   for (const bigip of site.bigips) {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
     const entries = listRecordedEntries(records, bigip.name);
+    const isUnfinished = records.some(
+      ({ place, origin }) => place === bigip.name && Boolean(origin?.pending?.length),
+    );
     if (input !== null && entries.length > 0)
-      backups.set(bigip.name, compareDeviceWithBackup(entries, input));
+      backups.set(bigip.name, compareDeviceWithBackup(entries, input, isUnfinished));
   }
 
   const devicesPlan = mergePlans(

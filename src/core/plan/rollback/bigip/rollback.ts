@@ -2,11 +2,14 @@ import { dequal } from 'dequal';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { advise, citeCommand } from '../../../model/advice.ts';
 import type { RollbackEntry } from '../../../model/backup.ts';
 import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import type { Attributes } from '../../../model/bigip/attributes.ts';
-import { matchesExpectedState } from '../../../model/bigip/change-state.ts';
+import {
+  getFdbRecords,
+  isFdbRestore,
+  matchesExpectedState,
+} from '../../../model/bigip/change-state.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
 import {
@@ -53,6 +56,8 @@ export interface DeviceBackup extends PeerRollback {
   /** The paths of routes that the backed-up run updated, and that no longer exist. They cannot be rolled back. */
   readonly deletedPaths: readonly string[];
   readonly entriesOfUnknownKind: readonly RollbackEntry[];
+  /** True if a backed-up run stopped before it had made all of its writes. */
+  readonly isUnfinished: boolean;
 }
 
 interface RollbackSteps {
@@ -64,6 +69,7 @@ interface RollbackSteps {
 export function compareDeviceWithBackup(
   entries: readonly RollbackEntry[],
   input: DevicePlanInput,
+  isUnfinished: boolean,
 ): DeviceBackup {
   const { bigip, site, device, leases } = input;
   const { changes, entriesOfUnknownKind } = readRecordedChanges(entries);
@@ -76,7 +82,15 @@ export function compareDeviceWithBackup(
   );
   const { networks, deletedPaths } = readRouteHistory(routeChanges, device, podNetworks);
   const rollbacks = planNetworkRollbacks(networks, input);
-  return { input, device, rollbacks, objectChanges, deletedPaths, entriesOfUnknownKind };
+  return {
+    input,
+    device,
+    rollbacks,
+    objectChanges,
+    deletedPaths,
+    entriesOfUnknownKind,
+    isUnfinished,
+  };
 }
 
 /**
@@ -89,9 +103,9 @@ export function planDeviceRollback(
   backup: DeviceBackup,
   peers: readonly PeerRollback[] | null,
 ): RollbackSteps {
-  const { input, device } = backup;
+  const { input } = backup;
   const rollbacks = cancelRollbacksThatBreakConfigSync(backup.rollbacks, peers);
-  const { reversals, modifiedPaths } = planStepsToRevertChanges(backup.objectChanges, device);
+  const { reversals, modifiedPaths } = planStepsToRevertChanges(backup);
 
   const { steps, findings } = interleaveRouteAndObjectSteps(reversals, rollbacks, input);
   return {
@@ -109,6 +123,9 @@ export function planDeviceRollback(
   };
 }
 
+/** The kinds of object that can be rolled back while the tunnel and its self IP stay in place. */
+const KINDS_WITHOUT_DETOUR: readonly ResourceKind[] = ['folder', 'db', 'arp-entry', 'fdb'];
+
 /** A step that reverts one recorded change. `position` is the index of that change in the backup. */
 interface Reversal {
   readonly position: number;
@@ -119,7 +136,7 @@ interface Reversal {
  * Plans the steps that revert the recorded changes that are still in effect, newest first. Also lists the objects that cannot be
  * reverted because they were modified after the backup.
  */
-function planStepsToRevertChanges(changes: readonly RecordedChange[], device: DeviceState) {
+function planStepsToRevertChanges({ objectChanges: changes, device, isUnfinished }: DeviceBackup) {
   const getCurrentAttributes = createAttributeLookup(device);
   const modifiedPaths: string[] = [];
   const changesToRevert = new Set<RecordedChange>();
@@ -127,15 +144,19 @@ function planStepsToRevertChanges(changes: readonly RecordedChange[], device: De
   const changesByObject = groupBy(changes, ({ target, object }) => `${target} ${object}`);
   for (const history of [...changesByObject.values()].map(dropChangesPlannedAgain)) {
     const firstChange = history[0] as RecordedChange;
-    const appliedCount = countAppliedChanges(history, getCurrentAttributes(firstChange));
+    const appliedCount = countAppliedChanges(
+      history,
+      getCurrentAttributes(firstChange),
+      isUnfinished,
+    );
     if (appliedCount === null) modifiedPaths.push(firstChange.object);
     else if (appliedCount === 'round-trip') roundTripChanges.push(...history);
     else for (const change of history.slice(0, appliedCount)) changesToRevert.add(change);
   }
 
   // Some objects are deleted and recreated unchanged, such as the self IP of a tunnel that is replaced. The rollback needs the same
-  // detour, so these changes are reverted too, provided that anything other than a folder is rolled back.
-  if ([...changesToRevert].some(({ target }) => target !== 'folder')) {
+  // detour, so these changes are reverted too, provided that the rollback has another reason to touch the tunnel.
+  if ([...changesToRevert].some(({ target }) => !KINDS_WITHOUT_DETOUR.includes(target))) {
     for (const change of roundTripChanges) changesToRevert.add(change);
   }
 
@@ -158,7 +179,7 @@ function interleaveRouteAndObjectSteps(
   rollbacks: readonly NetworkRollback[],
   input: DevicePlanInput,
 ): RollbackSteps {
-  const { bigip, device } = input;
+  const { device } = input;
   const plans: RollbackSteps[] = [];
   const simulateStepsSoFar = () =>
     simulateChanges(device, toManualSteps(plans.flatMap(({ steps }) => steps)));
@@ -166,11 +187,11 @@ function interleaveRouteAndObjectSteps(
     const dependsOnEarlierSteps =
       RESOURCE_KINDS[step.target].holdsOtherObjects || step.target === 'self-ip';
     const currentDevice = dependsOnEarlierSteps ? simulateStepsSoFar() : device;
-    plans.push(adjustStepForObjectsNotInBackup(step, currentDevice, device.fdb, bigip.name));
+    plans.push(adjustStepForObjectsNotInBackup(step, currentDevice, device.fdb));
   };
 
   const folders = reversals.filter(({ step }) => step.target === 'folder');
-  const objects = reversals.filter(({ step }) => step.target !== 'folder');
+  const objects = omitEarlyFdbClearing(reversals).filter(({ step }) => step.target !== 'folder');
   const blocked = rollbacks.filter(({ obstacle }) => obstacle !== undefined);
   const unblocked = rollbacks.filter(({ obstacle }) => obstacle === undefined);
   const takeNetworksFrom = createNetworksWrittenSinceLookup(unblocked);
@@ -194,6 +215,16 @@ function interleaveRouteAndObjectSteps(
     steps: plans.flatMap(({ steps }) => steps),
     findings: plans.flatMap(({ findings }) => findings),
   };
+}
+
+/** Leaves emptying the FDB to the tunnel's deletion, so that the records survive if the BIG-IP refuses to delete the self IP. */
+function omitEarlyFdbClearing(reversals: readonly Reversal[]): Reversal[] {
+  const lastTunnelDeletion = reversals.findLastIndex(
+    ({ step }) => step.target === 'tunnel' && step.action === 'delete',
+  );
+  return reversals.filter(
+    ({ step }, index) => index > lastTunnelDeletion || step.target !== 'fdb' || isFdbRestore(step),
+  );
 }
 
 /**
@@ -263,6 +294,7 @@ function dropChangesPlannedAgain(history: readonly RecordedChange[]): RecordedCh
 function countAppliedChanges(
   history: readonly RecordedChange[],
   current: Attributes | null,
+  isUnfinished: boolean,
 ): number | null | 'round-trip' {
   const [{ before: original, target }] = history as [RecordedChange];
   const states = [original, ...history.map(({ after }) => after)];
@@ -271,6 +303,14 @@ function countAppliedChanges(
 
   const finalState = states.at(-1);
   if (history.length > 1 && JSON.stringify(finalState) === JSON.stringify(original)) {
+    // An unfinished run may have deleted the object, but not recreated it.
+    const isAbsent = (state: Attributes | null | undefined) =>
+      state === null ||
+      (target === 'fdb' && state !== undefined && getFdbRecords(state).length === 0);
+    if (isUnfinished && isAbsent(current) && !isAbsent(original) && states.some(isAbsent))
+      return states.findIndex(isAbsent);
+    // ARP entries follow the nodes, so `orderArpEntriesAroundSelfIps` plans their detour from the current values.
+    if (target === 'arp-entry') return 0;
     // CIS keeps writing FDB records, so the FDB is expected to differ from the backup.
     return matchesCurrent(finalState) || target === 'fdb' ? 'round-trip' : null;
   }
@@ -294,7 +334,6 @@ function adjustStepForObjectsNotInBackup(
   step: DeviceStep,
   device: DeviceState,
   initialRecords: readonly FdbRecord[],
-  bigipName: string,
 ): RollbackSteps {
   const { target, path, before, after } = step;
   if (target === 'fdb') {
@@ -306,7 +345,7 @@ function adjustStepForObjectsNotInBackup(
   }
   if (target === 'tunnel' && before !== null) {
     const findings = listTunnelSelfIps(device).map((selfIp) =>
-      createTunnelInUseError(path, selfIp.path, bigipName),
+      createTunnelInUseError(path, selfIp.path),
     );
     return { steps: [...planFdbReplacement(path, device.fdb, []), step], findings };
   }
@@ -326,18 +365,9 @@ function adjustStepForObjectsNotInBackup(
   return { steps: [], findings: [liveWarning('object-differs', path, message)] };
 }
 
-function createTunnelInUseError(
-  tunnelPath: string,
-  selfIpPath: string,
-  bigipName: string,
-): Finding {
+function createTunnelInUseError(tunnelPath: string, selfIpPath: string): Finding {
   const message = `The tunnel ${tunnelPath} cannot be deleted, because the self IP ${selfIpPath} was added to it after the backup.`;
-  return liveError(
-    'tunnel-in-use',
-    tunnelPath,
-    message,
-    advise`Run ${citeCommand('remove', bigipName)} instead.`,
-  );
+  return liveError('tunnel-in-use', tunnelPath, message, 'Delete that self IP first.');
 }
 
 function reportModifiedObjects(paths: readonly string[]): Finding[] {
