@@ -10,8 +10,16 @@ import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 const startDevice = useBigipSimulators();
 
 const ANSWERS: Readonly<Record<'convenient' | 'inconvenient', BigIpOptions>> = {
-  convenient: { arpEntriesBlockSelfIpDeletion: false },
-  inconvenient: { arpEntriesBlockSelfIpDeletion: true },
+  convenient: {
+    arpEntriesBlockSelfIpDeletion: false,
+    joinsRouteDomainZero: true,
+    letsResourceAdminSave: true,
+  },
+  inconvenient: {
+    arpEntriesBlockSelfIpDeletion: true,
+    joinsRouteDomainZero: false,
+    letsResourceAdminSave: false,
+  },
 };
 
 interface Scenario {
@@ -51,6 +59,11 @@ function rollbackOf(prepare: Scenario['prepare']): Scenario['prepare'] {
   };
 }
 
+function switchToStaticRoutes(site: TunnelSite): void {
+  site.edit(/ {4}(vtepMAC|selfIP|cis|podRoutes): .*\n/g, '');
+  site.edit(/subnet: .*/, 'mode: static-routes');
+}
+
 const create: Scenario['prepare'] = async () => ['apply'];
 const changeSelfIp = afterEdit((site) => site.edit('10.244.100.10', '10.244.100.20'), 'apply');
 const changeSubnet = afterEdit((site) => site.edit(/10\.244\.100\./g, '10.244.101.'), 'apply');
@@ -58,8 +71,7 @@ const replace = afterEdit((site) => site.changePublicIp(), 'apply', '--replace')
 const remove = afterEdit(() => undefined, 'remove', 'bigip-1');
 const prune: Scenario['prepare'] = async (site) => {
   await site.setUp();
-  site.edit(/ {4}(vtepMAC|selfIP|cis|podRoutes): .*\n/g, '');
-  site.edit(/subnet: .*/, 'mode: static-routes');
+  switchToStaticRoutes(site);
   expect(await site.confirm('apply')).toEndWith(0);
   return ['apply', '--prune'];
 };
@@ -115,7 +127,12 @@ async function rollBack(site: TunnelSite, { stdout }: CliResult): Promise<void> 
 
 describe.each(Object.entries(ANSWERS))('with the %s answers', (answers, options) => {
   describe.each(SETTINGS)('and %s', (setting) => {
-    it.for(SCENARIOS)('$name ends with an empty plan, or can be rolled back', async (scenario) => {
+    // Routes over the FDB records of CIS add a case of their own only where CIS blocks a deletion.
+    const scenarios = SCENARIOS.filter(
+      ({ refusedWith }) => setting !== 'podRoutes: true' || refusedWith,
+    );
+
+    it.for(scenarios)('$name ends with an empty plan, or can be rolled back', async (scenario) => {
       const device = await startDevice({ macDelay: 0, ...options });
       const site = new TunnelSite(device, setting, scenario.partition);
       const args = await scenario.prepare(site);
@@ -137,5 +154,28 @@ describe.each(Object.entries(ANSWERS))('with the %s answers', (answers, options)
       const waitsForCis = scenario.prepare === create && setting !== 'cis: false';
       expect(site.listReachableNodes()).toHaveLength(waitsForCis ? 0 : scenario.reachable);
     });
+  });
+
+  // A tunnel needs the Administrator role, so only static routes depend on whether a Resource Administrator may save.
+  it('a Resource Administrator creates, changes, removes and restores static routes', async () => {
+    const site = new TunnelSite(
+      await startDevice({ role: 'resource-admin', ...options }),
+      'cis: true',
+    );
+    switchToStaticRoutes(site);
+    const runAndExpect = async (args: string[], reachable: number[]) => {
+      const result = await site.confirm(...args);
+      if (answers === 'convenient') expect(result).toEndWith(0);
+      else expect(result).toEndWith(1, { stderr: /tmsh save sys config/ });
+      expect(site.listReachableNodes()).toEqual(reachable);
+      return extractRollbackArgs(result);
+    };
+
+    await runAndExpect(await runAndExpect(['apply'], [151, 152, 153]), []);
+    await runAndExpect(['apply'], [151, 152, 153]);
+    await runAndExpect(await runAndExpect(['remove', 'bigip-1'], []), [151, 152, 153]);
+
+    site.edit('10.1.10.153', '10.1.10.154', 'store.json');
+    await runAndExpect(await runAndExpect(['apply'], [151, 152]), [151, 152, 153]);
   });
 });
