@@ -93,6 +93,7 @@ describe('apply --replace', () => {
     const result = await site.confirm('apply', '--replace');
 
     expect(result).toEndWith(1);
+    expect(listWriteRequests(device).at(-1)).toBe(`POST ${collection}`);
     expect(await site.confirm(...extractRollbackArgs(result))).toEndWith(0);
     expect(site.listReachableNodes()).toEqual(ALL_NODES);
   });
@@ -144,7 +145,9 @@ describe('files of release 0.11, which left the ARP entries in place until the s
   it('restores a backup of apply --replace', async () => {
     const { site } = await startSite();
     site.changePublicIp();
-    const rollback = extractRollbackArgs(await site.confirm('apply', '--replace'));
+    const result = await site.confirm('apply', '--replace');
+    expect(result).toEndWith(0);
+    const rollback = extractRollbackArgs(result);
     editNewestBackup(site, (objects) => objects.filter((object) => !isArpEntry(object)));
 
     expect(await site.confirm(...rollback)).toEndWith(0);
