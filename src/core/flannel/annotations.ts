@@ -39,13 +39,26 @@ export function buildFlannelAnnotations(
   } as Record<ManagedAnnotation, string>;
 }
 
-/** The values that Go's `strconv.ParseBool` reads as true. */
+/** The values that Go's `strconv.ParseBool` accepts. */
 const GO_TRUE_VALUES = ['1', 't', 'T', 'true', 'TRUE', 'True'];
+const GO_FALSE_VALUES = ['0', 'f', 'F', 'false', 'FALSE', 'False'];
 
-/** Returns whether a text with flanneld's command line turns on `--kube-subnet-mgr`, with which flanneld keeps its leases on the Nodes. */
-export function enablesKubeSubnetManager(commandLine: string): boolean {
+/**
+ * Reads `--kube-subnet-mgr`, with which flanneld keeps its leases on the Nodes, from a text with flanneld's command line. Returns null if
+ * the value is not a boolean, as with a variable.
+ */
+export function parseKubeSubnetManagerFlag(commandLine: string): boolean | null {
   const lastFlag = [...commandLine.matchAll(/-kube-subnet-mgr\b(?:=["']?(\w*))?/g)].at(-1);
-  return lastFlag !== undefined && GO_TRUE_VALUES.includes(lastFlag[1] ?? 'true');
+  if (lastFlag === undefined) return false;
+
+  const [, value = 'true'] = lastFlag;
+  if (GO_TRUE_VALUES.includes(value)) return true;
+  return GO_FALSE_VALUES.includes(value) ? false : null;
+}
+
+/** Returns whether a command line certainly turns on `--kube-subnet-mgr`. */
+export function enablesKubeSubnetManager(commandLine: string): boolean {
+  return parseKubeSubnetManagerFlag(commandLine) === true;
 }
 
 /**

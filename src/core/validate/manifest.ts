@@ -1,4 +1,5 @@
 import { findLastEntry, findStringValue, type SourceNode } from '../../util/syntax/ast.ts';
+import { parseKubeSubnetManagerFlag } from '../flannel/annotations.ts';
 import { looksLikeSite } from './detect.ts';
 
 /** The ConfigMap names of kube-flannel, its Helm chart and Canal. All three run flanneld with `--kube-subnet-mgr`. */
@@ -28,7 +29,8 @@ export function refersToFlannelConfigMap(object: SourceNode): boolean {
 export function usesKubeSubnetManager(roots: readonly SourceNode[]): boolean | null {
   const commandLines = flattenObjectLists(roots).flatMap(listFlanneldCommandLines);
   if (commandLines.length === 0) return null;
-  return commandLines.every((commandLine) => /\s--?kube-subnet-mgr(?!=false)/.test(commandLine));
+  // An unknown value counts as true, because the rules for etcd could reject a config that works.
+  return commandLines.every((commandLine) => parseKubeSubnetManagerFlag(commandLine) ?? true);
 }
 
 /** Returns the objects together with the `items` of every Kubernetes List among them. */

@@ -131,6 +131,10 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
       'the arguments of its image',
       started({ image: 'ghcr.io/flannel-io/flannel:v0.28.9', args: ['--kube-subnet-mgr'] }),
     ],
+    [
+      'an argument whose value is a variable',
+      started({ command: ['/opt/bin/flanneld'], args: ['--kube-subnet-mgr=$(USE_KUBERNETES)'] }),
+    ],
   ])('is recognised by %s, and gets only the warning about SubnetMax', (_, text) => {
     expect(listRuleIds(text)).toEqual([true, ['key-unread']]);
   });
@@ -171,6 +175,10 @@ describe('a manifest for flannel that keeps its leases in Kubernetes', () => {
         args: ['--etcd-endpoints=https://10.1.10.5:2379'],
       }).replace('name: mine', 'name: kube-flannel-cfg'),
     ],
+    ...['0', 'F', 'False'].map((value) => [
+      `a flanneld with --kube-subnet-mgr=${value}`,
+      started({ command: ['/opt/bin/flanneld'], args: [`--kube-subnet-mgr=${value}`] }),
+    ]),
   ])('is not %s', (_, text) => {
     expect(listRuleIds(text)).toEqual([false, TODAY]);
   });
