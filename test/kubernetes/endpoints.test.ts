@@ -54,6 +54,16 @@ describe('doctor', () => {
     });
   });
 
+  it('says that it cannot tell a terminating pod from one that is gone, if nothing tests the only member', async () => {
+    const scene = await createScene({
+      units: [{ role: 'guest', isAnswering: (ip) => ip !== OLD_POD }],
+    });
+    serveEndpoints(scene.api, [DNS, endpointsOf('web', PODS)]);
+    putPool(scene.device, POOL, toMembers([OLD_POD]));
+    putVirtualServer(scene.device, `${POOL}_vs`, { pool: POOL });
+    expect(await scene.setup.doctor()).toEndWith(0, { stdout: ['may be a terminating pod'] });
+  });
+
   it.each<[string, Members, number[]]>([
     ['the pool has none of the ready pods', toMembers([OLD_POD]), []],
     ['its node is NotReady', [...toMembers(PODS), UNANSWERED_MEMBER], [13]],
@@ -101,10 +111,10 @@ describe('watch, with unmonitored members behind a default route,', () => {
   const startDevice = useBigipSimulators();
   const { createSite, startWatch } = useWatchedSites();
 
-  async function createRollout() {
+  async function createRollout(members = [...PODS, OLD_POD]) {
     const device = await startDevice();
     device.put('net/route', { name: 'default', network: 'default', gw: '10.1.10.1' });
-    putPool(device, POOL, toMembers([...PODS, OLD_POD]));
+    putPool(device, POOL, toMembers(members));
     putVirtualServer(device, `${POOL}_vs`, { pool: POOL });
     const nodes = [11, 12, 13].map((number) => leaseNode(number, number));
     const { site, server } = await createSite([device], nodes);
@@ -112,8 +122,12 @@ describe('watch, with unmonitored members behind a default route,', () => {
     return { device, site, server };
   }
 
-  it('does not withhold the route to a terminating pod', async () => {
-    const { device, site } = await createRollout();
+  it.each([
+    ['beside most ready pods', [...PODS, OLD_POD]],
+    ['beside one ready pod', ['10.244.11.5', OLD_POD]],
+    ['that is the only member', [OLD_POD]],
+  ])('does not withhold the route to a terminating pod %s', async (_, members) => {
+    const { device, site } = await createRollout(members);
     const watch = await startWatch(site);
     expect(await watch.until('the route', () => findGateway(device, 13))).toBe('10.1.10.13');
     expect(watch.listRecords('"risk"')).toEqual([]);

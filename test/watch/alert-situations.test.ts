@@ -246,12 +246,16 @@ it('reports no loss for a member that may be a terminating pod on Kubernetes 1.1
   expect(await summarize(rollOut)).toEqual([`warning PoolMembersStale ${POOL}`]);
 });
 
-it('pages on Kubernetes 1.18 if the pool has none of the ready pods', async () => {
+it.each([
+  ['only warns', 'unchecked', 'warning PoolMembersStale /Common/web_80_shop'],
+  ['pages', 'down', 'critical PoolDown /Common/web_80_shop stale'],
+])('%s on Kubernetes 1.18 if the only member is unlisted and %s', async (_, state, alert) => {
   // The name that CIS gives the pool ties it to the Service.
   const name = 'web_80_shop';
-  const missRollout = (scene: Scene) => {
+  const replacePod = (scene: Scene) => {
     serveEndpoints(scene.server, [endpointsOf('web', PODS)]);
-    putPool(scene, ['10.244.11.70', '10.244.12.70'], { name, state: 'unchecked', port: 8080 });
+    putPool(scene, PODS, { port: 8080 });
+    putPool(scene, ['10.244.12.70'], { name, state, port: 8080 });
     for (const unit of [scene.active, scene.standby])
       unit.put('ltm/virtual', {
         name,
@@ -259,7 +263,9 @@ it('pages on Kubernetes 1.18 if the pool has none of the ready pods', async () =
         pool: `/Common/${name}`,
       });
   };
-  expect(await summarize(missRollout)).toContain(`critical PoolDown /Common/${name} stale`);
+  const alerts = await summarize(replacePod);
+  expect(alerts).toContain(alert);
+  expect(alerts.some((text) => text.startsWith('critical'))).toBe(state === 'down');
 });
 
 it('only warns if the standby unit has no routes', async () => {

@@ -60,6 +60,9 @@ export function assessDivertedForeignMembers(
 /** Returns the risk of diverting a pool's members that are not pods. In a pool of pods there is none, because they are former pods. */
 function findRiskOfPool(pool: Pool, { cluster }: Traffic): RiskId | null {
   if (pool.isRetired) return null;
+  // Before Kubernetes 1.21, terminating pods are not listed, so a rollout can leave only weak signs that a pool is this cluster's.
+  const hasSignOfCluster = pool.mayBeOurs || isOnlyClaimed(pool);
+  if (hasSignOfCluster && cluster.getEndpoints()?.omitsTerminatingPods) return null;
   if (pool.owner === 'foreign' || isOnlyClaimed(pool)) return 'foreign-members-diverted';
   if (!cluster.areEndpointsCurrent) return null;
 

@@ -120,7 +120,7 @@ export class MemberEvaluator {
       const isRollout =
         isDead &&
         OUTDATED_MEMBER_PROBLEMS.includes(absence) &&
-        (this.isRollingOut(backend) || this.mayBeUnlistedTerminatingPod(observed));
+        (this.isRollingOut(backend) || this.mayBeRollingOutUnlisted(observed));
       const isServing = isSelected && absence === 'stale' && !isDead;
       const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(pool);
       return { member, problem: absence, isServing, losesTraffic };
@@ -206,18 +206,18 @@ export class MemberEvaluator {
     return outdatedMembers.length <= unreadyPods.length;
   }
 
-  /**
-   * Before Kubernetes 1.21, a terminating pod looks like one that is gone. A pool that has none of its Service's ready pods is not excused,
-   * because that is also what remains after CIS has missed a whole rollout.
-   */
-  private mayBeUnlistedTerminatingPod({ member, pool, pods }: ObservedMember): boolean {
-    const { cluster } = this.traffic;
-    if (!cluster.getEndpoints()?.omitsTerminatingPods || pods === null) return false;
-    if (member.endpoint !== 'stale' || cluster.isNodeReady(member.node ?? '') !== true)
-      return false;
-
+  /** If the Service has ready pods and the pool has none of them, its clients are lost even during a rollout. */
+  private mayBeRollingOutUnlisted({ member, pool, pods }: ObservedMember): boolean {
+    if (pods === null || !this.mayBeUnlistedTerminatingPod(member)) return false;
     const hasReadyMember = pool.clusterMembers.some(({ endpoint }) => endpoint === 'ready');
     return hasReadyMember || !pods.some(({ isReady }) => isReady);
+  }
+
+  /** Before Kubernetes 1.21, a terminating pod looks like one that is gone, although it may still serve clients. */
+  private mayBeUnlistedTerminatingPod({ endpoint, node }: Member): boolean {
+    const { cluster } = this.traffic;
+    if (!cluster.getEndpoints()?.omitsTerminatingPods) return false;
+    return endpoint === 'stale' && cluster.isNodeReady(node ?? '') === true;
   }
 
   /** A firewall may drop pings to all nodes, so a missing reply counts only if another node replies. */
@@ -306,7 +306,8 @@ export class MemberEvaluator {
     if (absence === 'closed-node-port') return !member.isChecking;
     if (absence === 'other-service') return true;
     if (answersAtAddress !== undefined) return !answersAtAddress;
-    return pool.service !== null || !cluster.findLease(member.address) || !this.hasPath(member);
+    const isPodGone = pool.service !== null && !this.mayBeUnlistedTerminatingPod(member);
+    return isPodGone || !cluster.findLease(member.address) || !this.hasPath(member);
   }
 
   private findBreakage({ member, clientLoss }: ObservedMember): MemberProblem | null {

@@ -29,6 +29,9 @@ export const WRONG_PORT_ADVICE =
 export const AS3_LABELS_ADVICE =
   'CIS fills a pool of an AS3 ConfigMap only if a Service has the labels cis.f5.com/as3-tenant, cis.f5.com/as3-app and cis.f5.com/as3-pool. Annotations do not count.';
 
+const UNLISTED_POD_NOTE =
+  'A member that no Service lists may be a terminating pod, because Kubernetes before 1.21 omits those.';
+
 /** A check result without the BIG-IP's name, so that identical results of several BIG-IPs can be merged. */
 interface Outcome {
   readonly status: 'pass' | 'warn' | 'skip';
@@ -218,6 +221,9 @@ function suggestFixForDifferences(
   );
   const pools = traffic.clusterPools.filter(({ path }) => outdatedPaths.has(path));
   const lines: Advice[] = [];
+  const hasStaleMembers = differences.some(({ stale }) => stale.length > 0);
+  if (hasStaleMembers && traffic.cluster.getEndpoints()?.omitsTerminatingPods)
+    lines.push(UNLISTED_POD_NOTE);
   if (pools[0] !== undefined) {
     const test = suggestRealRequests(pools[0], traffic);
     lines.push(
