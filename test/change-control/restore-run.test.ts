@@ -212,6 +212,18 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(await restore(creation)).toEndWith(0, { stdout: expect.stringMatching(keptConfig) });
   });
 
+  it('ends by naming a node lease that stays', async () => {
+    await apply([100]);
+    const subnets = ['10.244.23.0/24', '10.244.100.0/24'];
+    const removal = await run(['remove', ...subnets, '--force', '--confirm', 'site-a']);
+    const recreation = await restore(removal);
+    const keptLease =
+      /\netcd keeps the node leases that the run created\. The rest is rolled back\.\n$/;
+
+    expect(await restore(recreation)).toEndWith(0, { stdout: expect.stringMatching(keptLease) });
+    expect((await client.all())[leaseKey(23)]?.value).toBe(NODE_VALUE);
+  });
+
   it("brings back a node's lease with a TTL, unless another node has taken the subnet", async () => {
     await apply([100]);
     const keys = await client.all();
