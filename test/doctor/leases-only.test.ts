@@ -59,6 +59,7 @@ it.each(SELECTIONS)(
     expect(code).toBe(0);
     expect(screen).toContain('no BIG-IP was checked');
     expect(screen).toContain('flannel-bigip doctor ping SELF-IP');
+    expect(screen).not.toMatch(/doctor ping .*--kubeconfig/);
     expect(output).toMatch(/10\.1\.10\.245.*10\.1\.10\.246/);
     expect(output).not.toMatch(/^[!✗]|site file/m);
   },

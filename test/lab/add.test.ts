@@ -9,6 +9,7 @@ import { LAB_TIMEOUT_MS } from './time-limits.ts';
 type LabResult = Awaited<ReturnType<typeof addAndRollBack>>;
 
 const PASSED = ['works in both directions', '0 warnings, 1 passed'];
+const REBOOT_CAUSE = ['before a reboot', 'is not 5a:7d:2e:91:0c:44', 'apply --only nodes'];
 
 function expectPingResults(pings: LabResult['pings']): void {
   expect(pings.withCisEntries).toEndWith(0, {
@@ -18,9 +19,16 @@ function expectPingResults(pings: LabResult['pings']): void {
   const { withoutEntries, withMistypedMac, onBusyNode } = pings;
   for (const silence of [withoutEntries, withMistypedMac, onBusyNode]) {
     expect(silence).toEndWith(2, {
-      stdout: ['pings leave this host', 'wrong MAC', 'no entries for this pod yet'],
+      stdout: [
+        'pings leave this host',
+        'wrong MAC',
+        'no entries for this pod yet',
+        ...REBOOT_CAUSE,
+      ],
     });
-    expect(silence.stdout).not.toMatch(/flannel-bigip (apply|diff|doctor(?! ping))/);
+    expect(silence.stdout).not.toMatch(
+      /flannel-bigip (apply(?! --only nodes)|diff|doctor(?! ping))/,
+    );
   }
   expect(withMistypedMac.stdout).toContain(MISTYPED_MAC);
 

@@ -1,10 +1,11 @@
 import { effectiveVxlanPort } from '../../../../core/flannel/compare-config.ts';
-import { type Advice, advise, citeCommand } from '../../../../core/model/advice.ts';
+import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
+import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
 import { stripRouteDomain } from '../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import type { PacketTrace } from '../../../../core/model/host.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
-import type { TunnelBigIp } from '../../../../core/site/site.ts';
+import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import { addressToString } from '../../../../util/net/address.ts';
 
 const PUBLISH_ADVICE =
@@ -19,8 +20,10 @@ export function listBigipSilenceCauses(
   { cis, ipv4 }: TunnelBigIp,
   device: DeviceState | null,
   { to: selfIP, pings: [ping] }: PacketTrace,
-  { config, deviceName }: HostNode,
+  node: HostNode,
+  site: Site,
 ): Advice[] {
+  const { config, deviceName } = node;
   const missingEntries = ping?.isPod
     ? `The BIG-IP has no entries for this pod yet. ${PUBLISH_ADVICE}`
     : `The BIG-IP has no entries for ${deviceName}, which sent the pings because no pod was found. ${PUBLISH_ADVICE}`;
@@ -34,5 +37,16 @@ export function listBigipSilenceCauses(
   const mac = ipv4.vtepMAC === null ? '' : ` (${ipv4.vtepMAC})`;
   const wrongTunnel = `The lease has a wrong MAC, or the tunnel is misconfigured. Compare the lease's MAC${mac} with \`tmsh show net tunnels tunnel all-properties\`. The tunnel needs the local address ${addressToString(ipv4.publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)} and the self IP ${selfIP}.`;
   const unappliedEntries = advise`The BIG-IP has no entries for this node yet. To see whether any are missing, run ${citeCommand('diff')}.`;
-  return [wrongTunnel, cis ? missingEntries : unappliedEntries];
+  if (!cis) return [wrongTunnel, unappliedEntries];
+  return [wrongTunnel, missingEntries, ...describeOutdatedNodeMac(node, site)];
+}
+
+/** With leases in etcd, a reboot changes the node's MAC, and flanneld does not update the Node annotation from which CIS reads it. */
+function describeOutdatedNodeMac({ device }: HostNode, site: Site): Advice[] {
+  if (!device?.mac || storesSubnetsInKubernetes(site)) return [];
+  const repair = citeCommand('apply', '--only nodes', '--kubeconfig FILE');
+  const command = { ...repair, overrides: { kubeconfig: undefined } };
+  return [
+    advise`The BIG-IP has this node's MAC from before a reboot. If the pod's ARP entry is not ${device.mac}, run this with access to etcd, and then restart CIS:${onOwnLine(command)}`,
+  ];
 }

@@ -19,7 +19,13 @@ import { deriveSiteFromReservations } from './leased-bigips.ts';
 
 const INIT_COMMAND = citeCommand('init', '--from-live');
 
-const PING_STEP = advise`To test a BIG-IP's tunnel, run as root on a node, with the tunnel's self IP:${onOwnLine(citeCommand('doctor ping', 'SELF-IP'))}`;
+/** The ping runs on a node, which may not have this host's kubeconfig. */
+const PING_COMMAND: AdvisedCommand = {
+  ...citeCommand('doctor ping', 'SELF-IP'),
+  overrides: { kubeconfig: undefined, context: undefined },
+};
+
+const PING_STEP = advise`To test a BIG-IP's tunnel, run as root on a node, with the tunnel's self IP:${onOwnLine(PING_COMMAND)}`;
 
 /** Checks etcd and the Nodes for a user who has no site file. It reads no BIG-IP. */
 export function diagnoseFromLeases(

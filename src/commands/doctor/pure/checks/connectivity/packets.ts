@@ -87,6 +87,7 @@ export function checkHostPings(
         getObservedDevice(observed, name),
         trace,
         node,
+        site,
       );
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
       const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses, bypassNote };
