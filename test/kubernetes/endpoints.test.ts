@@ -55,13 +55,9 @@ describe('doctor', () => {
   });
 
   it('says that it cannot tell a terminating pod from one that is gone, if nothing tests the only member', async () => {
-    const scene = await createScene({
-      units: [{ role: 'guest', isAnswering: (ip) => ip !== OLD_POD }],
-    });
-    serveEndpoints(scene.api, [DNS, endpointsOf('web', PODS)]);
-    putPool(scene.device, POOL, toMembers([OLD_POD]));
-    putVirtualServer(scene.device, `${POOL}_vs`, { pool: POOL });
-    expect(await scene.setup.doctor()).toEndWith(0, { stdout: ['may be a terminating pod'] });
+    const { device, setup } = await createShop(PODS, toMembers([OLD_POD]));
+    device.fail({ path: 'util/ping', answer: 'role', times: 100 });
+    expect(await setup.doctor()).toEndWith(0, { stdout: ['may be a terminating pod'] });
   });
 
   it.each<[string, Members, number[]]>([
