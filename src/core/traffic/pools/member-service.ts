@@ -206,7 +206,7 @@ export class MemberEvaluator {
     return outdatedMembers.length <= unreadyPods.length;
   }
 
-  /** If the Service has ready pods and the pool has none of them, its clients are lost even during a rollout. */
+  /** A rollout does not excuse a dead member if the Service has ready pods and the pool has none of them, because no client is served. */
   private mayBeRollingOutUnlisted({ member, pool, pods }: ObservedMember): boolean {
     if (pods === null || !this.mayBeUnlistedTerminatingPod(member)) return false;
     const hasReadyMember = pool.clusterMembers.some(({ endpoint }) => endpoint === 'ready');
