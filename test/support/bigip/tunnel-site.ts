@@ -7,7 +7,7 @@ import type { CliResult } from '../cli/process.ts';
 import type { BigIpSimulator } from './device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, DEFAULT_TEST_NODES } from './site.ts';
 
-export const TUNNEL_SITE_NODES = [
+const TUNNEL_SITE_NODES = [
   ...DEFAULT_TEST_NODES,
   { number: 153, subnet: '10.244.77.0', mac: '9e:11:42:7b:30:d5' },
 ];
