@@ -26,6 +26,7 @@ const EXEMPTIONS = {
   '... Another cluster may own the route': 'a route to pods of another cluster, or to none',
   'Remove the Services that CIS exposes': 'the whole site is being removed',
   'Remove these pool members first': 'the whole site is being removed',
+  'Delete that self IP first': 'the tunnel that carries it is being deleted',
   'First delete the AdminPolicyBasedExternalRoute': 'an object in Kubernetes',
   'If Node ... is no longer needed': 'an object in Kubernetes',
   'Run ... to see the differences': 'the whole site is being removed',
