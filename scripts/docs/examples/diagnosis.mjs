@@ -74,7 +74,6 @@ export async function captureExamples() {
     ),
     'trace-working': await runInShop(TRACE, 0, HEALTHY),
     'trace-missing-route': excerpt(brokenTrace, /^shop\/web-ui on[\s\S]*?Impact.*/m, VERDICT),
-    'trace-behind-ingress': excerpt(ingressTrace, /^shop\/gate on[\s\S]*?shop\/cart.*/m, VERDICT),
     'trace-behind-ingress-excerpt': excerpt(ingressTrace, matchParagraph('Behind the'), VERDICT),
     'trace-without-bigip': await runInShop('doctor trace shop/web-ui', 2),
   };
