@@ -4,6 +4,7 @@ import {
   isEtcdChange,
   isNeverRolledBack,
   isNodeDeletion,
+  isNotConfigSave,
 } from '../core/model/change.ts';
 import type { ObservedState } from '../core/model/state.ts';
 import { resolveBackupFolder } from '../io/files/backup.ts';
@@ -44,6 +45,40 @@ export async function describeRollback(
   const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
   const instruction = await formatRollback({ runIds, access: providers.access, needsSiteFile });
   return continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE, instruction] : [instruction];
+}
+
+/**
+ * Returns the lines that tell the user how to roll back the earlier runs that a failed run has tried to continue, without writing
+ * anything itself. Returns none unless those runs have left unsaved changes on a BIG-IP, because they may have written nothing either.
+ */
+export async function describeRollbackOfEarlierRuns(
+  { siteName, commandName = 'apply', formatRollback }: Job,
+  { written, runId }: RecordedWriteOutcome,
+  before: ObservedState,
+  providers: ProviderSet,
+  backupDir: string | undefined,
+): Promise<string[]> {
+  const isOnUnsavedBigip = ({ place }: Change) => {
+    const result = before.bigips.get(place);
+    return result?.state === 'read' && Boolean(result.value.unsaved);
+  };
+  const attempts = written.map(({ change }) => change).filter(isNotConfigSave);
+  if (formatRollback === undefined || !attempts.some(isOnUnsavedBigip)) return [];
+
+  const { env, cwd } = providers.runtime;
+  const origin = { site: siteName, command: commandName, run: runId };
+  const folder = resolveBackupFolder(backupDir, env, cwd);
+  const runIds = findContinuedRuns(origin, attempts, before, folder);
+  if (runIds.length === 0) return [];
+  const instruction = await formatRollback({
+    runIds,
+    access: providers.access,
+    needsSiteFile: true,
+  });
+  return [
+    '\nAn earlier run of this command stopped halfway, and its changes are still in effect.',
+    instruction,
+  ];
 }
 
 const CONTINUED_RUN_NOTE =

@@ -54,7 +54,7 @@ import type { Job } from './job.ts';
 import { buildUnappliablePlanError } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
-import { describeRollback } from './rollback-commands.ts';
+import { describeRollback, describeRollbackOfEarlierRuns } from './rollback-commands.ts';
 import { describeOrigin } from './run-backups.ts';
 import { type RecordedWriteOutcome, writeChanges } from './write.ts';
 
@@ -360,6 +360,15 @@ class JobRun {
 
     if (successfulWrites.length > 0) {
       await this.printSummary(result, changeCount, writeError, error === null);
+    } else {
+      const lines = await describeRollbackOfEarlierRuns(
+        job,
+        result,
+        report.observed,
+        providers,
+        options.backupDir,
+      );
+      for (const line of lines) this.printMessage(line);
     }
     if (writeError === null && error === null) report.outcome = 'applied';
     return finishRun(writeError ?? error);

@@ -148,8 +148,21 @@ describe.each([true, false])('with joinsRouteDomainZero: %s', (joinsRouteDomainZ
 it('does not replace a list that the BIG-IP reports as empty', async () => {
   const device = await startDevice({ joinsRouteDomainZero: false });
   writeVlans(device, []);
-  expect((await createSite([device]).run(APPLY)).code).toBe(1);
+  expect(await createSite([device]).run(APPLY)).toEndWith(1, {
+    stderr: [`  tmsh modify net route-domain 0 vlans add { ${TUNNEL} }\n`],
+  });
   expect(countListWrites(device)).toBe(0);
+});
+
+it('applies a saved plan that does not mention the list, like those of release 0.11', async () => {
+  const device = await startDevice({ joinsRouteDomainZero: true });
+  const site = createSite([device]);
+  writeVlans(device, []);
+  expect(await site.run(['diff', '--only', 'bigip', '--save', 'plan.json'])).toEndWith(2);
+  writeVlans(device, FACTORY_VLANS);
+
+  expect(await site.run(['apply', '--plan', 'plan.json'])).toEndWith(0);
+  expect([countListWrites(device), hasSelfIpOnTunnel(device)]).toEqual([0, true]);
 });
 
 it('needs no permission to read the list if the tunnel joins by itself', async () => {

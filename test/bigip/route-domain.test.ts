@@ -155,7 +155,12 @@ describe('a tunnel in a route domain', () => {
     device.before(({ method, path }) => {
       if (method === 'POST' && path.endsWith('net/self')) writeVlans(device, [UNDERLAY]);
     });
-    expect((await site.run(APPLY)).stderr).toContain('Add the tunnel to its route domain');
+    expect(await site.run(APPLY)).toEndWith(1, {
+      stderr: [
+        'Add the tunnel to its route domain',
+        '  tmsh modify net route-domain blue vlans add { /Common/fl-tunnel }\n',
+      ],
+    });
     expect(hasSelfIpOnTunnel(device)).toBe(false);
   });
 });

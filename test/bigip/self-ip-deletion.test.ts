@@ -49,10 +49,23 @@ describe('apply --replace', () => {
       stdout: [`remain in its network: /Common/theirs. [${RULE}]`],
       stderr: ["in the self IP's network: /Common/theirs."],
     });
-    expect(await site.confirm('apply', '--replace')).toEndWith(1);
+    const repeated = await site.confirm('apply', '--replace');
+    expect(repeated).toEndWith(1, { stdout: ['its changes are still in effect'] });
+    expect(extractRollbackArgs(repeated)).toEqual(extractRollbackArgs(result));
     expect(await site.confirm(...extractRollbackArgs(result))).toEndWith(0);
     expect(site.listReachableNodes()).toEqual(ALL_NODES);
     expect(device.list('net/arp')).toHaveLength(4);
+  });
+
+  it('prints no rollback command if every run was refused before its first write', async () => {
+    const { site } = await startSite(true, 'cis: true');
+    site.changePublicIp();
+    expect(await site.confirm('apply', '--replace')).toEndWith(1);
+
+    const repeated = await site.confirm('apply', '--replace');
+
+    expect(repeated).toEndWith(1, { stderr: ['Nothing was changed.'] });
+    expect(repeated.stdout).not.toContain('To roll back');
   });
 
   it('does not warn about ARP entries in other networks or route domains', async () => {
@@ -108,6 +121,22 @@ describe('restore', () => {
     expect(await site.confirm(...rollback)).toEndWith(0);
 
     expect(listWriteRequests(device).join()).not.toContain('DELETE net/arp');
+  });
+
+  it('says how to finish if the BIG-IP refuses to delete a second self IP', async () => {
+    const { device, site } = await startSite();
+    site.edit('10.244.100.10', '10.244.100.20');
+    const rollback = extractRollbackArgs(await site.confirm('apply'));
+    site.edit('10.244.100.20', '10.244.100.10');
+
+    expect(await site.confirm(...rollback)).toEndWith(1, {
+      stderr: ['tmsh delete net arp', "`flannel-bigip apply` recreates the site's entries"],
+    });
+
+    for (const { name } of device.list('net/arp')) device.drop(`net/arp/~Common~${name}`);
+    expect(await site.confirm(...rollback)).toEndWith(0);
+    expect(await site.confirm('apply')).toEndWith(0);
+    expect(site.listReachableNodes()).toEqual(ALL_NODES);
   });
 
   it('keeps the ARP entries that the routes of a later run use', async () => {

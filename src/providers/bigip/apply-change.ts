@@ -29,7 +29,7 @@ import {
 import { hasInlineFdbRecordsOnly, readEndpointRouteDomain, readFdbRecords } from './read-device.ts';
 import type { RestObject } from './reply.ts';
 import { readRouteDomainMembership, writeRouteDomainMembership } from './route-domains.ts';
-import { explainRefusedSelfIpDeletion } from './self-ip-refusal.ts';
+import { explainRefusedSelfIp } from './self-ip-refusal.ts';
 import { collectionUrl, fdbRecordsUrl, objectUrl, SAVE_CONFIG_URL } from './urls.ts';
 
 /** The kinds of BIG-IP object that have their own URL in iControl REST. */
@@ -75,7 +75,7 @@ export async function applyDeviceChange(
     return await writeWithRetries(client, change);
   } catch (error) {
     const reducedChange = isTagLikeTextRefused(error) ? reduceDescription(change) : null;
-    if (reducedChange === null) throw await explainRefusedSelfIpDeletion(client, change, error);
+    if (reducedChange === null) throw await explainRefusedSelfIp(client, change, error);
     return writeWithRetries(client, reducedChange);
   }
 }

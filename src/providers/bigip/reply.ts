@@ -202,9 +202,6 @@ function classifyOtherError(
 }
 
 function suggestFixForDeviceMessage(deviceMessage: string): string {
-  if (/vlans in the associated route domain/.test(deviceMessage)) {
-    return 'Add the tunnel to its route domain:\n  tmsh modify net route-domain N vlans add { TUNNEL }';
-  }
   if (/^01070734:/.test(deviceMessage)) {
     return "Check the BIG-IP's response. Make sure that management.routeDomain in the site file is the tunnel's route domain.";
   }

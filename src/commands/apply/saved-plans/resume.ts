@@ -8,6 +8,7 @@
 import { BACKEND_DATA } from '../../../core/flannel/annotations.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
+import { addsTunnelToRouteDomainZero } from '../../../core/model/bigip/route-domain-vlans.ts';
 import {
   type Change,
   filterDeviceChanges,
@@ -189,8 +190,8 @@ function requireNoChangeToRouteInUse(changes: readonly Change[], { findings }: P
     throw createStalePlanError(`pool members behind ${describeObject(change)} are now up`);
 }
 
-/** Lists the objects for which two lists of changes would not write the same values. */
-function listDifferingObjects(first: readonly Change[], second: readonly Change[]): string[] {
+/** Lists the objects for which a saved plan and a new plan would not write the same values. */
+function listDifferingObjects(saved: readonly Change[], current: readonly Change[]): string[] {
   const indexByContent = (changes: readonly Change[]) =>
     new Map(
       changes
@@ -199,12 +200,18 @@ function listDifferingObjects(first: readonly Change[], second: readonly Change[
         .map(omitVni)
         .map((change) => [fingerprintChangeContent(change), change]),
     );
-  const firstByContent = indexByContent(first);
-  const secondByContent = indexByContent(second);
+  const savedByContent = indexByContent(saved);
+  const currentByContent = indexByContent(current);
 
-  const unmatchedChanges = [...firstByContent, ...secondByContent].filter(
-    ([content]) => !firstByContent.has(content) || !secondByContent.has(content),
-  );
+  // Releases up to 0.11 added no tunnel to route domain 0. Their saved plans are applied as reviewed.
+  const isOptional = (change: Change) =>
+    change.kind === 'device' && addsTunnelToRouteDomainZero(change);
+  const unmatchedChanges = [
+    ...[...savedByContent].filter(([content]) => !currentByContent.has(content)),
+    ...[...currentByContent].filter(
+      ([content, change]) => !savedByContent.has(content) && !isOptional(change),
+    ),
+  ];
   return [...new Set(unmatchedChanges.map(([, change]) => describeObject(change)))];
 }
 
