@@ -203,15 +203,14 @@ export function summarizeWriteFailures(result: WriteOutcome, total: number): Cli
   const failed = written.filter(({ status }) => status !== 'done');
   if (done.length === total && !isInterrupted) return null;
 
-  const uncertainWrite = failed.find(({ status }) => status === 'unknown');
+  const uncertainWrites = failed.filter(({ status }) => status === 'unknown');
+  const mayHaveChanged = uncertainWrites.length > 0 || failed.some(({ isPartial }) => isPartial);
   const objects = truncatedList(done.map(getWrittenName), MAX_LISTED_ITEMS);
   const progress =
     done.length > 0
       ? `${done.length} of ${total} changes ${done.length === 1 ? 'was' : 'were'} applied (${objects}).`
-      : `Nothing ${uncertainWrite ? 'else ' : ''}was changed.`;
-  const uncertainty = uncertainWrite
-    ? ` The write to ${uncertainWrite.change.object} may or may not have been applied.`
-    : '';
+      : `Nothing ${mayHaveChanged ? 'else ' : ''}was changed.`;
+  const uncertainty = formatUncertainty(uncertainWrites);
 
   const reasons = [
     ...new Set(
@@ -226,6 +225,13 @@ export function summarizeWriteFailures(result: WriteOutcome, total: number): Cli
     fix: (isInterrupted ? undefined : cause?.fix) ?? 'Run the same command again to continue.',
     cause,
   });
+}
+
+function formatUncertainty(uncertainWrites: readonly WriteResult[]): string {
+  if (uncertainWrites.length === 0) return '';
+  const noun = uncertainWrites.length === 1 ? 'write' : 'writes';
+  const objects = uncertainWrites.map(({ change }) => change.object);
+  return ` The ${noun} to ${truncatedList(objects, MAX_LISTED_ITEMS)} may or may not have been applied.`;
 }
 
 /**

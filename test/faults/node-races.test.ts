@@ -1,12 +1,15 @@
 // Writes to Nodes that another client interferes with, or whose response is lost.
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { NodeChange } from '../../src/core/model/change.ts';
+import type { WriteResult } from '../../src/core/model/state.ts';
+import { summarizeWriteFailures } from '../../src/engine/failures.ts';
 import { annotateNodes } from '../../src/providers/kubernetes/annotate-nodes.ts';
 import { writeBigipNode } from '../../src/providers/kubernetes/bigip-node.ts';
 import type { KubernetesClient } from '../../src/providers/kubernetes/client.ts';
 import { FastForwardClock } from '../support/fast-forward-clock.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { createNodesTestClient } from '../support/kubernetes/client.ts';
+import { allocatePodCidrs } from '../support/kubernetes/controller-manager.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 
 const NAME = 'node-21';
@@ -51,6 +54,27 @@ const updateStatus = () => api.store.update({ ...api.store.get(NAME), status: { 
 const overwriteAnnotations = () =>
   api.store.update(nodeObject(21, { annotations: OTHER_ANNOTATIONS }));
 const readAllAnnotations = () => api.store.all().map(({ metadata }) => metadata.annotations);
+
+const summarize = (written: readonly WriteResult[]) =>
+  summarizeWriteFailures({ written, backups: [], isInterrupted: false }, written.length)?.message;
+
+it('tries to patch every Node although the API server reports timeouts, and calls each outcome unknown', async () => {
+  // There are more Nodes than concurrent patches.
+  const changes = Array.from({ length: 20 }, (_, index) => {
+    const node = nodeObject(index + 1);
+    api.store.create(node);
+    return buildChange({ action: 'update', object: node.metadata.name, after: ANNOTATIONS });
+  });
+  api.fail({ verb: 'patch', times: Infinity, answer: 504 });
+
+  const results: WriteResult[] = [];
+  for await (const result of annotateNodes(client, changes, new AbortController().signal))
+    results.push(result);
+
+  expect(summarize(results)).toMatch(
+    /The writes to .* and 15 more may or may not have been applied\. Nothing else was changed\.$/,
+  );
+});
 
 it('a repeated patch does not overwrite annotations that another client has written since the second read', async () => {
   api.store.create(nodeObject(21));
@@ -119,6 +143,26 @@ describe("creating a BIG-IP's Node", () => {
       expect(readAllAnnotations()).toEqual([ANNOTATIONS]);
     },
   );
+
+  it.each([
+    ['Kubernetes allocates no podCIDR', [], 403, 'failed', 'is missing'],
+    ['the patch is denied', ['10.244.100.0/24'], 403, 'failed', 'is missing'],
+    ['the patch times out', ['10.244.100.0/24'], 504, 'unknown', 'may be missing'],
+  ] as const)('says that the Node exists if %s', async (_, subnets, answer, status, text) => {
+    allocatePodCidrs(api.store, ...subnets);
+    api.fail({ verb: 'patch', times: Infinity, answer });
+
+    const result = await writeBigipNode(
+      client,
+      buildChange({ action: 'create', after: ANNOTATIONS }),
+    );
+
+    expect([result.status, api.store.all().length]).toEqual([status, 1]);
+    expect(summarize([result])).toContain(
+      `Node ${NAME} was created, but ${text} flannel's annotations.`,
+    );
+    expect(summarize([result])).toContain('Nothing else was changed.');
+  });
 
   it('is repeated after a timeout that has created nothing', async () => {
     api.fail({ verb: 'create', times: 1, answer: 504 });

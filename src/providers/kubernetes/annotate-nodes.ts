@@ -32,7 +32,8 @@ export async function* annotateNodes(
 
     const result = await Promise.race(inFlight.values());
     inFlight.delete(result.change as NodeChange);
-    if (result.status === 'unknown') isServerResponding = false;
+    if (result.error instanceof KubeApiError && result.error.status === null)
+      isServerResponding = false;
     yield result;
   }
 }
@@ -45,7 +46,7 @@ async function annotateNode(client: KubernetesClient, change: NodeChange): Promi
     return { change, status: 'moved', error };
   } catch (error) {
     if (!(error instanceof KubeApiError)) throw error;
-    return { change, status: error.status === null ? 'unknown' : 'failed', error };
+    return { change, status: error.mayBeApplied ? 'unknown' : 'failed', error };
   }
 }
 

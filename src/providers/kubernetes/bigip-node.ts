@@ -44,6 +44,23 @@ async function createBigipNode(client: KubernetesClient, change: NodeChange): Pr
   await client.createNode(buildPlaceholderNode(name, podCIDR, podCIDR === null ? {} : annotations));
   if (podCIDR !== null) return { change, status: 'done' };
 
+  try {
+    return await annotateOnceAllocated(client, change);
+  } catch (cause) {
+    if (!(cause instanceof CliError)) throw cause;
+    const mayBeAnnotated = cause instanceof KubeApiError && cause.mayBeApplied;
+    const message = `Node ${name} was created, but ${mayBeAnnotated ? 'may be' : 'is'} missing flannel's annotations. ${cause.message}`;
+    const error = new CliError(message, { fix: cause.fix, cause });
+    return { change, status: mayBeAnnotated ? 'unknown' : 'failed', error, isPartial: true };
+  }
+}
+
+/** @throws CliError if Kubernetes allocates no pod CIDR to the new Node, or if a request fails */
+async function annotateOnceAllocated(
+  client: KubernetesClient,
+  change: NodeChange,
+): Promise<WriteResult> {
+  const { object: name, after: annotations } = change;
   for (let poll = 0; poll < MAX_POD_CIDR_POLLS; poll++) {
     const node = await client.getNode(name);
     if (node === null)
@@ -55,10 +72,9 @@ async function createBigipNode(client: KubernetesClient, change: NodeChange): Pr
     await client.clock.sleep(POLL_INTERVAL_MS);
   }
 
-  const error = new CliError(`Kubernetes did not allocate a podCIDR to Node ${name}.`, {
+  throw new CliError(`Kubernetes did not allocate a podCIDR to Node ${name}.`, {
     fix: 'Check that kube-controller-manager runs with --allocate-node-cidrs. If the cluster does not allocate podCIDRs, set `subnet` for this BIG-IP in the site file.',
   });
-  return { change, status: 'failed', error };
 }
 
 /** Builds a Node on which no pods are scheduled, and which controllers do not treat as a failed machine. */
