@@ -129,4 +129,29 @@ export const KNOWN_LIMITS: Readonly<Record<string, KnownLimit>> = {
         message: 'bigip-1 does not reach the pool member 10.244.10.10',
       },
     },
+  'watch recreates a rolled-back route, although an unmonitored virtual machine has become reachable without it':
+    {
+      history: history(
+        {
+          nodeCount: 2,
+          members: 'monitored',
+          pooledPods: 'all',
+          poolFollowsPods: false,
+          widerRoute: 'default',
+          foreignServer: {
+            kind: 'virtual-machine',
+            subnetIndex: 1,
+            isMonitored: false,
+            isRetired: false,
+          },
+        },
+        [1, watch],
+        [{ writes: 1 }, { type: 'restore', run: 'latest', approval: '--confirm' }],
+        [{ writes: 2 }, { type: 'nodes-change', change: 'replaced', count: 2, secondsApart: 0 }],
+      ),
+      violation: {
+        invariant: 'reachability',
+        message: 'watch cut off 10.244.11.77 on bigip-1, although a virtual server used it',
+      },
+    },
 };
