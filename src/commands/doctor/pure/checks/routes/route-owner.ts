@@ -1,6 +1,6 @@
 /** Reports who maintains a BIG-IP's routes to pods, if all pods are reachable. */
 
-import { advise } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Named, StaticRoute } from '../../../../../core/model/bigip/objects.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
@@ -109,10 +109,14 @@ function describeUnverifiedRoute(
   const pingNote = paths.some(({ evidence }) => evidence.unansweredPing !== null)
     ? ' The pods do not reply to pings, but a network policy may block those.'
     : '';
+  // Routes that were lost, for example in a reboot without a save, look the same as a site file that was never applied.
+  const restoreRoutes = ifSiteFile(
+    advise`If flannel-bigip maintained these routes, run ${citeCommand('apply')}.\n`,
+  );
   return {
     message: `${name} sends the traffic for the pods on ${formatPathDestinations(paths)} through the route ${formatRouteWithNextHop(route)}, and that path is not verified for ${formatPools([...poolPaths])}. Either the router forwards the traffic to the pods, or the routes to the pods are missing and requests fail.`,
     subjects: [name],
     pools: [...poolPaths],
-    advice: advise`The members that are up have only inband monitors or monitors of another address, which can stay up without a path.${pingNote} Add a TCP or HTTP monitor of the members to a pool.${test}`,
+    advice: advise`${restoreRoutes}The members that are up have only inband monitors or monitors of another address, which can stay up without a path.${pingNote} Add a TCP or HTTP monitor of the members to a pool.${test}`,
   };
 }

@@ -142,6 +142,17 @@ describe.each(['/inband', '/database'])(
       expect(await listPagingSeries(site)).not.toEqual([]);
     });
 
+    it('get the advice to run apply only if a site file declares their routes', () => {
+      const site = buildRoutedSite(monitor);
+      const { checks, verdict } = diagnose(observeApplications(site));
+      const warning = checks.find(({ message }) => BOTH_READINGS.test(message));
+      expect([verdict.traffic, warning?.status]).toEqual(['not-verified', 'warn']);
+      expect(warning?.advice).toContain(
+        'If flannel-bigip maintained these routes, run `flannel-bigip apply`.',
+      );
+      expect(diagnoseApplications(site).fix).toMatch(/^The members that are up/);
+    });
+
     it('are verified once a pod replies to a ping', () => {
       const site = buildRoutedSite(monitor, { pings: { answers: { '10.244.11.2': true } } });
       expect(diagnoseApplications(site).traffic).toBe('verified');
