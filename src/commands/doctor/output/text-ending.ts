@@ -24,7 +24,7 @@ export function formatEnding(
   const nextStep = diagnosis.nextStep?.trim();
   const nextStepLines = nextStep ? formatText(nextStep, style) : [];
   if (cause === undefined)
-    return joinParagraphs([formatVerdict(verdict.message, diagnosis, style)], nextStepLines);
+    return joinParagraphs([formatVerdict(verdict.fullStatement, diagnosis, style)], nextStepLines);
 
   const statement = [formatVerdict(verdict.statement, diagnosis, style)];
   const ending = joinParagraphs(statement, formatCause(cause, style), nextStepLines);

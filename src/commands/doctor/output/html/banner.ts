@@ -45,7 +45,7 @@ export function buildBannerSummary(
     return { status, headline: 'Waiting for the first read', details: [`${problemCounts}.`] };
   }
 
-  const { traffic, statement, message } = diagnosis.verdict;
+  const { traffic, statement, fullStatement } = diagnosis.verdict;
   const leadingCause = findLeadingCause(diagnosis, checks);
   // The banner is about applications. A failure that loses no traffic is only in the list of problems.
   const cause = traffic === 'lost' || leadingCause?.status === 'warn' ? leadingCause : undefined;
@@ -65,7 +65,7 @@ export function buildBannerSummary(
     status: findWorstStatus(problems) ?? (isProven ? 'pass' : 'warn'),
     headline: formatHeadline(diagnosis, topology, failureCount),
     details: [
-      cause ? `${statement} ${withFullStop(cause.message)}` : message,
+      cause ? `${statement} ${withFullStop(cause.message)}` : fullStatement,
       `${nodeCounts}Results: ${problemCounts}, ${checkCounts}.`,
     ],
   };
@@ -79,17 +79,16 @@ function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: 
   const isPartialLoss = traffic === 'lost' && pools.some(isServed);
   const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
   const unreachableNote = describeUnreachableNodes(topology);
-  const outage = describeDownApplications(diagnosis);
+  const outage = traffic === 'lost' ? null : describeDownApplications(diagnosis);
   if (traffic !== 'verified') {
-    const note =
-      unreachableNote ??
-      describeNotReadyNodes(topology, pools) ??
-      (traffic === 'lost' ? null : outage);
-    return note === null ? verdict : `${verdict}. ${note}`;
+    const note = unreachableNote ?? describeNotReadyNodes(topology, pools);
+    return [outage, verdict, note].filter((sentence) => sentence !== null).join('. ');
   }
 
-  const exceptions = [outage, unreachableNote].filter((note) => note !== null);
-  if (exceptions.length > 0) return `${verdict}, but ${exceptions.join(', and ')}`;
+  // Beside an outage, "Traffic is verified" would read like good news.
+  if (outage !== null)
+    return unreachableNote === null ? outage : `${outage}, and ${unreachableNote}`;
+  if (unreachableNote !== null) return `${verdict}, but ${unreachableNote}`;
   if (failureCount === 0) return verdict;
   return `${verdict}, but there ${failureCount === 1 ? 'is' : 'are'} ${pluralize(failureCount, 'failure')}`;
 }

@@ -58,14 +58,17 @@ export const APPLICATION_WARNINGS: Partial<Record<PoolProblem, string>> = {
 /** These checks report the monitors and pings that verify traffic. */
 const EVIDENCE_CHECKS: readonly CheckId[] = ['bigip-pools', 'bigip-to-pods'];
 
-/** @param doubt the reason why the units have no evidence of working traffic, if there is one */
+/**
+ * @param doubt the reason why the units have no evidence of working traffic, if there is one
+ * @param outage the clause about applications that are down, or null to omit it
+ */
 export function describeVerification(
   units: readonly Traffic[],
   doubt: string | null,
   input: VerdictInput,
+  outage: string | null,
 ): string[] {
   const activeUnits = units.filter(({ isActive }) => isActive);
-  const outage = describeDownApplications(input);
   if (doubt !== null)
     return [
       `Traffic is not verified: ${doubt}.`,

@@ -27,6 +27,7 @@ import {
   APPLICATION_STATES,
   APPLICATION_WARNINGS,
   describeApplications,
+  describeDownApplications,
   describeLosses,
   describeMissingPools,
   describePossiblePools,
@@ -47,13 +48,19 @@ export interface Verdict {
   readonly atRisk: boolean;
   /** The number of resources that ask CIS for something that is missing on an active unit, or that CIS certainly cannot publish. */
   readonly unpublished: number;
-  /** The verdict in complete sentences, for a report that goes on with the cause. */
+  /** The verdict in complete sentences, for a terminal or a page that goes on with the cause. An outage comes first. */
   readonly statement: string;
   /** The statement, followed by where the cause is, or by the applications that are down. */
+  readonly fullStatement: string;
+  /** The full statement for pipes and JSON. It starts with the state of the traffic, because scripts may match that. */
   readonly message: string;
 }
 
-interface Summary extends Omit<Verdict, 'statement' | 'message'> {
+interface Summary extends Omit<Verdict, 'statement' | 'fullStatement' | 'message'> {
+  /** The sentences that precede `sentences` in `Verdict.message`. */
+  readonly opening?: readonly string[];
+  /** The sentences that precede `sentences` in `Verdict.statement`. */
+  readonly openingWithOutageFirst?: readonly string[];
   readonly sentences: readonly string[];
   readonly closingSentences?: readonly string[];
 }
@@ -62,10 +69,22 @@ const OTHER_CLUSTER_WARNING =
   'This may be the wrong cluster, because its ID differs from clusterId in the site file.';
 
 export function reachVerdict(input: VerdictInput): Verdict {
-  const { sentences, closingSentences = [], ...summary } = summarizeTraffic(input);
+  const {
+    opening = [],
+    openingWithOutageFirst = opening,
+    sentences,
+    closingSentences = [],
+    ...summary
+  } = summarizeTraffic(input);
   const isOtherCluster = findUnexpectedClusterId(input.site, input.observed) !== null;
-  const statement = [...(isOtherCluster ? [OTHER_CLUSTER_WARNING] : []), ...sentences].join(' ');
-  return { ...summary, statement, message: [statement, ...closingSentences].join(' ') };
+  const warnings = isOtherCluster ? [OTHER_CLUSTER_WARNING] : [];
+  const statement = [...warnings, ...openingWithOutageFirst, ...sentences].join(' ');
+  return {
+    ...summary,
+    statement,
+    fullStatement: [statement, ...closingSentences].join(' '),
+    message: [...warnings, ...opening, ...sentences, ...closingSentences].join(' '),
+  };
 }
 
 function summarizeTraffic(input: VerdictInput): Summary {
@@ -113,17 +132,18 @@ function summarizeTraffic(input: VerdictInput): Summary {
 
   const doubt = explainMissingEvidence(testedUnits, input);
   const isVerified = doubt === null && activeUnits.length > 0;
+  const outage = describeDownApplications(input);
+  const verification = describeVerification(testedUnits, doubt, input, outage);
   if (checksOnlyCluster(input)) {
     const sentences = [
       ...summarizeResources(input),
-      ...describeVerification(testedUnits, doubt, input),
+      ...verification,
       ...(firstFailure ? describeRisk(firstFailure, false, input) : []),
     ];
     return { traffic: 'not-verified', atRisk, unpublished: unpublished.length, sentences };
   }
 
   const sentences = [
-    ...describeVerification(testedUnits, doubt, input),
     ...(isVerified ? describeLimitsOfEvidence(testedUnits, input) : []),
     ...describeMissingPools(input),
     ...describePossiblePools(testedUnits),
@@ -138,6 +158,10 @@ function summarizeTraffic(input: VerdictInput): Summary {
     traffic: isVerified ? 'verified' : 'not-verified',
     atRisk,
     unpublished: unpublished.length,
+    opening: verification,
+    openingWithOutageFirst: outage
+      ? [`${outage}.`, ...describeVerification(testedUnits, doubt, input, null)]
+      : verification,
     sentences,
     closingSentences: downNote,
   };
