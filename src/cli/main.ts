@@ -6,6 +6,7 @@ import { expandHomeInFlags } from '../io/files/home-folder.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
 import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { PROGRAM } from '../util/project.ts';
+import { createKubectlSelection } from './kubectl-selection.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError } from './report-error.ts';
@@ -48,8 +49,9 @@ async function runCommandLine(
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
-  const formatAdvice = createAdviceFormatter(command, flags, runtime.cwd);
-  const commandRuntime = { ...runtime, formatAdvice };
+  const kubectl = createKubectlSelection(command, flags, runtime);
+  const formatAdvice = createAdviceFormatter(command, flags, runtime.cwd, kubectl);
+  const commandRuntime = { ...runtime, formatAdvice, kubectl };
   try {
     const exitCode = await command.run(flags as never, {
       runtime: commandRuntime,

@@ -9,9 +9,11 @@ import {
   renderAdvice,
   resolveAdviceParts,
 } from '../core/model/advice.ts';
+import { addKubectlTarget } from '../core/model/kubectl-target.ts';
 import type { Command } from '../io/command-line/define-command.ts';
 import { ETCD_OPTIONS } from '../io/command-line/options.ts';
 import { findDefaultSiteFile } from '../io/files/site-file.ts';
+import type { KubectlSelection } from '../io/output/runtime.ts';
 import { ownValue } from '../util/json-object.ts';
 import { maskPasswordInAddress } from '../util/redact.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
@@ -31,6 +33,7 @@ export function createAdviceFormatter(
   { usage, options }: Command,
   flags: Readonly<Record<string, unknown>>,
   cwd: string,
+  kubectl: KubectlSelection,
 ): AdviceFormatter {
   // Except in `migrate`, --from names a support bundle, which contains its site file.
   const readsBundle = usage !== 'migrate' && flags['from'] !== undefined;
@@ -40,8 +43,10 @@ export function createAdviceFormatter(
       return readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null;
     return options[prerequisite.slice('--'.length)]?.describe !== undefined;
   };
-  return (advice) =>
-    formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);
+  return (advice) => {
+    const text = formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);
+    return addKubectlTarget(text, kubectl.getTarget());
+  };
 }
 
 /** Renders advice. Flags of the current run such as `--file` and `--kubeconfig` are appended to each command whose help lists them. */

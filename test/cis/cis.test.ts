@@ -49,7 +49,9 @@ function deployment(namespace: string, name: string, image: string, tunnel: stri
 
 it('suggests restarting the CIS that manages the tunnel, in any namespace and with either image', async () => {
   const { fix } = await diagnoseFdbAs('admin');
-  expect(fix).toEqual(['kubectl -n f5 rollout restart deployment/cis-a']);
+  expect(fix).toEqual([
+    expect.stringMatching(/^kubectl --kubeconfig \S+ -n f5 rollout restart deployment\/cis-a$/),
+  ]);
 });
 
 it('reports that no CIS manages the tunnel if the account can read only kube-system', async () => {
@@ -63,7 +65,7 @@ it('reports that no CIS manages the tunnel if the account can read only kube-sys
 it('prints the command that finds CIS if Deployments cannot be read', async () => {
   const { fix, advice } = await diagnoseFdbAs('reader');
   expect(fix).toEqual([]);
-  expect(advice).toContain(
-    "kubectl get deployments -A -o wide | grep -E 'k8s-bigip-ctlr|cntr-ingress-svcs'",
+  expect(advice).toMatch(
+    /kubectl --kubeconfig \S+ get deployments -A -o wide \| grep -E 'k8s-bigip-ctlr\|cntr-ingress-svcs'/,
   );
 });

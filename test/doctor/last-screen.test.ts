@@ -1,7 +1,11 @@
 /** What the last 24 rows of a terminal with 80 columns say. */
+import { copyFileSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { putMonitor, putPool } from '../support/bigip/applications.ts';
 import type { Scene } from '../support/cis/scene.ts';
+import { ExistingSetup } from '../support/existing-setup.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import {
   listUp,
@@ -16,14 +20,22 @@ import {
 
 const COLUMNS = 80;
 const TERMINAL = { columns: COLUMNS, env: { NO_COLOR: '1' } };
-const LIST_PODS = 'kubectl -n shop get pods -l app=web';
+const LIST_PODS = 'kubectl --kubeconfig config -n shop get pods -l app=web';
 
 const unwrap = (text: string) => text.replace(/\s+/g, ' ');
 
+/** kubectl commands repeat the path, whose length would otherwise depend on the temporary folder. */
+function withShortKubeconfigPath({ devices, clusterFlags: [, kubeconfig = ''] }: ExistingSetup) {
+  const setup = new ExistingSetup(devices, ['--kubeconfig', 'config']);
+  copyFileSync(kubeconfig, path.join(setup.folder, 'config'));
+  return setup;
+}
+
 /** The shell's prompt takes the last row. The ending is the text from the verdict on. */
 async function runInTerminal({ setup }: Scene, ...args: string[]) {
-  const { code, stdout } = await setup.doctor(args, TERMINAL);
-  const ending = stdout.slice(stdout.lastIndexOf('\nTraffic ') + 1).trimEnd();
+  const { code, stdout } = await withShortKubeconfigPath(setup).doctor(args, TERMINAL);
+  const verdict = [...stdout.matchAll(/^(Traffic |\d+ applications? \w+ down\.)/gm)].at(-1);
+  const ending = stdout.slice(verdict?.index).trimEnd();
   const rows = ending.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
   expect(rows.length, stdout).toBeLessThanOrEqual(23);
   return { code, stdout, ending, report: unwrap(stdout) };
@@ -46,12 +58,32 @@ it.each<[keyof typeof OUTAGES, number, string, string]>([
   ['a missing route', 2, 'missing a route to 10.244.13.0/24', 'tmsh create net route'],
   ['a firewall on one node', 2, '1. A host firewall', 'tcpdump -ni any host 10.244.13.'],
   ['a firewall in front of all node ports', 2, '1. A firewall blocks', 'curl -v'],
-  ['a failing health check', 2, 'HTTP status 503', 'kubectl -n shop logs service/web'],
+  [
+    'a failing health check',
+    2,
+    'HTTP status 503',
+    'kubectl --kubeconfig config -n shop logs service/web',
+  ],
   ['a wrong targetPort', 2, 'port 8080, which is the targetPort of the Service', 'curl -v'],
-  ['a new NetworkPolicy', 2, 'shop/deny-web', 'kubectl -n shop describe networkpolicy/'],
-  ['a rollout while CIS is stopped', 2, 'CIS is not running', 'kubectl -n kube-system scale'],
-  ['a lost node', 2, 'lost with their nodes', 'kubectl get nodes'],
-  ['a VirtualServer with a mistyped Service', 0, 'shop/wbe does not exist', 'kubectl -n shop get'],
+  [
+    'a new NetworkPolicy',
+    2,
+    'shop/deny-web',
+    'kubectl --kubeconfig config -n shop describe networkpolicy/',
+  ],
+  [
+    'a rollout while CIS is stopped',
+    2,
+    'CIS is not running',
+    'kubectl --kubeconfig config -n kube-system scale',
+  ],
+  ['a lost node', 2, 'lost with their nodes', 'kubectl --kubeconfig config get nodes'],
+  [
+    'a VirtualServer with a mistyped Service',
+    0,
+    'shop/wbe does not exist',
+    'kubectl --kubeconfig config -n shop get',
+  ],
 ])(
   '%s ends with the application, its cause and the command',
   async (name, status, cause, command) => {
@@ -72,8 +104,8 @@ describe('an application whose pods crash', () => {
     const { ending } = await runInTerminal(scene);
     expect(
       ending,
-    ).toBe(`Traffic is verified for 1 pool on 2 nodes, but not on node-13, and 1 application
-  is down.
+    ).toBe(`1 application is down. Traffic is verified for 1 pool on 2 nodes, but not on
+  node-13.
 
 shop/web: none of its pods is ready. Look at their events and logs:
   ${LIST_PODS}`);
@@ -103,9 +135,9 @@ shop/web: none of its pods is ready. Look at their events and logs:
   it('leads the HTML report', async () => {
     const { setup } = await OUTAGES['crashing pods']();
     const { stdout } = await setup.doctor(['-o', 'html']);
-    expect(stdout).toMatch(/<strong>[^<]*Traffic is verified, but 1 application is down<\/strong>/);
+    expect(stdout).toMatch(/<strong>\S+ 1 application is down<\/strong>/);
     expect(stdout).toMatch(
-      /<\/strong><p>[^<]*is down\. shop\/web: none of its pods is ready\.<\/p>/,
+      /<\/strong><p>1 application is down\. Traffic is verified [^<]*\. shop\/web: none of its pods is ready\.<\/p>/,
     );
   });
 
@@ -115,6 +147,22 @@ shop/web: none of its pods is ready. Look at their events and logs:
     expect(await setup.run(['doctor', '--from', 'case.tar.gz'], TERMINAL)).toEndWith(0, {
       stdout: ['\n  kubectl -n shop describe service web\n'],
     });
+  });
+
+  it('does not lead the verdict if it is only scaled to zero', async () => {
+    const scene = await startShopWithWeb([]);
+    expect((await runInTerminal(scene)).ending).toMatch(/^Traffic is verified/);
+    expect((await scene.setup.doctor(['-o', 'html'])).stdout).toMatch(
+      /<strong>\S+ Traffic is verified</,
+    );
+  });
+
+  it("is in a bundle's reports without the path of the kubeconfig", async () => {
+    const { setup } = await OUTAGES['crashing pods']();
+    expect(await setup.doctor(['bundle', 'case.tar.gz'])).toEndWith(0);
+    const archive = gunzipSync(readFileSync(path.join(setup.folder, 'case.tar.gz'))).toString();
+    expect(archive).toContain('kubectl -n shop get pods');
+    expect(archive).not.toContain(`--kubeconfig ${setup.clusterFlags[1]}`);
   });
 
   it('is named once for an HA pair', async () => {
@@ -267,8 +315,13 @@ it.each([
   ['a lost node', [], 'get nodes'],
   ['a VirtualServer with a mistyped Service', [], 'get services'],
   ['a VirtualServer with a mistyped Service', ['trace', 'VirtualServer/shop/web'], 'get services'],
-] as const)("kubectl gets the user's --context for %s %j", async (name, args, words) => {
-  const { text } = await (await OUTAGES[name]()).run(...args, '--context', 'test');
-  expect(text).toMatch(new RegExp(`kubectl --context test (-n shop )?${words}`));
-  expect(text).not.toMatch(/kubectl (?!--context)/);
-});
+] as const)(
+  "kubectl gets the user's --kubeconfig and --context for %s %j",
+  async (name, args, words) => {
+    const { text } = await (await OUTAGES[name]()).run(...args, '--context', 'test');
+    expect(text).toMatch(
+      new RegExp(`kubectl --kubeconfig \\S+ --context test (-n shop )?${words}`),
+    );
+    expect(text).not.toMatch(/kubectl (?!--kubeconfig \S+ --context)/);
+  },
+);

@@ -465,7 +465,7 @@ bigips:
     expect((await site.run([...words, ...pair])).stderr).toContain('values: ["shop"]');
     const [problem] = await readProblems();
     const pasted =
-      problem?.fix.replace(/^\S.*\n?/gm, '').replace('kubectl apply -f -', 'cat') ?? '';
+      problem?.fix.replace(/^\S.*\n?/gm, '').replace(/kubectl .*apply -f -/, 'cat') ?? '';
     const { stdout } = spawnSync('sh', ['-c', pasted.replaceAll(/^/gm, '    ')]);
     await cluster.must('admin', 'POST', POLICIES, parse(String(stdout)));
     expect(await readProblems()).toEqual([]);

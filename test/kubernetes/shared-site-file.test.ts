@@ -1,6 +1,6 @@
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { resolveEtcdConnection } from '../../src/engine/connect/etcd-connection.ts';
 import type { Runtime } from '../../src/io/output/runtime.ts';
@@ -391,5 +391,59 @@ describe('~', () => {
     const args = ['init', '--yes', '--force', '--bigip', `${bigip.url},ca=~/ca.pem`];
     expect(await site.run(args, { env: { HOME } })).toEndWith(0);
     expect(parse(readSiteText()).bigips[0].management.ca).toBe('~/ca.pem');
+  });
+});
+
+describe('a printed kubectl command', () => {
+  beforeEach(() => init());
+
+  /** Starts a cluster with a Node that has no pod subnet, for which a plan recommends `kubectl describe`. */
+  async function startClusterWithBareNode(): Promise<ApiServer> {
+    const server = await startApiServer([leaseNode(151, 23), nodeObject(152)]);
+    onTestFinished(() => server.stop());
+    return server;
+  }
+
+  function declareCluster(kubernetes: object): void {
+    const { clusterId: _, ...declared } = parse(readSiteText());
+    writeFileSync(siteFile(), JSON.stringify({ ...declared, kubernetes }));
+  }
+
+  async function expectKubectl(expected: string, env: Record<string, string>, ...flags: string[]) {
+    for (const output of ['diff', 'diff -o json', 'doctor']) {
+      const options = { env: { HOME: temporaryFolder(), ...env } };
+      const { stdout, stderr } = await site.run([...output.split(' '), ...flags], options);
+      expect(stdout, stderr).toContain(`\`${expected} describe node node-152\``);
+    }
+  }
+
+  it("repeats the site file's kubeconfig, whose path is relative to the site file", async () => {
+    const { kubeconfig } = createHome({
+      staging: otherApi,
+      prod: await startClusterWithBareNode(),
+    });
+    const folder = temporaryFolder();
+    declareCluster({ kubeconfig: 'prod conf', context: 'prod' });
+    copyFileSync(kubeconfig, path.join(folder, 'prod conf'));
+    copyFileSync(siteFile(), path.join(folder, 'site.yaml'));
+
+    const expected = `kubectl --kubeconfig '${folder}/prod conf' --context prod`;
+    await expectKubectl(expected, {}, '--file', path.join(folder, 'site.yaml'));
+  });
+
+  it('repeats --kubeconfig, with the context that the run uses in that file', async () => {
+    const { kubeconfig } = createHome({ mine: await startClusterWithBareNode() });
+    const flags = ['--kubeconfig', kubeconfig];
+    declareCluster({ context: 'prod' });
+    await expectKubectl(`kubectl --kubeconfig ${kubeconfig} --context mine`, {}, ...flags);
+
+    declareCluster({ kubeconfig: 'other.conf', context: 'prod' });
+    await expectKubectl(`kubectl --kubeconfig ${kubeconfig}`, {}, ...flags);
+  });
+
+  it('does not repeat KUBECONFIG, which kubectl reads itself', async () => {
+    const { kubeconfig } = createHome({ prod: await startClusterWithBareNode() });
+    declareCluster({ context: 'prod' });
+    await expectKubectl('kubectl --context prod', { KUBECONFIG: kubeconfig });
   });
 });

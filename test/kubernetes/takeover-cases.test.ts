@@ -172,7 +172,9 @@ describe('pair-stale-podcidr', () => {
     const { api, setup, init, listWrites } = await startCase();
     await init();
     expect(await setup.run(['apply', '--confirm', 'site-a'])).toEndWith(1, {
-      stdout: ['kubectl delete node adc1', 'kubectl delete node adc2'],
+      stdout: ['adc1', 'adc2'].map(
+        (node) => new RegExp(`kubectl --kubeconfig \\S+ --context test delete node ${node}`),
+      ),
     });
 
     api.store.remove('adc1');

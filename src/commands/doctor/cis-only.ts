@@ -48,7 +48,11 @@ export async function diagnoseCisWithoutSite(
     diagnoseUntilHealthy(providers, {
       observe: () => observeCisOnly(providers, site, { namespace, readsPods }),
       runChecks(observations) {
-        const input = { ...observations, ignoredNames, contextFlag: flags.context };
+        const input = {
+          ...observations,
+          ignoredNames,
+          kubectlTarget: runtime.kubectl?.getTarget(),
+        };
         const diagnosis = diagnose(input, options);
         return { ...diagnosis, nextStep: chooseNextStep(diagnosis) };
       },

@@ -24,6 +24,8 @@ export function createDiagnoser(formatAdvice: (advice: Advice) => string, clock:
         site,
         observed,
         isWatchPaused,
+        // `formatAdvice` adds the kubeconfig and the context.
+        kubectlTarget: {},
         findings: [],
         pings: new Map(),
         poolMemories: new Map(poolMemories),

@@ -233,7 +233,9 @@ export function renderAdviceIn(document: unknown, formatAdvice: AdviceFormatter)
   // `JSON.stringify` passes the result of `toJSON` as the value, so the advice is taken from the parent.
   function renderProperty(this: Record<string, unknown>, key: string, value: unknown): unknown {
     const original = this[key];
-    return original instanceof StructuredAdvice ? formatAdvice(original) : value;
+    // A fix that is plain text can contain kubectl commands.
+    const isPlainFix = key === 'fix' && typeof original === 'string';
+    return original instanceof StructuredAdvice || isPlainFix ? formatAdvice(original) : value;
   }
   return JSON.parse(JSON.stringify(document, renderProperty));
 }

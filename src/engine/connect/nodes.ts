@@ -211,7 +211,11 @@ function resolveClusterAccess(
     transport: runtime.transport,
     ...createCredentialPluginContext(runtime, parseTimeout(timeout)),
   };
-  if (kubeconfig) return { ...access, kubeconfig: resolveKubeconfigList(kubeconfig, cwd, env) };
+  if (kubeconfig) {
+    const onContextSelected = recordedContext && runtime.kubectl?.useContext;
+    const file = resolveKubeconfigList(kubeconfig, cwd, env);
+    return { ...access, kubeconfig: file, onContextSelected };
+  }
 
   const server = declared?.server;
   if (loaded && declared?.kubeconfig) {

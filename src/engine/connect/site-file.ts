@@ -155,7 +155,9 @@ async function readSiteFile(flags: SiteFlags, runtime: Runtime): Promise<Checked
   // The parsers and validators are imported lazily, since commands without a site file skip them.
   const { checkDocument } = await import('../../core/validate/document.ts');
   const folder = file === '-' ? runtime.cwd : path.dirname(path.resolve(runtime.cwd, file));
-  return { file, text, folder, checked: checkDocument(text, file, { api: flags.etcdApi }) };
+  const checked = checkDocument(text, file, { api: flags.etcdApi });
+  if (checked.parsedSite) runtime.kubectl?.useSite(checked.parsedSite.kubernetes, folder);
+  return { file, text, folder, checked };
 }
 
 /**

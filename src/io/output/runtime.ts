@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 import type { AdviceFormatter } from '../../core/model/advice.ts';
+import type { KubectlTarget } from '../../core/model/kubectl-target.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import type { Clock } from '../../util/clock.ts';
 
@@ -7,6 +8,15 @@ interface Terminal {
   readonly isTTY?: boolean;
   readonly columns?: number;
   readonly rows?: number;
+}
+
+/** Tracks the cluster that printed kubectl commands must use. Only the flags are known when a run starts. */
+export interface KubectlSelection {
+  getTarget(): KubectlTarget;
+  /** Records the `kubernetes` section of the site file, whose paths are relative to the folder. */
+  useSite(declared: KubectlTarget, folder: string): void;
+  /** Records the context of the kubeconfig in `--kubeconfig`, which may have another name than the context in the site file. */
+  useContext(context: string): void;
 }
 
 /** The process's environment, streams, signals and clock. Commands use them through this interface, so that tests can replace them. */
@@ -33,6 +43,8 @@ export interface Runtime {
   readonly clock: Clock;
   /** Renders advice for printing. Its commands repeat the flags of the current run that select the site and its connections. */
   readonly formatAdvice: AdviceFormatter;
+  /** The cluster that `formatAdvice` adds to kubectl commands. Absent until the command line is parsed. */
+  readonly kubectl?: KubectlSelection;
   /** Replaces the network connections to etcd, Kubernetes and the BIG-IPs in tests. If absent, real connections are used. */
   readonly transport?: Transport;
 }

@@ -1,5 +1,10 @@
 import path from 'node:path';
-import { type Advice, asCommandLine, citeCommand } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  asCommandLine,
+  citeCommand,
+  mapCommands,
+} from '../../../core/model/advice.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { resolveUserPath } from '../../../io/files/home-folder.ts';
 import { JS_RUNTIME_VERSION } from '../../../io/files/runtime.ts';
@@ -38,7 +43,9 @@ export async function writeSupportBundle(
   const { archive } = options;
   const secrets = collectSecrets(options, runtime);
   const record = createBundleRecord(siteText, diagnosis, secrets, options.derivation);
-  const report = mapDiagnosisAdvice(diagnosis, runtime.formatAdvice);
+  const report = mapDiagnosisAdvice(diagnosis, (advice) =>
+    runtime.formatAdvice(omitKubeconfigFlag(advice)),
+  );
   const versions = {
     'flannel-bigip': VERSION,
     runtime: JS_RUNTIME_VERSION,
@@ -57,6 +64,13 @@ export async function writeSupportBundle(
   // A bundle contains its site, so the command repeats none of this run's flags.
   const command = String(asCommandLine(citeCommand('doctor', formatShellOption('from', archive))));
   printNextStep(runtime, 'table', command, 'show the results on any machine');
+}
+
+function omitKubeconfigFlag(advice: Advice): Advice {
+  return mapCommands(advice, (command) => ({
+    ...command,
+    overrides: { ...command.overrides, kubeconfig: undefined },
+  }));
 }
 
 /** Collects the secrets in environment variables and password files, which must not appear in the archive. */

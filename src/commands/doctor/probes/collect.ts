@@ -52,8 +52,6 @@ interface DoctorFlags {
   /** The support bundle to create. It stores the report, so the logs of CIS are then not read. */
   readonly archive?: string | undefined;
   readonly ignore?: readonly string[] | undefined;
-  /** The value of `--context`. */
-  readonly context?: string | undefined;
   /** The argument of `doctor trace`. */
   readonly target?: string | undefined;
   /** The value of `doctor trace --address`. */
@@ -123,7 +121,7 @@ export async function diagnoseLive(
       ...pingOutcome,
       findings,
       cisVersion,
-      contextFlag: flags.context,
+      kubectlTarget: runtime.kubectl?.getTarget(),
       isWatchPaused: context.isWatchPaused(),
       takenAt: runtime.clock.now().toISOString(),
     };

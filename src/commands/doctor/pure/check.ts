@@ -3,6 +3,7 @@ import type { AdvisedCommand } from '../../../core/model/advice.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import type { PingResult } from '../../../core/model/host.ts';
+import type { KubectlTarget } from '../../../core/model/kubectl-target.ts';
 import type { BigipPingResults, ObservedState } from '../../../core/model/state.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { PoolMemory } from '../../../core/traffic/pools/pool-memory.ts';
@@ -220,8 +221,8 @@ export interface Observations extends KnownCis {
   readonly cisResources?: CisResources | undefined;
   /** The last errors in the logs of CIS. Support bundles never store them. */
   readonly cisLogs?: CisLogs | undefined;
-  /** The value of `--context`. It is absent in observations from a support bundle. */
-  readonly contextFlag?: string | undefined;
+  /** The cluster that kubectl commands must use. It is absent in observations from a support bundle. */
+  readonly kubectlTarget?: KubectlTarget | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */

@@ -23,6 +23,8 @@ import {
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
   /** Overrides the API server's URL. */
   readonly server?: string | undefined;
+  /** Receives the name of the context, unless the kubeconfig's current context is used by default. */
+  readonly onContextSelected?: ((context: string) => void) | undefined;
 }
 
 export interface LoadedKubeconfig {
@@ -121,7 +123,10 @@ function buildMergedConfig(files: readonly KubeconfigFile[], access: KubeAccess)
 
   const contextNames = config.getContexts().map(({ name }) => name);
   const context = chooseContext(contextNames, access);
-  if (context !== undefined) config.setCurrentContext(context);
+  if (context !== undefined) {
+    config.setCurrentContext(context);
+    access.onContextSelected?.(context);
+  }
   return config;
 }
 

@@ -1,6 +1,7 @@
 import { extractNamespace, stripNamespace } from '../../../../core/cis/publication.ts';
+import { addKubectlTarget } from '../../../../core/model/kubectl-target.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
-import { formatShellOption, quoteShellWord } from '../../../../util/shell-quote.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { Observations } from '../check.ts';
 
 /** Formats a kubectl command for the namespace of `NAMESPACE/NAME`, on an indented line of its own. */
@@ -28,16 +29,12 @@ export function formatPodsCommand(service: string, { cluster }: Traffic): string
     : formatNamespaceCommand(service, 'describe', 'service', stripNamespace(service));
 }
 
-/** Matches kubectl where a command starts: in backticks, or on a line of its own, also after a pipe. */
-const KUBECTL = /(?<=^ *|`|^[ '].*\| )kubectl(?= )/gm;
-
-/** Makes each kubectl command in the text use the context that the user has chosen. */
+/** Makes each kubectl command in the text use the kubeconfig and the context that the user has chosen. */
 export function addKubeContext(
   text: string,
-  { contextFlag, site, isSiteDerived }: Observations,
+  { kubectlTarget, site, isSiteDerived }: Observations,
 ): string {
   // A derived site names the kubeconfig's current context, which kubectl uses anyway.
-  const context = contextFlag ?? (isSiteDerived ? undefined : site.kubernetes.context);
-  if (context === undefined) return text;
-  return text.replace(KUBECTL, () => `kubectl ${formatShellOption('context', context)}`);
+  const siteContext = isSiteDerived ? undefined : site.kubernetes.context;
+  return addKubectlTarget(text, kubectlTarget ?? { context: siteContext });
 }
