@@ -33,6 +33,9 @@ const DISTINCTIVE_PAIRS = [
   [/\bflannel["']?\s*:/, /\bbackend["']?\s*:/],
 ] as const;
 
+/** Matches flannel's name, its usual etcd key, or a JSON object that starts with its `Network` key. */
+const FLANNEL_HINT = /[Ff]lannel|FLANNEL|\/network\/config\b|\{\s*\\*["']Network\\*["']\s*:/;
+
 const WELL_KNOWN_FILE_NAME = /(?:^|[^\w])(?:net-conf\.json|flannel-bigip\.(?:ya?ml|json))$/;
 
 /** Matches the start of a config such as `{"Network": "10.244.0.0/16"}`, which may have no other key. */
@@ -122,6 +125,12 @@ export function isIntendedAsConfig(text: string, fileName: string): boolean {
     SITE_HEADER_OR_NET_CONF_KEY.test(text) ||
     mentionsNetworkConfigKeys(text)
   );
+}
+
+/** Returns whether a template is likely to render a site or a network config. Only words count, because a template cannot be parsed. */
+export function mayRenderFlannelConfig(text: string, fileName: string): boolean {
+  if (!mayConcernFlannel(text)) return false;
+  return isIntendedAsConfig(text, fileName) || FLANNEL_HINT.test(`${fileName}\n${text}`);
 }
 
 /** Returns whether a text contains at least two keys that are specific to flannel. The text may have syntax errors. */

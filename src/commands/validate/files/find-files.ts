@@ -74,7 +74,7 @@ async function globSorted(pattern: string, cwd: string): Promise<string[]> {
 }
 
 /** Returns false for a path that cannot be inspected, such as a symlink loop. Reading it reports the error later. */
-function isFolder(absolutePath: string): boolean {
+export function isFolder(absolutePath: string): boolean {
   try {
     return statSync(absolutePath).isDirectory();
   } catch {

@@ -15,7 +15,7 @@ import type { Runtime } from '../../../io/output/runtime.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
-import { findTemplatesAndMarkdownFiles } from './unsearched-files.ts';
+import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearched-files.ts';
 
 export interface ValidateFilesOptions {
   readonly rules: LintOptions;
@@ -62,6 +62,11 @@ export async function validateFiles(
     }
     files.push(checked.file);
     if (checked.isChanged) changedCount += 1;
+  }
+
+  if (options.recursive) {
+    const validatedFiles = files.map(({ file }) => file);
+    uncheckedLines.push(await listUncheckedTemplates(names, validatedFiles, runtime));
   }
 
   const { dryRun } = options;

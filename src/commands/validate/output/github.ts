@@ -1,5 +1,6 @@
 import type { FileFinding } from '../../../core/model/finding.ts';
 import { type AdviceStyle, escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { describeUncheckedLines } from './omitted-checks.ts';
 import {
   findFindingRegion,
   formatPrintableMessageWithFix,
@@ -17,6 +18,7 @@ export function formatGithubReport(validation: ValidationResult, style: AdviceSt
   return [
     ...sortedFindings.map(({ finding, file }) => formatWorkflowCommand(finding, file)),
     ...notices.map((notice) => formatWorkflowCommand(notice, null)),
+    ...describeUncheckedLines(validation).map((note) => `::notice::${escapeData(note)}`),
     formatValidationSummary(validation, style),
     '',
   ].join('\n');

@@ -5,6 +5,7 @@ import { FILE_RULES, NETWORK_RULES } from '../../../generated/rule-ids.ts';
 import { formatTestSuiteAttributes, type TestOutcome } from '../../../io/output/formats/junit.ts';
 import { escapeXml, formatXmlAttributes } from '../../../io/output/formats/xml.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { describeUncheckedLines } from './omitted-checks.ts';
 import {
   findFindingRegion,
   formatPrintableMessageWithFix,
@@ -39,7 +40,8 @@ const RULES_BY_DOCUMENT_KIND: Record<DocumentKind, readonly RuleId[]> = {
 };
 
 /** Formats the results of `validate` as JUnit XML, with a test suite for each file and a test case for each applicable rule. */
-export function formatJunitReport({ files, notices }: ValidationResult): string {
+export function formatJunitReport(validation: ValidationResult): string {
+  const { files, notices } = validation;
   const commandLine = { path: '', findings: notices, ignored: [], lines: null };
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -48,9 +50,21 @@ export function formatJunitReport({ files, notices }: ValidationResult): string 
     ...(notices.length === 0
       ? []
       : formatTestSuite('command line', listViolatedRules(notices), commandLine)),
+    ...formatUncheckedSuite(describeUncheckedLines(validation)),
     '</testsuites>',
     '',
   ].join('\n');
+}
+
+/** Formats a test suite with a skipped test case for each line that was not checked. */
+function formatUncheckedSuite(notes: readonly string[]): readonly string[] {
+  if (notes.length === 0) return [];
+  const suiteName = 'not checked';
+  const testCases = notes.map((name): TestCase => {
+    const attributes = formatXmlAttributes({ name, classname: suiteName });
+    return { xml: `    <testcase ${attributes}><skipped/></testcase>`, outcome: 'skip' };
+  });
+  return wrapInTestSuite(suiteName, testCases);
 }
 
 function listViolatedRules(findings: readonly FileFinding[]): readonly RuleId[] {
@@ -69,6 +83,10 @@ function formatTestSuite(
   subject: SuiteSubject,
 ): readonly string[] {
   const testCases = rules.map((rule) => buildTestCase(name, rule, subject));
+  return wrapInTestSuite(name, testCases);
+}
+
+function wrapInTestSuite(name: string, testCases: readonly TestCase[]): readonly string[] {
   const attributes = formatTestSuiteAttributes(
     name,
     testCases.map(({ outcome }) => outcome),

@@ -3,6 +3,17 @@ import { escapeUnprintable } from '../../../util/printable.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import type { ValidationResult } from './report.ts';
 
+/** Returns a note for each line that was not checked. */
+export function describeUncheckedLines({ files, uncheckedLines = [] }: ValidationResult): string[] {
+  // A named file in which nothing could be checked has an error with the same reason.
+  const uncheckedFiles = new Set(
+    files.filter(({ isUnchecked }) => isUnchecked).map(({ file }) => file),
+  );
+  return uncheckedLines
+    .filter(({ file }) => !uncheckedFiles.has(file))
+    .map(({ file, line, reason }) => escapeUnprintable(`${file}:${line}: not checked: ${reason}`));
+}
+
 /** Returns the sentences of the summary that say what `validate` did not check. They are not warnings. */
 export function describeOmittedChecks({ files, uncheckedLines = [] }: ValidationResult): string[] {
   const countFiles = (check: OmittedCheck) =>

@@ -5,6 +5,7 @@ import { RULE_TEXTS } from '../../../generated/rule-texts.ts';
 import { formatJson } from '../../../io/output/formats/json-yaml.ts';
 import { PROGRAM, START_PAGE_URL, VERSION } from '../../../util/project.ts';
 import type { LineIndex } from '../../../util/syntax/ast.ts';
+import { describeUncheckedLines } from './omitted-checks.ts';
 import {
   findFindingRegion,
   formatMessageWithFix,
@@ -39,7 +40,8 @@ const TOOL_DRIVER = {
 };
 
 /** Formats the results of `validate` as SARIF 2.1.0 for code scanning, including the help text of every rule. */
-export function formatSarifReport({ files, notices }: ValidationResult): string {
+export function formatSarifReport(validation: ValidationResult): string {
+  const { files, notices } = validation;
   const results = files.flatMap((file) => [
     ...file.findings.map((finding) => buildResult(finding, file)),
     ...file.ignored.map(({ finding, reason }) => ({
@@ -49,8 +51,13 @@ export function formatSarifReport({ files, notices }: ValidationResult): string 
       ],
     })),
   ]);
+  const notes = describeUncheckedLines(validation).map((text) => ({
+    level: 'note',
+    message: { text },
+  }));
   const invocation = {
     executionSuccessful: true,
+    ...(notes.length > 0 ? { toolExecutionNotifications: notes } : {}),
     toolConfigurationNotifications: notices.map((notice) => ({
       level: notice.severity,
       message: { text: formatMessageWithFix(notice) },

@@ -1,24 +1,15 @@
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import type { AdviceStyle, Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
-import { escapeUnprintable } from '../../../util/printable.ts';
 import { MAX_CONFIG_MIB } from '../../../util/syntax/ast.ts';
 import { pluralize } from '../../../util/wording.ts';
-import { describeOmittedChecks } from './omitted-checks.ts';
+import { describeOmittedChecks, describeUncheckedLines } from './omitted-checks.ts';
 import { summarizeValidation, type ValidationResult } from './report.ts';
 
 /** Formats the text output of `validate`: each finding with its source line, followed by a summary. */
 export function formatTextReport(validation: ValidationResult, style: AdviceStyle): string {
-  const { files, notices, uncheckedLines = [] } = validation;
-  // A named file in which nothing could be checked has an error with the same reason.
-  const uncheckedFiles = new Set(
-    files.filter(({ isUnchecked }) => isUnchecked).map(({ file }) => file),
-  );
-  const notes = uncheckedLines
-    .filter(({ file }) => !uncheckedFiles.has(file))
-    .map(({ file, line, reason }) =>
-      wrapLine(escapeUnprintable(`${file}:${line}: not checked: ${reason}`), style, 4),
-    );
+  const { files, notices } = validation;
+  const notes = describeUncheckedLines(validation).map((note) => wrapLine(note, style, 4));
   return [
     ...files.flatMap(({ file, findings, lines }) =>
       findings.map((finding) => formatFileFinding(file, finding, lines, style)),
