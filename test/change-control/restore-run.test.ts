@@ -212,7 +212,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(await restore(creation)).toEndWith(0, { stdout: expect.stringMatching(keptConfig) });
   });
 
-  it('ends by naming a node lease that stays', async () => {
+  it('ends by naming a node lease that stays, also if repeated, until the lease is gone', async () => {
     await apply([100]);
     const subnets = ['10.244.23.0/24', '10.244.100.0/24'];
     const removal = await run(['remove', ...subnets, '--force', '--confirm', 'site-a']);
@@ -221,7 +221,13 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       /\netcd keeps the node leases that the run created\. The rest is rolled back\.\n$/;
 
     expect(await restore(recreation)).toEndWith(0, { stdout: expect.stringMatching(keptLease) });
+    expect(await restore(recreation)).toEndWith(0, { stdout: expect.stringMatching(keptLease) });
     expect((await client.all())[leaseKey(23)]?.value).toBe(NODE_VALUE);
+
+    await client.remove(leaseKey(23));
+    expect(await restore(recreation)).toEndWith(0, {
+      stdout: expect.stringMatching(/\nThe rollback is complete\.\n$/),
+    });
   });
 
   it("brings back a node's lease with a TTL, unless another node has taken the subnet", async () => {

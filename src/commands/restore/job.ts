@@ -1,4 +1,3 @@
-import { sortBackupsByAge } from '../../core/model/backup.ts';
 import type { Plan } from '../../core/model/change.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -8,7 +7,11 @@ import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
 import { planFileRestore } from '../../core/plan/rollback/files.ts';
 import { isProvablyFromEtcd } from '../../core/plan/rollback/origin.ts';
 import { type SelectedBackups, selectRollbackProviders } from '../../core/plan/rollback/request.ts';
-import { isRunRollbackIncomplete, planRunRollback } from '../../core/plan/rollback/runs.ts';
+import {
+  isRunRollbackIncomplete,
+  planRunRollback,
+  type RunRollback,
+} from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage } from '../../engine/coverage.ts';
@@ -86,14 +89,14 @@ function createRunJob(
   { runtime, options }: JobContext,
 ): Job {
   let undoneRuns: readonly string[] = [];
-  let hasCreatedConfig = false;
+  let keptKeys: string | null = null;
   const job: Job = {
     ...sharedParts,
     noChangesMessage: 'Nothing is left to roll back.',
     plan(observed) {
-      const { plan, undoes } = planRunRollback(request, site, observed);
+      const { plan, undoes, kept } = planRunRollback(request, site, observed);
       undoneRuns = undoes;
-      hasCreatedConfig = hasConfigCreatedByRuns(request, observed);
+      keptKeys = describeKeptKeys(kept);
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
     listUndoneRuns: () => undoneRuns,
@@ -107,7 +110,6 @@ function createRunJob(
       const isUnverified = plan.findings.some(
         ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
       );
-      const keptKeys = describeKeptKeys(plan, hasCreatedConfig);
       if (keptKeys !== null) {
         const caveat = isUnverified ? ', unless a warning above applies' : '';
         return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.`;
@@ -130,21 +132,9 @@ function createRunJob(
 }
 
 /** Names the keys that the runs created, and that a rollback leaves because flanneld needs them. Returns null if there are none. */
-function describeKeptKeys({ findings }: Plan, hasCreatedConfig: boolean): string | null {
-  const keepsNodeLeases = findings.some(
-    ({ rule, object }) => rule === 'not-in-backup' && !object?.endsWith('/config'),
-  );
-  const names = [hasCreatedConfig && 'the network config', keepsNodeLeases && 'the node leases'];
+function describeKeptKeys({ config, nodeLeases }: RunRollback['kept']): string | null {
+  const names = [config && 'the network config', nodeLeases && 'the node leases'];
   return names.filter(Boolean).join(' and ') || null;
-}
-
-/** Returns whether etcd has a network config that the runs created. The backups tell, because a repeated rollback has no findings. */
-function hasConfigCreatedByRuns({ backups }: RunHistory, { etcd }: ObservedState): boolean {
-  if (etcd.state !== 'read' || etcd.value.keys.snapshot.config === null) return false;
-  const firstConfigWriter = sortBackupsByAge(
-    backups.filter((backup) => backup.kind === 'Backup'),
-  ).find(({ changes }) => changes?.some(({ key }) => key.endsWith('/config')));
-  return firstConfigWriter?.config === null;
 }
 
 /** In an etcd that may not be the run's, finding nothing to roll back proves nothing. */

@@ -40,17 +40,24 @@ const SKIPPED_LEASE_RULES: readonly RuleId[] = [
   'value-unreadable',
 ];
 
+export interface RunRollback {
+  readonly plan: Plan;
+  /** The IDs of the runs that the plan undoes. A run that a finished rollback has undone is not among them. */
+  readonly undoes: readonly string[];
+  /** What the runs created in etcd, and what stays because flanneld needs it. This also covers runs that were already rolled back. */
+  readonly kept: { readonly config: boolean; readonly nodeLeases: boolean };
+}
+
 /**
  * Plans the rollback of runs on BIG-IPs, Nodes and etcd.
  *
  * @param site null if there is no site file, which only the rollback of a BIG-IP needs
- * @returns the plan, and the IDs of the runs that it undoes. A run that a finished rollback has undone is not among them.
  */
 export function planRunRollback(
   request: RunHistory & SaveOptions,
   site: Site | null,
   observed: ObservedState,
-): { readonly plan: Plan; readonly undoes: readonly string[] } {
+): RunRollback {
   const allBackups = splitBackupsByKind(request.backups);
   if (!request.otherCluster) assertSameOrigin(allBackups, site, observed);
   const originWarnings = request.otherCluster
@@ -72,6 +79,16 @@ export function planRunRollback(
   return {
     plan: warnIfStillDeclared({ ...plan, findings }, site, observed),
     undoes: listRunIds(remainingBackups),
+    kept: findKeptKeys([...plan.findings, ...fullPlan.findings]),
+  };
+}
+
+function findKeptKeys(findings: readonly Finding[]): RunRollback['kept'] {
+  const keptKeyFindings = findings.filter(({ rule }) => rule === 'not-in-backup');
+  const isAboutConfig = ({ object }: Finding) => object?.endsWith('/config');
+  return {
+    config: keptKeyFindings.some(isAboutConfig),
+    nodeLeases: !keptKeyFindings.every(isAboutConfig),
   };
 }
 
