@@ -2,8 +2,8 @@ import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
+import { startPollingCommand } from '../support/network/polling.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
-import { waitUntil } from '../support/wait.ts';
 
 const MAC = '5a:7d:2e:91:0c:44';
 const OTHER_MAC = '5a:7d:2e:91:0c:55';
@@ -28,8 +28,13 @@ function link(name = 'flannel.1'): Link {
   return device;
 }
 
-const start = (...args: string[]) => host.start('node', 'pin-mac', '--state-dir', state, ...args);
-const pin = (...args: string[]) => start(...args).result;
+const pin = (...args: string[]) => host.run('node', 'pin-mac', '--state-dir', state, ...args);
+const startWaiting = (...args: string[]) =>
+  startPollingCommand(
+    host,
+    ['node', 'pin-mac', '--state-dir', state, '--wait', '20s', ...args],
+    'addr show',
+  );
 const readPinnedDevices = () =>
   JSON.parse(readFileSync(path.join(state, 'pinned-devices.json'), 'utf8'));
 
@@ -130,10 +135,11 @@ describe('node pin-mac', () => {
     host.addFlannelInterface(MAC);
     await pin();
     host.ip('link', 'del', 'eth0');
-    const running = start('--wait', '20s');
-    await waitUntil('it to look', () => host.ip('link').includes('lo'));
+    const running = startWaiting();
+    await running.waitForRepeatedPoll();
     host.ip('link', 'add', 'eth0', 'type', 'veth', 'peer', 'name', 'peer0');
     host.ip('link', 'set', 'eth0', 'up');
+    await running.waitForRepeatedPoll();
     host.ip('addr', 'add', '10.1.10.151/24', 'dev', 'eth0');
     expect(await running.result).toEndWith(0, { stderr: '' });
     expect(link().address).toBe(MAC);
@@ -256,10 +262,10 @@ describe('node pin-mac', () => {
   });
 
   it('works after an earlier run was killed', async () => {
-    const { child, result } = start('--mac', MAC, '--interface', 'eth9', '--wait', '20s');
-    await waitUntil('it to wait', () => child.exitCode === null);
-    child.kill('SIGKILL');
-    await result;
+    const running = startWaiting('--mac', MAC, '--interface', 'eth9');
+    await running.waitForRepeatedPoll();
+    running.child.kill('SIGKILL');
+    expect((await running.result).signal).toBe('SIGKILL');
     await pin('--mac', MAC, '--interface', 'eth0');
     host.ip('link', 'del', 'flannel.1');
     expect(await pin()).toEndWith(0);

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import { startHost } from '../support/network/host.ts';
+import { startPollingCommand } from '../support/network/polling.ts';
 import { CONFIG_VALUE, nodeLease, storeWith } from '../support/sites.ts';
 
 const MAC = '5a:7d:2e:91:0c:44';
@@ -30,4 +31,16 @@ it('node annotate --wait waits for the device and for its lease before it asks t
   );
   expect(stale).toContain(`No lease has the IP 10.1.10.151 and the MAC ${MAC} of flannel.1`);
   expect(withDevice).toMatch(/^error: The kubeconfig \S+ does not exist/);
+});
+
+it('node annotate --wait continues once the device appears', async () => {
+  const lease = { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', MAC) };
+  const host = await startHost({ 'etcd.json': storeWith({ config: CONFIG_VALUE, ...lease }) });
+  const args = ['--wait', '20s', '--kubeconfig', 'none', '--endpoints', 'file:etcd.json'];
+  const running = startPollingCommand(host, ['node', 'annotate', '--yes', ...args], 'flannel.1');
+
+  await running.waitForRepeatedPoll();
+  host.addFlannelInterface(MAC);
+
+  expect((await running.result).stderr).toMatch(/^error: The kubeconfig \S+ does not exist/);
 });
