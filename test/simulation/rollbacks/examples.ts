@@ -23,7 +23,7 @@ const moveBigip: readonly Step[] = [
   { event: { type: 'write-lease', bigip: { ...BIGIP, subnet: 12 }, hasTtl: false } },
 ];
 const REMOVE_OLD_LEASE: Command = { type: 'remove', pick: 0, force: false, confirm: false };
-const PRUNE_OLD_LEASE: Command = {
+const PRUNE_OLD_LEASE: Command & { type: 'apply' } = {
   type: 'apply',
   bigips: [BIGIP],
   bounds: { max: 7 },
@@ -31,6 +31,8 @@ const PRUNE_OLD_LEASE: Command = {
   ignoresRange: false,
   confirm: false,
 };
+
+const WIDEN_RANGE: Command = { ...PRUNE_OLD_LEASE, bounds: { max: 11 }, prune: false };
 
 interface Example extends History {
   readonly lastWrites: readonly string[];
@@ -46,6 +48,17 @@ export const EXAMPLES: Readonly<Record<string, Example>> = {
     bounds: {},
     steps: [add(BIGIP), restoreLatest(), restoreLatest()],
     lastWrites: ['config', '10.244.15.0-24'],
+  },
+  'the repetition of an incomplete rollback does not revert the config a second time': {
+    bounds: { max: 7 },
+    steps: [
+      run(WIDEN_RANGE),
+      { event: { type: 'change-mac', pick: 0 } },
+      restoreLatest(),
+      run({ ...WIDEN_RANGE, confirm: true }),
+      run({ type: 'restore', runsBack: [2], confirm: false }),
+    ],
+    lastWrites: ['10.244.15.0-24'],
   },
   'a rollback rewrites the lease that shares its MAC with the deleted lease': {
     bounds: { max: 7 },

@@ -49,6 +49,8 @@ export class Oracle {
   readonly #excludedNodes = new Map<Run, Lease>();
   /** Maps each run to the rollback that has completely undone it, until that rollback is rolled back. */
   readonly #finishedRollbacks = new Map<Run, Run>();
+  /** The keys that got back the value from before a run, even if the rollback was incomplete, until a rollback is rolled back. */
+  #revertedKeys: { readonly key: string; readonly run: Run; readonly rollback: Run }[] = [];
 
   /** @param run null for a write of a node or a colleague */
   observeWrite(key: string, keysAfter: Keys, run: Run | null): void {
@@ -77,7 +79,10 @@ export class Oracle {
 
   /** @param status null if the command was killed */
   observeExit(run: Run, status: number | null): void {
-    if (run.undoes.some(({ undoes }) => undoes.length > 0)) this.#finishedRollbacks.clear();
+    if (run.undoes.some(({ undoes }) => undoes.length > 0)) {
+      this.#finishedRollbacks.clear();
+      this.#revertedKeys = [];
+    }
     // `remove` fails if its lease is gone, and the user then has no reason to try again.
     if (status === 0 || run.output.includes('No lease was found')) this.#checkFdbEntries(run);
     if (status !== 0) return;
@@ -86,6 +91,7 @@ export class Oracle {
     if (node && run.isConfirmed) this.situations.add('a confirmed command excludes a node');
     else if (node) this.#report('node-subnet', `The range no longer includes ${node.key}.`);
 
+    this.#noteRevertedKeys(run);
     if (!/The rollback is complete\.|The rest is rolled back\./.test(run.output)) return;
     for (const undone of run.undoes) {
       if (this.#finishedRollbacks.has(undone))
@@ -132,10 +138,22 @@ export class Oracle {
     if (node) this.#excludedNodes.set(run, node);
   }
 
+  #noteRevertedKeys(rollback: Run): void {
+    for (const run of rollback.undoes) {
+      for (const key of rollback.writtenKeys) {
+        if (rollback.knownKeys[key]?.value === run.keysAtStart[key]?.value)
+          this.#revertedKeys.push({ key, run, rollback });
+      }
+    }
+  }
+
   #checkLaterWrite(key: string, replaced: Entry | undefined, rollback: Run): void {
     const openRuns = rollback.undoes.filter((run) => {
-      const finishedRollback = this.#finishedRollbacks.get(run);
-      return finishedRollback === undefined || rollback.undoes.includes(finishedRollback);
+      const earlierRollback =
+        this.#finishedRollbacks.get(run) ??
+        this.#revertedKeys.find((reverted) => reverted.run === run && reverted.key === key)
+          ?.rollback;
+      return earlierRollback === undefined || rollback.undoes.includes(earlierRollback);
     });
     const lastWriter = this.#lastWriters.get(key);
     const continuesRollback = openRuns.some((run) => lastWriter?.undoes.includes(run));
