@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { BIGIP_FLAGS, CONFIG_KEY, clusterKeys } from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { listUnusableAdvice } from '../support/cli/usable-advice.ts';
+import { findAdvice, listUnusableAdvice } from '../support/cli/usable-advice.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
@@ -110,6 +110,13 @@ function listEtcdFlags(line: string, { api, dump }: Situation, endpoint: string)
   return ['--endpoints', dump ? 'file:dump.json' : endpoint, '--settle', '1ms', ...apiFlags];
 }
 
+/** Without any advice, a test would pass although it has checked nothing. */
+function expectAdviceIn(outputs: readonly string[]): void {
+  const { commandLines, flags } = findAdvice(outputs.join('\n'));
+  expect(commandLines, 'the cited commands').not.toEqual([]);
+  expect(flags, 'the flags in prose').not.toEqual([]);
+}
+
 describe('advice can be followed', skipWithoutV2Store(), () => {
   const etcd = useEtcd({ v2: true });
   const v2 = createEtcdTestClient(etcd, 'v2');
@@ -147,6 +154,7 @@ describe('advice can be followed', skipWithoutV2Store(), () => {
     else onTestFinished(() => proxy.stop());
 
     const problems: string[] = [];
+    const outputs: string[] = [];
     for (const { line, hasSiteFile } of RUNS) {
       await Promise.all([v2.fill(v2Keys), v3.fill(v3Keys)]);
       pendingKeys = Object.entries(concurrentKeys);
@@ -159,10 +167,12 @@ describe('advice can be followed', skipWithoutV2Store(), () => {
 
       const { stdout, stderr } = await runBuiltCli(args, { cwd });
 
+      outputs.push(stdout + stderr);
       const found = await listUnusableAdvice(args, stdout + stderr, hasSiteFile);
       problems.push(...found.map((problem) => `${problem}\nin ${line}:\n${stdout}${stderr}`));
     }
     expect(problems).toEqual([]);
+    expectAdviceIn(outputs);
   });
 });
 
@@ -185,12 +195,15 @@ describe('advice on a node without a site file can be followed', requireNamespac
     host.ip('link', 'set', 'flannel.1', 'up');
 
     const problems: string[] = [];
+    const outputs: string[] = [];
     for (const line of [...HOST_COMMANDS, ...otherCommands]) {
       const args = [...line.split(' '), ...(store ? ['--endpoints', 'file:store.json'] : [])];
       const { stdout, stderr } = await host.run(...args);
+      outputs.push(stdout + stderr);
       const found = await listUnusableAdvice(args, stdout + stderr, false);
       problems.push(...found.map((problem) => `${problem}\nin ${line}:\n${stdout}${stderr}`));
     }
     expect(problems).toEqual([]);
+    expectAdviceIn(outputs);
   });
 });

@@ -7,11 +7,13 @@ const RELEASED_DATA_FOLDER = path.resolve('test/data/released');
 /** The releases that have their own fixtures of stored files. */
 export const RELEASES: readonly string[] = readdirSync(RELEASED_DATA_FOLDER);
 
-/** Lists the releases that have a sample of a file that early releases did not store. */
+/** Lists the releases that have a sample of a file that early releases did not store. It throws if none has, because no test would run. */
 export function listReleasesWith(fileName: string): readonly string[] {
-  return RELEASES.filter((release) =>
+  const releases = RELEASES.filter((release) =>
     existsSync(path.join(RELEASED_DATA_FOLDER, release, fileName)),
   );
+  if (releases.length === 0) throw new Error(`No release has a sample of ${fileName}.`);
+  return releases;
 }
 
 /**

@@ -51,6 +51,17 @@ function needsSiteFile({ words, flags }: Invocation): boolean {
   return ['diff', 'apply', 'watch', 'init fill'].includes(words);
 }
 
+/** Finds the flannel-bigip commands that an output cites, and the flags in its prose. */
+export function findAdvice(output: string): { commandLines: string[]; flags: string[] } {
+  const prose = output.replace(CITED_COMMAND, '').replace(ANY_COMMAND, '');
+  return {
+    commandLines: [...output.matchAll(CITED_COMMAND)].map(([, quoted, bare = '']) =>
+      (quoted ?? bare).replace(/ +#.*/, ''),
+    ),
+    flags: prose.match(/(?<![\w-])--[a-z][a-z\d-]*/g) ?? [],
+  };
+}
+
 /** Describes each piece of advice in a run's output that the user cannot follow. */
 export async function listUnusableAdvice(
   args: readonly string[],
@@ -58,11 +69,12 @@ export async function listUnusableAdvice(
   hasSiteFile: boolean,
 ): Promise<string[]> {
   const run = await parseArguments(args);
+  if (output.trim() === '') return [`${run?.words} printed nothing`];
+  const { commandLines, flags } = findAdvice(output);
   const problems: string[] = [];
 
   let hasSiteFileByNow = hasSiteFile || run?.words === 'init';
-  for (const [, quoted, bare = ''] of output.matchAll(CITED_COMMAND)) {
-    const line = (quoted ?? bare).replace(/ +#.*/, '');
+  for (const line of commandLines) {
     const words = line.match(/(?:'[^']*'|\S)+/g)?.map((word) => word.replaceAll("'", '')) ?? [];
     const cited = await parseArguments(words).catch(
       (error) => void problems.push(`${line}: ${error.message}`),
@@ -77,8 +89,7 @@ export async function listUnusableAdvice(
     ...options.filter(([, { describe }]) => describe).map(([name]) => `--${name}`),
     ...FLAGS_OF_OTHER_PROGRAMS,
   ];
-  const prose = output.replace(CITED_COMMAND, '').replace(ANY_COMMAND, '');
-  for (const [flag] of prose.matchAll(/(?<![\w-])--[a-z][a-z\d-]*/g)) {
+  for (const flag of flags) {
     if (!knownFlags.includes(flag)) problems.push(`${run?.words} has no ${flag}`);
   }
   return problems;

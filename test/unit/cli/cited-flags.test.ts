@@ -32,6 +32,7 @@ it('every command that the source cites accepts the flags that it is cited with'
 });
 
 it.each([
+  ['\n', ['add printed nothing']],
   ['Pass --only etcd.', ['add has no --only']],
   ['Pass --prefix, or start etcd with --enable-v2.', []],
   ['Run `flannel-bigip list --prune`.', ['list --prune: Unknown option --prune.']],
