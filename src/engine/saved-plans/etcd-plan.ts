@@ -112,7 +112,7 @@ export function planRemainingChanges(saved: EtcdPlanDocument, snapshot: Snapshot
 }
 
 /** Returns the changes that are missing after a saved plan was applied. Unlike before the writes, other leases may have changed. */
-export function planMissingChanges(saved: EtcdPlanDocument, snapshot: Snapshot): Plan {
+export function replanAfterWriting(saved: EtcdPlanDocument, snapshot: Snapshot): Plan {
   const changes = saved.changes as unknown as readonly EtcdChange[];
   const ownKeys = new Set([configKey(saved.prefix), ...changes.map(({ object }) => object)]);
   const read = Object.fromEntries(Object.entries(saved.read).filter(([key]) => ownKeys.has(key)));

@@ -5,7 +5,7 @@ import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import type { JobContext } from '../../../engine/job-context.ts';
 import { executeJob } from '../../../engine/run.ts';
-import { planMissingChanges, planRemainingChanges } from '../../../engine/saved-plans/etcd-plan.ts';
+import { planRemainingChanges, replanAfterWriting } from '../../../engine/saved-plans/etcd-plan.ts';
 import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import { withEtcd } from '../../../engine/with-etcd.ts';
 import type { PlanDocument } from '../../../generated/documents.ts';
@@ -39,7 +39,7 @@ export function applyEtcdPlan(
     formatRollback,
     checkAfterWriting: checkLateLeases,
     plan: (observed) => planWith(planRemainingChanges, observed),
-    planAfterWriting: (observed) => planWith(planMissingChanges, observed),
+    planAfterWriting: (observed) => planWith(replanAfterWriting, observed),
   };
   return withEtcd(access, runtime, (providers) => executeJob(job, providers, options));
 }
