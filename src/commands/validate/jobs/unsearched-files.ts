@@ -1,5 +1,5 @@
-// `validate --recursive` does not check Markdown and template files. It always lists the templates that are likely to render a config. If it
-// finds nothing to validate, it also names the files of both kinds that only look related, as a likely reason.
+// `validate --recursive` does not check Markdown and template files. It always lists the templates that are likely to render a config.
+// If it finds nothing to validate, it also names the files of both kinds that only look related, as a likely reason.
 
 import path from 'node:path';
 import { CliError } from '../../../core/model/errors.ts';

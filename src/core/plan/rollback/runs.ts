@@ -44,7 +44,7 @@ export interface RunRollback {
   readonly plan: Plan;
   /** The IDs of the runs that the plan undoes. A run that a finished rollback has undone is not among them. */
   readonly undoes: readonly string[];
-  /** What the runs created in etcd, and what stays because flanneld needs it. This also covers runs that were already rolled back. */
+  /** The keys that the runs created, and that stay because flanneld needs them. This also covers runs that were already rolled back. */
   readonly kept: { readonly config: boolean; readonly nodeLeases: boolean };
 }
 
