@@ -235,8 +235,8 @@ function formatUncertainty(uncertainWrites: readonly WriteResult[]): string {
 }
 
 /**
- * Reads again if a run has written flannel's network config, and then found that another client had changed a lease. That client may be a
- * new node that the config excludes. Returns `failure` itself if it is of another kind, or if the read shows no conflict.
+ * Reads the leases again if a run wrote flannel's network config, and then failed because another client had changed a lease. That client
+ * may be a new node outside the new allocation range. Returns `failure` unchanged in all other cases, or if the leases show no conflict.
  */
 export async function addConflictsToWriteFailure(
   failure: CliError,

@@ -48,8 +48,8 @@ export async function describeRollback(
 }
 
 /**
- * Returns the lines that tell the user how to roll back the earlier runs that a failed run has tried to continue, without writing
- * anything itself. Returns none unless those runs have left unsaved changes on a BIG-IP, because they may have written nothing either.
+ * For a run whose writes all failed, returns the lines that say how to roll back the earlier runs that it tried to continue. Those runs
+ * may have written nothing either, so there are no lines unless a BIG-IP has unsaved changes.
  */
 export async function describeRollbackOfEarlierRuns(
   { siteName, commandName = 'apply', formatRollback }: Job,

@@ -79,7 +79,7 @@ export function isNotConfigSave(change: Change): boolean {
   return !isDeviceChange(change, 'saved-config');
 }
 
-/** Returns whether a change is of a kind that backups omit, because no rollback reverts it. */
+/** Returns whether no rollback reverts a change. Backups omit such changes. */
 export function isNeverRolledBack(change: Change): boolean {
   if (change.kind !== 'device') return false;
   return change.target === 'saved-config' || addsTunnelToRouteDomainZero(change);

@@ -31,7 +31,7 @@ type MachineAddresses = ReadonlySet<string>;
  * Reports every write to a BIG-IP while the cluster has another ID, unless all of the site's routes, or those to two machines, lead to
  * the node that has their subnet. One machine is not enough, because two clusters can share a node address.
  *
- * @param input its device must be as observed, with the routes that may belong to another site of the same name
+ * @param input must have all of the BIG-IP's routes, including those that may belong to another site of the same name
  */
 export function assessOtherClusterId(input: RiskInput, changes: readonly Change[]): Risk[] {
   const { bigip, site, otherClusterId = null } = input;
@@ -95,7 +95,7 @@ function createMachineLookup(input: RiskInput) {
   };
 }
 
-/** A leftover Node still has its subnets, although the leases give them to its successor. */
+/** Lists the subnets of a node, and of the leftover Nodes that it has replaced. A route may still lead to such a leftover Node. */
 function listHeldSubnets(successor: Lease) {
   return [successor, ...(successor.leftoverNodes ?? [])].flatMap((lease) =>
     lease.subnets.map((subnet) => ({ subnet: formatSubnet(subnet), lease })),

@@ -225,7 +225,8 @@ function buildPlanWithRisks(
   const moves = before === after ? [] : listRouteMoves(before, after);
   const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
   const risks = [
-    // `input` lacks the routes that may belong to another site of the same name, which is how the routes look to a wrong cluster.
+    // In a wrong cluster, the site's routes seem to belong to another site of the same name. `input` omits such routes, and the
+    // evidence keeps them.
     ...assessOtherClusterId(evidence?.input ?? input, changes),
     ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
     ...takeovers.risks,

@@ -44,7 +44,10 @@ export function orderArpEntriesAroundSelfIps(
   return { steps: ordered, findings: [...findings, ...warnings] };
 }
 
-/** Postpones the creation of entries that no self IP covers yet. The rollback of a `remove` of release 0.11 or earlier has such steps. */
+/**
+ * Postpones the creation of entries that no self IP covers yet. Up to release 0.11, `remove` deleted the self IP before the entries, so
+ * the rollback of such a run would create the entries first.
+ */
 function createEntriesAfterSelfIp(
   steps: readonly DeviceStep[],
   creation: DeviceStep,

@@ -124,7 +124,7 @@ export function planDeviceRollback(
 }
 
 /** The kinds of object that can be rolled back while the tunnel and its self IP stay in place. */
-const KINDS_WITHOUT_DETOUR: readonly ResourceKind[] = ['folder', 'db', 'arp-entry', 'fdb'];
+const KINDS_THAT_KEEP_TUNNEL: readonly ResourceKind[] = ['folder', 'db', 'arp-entry', 'fdb'];
 
 /** A step that reverts one recorded change. `position` is the index of that change in the backup. */
 interface Reversal {
@@ -156,7 +156,7 @@ function planStepsToRevertChanges({ objectChanges: changes, device, isUnfinished
 
   // Some objects are deleted and recreated unchanged, such as the self IP of a tunnel that is replaced. The rollback needs the same
   // detour, so these changes are reverted too, provided that the rollback has another reason to touch the tunnel.
-  if ([...changesToRevert].some(({ target }) => !KINDS_WITHOUT_DETOUR.includes(target))) {
+  if ([...changesToRevert].some(({ target }) => !KINDS_THAT_KEEP_TUNNEL.includes(target))) {
     for (const change of roundTripChanges) changesToRevert.add(change);
   }
 
@@ -309,7 +309,7 @@ function countAppliedChanges(
       (target === 'fdb' && state !== undefined && getFdbRecords(state).length === 0);
     if (isUnfinished && isAbsent(current) && !isAbsent(original) && states.some(isAbsent))
       return states.findIndex(isAbsent);
-    // ARP entries follow the nodes, so `orderArpEntriesAroundSelfIps` plans their detour from the current values.
+    // The nodes may have changed since the backup, so `orderArpEntriesAroundSelfIps` recreates ARP entries with their current values.
     if (target === 'arp-entry') return 0;
     // CIS keeps writing FDB records, so the FDB is expected to differ from the backup.
     return matchesCurrent(finalState) || target === 'fdb' ? 'round-trip' : null;
