@@ -10,7 +10,7 @@ export function createKubectlSelection(
   flags: { readonly kubeconfig?: string; readonly context?: string },
   { cwd, env }: Runtime,
 ): KubectlSelection {
-  // A support bundle is read on other machines, and must not reveal the path.
+  // A support bundle is read on other machines, where the path means nothing.
   const writesBundle = usage.startsWith('bundle ');
   const resolveKubeconfig = (list: string | undefined, folder: string): KubectlTarget => {
     if (!list || writesBundle) return {};
@@ -20,8 +20,9 @@ export function createKubectlSelection(
 
   // A single path is repeated as it was typed, as in the flannel-bigip commands beside it.
   const resolvedFlag = resolveKubeconfig(flags.kubeconfig, cwd);
-  const fromFlag =
-    resolvedFlag.isKubeconfigList === false ? { kubeconfig: flags.kubeconfig } : resolvedFlag;
+  const isSinglePath = resolvedFlag.kubeconfig === path.resolve(cwd, flags.kubeconfig ?? '');
+  const fromFlag = isSinglePath ? { kubeconfig: flags.kubeconfig } : resolvedFlag;
+
   let fromSite: KubectlTarget = {};
   let loadedContext: string | undefined;
   return {
@@ -36,7 +37,8 @@ export function createKubectlSelection(
       fromSite = isReplaced ? {} : { context, ...resolveKubeconfig(kubeconfig, folder) };
     },
     useContext(context) {
-      loadedContext = context;
+      // Without its kubeconfig, a name such as `default` could select another cluster.
+      if (fromFlag.kubeconfig !== undefined) loadedContext = context;
     },
   };
 }
