@@ -1,7 +1,7 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
-import { addKubeContext } from '../pure/fixes/kubectl-command.ts';
+import { addKubectlFlags } from '../pure/fixes/kubectl-command.ts';
 import type { ConcludedClusterTrace } from '../pure/trace/cluster/cluster-trace.ts';
 import { type Probe, planProbes } from '../pure/trace/probe/probe-plan.ts';
 import type { ProbeResult } from '../pure/trace/probe/probe-result.ts';
@@ -98,7 +98,7 @@ function formatResourceProblem(
   return formatCheckDetails(
     {
       message,
-      advice: addKubeContext(advice, diagnosis),
+      advice: addKubectlFlags(advice, diagnosis),
       id: 'cis-publications',
       status: 'warn',
       subjects: [],

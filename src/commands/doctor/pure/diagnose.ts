@@ -14,7 +14,7 @@ import { StepRunner } from './check-steps.ts';
 import { listCheckSteps } from './check-table.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
-import { addKubeContext } from './fixes/kubectl-command.ts';
+import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
 import { accountForUnreadParts } from './restricted-access.ts';
@@ -73,7 +73,7 @@ export function concludeDiagnosis(
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
   return mapDiagnosisAdvice(diagnosis, (advice) => {
     const applicable = basis.isSiteDerived ? withoutPrerequisite(advice, 'site file') : advice;
-    return mapTexts(applicable, (text) => addKubeContext(text, basis));
+    return mapTexts(applicable, (text) => addKubectlFlags(text, basis));
   });
 }
 

@@ -30,7 +30,7 @@ export function formatPodsCommand(service: string, { cluster }: Traffic): string
 }
 
 /** Makes each kubectl command in the text use the kubeconfig and the context that the user has chosen. */
-export function addKubeContext(
+export function addKubectlFlags(
   text: string,
   { kubectlTarget, site, isSiteDerived }: Observations,
 ): string {

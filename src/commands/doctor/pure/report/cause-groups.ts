@@ -7,7 +7,7 @@ import { groupBy } from '../../../../util/group-by.ts';
 import { withFullStop } from '../../../../util/wording.ts';
 import { type Check, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
-import { addKubeContext } from '../fixes/kubectl-command.ts';
+import { addKubectlFlags } from '../fixes/kubectl-command.ts';
 import {
   isUnpublished,
   listResourceNames,
@@ -171,7 +171,7 @@ function describeResources(
       names: listResourceNames(results),
       pools: emptyPools.map(({ application }) => application.pool.path),
       message,
-      advice: addKubeContext(advice, diagnosis),
+      advice: addKubectlFlags(advice, diagnosis),
     },
   ];
 }
