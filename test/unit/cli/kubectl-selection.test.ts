@@ -7,7 +7,8 @@ import type { Runtime } from '../../../src/io/output/runtime.ts';
 /** Formats a command for a site with the context `prod`, in a run whose kubeconfig has only the context `default`. */
 function formatCommand(usage: string, kubeconfig?: string): string {
   const runtime = { cwd: '/site', env: {} } as Runtime;
-  const selection = createKubectlSelection({ usage } as Command, { kubeconfig }, runtime);
+  const flags = kubeconfig === undefined ? {} : { kubeconfig };
+  const selection = createKubectlSelection({ usage } as Command, flags, runtime);
   selection.useSite({ context: 'prod' }, '/site');
   selection.useContext('default');
   return addKubectlTarget('kubectl delete node a', selection.getTarget());
