@@ -182,7 +182,10 @@ function requireCisInUse({
     return AVAILABLE;
 
   const absence = 'No CIS Deployment, and no resource for CIS, was found';
-  const areIngressesUnread = cisResources?.unread.some(({ kind }) => kind === 'Ingress');
+  // The service account of `watch` is not meant to read Ingresses, so that denial is mentioned only in a cluster with CIS.
+  const areIngressesUnread = cisResources?.unread.some(
+    ({ kind, serviceAccount }) => kind === 'Ingress' && serviceAccount === undefined,
+  );
   return markNotApplicable(areIngressesUnread ? `${absence}. Ingresses were not read` : absence);
 }
 
