@@ -1,5 +1,6 @@
 /** Plans and their changes. Both are stored in JSON output and saved plans, so property names must not change. */
 
+import { MANAGED_ANNOTATIONS } from '../flannel/annotations.ts';
 import type { FieldChange } from '../flannel/compare-config.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { ResourceKind } from './bigip/kinds.ts';
@@ -92,6 +93,12 @@ export function isEtcdChange(change: Change): change is EtcdChange {
 /** Returns whether a change deletes the placeholder Node of a BIG-IP. */
 export function isNodeDeletion({ kind, action }: Change): boolean {
   return kind === 'node' && action === 'delete';
+}
+
+/** Returns whether a change annotates a machine's Node that has none of flannel's annotations yet. */
+export function addsFirstAnnotations({ kind, about, fields }: Change): boolean {
+  const addedFields = fields.filter(({ before }) => before === undefined);
+  return kind === 'node' && about === null && addedFields.length === MANAGED_ANNOTATIONS.length;
 }
 
 /** Returns a key that is equal for the same change in two plans. The key omits revisions and TTLs, which vary between reads. */

@@ -2,12 +2,8 @@ import { CIS_START_WARNING, RESTART_CIS_HINT } from '../../../core/cis/advice.ts
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
-import type { Change, Plan } from '../../../core/model/change.ts';
-import {
-  addsFirstAnnotations,
-  PIN_MAC_COMMANDS,
-  replacesNodeMac,
-} from '../../../core/plan/nodes/annotations.ts';
+import { addsFirstAnnotations, type Change, type Plan } from '../../../core/model/change.ts';
+import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
 

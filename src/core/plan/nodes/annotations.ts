@@ -205,12 +205,6 @@ export function buildNodeChange(
   };
 }
 
-/** Returns whether a change annotates a machine's Node that has none of flannel's annotations yet. */
-export function addsFirstAnnotations({ kind, about, fields }: Change): boolean {
-  const addedFields = fields.filter(({ before }) => before === undefined);
-  return kind === 'node' && about === null && addedFields.length === MANAGED_ANNOTATIONS.length;
-}
-
 /** Returns whether a change replaces the VTEP MAC in a Node's annotations. */
 export function replacesNodeMac(change: Change): boolean {
   if (change.kind !== 'node') return false;

@@ -5,8 +5,11 @@
 
 import { getObjectName, getParentFolder } from '../../../core/model/bigip/full-paths.ts';
 import { splitVlanEntryPath } from '../../../core/model/bigip/route-domain-vlans.ts';
-import type { ChangeAction, DeviceChange } from '../../../core/model/change.ts';
-import { addsFirstAnnotations } from '../../../core/plan/nodes/annotations.ts';
+import {
+  addsFirstAnnotations,
+  type ChangeAction,
+  type DeviceChange,
+} from '../../../core/model/change.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
 import type { NetChange } from './net-changes.ts';
