@@ -140,7 +140,7 @@ describe('apply with cis: false', () => {
     const site = createSite(await device({ version: '12.0.0' }));
     expect(await apply(site)).toEndWith(1, {
       stderr:
-        /runs version 12\.0\.0, which cannot write individual FDB records\. 3 of 11 .*\. Upgrade the BIG-IP to 12\.1 or later\.\n$/,
+        /runs version 12\.0\.0, which cannot write individual FDB records\. 3 of 11 .*\. Upgrade the BIG-IP to 14\.1 or later\.\n$/,
     });
   });
 });

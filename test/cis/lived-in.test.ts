@@ -24,7 +24,9 @@ describe('a cluster with 150 applications, 25 leftovers and one outage', () => {
 
     expect(code).toBe(2);
     expect(lines.length).toBeLessThanOrEqual(60);
-    expect(lines.filter((line) => line.length > 80)).toEqual([]);
+    // A command stays on one line, however long the path of the user's kubeconfig is.
+    const linesWithoutPath = lines.map((line) => line.replace(/(?<=kubectl) --kubeconfig \S+/, ''));
+    expect(linesWithoutPath.filter((line) => line.length > 80)).toEqual([]);
     for (const name of [...LEFTOVERS, /payments\/checkout/]) expect(screen).toMatch(name);
     for (const cause of [
       'requires the label',

@@ -123,6 +123,7 @@ describe('routes that work', () => {
       atRisk: false,
       unpublished: 0,
       statement: 'Traffic is verified for 1 pool on 2 nodes.',
+      fullStatement: 'Traffic is verified for 1 pool on 2 nodes.',
       message: 'Traffic is verified for 1 pool on 2 nodes.',
     });
   });
@@ -393,6 +394,8 @@ describe('the verdict', () => {
       unpublished: 0,
       statement:
         'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
+      fullStatement:
+        'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
       message:
         'Traffic is verified for 1 pool on 2 nodes. Traffic may be lost later, because etcd-config failed.',
     });
@@ -424,6 +427,7 @@ describe('the verdict', () => {
       atRisk: false,
       unpublished: 0,
       statement: 'Traffic is not verified: doctor did not read bigip-1.',
+      fullStatement: 'Traffic is not verified: doctor did not read bigip-1.',
       message: 'Traffic is not verified: doctor did not read bigip-1.',
     });
   });
