@@ -358,29 +358,20 @@ class JobRun {
         ? await verifyWrites(job, providers, report.observed, result)
         : await addConflictsToWriteFailure(writeFailure, job, providers, report.observed, result);
 
-    if (successfulWrites.length > 0) {
-      await this.printSummary(result, changeCount, writeError, error === null);
-    } else {
-      const lines = await describeRollbackOfEarlierRuns(
-        job,
-        result,
-        report.observed,
-        providers,
-        options.backupDir,
-      );
-      for (const line of lines) this.printMessage(line);
-    }
+    const hasWritten = successfulWrites.length > 0;
+    if (hasWritten) this.printSummary(result, changeCount, writeError, error === null);
+    await this.printRollback(result, hasWritten);
     if (writeError === null && error === null) report.outcome = 'applied';
     return finishRun(writeError ?? error);
   }
 
-  private async printSummary(
+  private printSummary(
     result: RecordedWriteOutcome,
     changeCount: number,
     writeError: CliError | null,
     isWholePlanWritable: boolean,
-  ): Promise<void> {
-    const { job, report, providers, options } = this;
+  ): void {
+    const { job, report } = this;
     const verb = writeError === null ? `${job.summaryVerb} and verified` : job.summaryVerb;
     this.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
@@ -401,17 +392,15 @@ class JobRun {
     } else {
       for (const restart of restarts) this.printMessage(restart);
     }
+  }
 
-    if (options.output !== 'json') {
-      const lines = await describeRollback(
-        job,
-        result,
-        report.observed,
-        providers,
-        options.backupDir,
-      );
-      for (const line of lines) this.printMessage(line);
-    }
+  private async printRollback(result: RecordedWriteOutcome, hasWritten: boolean): Promise<void> {
+    const { job, report, providers, options } = this;
+    if (options.output === 'json') return;
+
+    const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
+    const lines = await describe(job, result, report.observed, providers, options.backupDir);
+    for (const line of lines) this.printMessage(line);
   }
 
   private printNumberedSteps(steps: readonly Advice[]): void {
