@@ -31,7 +31,9 @@ const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
 const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
 const DOCTOR_NODE_COUNT = 500;
-const PREVIOUS_RELEASE = '0.10.0';
+const PREVIOUS_RELEASE = '0.11.0';
+/** The limits for `watch` are ratios to the image of this release. */
+const WATCH_BASELINE = '0.10.0';
 /** This leaves a margin below the limit of 256 MiB that the manifests set. */
 const IMAGE_MEMORY_LIMIT = { image: '235 MB' };
 const MAX_LATENCY_RATIOS = { 'npm command': '1.1 x', image: '1.1 x' };
@@ -175,23 +177,23 @@ function addImageSettings([node, script]) {
   return ['env', ...variables, node, ...nodeOptions, script];
 }
 
-/** Returns the command lines that start this build, and the image of the previous release, by name. */
+/** Returns the command lines that start this build, and the image of the baseline release, by name. */
 async function prepareComparedBuilds() {
   return new Map([
     ['npm command', npmBuild],
     ['image', addImageSettings(npmBuild)],
-    [PREVIOUS_RELEASE, addImageSettings(await prepareRelease(PREVIOUS_RELEASE))],
+    [WATCH_BASELINE, addImageSettings(await prepareRelease(WATCH_BASELINE))],
   ]);
 }
 
-/** Prints a figure of the previous release's image, and below it that of each way to start this build. */
+/** Prints a figure of the baseline release's image, and below it that of each way to start this build. */
 function printBesideRelease(title, results, getFigure, unit, limitsByBuild = {}) {
   const formatFigure = (figure) => `${Number(figure.toPrecision(3))} ${unit}`;
-  const baseline = getFigure(results.get(PREVIOUS_RELEASE));
-  printResult(title, `${formatFigure(baseline)} in the image of ${PREVIOUS_RELEASE}`);
+  const baseline = getFigure(results.get(WATCH_BASELINE));
+  printResult(title, `${formatFigure(baseline)} in the image of ${WATCH_BASELINE}`);
 
   for (const [name, result] of results) {
-    if (name === PREVIOUS_RELEASE) continue;
+    if (name === WATCH_BASELINE) continue;
     const figure = getFigure(result);
     const measured = `${(figure / baseline).toFixed(2)} x (${formatFigure(figure)})`;
     printResult(`    ${name}`, measured, limitsByBuild[name]);
