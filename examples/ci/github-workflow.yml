@@ -15,7 +15,7 @@ jobs:
         with:
           node-version: 22
       # The action is not published. Replace <your-org> with the owner of your own copy of the repository.
-      - uses: <your-org>/flannel-bigip@v0.11.0
+      - uses: <your-org>/flannel-bigip@v0.12.0
         with:
           files: |
             sites/**/*.yaml

@@ -295,6 +295,37 @@ async function recordWebRoutes() {
   saveSample(files.bundle);
 }
 
+/** Records a support bundle of a cluster without EndpointSlices. One pool member is not in the Endpoints, and may be a terminating pod. */
+async function recordEndpoints() {
+  const { leaseNode, putPool, putVirtualServer, startApiServer, startBigIp } =
+    await importSimulators();
+  const { endpointsOf, serveEndpoints } = await importTypeScript(
+    'test/support/kubernetes/endpoints.ts',
+  );
+  const [readyPod, oldPod] = ['10.244.23.5', '10.244.23.7'];
+  const cluster = await startApiServer([leaseNode(23, 23)]);
+  serveEndpoints(cluster, [endpointsOf('web', [readyPod])]);
+
+  const device = await startBigIp({ port: 8443, isAnswering: (address) => address !== oldPod });
+  const pool = '/k8s/Shared/web_80_shop';
+  putPool(device, pool, [
+    { address: readyPod, port: 8080 },
+    { address: oldPod, port: 8080, connections: 9, traffic: 'unanswered' },
+  ]);
+  putVirtualServer(device, `${pool}_vs`, { pool });
+  cpSync(device.ca, 'ca.pem');
+
+  const credentials = { BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password };
+  const flags = `--kubeconfig ${cluster.kubeconfig('admin')} -f endpoints.yaml`;
+  const bigip = `url=${device.url},ca=ca.pem,mode=static-routes`;
+  const init = `init --yes --name site-a --network 10.244.0.0/16 --bigip ${bigip}`;
+  await runCli(0, `${init} ${flags}`, credentials);
+  await runCli(0, `apply --confirm site-a ${flags}`, credentials);
+  await runCli(0, `doctor bundle endpoints.tar.gz ${flags}`, credentials);
+  saveSample('endpoints.tar.gz');
+  await Promise.all([device.stop(), cluster.stop()]);
+}
+
 /** Lists the objects on a simulated BIG-IP in every collection that `apply` writes to. */
 function listDeviceObjects(device) {
   const collections = [
@@ -429,6 +460,7 @@ await recordMigrationState();
 await recordBigipAndNodeFiles();
 await recordPublications();
 await recordWebRoutes();
+await recordEndpoints();
 await recordCreatedObjects();
 await recordInstalledFiles();
 publishSamples(version, minorVersion, patch);

@@ -5,6 +5,8 @@ import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { KubeNode } from '../../src/core/model/kube-node.ts';
 import { planObjectRollback } from '../../src/core/plan/rollback/objects.ts';
+import { assertSameOrigin } from '../../src/core/plan/rollback/origin.ts';
+import { splitBackupsByKind } from '../../src/core/plan/rollback/request.ts';
 import { parseSavedPlan } from '../../src/engine/saved-plans/plan-file.ts';
 import { parseBackupFile } from '../../src/io/files/backup-document.ts';
 import { parseDoctorReport } from '../cis/doctor-report.ts';
@@ -296,6 +298,42 @@ it.each(listReleasesWith('web-routes.tar.gz'))(
       cwd,
     });
     expect(JSON.parse(stdout).verdict.message).toContain('No monitor has tested the ports');
+  },
+);
+
+it.each(listReleasesWith('endpoints.tar.gz'))(
+  'a support bundle of version %s from Endpoints only warns about a member that may be terminating',
+  async (release) => {
+    const { stdout } = await runCliFast(['doctor', '--from', 'endpoints.tar.gz', '-o', 'json'], {
+      cwd: copyReleasedFiles(release),
+    });
+    const { checks } = JSON.parse(stdout) as { checks: { id: string; status: string }[] };
+    const poolChecks = checks.filter(({ id }) => id.startsWith('bigip-pool'));
+
+    expect(poolChecks).toMatchObject([
+      { id: 'bigip-pools', status: 'skip' },
+      { id: 'bigip-pool-members', status: 'warn', message: expect.stringContaining('10.244.23.7') },
+    ]);
+  },
+);
+
+// Backups of earlier releases have no hostname.
+it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
+  "a BIG-IP's backup of version %s is rejected on the HA peer",
+  (release) => {
+    const folder = path.join(copyReleasedFiles(release), 'backups');
+    const name = readdirSync(folder).findLast((fileName) => fileName.includes('bigip-1')) ?? '';
+    const backup = parseBackupFile(readFileSync(path.join(folder, name), 'utf8'), name);
+    const peers = [{ hostname: 'bigip-1.example.com', failoverState: 'standby' }];
+    const device = { ...IN_SYNC_DEVICE, hostname: 'bigip-2.example.com', peers };
+    const observed = {
+      ...buildEtcdOnlyState(buildSnapshot()),
+      bigips: new Map([['bigip-1', seen({ device, unsaved: null })]]),
+    };
+
+    expect(() => assertSameOrigin(splitBackupsByKind([backup]), null, observed)).toThrow(
+      'now leads to its HA peer bigip-2.example.com',
+    );
   },
 );
 
