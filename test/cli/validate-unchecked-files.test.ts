@@ -71,6 +71,9 @@ describe('validate -r with a valid config and a template', () => {
   it.each([
     ['net.tpl', TEMPLATE],
     ['net.json.j2', '{"Network": {{ cidr | to_json }}{% if v6 %}, "EnableIPv6": true{% endif %}}'],
+    ['dual.json.j2', '{ {% if v6 %}"EnableIPv6": true,{% endif %} "Network": "{{ cidr }}" }'],
+    ['lower-case.j2', '{"network":"{{ cidr }}","backend":{"type":"vxlan"}}'],
+    ['net-conf.json.j2', '{{ settings | to_nice_json }}'],
     ['setup.sh.tpl', 'etcdctl put /coreos.com/network/config "$(cat /etc/flannel.json)"\n'],
     ['values.yaml.j2', 'podCidr: {{ cidr }}\nflannel:\n  backend: vxlan\n'],
     ['site.yaml.j2', 'apiVersion: flannel-bigip/v1\n{% include "bigips.j2" %}\n'],

@@ -25,16 +25,19 @@ const DISTINCTIVE_TEXT = /flannel-bigip\/|net-conf\.json|podCidr|subnet(?:len|mi
  */
 const NETWORK_KEY = /\b(?:IPv6)?Network\\*["']?\s*:/;
 
+/** Matches the two main keys of a network config in JSON. flannel ignores their case. */
+const MAIN_JSON_KEYS = [/["']network\\*["']\s*:/i, /["']backend\\*["']\s*:/i] as const;
+
 /** Pairs of patterns that suggest flannel configuration if a text matches both patterns of a pair. */
 const DISTINCTIVE_PAIRS = [
-  [/["']network\\*["']\s*:/i, /["']backend\\*["']\s*:/i],
+  MAIN_JSON_KEYS,
   [/\betcdctl\b/, /\/config\b/],
   [/\bjsonencode\b/, /\bNetwork"?\s*=/],
   [/\bflannel["']?\s*:/, /\bbackend["']?\s*:/],
 ] as const;
 
-/** Matches flannel's name, its usual etcd key, or a JSON object that starts with its `Network` key. */
-const FLANNEL_HINT = /[Ff]lannel|FLANNEL|\/network\/config\b|\{\s*\\*["']Network\\*["']\s*:/;
+/** Matches flannel's name, its usual etcd key, or its `Network` key in quotes. */
+const FLANNEL_HINT = /[Ff]lannel|FLANNEL|\/network\/config\b|["']Network\\*["']\s*:/;
 
 const WELL_KNOWN_FILE_NAME = /(?:^|[^\w])(?:net-conf\.json|flannel-bigip\.(?:ya?ml|json))$/;
 
@@ -127,10 +130,18 @@ export function isIntendedAsConfig(text: string, fileName: string): boolean {
   );
 }
 
-/** Returns whether a template is likely to render a site or a network config. Only words count, because a template cannot be parsed. */
+/**
+ * Returns whether a template is likely to render a site or a network config. Only words count, because a template cannot be parsed.
+ *
+ * @param fileName the template's name without its last extension
+ */
 export function mayRenderFlannelConfig(text: string, fileName: string): boolean {
-  if (!mayConcernFlannel(text)) return false;
-  return isIntendedAsConfig(text, fileName) || FLANNEL_HINT.test(`${fileName}\n${text}`);
+  if (!mayNeedValidation(text, fileName)) return false;
+  return (
+    isIntendedAsConfig(text, fileName) ||
+    FLANNEL_HINT.test(`${fileName}\n${text}`) ||
+    MAIN_JSON_KEYS.every((pattern) => pattern.test(text))
+  );
 }
 
 /** Returns whether a text contains at least two keys that are specific to flannel. The text may have syntax errors. */

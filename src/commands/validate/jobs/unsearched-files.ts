@@ -3,7 +3,7 @@
 
 import path from 'node:path';
 import { CliError } from '../../../core/model/errors.ts';
-import { mayConcernFlannel, mayRenderFlannelConfig } from '../../../core/validate/detect.ts';
+import { mayNeedValidation, mayRenderFlannelConfig } from '../../../core/validate/detect.ts';
 import { NotTextError, readTextInput, VERBATIM_CONFIG_FILE } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { findFiles, isFolder } from '../files/find-files.ts';
@@ -33,7 +33,7 @@ export async function listUncheckedTemplates(
   const templates = await readFlannelFiles(TEMPLATE_GLOB, folders, runtime);
   return templates
     .filter(({ file }) => !validatedPaths.has(resolve(file)))
-    .filter(({ file, text }) => mayRenderFlannelConfig(text, path.basename(file)))
+    .filter(({ file, text }) => mayRenderFlannelConfig(text, path.parse(file).name))
     .map(({ file }) => ({ file, line: 1, reason: TEMPLATE_REASON }));
 }
 
@@ -67,7 +67,8 @@ async function readFlannelFiles(
       if ('problem' in match) continue;
       const file = path.join(folder, match.file);
       const text = await readLegibleText(file, runtime);
-      if (mayConcernFlannel(text)) filesByPath.set(path.resolve(runtime.cwd, file), { file, text });
+      if (!mayNeedValidation(text, path.parse(file).name)) continue;
+      filesByPath.set(path.resolve(runtime.cwd, file), { file, text });
     }
   }
   return [...filesByPath.values()];
