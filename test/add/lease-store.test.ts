@@ -187,6 +187,35 @@ describe('with --kubeconfig', () => {
     expect(await v3.all()).toEqual({ ...keys, [leaseKey(100)]: permanent(LEASE_VALUE) });
   });
 
+  describe('beside a lease without TTL, a Node without a lease', () => {
+    const keys = {
+      [CONFIG_KEY]: permanent(configWithRange(1, 99)),
+      [leaseKey(23)]: permanent(nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44')),
+    };
+    const node = leaseNode(152, 2);
+
+    it('shows that the lease is a leftover if flanneld has annotated that Node', async () => {
+      await v3.fill(keys);
+      const { api, flags } = await startCluster([leaseNode(151, 1), node]);
+
+      expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
+      expect(await v3.all()).toEqual(keys);
+      expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
+    });
+
+    const conditions = [{ type: 'Ready', status: 'Unknown' }];
+    it.each([
+      ['is not Ready', { ...node, status: { ...(node['status'] as object), conditions } }],
+      ['has just joined', nodeObject(152)],
+    ])('is no such sign if it %s', async (_, otherNode) => {
+      await v3.fill(keys);
+      const { flags } = await startCluster([leaseNode(151, 1), otherNode]);
+
+      expect(await add(...flags)).toEndWith(0);
+      expect(await v3.all()).toEqual({ ...keys, [leaseKey(100)]: permanent(LEASE_VALUE) });
+    });
+  });
+
   it("does not take another BIG-IP's lease for that proof, even if it has a placeholder Node", async () => {
     const keys = { [leaseKey(101)]: permanent(PEER_LEASE) };
     await v3.fill(keys);

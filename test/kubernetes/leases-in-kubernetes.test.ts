@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { runCli } from '../support/cli/process.ts';
@@ -8,6 +8,7 @@ import {
   startCluster,
 } from '../support/kubernetes/cluster.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { CONFIG_VALUE, nodeLease, storeWith } from '../support/sites.ts';
 
 const DATA = 'flannel.alpha.coreos.com/backend-data';
 
@@ -30,11 +31,18 @@ describe('when flannel stores its leases in Kubernetes', () => {
   const stored = () => readFileSync(path.join(cluster.folder, 'etcd.json'), 'utf8');
   const writes = () => cluster.verbs().filter((verb) => verb.startsWith('patch'));
 
+  /** A migration from etcd leaves the leases without TTL there, with the MACs that the nodes had then. */
+  const leftoverLease = nodeLease('10.1.10.1', '5a:7d:2e:91:0c:44');
+  const leftoverStore = storeWith({ config: CONFIG_VALUE, 'subnets/10.244.1.0-24': leftoverLease });
+
   it.each([
-    ['with vxlan', [undefined, undefined]],
-    ['with host-gw', ['null', 'null']],
-  ])('%s, apply and remove change neither the Nodes nor etcd', async (_, data) => {
+    ['with vxlan', [undefined, undefined], null],
+    ['with host-gw', ['null', 'null'], null],
+    ["with one Node's old reservation in etcd", [undefined, undefined], leftoverStore],
+    ["with every Node's old reservation in etcd", [undefined], leftoverStore],
+  ])('%s, apply and remove change neither the Nodes nor etcd', async (_, data, store) => {
     await begin(...data);
+    if (store !== null) writeFileSync(path.join(cluster.folder, 'etcd.json'), store);
     const before = { annotations: cluster.annotations(), stored: stored() };
     const lines = [
       ['apply', '--yes'],

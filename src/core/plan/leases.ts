@@ -17,9 +17,10 @@ import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './nodes/subnet-manager.ts';
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
-import type { ProviderFilter } from './options.ts';
+import type { ApplyOptions, ProviderFilter } from './options.ts';
 
-type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes'>;
+type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes'> &
+  Pick<ApplyOptions, 'checksLeaseStore'>;
 
 /**
  * Plans the changes in etcd and on Kubernetes Nodes. If subnets are stored in Kubernetes, only the Nodes that represent BIG-IPs
@@ -45,7 +46,9 @@ export function planLeaseStores(
   const { etcd } = observed;
   const leases = getObservedLeases(observed, site);
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const wrongStoreFinding = checkForKubeSubnetManager(leases, nodes, site.bigips);
+  const wrongStoreFinding = options.checksLeaseStore
+    ? checkForKubeSubnetManager(leases, nodes, site.bigips)
+    : null;
   const isWrongStore = wrongStoreFinding?.severity === 'error';
   // The warning that flannel may not use etcd is omitted if etcd was not read, because no leases are written in that case.
   const providerName = isWrongStore || leases ? ['etcd', 'nodes'].find(only) : undefined;

@@ -37,6 +37,8 @@ export interface ApplyOptions {
    * subnet back. Only `watch` sets this.
    */
   readonly reclaimLease: boolean;
+  /** Checks that flannel does not keep its leases in Kubernetes. Only `add` turns this off, because it has its own check. */
+  readonly checksLeaseStore: boolean;
   /** With `cis: false`, writes FDB records even if the tunnel has FDB records or ARP entries that CIS may have written. */
   readonly ignoreCisEntries: boolean;
   /** Adds the numbers of reachable nodes to the plan. Counting evaluates every pool, and no change or risk depends on the result. */
@@ -83,6 +85,7 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   writesPeersTogether: true,
   adopt: null,
   reclaimLease: false,
+  checksLeaseStore: true,
   ignoreCisEntries: false,
   countsReachableNodes: true,
 };

@@ -4,6 +4,7 @@
 
 import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
 import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import { filterNodeLeases, filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import {
   type Advice,
   advise,
@@ -15,10 +16,8 @@ import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
-import {
-  checkForKubeSubnetManager,
-  hasNodeLease,
-} from '../../../core/plan/nodes/subnet-manager.ts';
+import { findNodeReservations } from '../../../core/plan/nodes/node-reservations.ts';
+import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { suggestOtherPrefixes } from './check-etcd.ts';
@@ -50,7 +49,20 @@ export function isEtcdUsedByNodes(
   const otherLeases = leases.filter((lease) =>
     leasePublicIPs(lease).every((address) => addressToString(address) !== publicIP),
   );
-  return hasNodeLease(otherLeases, nodes, []);
+  return filterNodeLeases(otherLeases, []).length > 0 || doNodesUseReservations(otherLeases, nodes);
+}
+
+/**
+ * Returns whether the Nodes have leases without TTL. Such a lease stays in etcd after a migration to `--kube-subnet-mgr`, so it proves
+ * nothing if another Ready Node has flannel's annotations but no lease.
+ */
+function doNodesUseReservations(leases: readonly Lease[], nodes: readonly KubeNode[]): boolean {
+  const reservations = findNodeReservations(filterPodLeases(leases, { bigips: [] }), nodes);
+  const reservedNodeNames = new Set(reservations.values());
+  const runningNodes = nodes.filter(
+    ({ isReady, annotations }) => isReady && detectAnnotationWriter(annotations) !== null,
+  );
+  return reservations.size > 0 && runningNodes.every(({ name }) => reservedNodeNames.has(name));
 }
 
 /**

@@ -48,7 +48,8 @@ export function planAdd(
   }
 
   const isTarget = (name: string) => name === 'etcd' || name === 'nodes';
-  const applyPlan = planApply(draft.site, observed, isTarget, DEFAULT_APPLY_OPTIONS);
+  const options = { ...DEFAULT_APPLY_OPTIONS, checksLeaseStore: false };
+  const applyPlan = planApply(draft.site, observed, isTarget, options);
   const { leases } = etcd.keys;
   const progress = {
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
@@ -65,7 +66,7 @@ export function planAdd(
 /** Adapts the plan of `apply`, which assumes that the site has all BIG-IPs of the cluster, and owns their subnets. */
 function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd): Plan {
   const applyFindings = plan.findings
-    .filter(({ rule }) => rule !== 'undeclared-reservation' && rule !== 'leases-in-kubernetes')
+    .filter(({ rule }) => rule !== 'undeclared-reservation')
     // `warnings` already says whether the range includes the subnet of this BIG-IP.
     .filter(({ rule, about }) => rule !== 'range-includes-bigip' || about === undefined)
     .map((finding) => adaptFinding(finding, etcd));

@@ -1,25 +1,12 @@
 import { detectAnnotationWriter } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
-import { filterNodeLeases, filterPodLeases } from '../../leases/bigip-lease.ts';
+import { filterNodeLeases } from '../../leases/bigip-lease.ts';
 import { advise } from '../../model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
 import { suggestSubnetManagerEdit } from '../../site/snippets.ts';
-import { findNodeReservations } from './node-reservations.ts';
-
-/** Returns whether a node has a lease in etcd. A lease without TTL counts only if its public IP belongs to one of the Nodes. */
-export function hasNodeLease(
-  leases: readonly Lease[],
-  nodes: readonly KubeNode[],
-  bigips: readonly BigIp[],
-): boolean {
-  return (
-    filterNodeLeases(leases, bigips).length > 0 ||
-    findNodeReservations(filterPodLeases(leases, { bigips }), nodes).size > 0
-  );
-}
 
 /**
  * Detects that flannel stores its leases in Node annotations (`--kube-subnet-mgr`) although etcd was expected.
@@ -33,7 +20,7 @@ export function checkForKubeSubnetManager(
   nodes: readonly KubeNode[],
   bigips: readonly BigIp[],
 ): Finding | null {
-  if (leases !== null && hasNodeLease(leases, nodes, bigips)) return null;
+  if (leases !== null && filterNodeLeases(leases, bigips).length > 0) return null;
 
   const writers = new Set(
     nodes.map(({ annotations, hasFlanneld, podCIDR }) => {

@@ -55,6 +55,7 @@ const EVERYTHING = {
   writesPeersTogether: true,
   adopt: '',
   reclaimLease: true,
+  checksLeaseStore: true,
   ignoreCisEntries: true,
   countsReachableNodes: true,
   unfinishedDeletions: [],
