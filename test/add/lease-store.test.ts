@@ -61,6 +61,22 @@ describe("Kubernetes's own etcd", () => {
     expect(await add()).toEndWith(0, { stdout: ['Applied and verified: 2 changes.'] });
   });
 
+  it("is refused although the DaemonSet's last applied manifest has a status without pods", async () => {
+    const lastApplied = '{"status":{"currentNumberScheduled":0,"desiredNumberScheduled":0}}';
+    await v3.fill(daemonSet(`--kube-subnet-mgr\u0012${lastApplied}`));
+    expect(await add()).toEndWith(1, { stderr: [DAEMON_SET_KEY] });
+  });
+
+  it.each([
+    [0, 0],
+    [2, 1],
+  ])('with a DaemonSet in JSON that has %i pods, add exits with %i', async (podCount, code) => {
+    const spec = { template: { spec: { containers: [{ args: ['--kube-subnet-mgr'] }] } } };
+    const status = { currentNumberScheduled: podCount, numberMisscheduled: 0 };
+    await v3.fill({ [DAEMON_SET_KEY]: permanent(JSON.stringify({ spec, status })) });
+    expect(await add()).toEndWith(code);
+  });
+
   it('gets no advice to omit --kubeconfig, which would not help', async () => {
     await v3.fill(daemonSet('--kube-subnet-mgr=1'));
     const { flags } = await startCluster([leaseNode(151, 1)]);
@@ -192,21 +208,31 @@ describe('with --kubeconfig', () => {
       [CONFIG_KEY]: permanent(configWithRange(1, 99)),
       [leaseKey(23)]: permanent(nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44')),
     };
-    const node = leaseNode(152, 2);
-
-    it('shows that the lease is a leftover if flanneld has annotated that Node', async () => {
-      await v3.fill(keys);
-      const { api, flags } = await startCluster([leaseNode(151, 1), node]);
-
-      expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
-      expect(await v3.all()).toEqual(keys);
-      expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
+    const withReadiness = (node: NodeObject, status: string) => ({
+      ...node,
+      status: {
+        ...(node['status'] as object),
+        nodeInfo: { kubeletVersion: 'v1.28.0' },
+        conditions: [{ type: 'Ready', status }],
+      },
     });
 
-    const conditions = [{ type: 'Ready', status: 'Unknown' }];
+    it.each(['True', 'Unknown'])(
+      'shows that the lease is a leftover if flanneld has annotated that Node (Ready: %s)',
+      async (status) => {
+        await v3.fill(keys);
+        const nodes = [leaseNode(151, 1), leaseNode(152, 2)];
+        const { api, flags } = await startCluster(nodes.map((node) => withReadiness(node, status)));
+
+        expect(await add(...flags)).toEndWith(1, { stderr: ['[leases-in-kubernetes]'] });
+        expect(await v3.all()).toEqual(keys);
+        expect(api.requests.filter(({ verb }) => verb === 'patch')).toEqual([]);
+      },
+    );
+
     it.each([
-      ['is not Ready', { ...node, status: { ...(node['status'] as object), conditions } }],
       ['has just joined', nodeObject(152)],
+      ['is the placeholder of a BIG-IP', { ...leaseNode(246, 101), status: {} }],
     ])('is no such sign if it %s', async (_, otherNode) => {
       await v3.fill(keys);
       const { flags } = await startCluster([leaseNode(151, 1), otherNode]);

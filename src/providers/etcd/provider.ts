@@ -293,10 +293,14 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 }
 
 /**
- * The status of a DaemonSet without scheduled pods, in protobuf and in JSON. The protobuf has `currentNumberScheduled` and
- * `numberMisscheduled` with the value 0, followed by the tag of `desiredNumberScheduled`.
+ * Returns whether a stored DaemonSet, in JSON or in protobuf, has scheduled pods. Without any, the protobuf has `currentNumberScheduled`
+ * and `numberMisscheduled` with the value 0, followed by the tag of `desiredNumberScheduled`. JSON inside protobuf is only an annotation.
  */
-const UNSCHEDULED_STATUS_TEXTS = ['\x08\x00\x10\x00\x18', '"currentNumberScheduled":0,'];
+function hasScheduledPods({ value }: { readonly value: string }): boolean {
+  const isJson = value.startsWith('{');
+  const statusWithoutPods = isJson ? '"currentNumberScheduled":0,' : '\x08\x00\x10\x00\x18';
+  return !value.includes(statusWithoutPods);
+}
 
 /** Kubernetes stores objects as protobuf, in which a container's arguments are plain text. */
 async function findKubeSubnetManager(
@@ -304,7 +308,7 @@ async function findKubeSubnetManager(
 ): Promise<Pick<ObservedEtcd, 'kubeSubnetManagerKey'>> {
   const daemonSets = (await store.readDaemonSets?.().catch(ignoreCliError)) ?? [];
   const daemonSet = daemonSets
-    .filter(({ value }) => !UNSCHEDULED_STATUS_TEXTS.some((status) => value.includes(status)))
+    .filter(hasScheduledPods)
     .find(({ value }) => enablesKubeSubnetManager(value));
   return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }

@@ -5,6 +5,7 @@
 import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
 import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases, filterPodLeases } from '../../../core/leases/bigip-lease.ts';
+import { isMachineNode } from '../../../core/leases/from-nodes.ts';
 import {
   type Advice,
   advise,
@@ -54,15 +55,15 @@ export function isEtcdUsedByNodes(
 
 /**
  * Returns whether the Nodes have leases without TTL. Such a lease stays in etcd after a migration to `--kube-subnet-mgr`, so it proves
- * nothing if another Ready Node has flannel's annotations but no lease.
+ * nothing if another machine's Node has flannel's annotations but no lease.
  */
 function doNodesUseReservations(leases: readonly Lease[], nodes: readonly KubeNode[]): boolean {
   const reservations = findNodeReservations(filterPodLeases(leases, { bigips: [] }), nodes);
   const reservedNodeNames = new Set(reservations.values());
-  const runningNodes = nodes.filter(
-    ({ isReady, annotations }) => isReady && detectAnnotationWriter(annotations) !== null,
-  );
-  return reservations.size > 0 && runningNodes.every(({ name }) => reservedNodeNames.has(name));
+  const annotatedNodes = nodes
+    .filter(isMachineNode)
+    .filter(({ annotations }) => detectAnnotationWriter(annotations) !== null);
+  return reservations.size > 0 && annotatedNodes.every(({ name }) => reservedNodeNames.has(name));
 }
 
 /**
