@@ -40,6 +40,46 @@ export const KNOWN_LIMITS: Readonly<Record<string, KnownLimit>> = {
         message: 'watch cut off 10.244.13.10 on bigip-1, although the leases were plainly wrong',
       },
     },
+  'without permission to read the ID, a wrong cluster makes watch prune the routes that have no pool members':
+    {
+      history: history(
+        {
+          members: 'unmonitored',
+          pooledPods: 'one',
+          nodeCount: 4,
+          widerRoute: 'default',
+          denied: 'services',
+          poolSelection: 'default-pool',
+          hasClusterId: true,
+          foreignServer: {
+            kind: 'virtual-machine',
+            subnetIndex: 0,
+            isMonitored: false,
+            isRetired: false,
+          },
+          otherCluster: { nodeCount: 1, unknownSubnetCount: 2 },
+        },
+        [1, pruningWatch],
+        [1, { ...otherCluster, sharedNode: 0 }],
+      ),
+      violation: {
+        invariant: 'reachability',
+        message: 'watch cut off 10.244.11.10 on bigip-1, although the leases were plainly wrong',
+      },
+    },
+  'with an outdated clusterId, watch does not repair the tunnel after most nodes have changed': {
+    history: history(
+      { mode: 'vxlan', members: 'monitored', nodeCount: 4, hasClusterId: true },
+      [1, { type: 'nodes-change', change: 'rebuilt', count: 2, secondsApart: 0 }],
+      [1, watch],
+      [1, { type: 'store-gets-new-id' }],
+      [1, { type: 'nodes-change', change: 'replaced', count: 2, secondsApart: 0 }],
+    ),
+    violation: {
+      invariant: 'healing',
+      message: 'bigip-1 does not reach the pool member 10.244.12.10',
+    },
+  },
   'apply --yes overrides an unlisted BGP path while the BIG-IP rejects the request for its pools': {
     history: history(
       { members: 'monitored', widerRoute: 'unlisted-bgp', start: 'empty' },
