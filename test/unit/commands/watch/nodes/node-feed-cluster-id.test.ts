@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { afterAll, expect, it, vi } from 'vitest';
 import { ConditionTracker } from '../../../../../src/commands/watch/log.ts';
 import { NodeFeed } from '../../../../../src/commands/watch/nodes/node-feed.ts';
 import type { WatchedSite, WatchService } from '../../../../../src/commands/watch/service.ts';
@@ -12,6 +12,12 @@ import { watchNodes } from '../../../../../src/providers/kubernetes/watch-nodes.
 import { FakeClock } from '../../../../support/fake-clock.ts';
 import { SITE } from '../../../core/traffic/cluster.ts';
 import { kubeNode } from '../../doctor/pure/observations.ts';
+
+// Test files share their loaded modules. The mock must reach a module that is already loaded, and must not stay for later files.
+vi.hoisted(() => vi.resetModules());
+afterAll(() => {
+  vi.resetModules();
+});
 
 vi.mock(import('../../../../../src/providers/kubernetes/watch-nodes.ts'), async (load) => ({
   ...(await load()),
