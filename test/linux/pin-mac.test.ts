@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { CLI_COMMAND } from '../support/cli/process.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
 import { startPollingCommand } from '../support/network/polling.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
@@ -69,6 +70,135 @@ describe('node pin-mac with a VNI other than 1', () => {
     addDevice(7, OTHER_MAC);
     expect(await pin()).toEndWith(1, { stderr: ['--vni'] });
     expect(await pin('--vni', '7')).toEndWith(0, { stdout: ['flannel.7: Pinned'] });
+  });
+});
+
+describe('node pin-mac on a host without the saved address', () => {
+  const V6_MAC = '5a:7d:2e:91:0c:66';
+  const pinAfterWait = (...args: string[]) => pin('--wait', '300ms', ...args);
+
+  /** Saves the devices, and leaves the host as a clone boots: without them, and with another IPv4 address. */
+  async function bootWithNewAddress(): Promise<void> {
+    host.addFlannelInterface(MAC);
+    await pin();
+    host.ip('link', 'del', 'flannel.1');
+    host.ip('addr', 'del', '10.1.10.151/24', 'dev', 'eth0');
+    host.ip('addr', 'add', '10.1.10.77/24', 'dev', 'eth0');
+  }
+
+  const runPrintedCommands = (output: string) => {
+    for (const [, line = ''] of output.matchAll(/^ {2}(\S.*)/gm)) {
+      const command = line.replace(/^flannel-bigip (.*)/, `${CLI_COMMAND.join(' ')} $1 --yes`);
+      host.exec('sh', '-c', command);
+    }
+  };
+
+  it('creates the device with a new MAC, and keeps that MAC at the next boot', async () => {
+    await bootWithNewAddress();
+    expect(await pinAfterWait()).toEndWith(0, {
+      stdout: ['10.1.10.151 no longer exists', `${MAC} belongs to 10.1.10.151`, 'CIS may need'],
+      stderr: '',
+    });
+    const { address: newMac, linkinfo } = link();
+    expect(newMac).not.toBe(MAC);
+    expect(linkinfo.info_data).toMatchObject({ local: '10.1.10.77' });
+    expect(readPinnedDevices().ipv4).toEqual({ ...DEVICE, mac: newMac, local: '10.1.10.77' });
+
+    host.ip('link', 'del', 'flannel.1');
+    expect(await pin()).toEndWith(0);
+    expect(link().address).toBe(newMac);
+  });
+
+  it('prints a command that gets the old MAC back', async () => {
+    await bootWithNewAddress();
+    runPrintedCommands((await pinAfterWait()).stdout);
+
+    expect(link().address).toBe(MAC);
+    expect(readPinnedDevices().ipv4).toEqual({ ...DEVICE, local: '10.1.10.77' });
+  });
+
+  it('reports the old MAC in JSON, and changes nothing in a dry run', async () => {
+    await bootWithNewAddress();
+    const result = await pinAfterWait('--dry-run', '-o', 'json');
+
+    expect(result).toEndWith(0, { stderr: [`--force --mac ${MAC}`] });
+    expect(JSON.parse(result.stdout).devices).toMatchObject([
+      { action: 'create', movedFrom: '10.1.10.151', macBefore: MAC },
+    ]);
+    expect(readPinnedDevices().ipv4).toEqual(DEVICE);
+  });
+
+  it.each([
+    [['--force'], MAC],
+    [['--local', '10.1.10.77'], MAC],
+    [['--mac', OTHER_MAC], OTHER_MAC],
+  ])('uses the requested MAC with %j', async (args, mac) => {
+    await bootWithNewAddress();
+    expect(await pinAfterWait(...args)).toEndWith(0);
+    expect(link()).toMatchObject({
+      address: mac,
+      linkinfo: { info_data: { local: '10.1.10.77' } },
+    });
+  });
+
+  it('keeps the MAC if the saved address arrives after another one', async () => {
+    await bootWithNewAddress();
+    const running = startWaiting();
+    await running.waitForRepeatedPoll();
+    host.ip('addr', 'add', '10.1.10.151/24', 'dev', 'eth0');
+
+    expect(await running.result).toEndWith(0);
+    expect(link().address).toBe(MAC);
+    expect(readPinnedDevices().ipv4).toEqual(DEVICE);
+  });
+
+  it.each([
+    [[], { interface: 'eth1' }],
+    [['--interface', 'eth0'], { local: '10.1.10.77' }],
+  ])('keeps the MAC if another interface has the saved address: %j', async (args, changes) => {
+    await bootWithNewAddress();
+    host.ip('link', 'add', 'eth1', 'type', 'veth', 'peer', 'name', 'peer1');
+    host.ip('addr', 'add', '10.1.10.151/24', 'dev', 'eth1');
+
+    expect(await pinAfterWait(...args)).toEndWith(0);
+    expect(link().address).toBe(MAC);
+    expect(readPinnedDevices().ipv4).toEqual({ ...DEVICE, ...changes });
+  });
+
+  it('fails and keeps its state without any address', async () => {
+    await bootWithNewAddress();
+    host.ip('addr', 'flush', 'dev', 'eth0');
+
+    expect(await pinAfterWait()).toEndWith(1, { stderr: ['address 10.1.10.151 on eth0'] });
+    expect(readPinnedDevices().ipv4).toEqual(DEVICE);
+  });
+
+  it('advises only --adopt if flanneld has already created the device', async () => {
+    await bootWithNewAddress();
+    host.addFlannelInterface(OTHER_MAC, 'flannel.1', '10.1.10.77');
+    const result = await pin();
+
+    expect(result).toEndWith(1, { stderr: ['--adopt', 'clone'] });
+    expect(result.stderr).not.toContain('--force');
+    expect(await pin('--force', '--yes')).toEndWith(0);
+    expect(link().address).toBe(MAC);
+  });
+
+  it('changes only the MAC for IPv6 if only the IPv6 address is new', async () => {
+    host.ip('addr', 'add', 'fd00:10:1::151/64', 'dev', 'eth0', 'nodad');
+    host.addFlannelInterface(MAC);
+    host.addFlannelInterface(V6_MAC, 'flannel-v6.1', 'fd00:10:1::151');
+    await pin();
+    for (const name of ['flannel.1', 'flannel-v6.1']) host.ip('link', 'del', name);
+    host.ip('addr', 'del', 'fd00:10:1::151/64', 'dev', 'eth0');
+    host.ip('addr', 'add', 'fd00:10:1::77/64', 'dev', 'eth0', 'nodad');
+    const result = await pinAfterWait();
+
+    expect(result).toEndWith(0);
+    expect(link().address).toBe(MAC);
+    expect(link('flannel-v6.1').address).not.toBe(V6_MAC);
+    runPrintedCommands(result.stdout);
+    expect(readPinnedDevices()).toMatchObject({ ipv4: DEVICE, ipv6: { mac: V6_MAC } });
   });
 });
 
@@ -152,22 +282,6 @@ describe('node pin-mac', () => {
     expect(await pin('--wait', '300ms')).toEndWith(1, {
       stderr: /^error: Cannot create flannel\.1\. Timed out waiting for interface eth0\.\s/,
     });
-  });
-
-  it("retains the MAC if the node's IP has changed, and reports the change", async () => {
-    host.addFlannelInterface(MAC);
-    await pin();
-    host.ip('link', 'del', 'flannel.1');
-    host.ip('addr', 'del', '10.1.10.151/24', 'dev', 'eth0');
-    host.ip('addr', 'add', '10.1.10.77/24', 'dev', 'eth0');
-    expect(await pin('--wait', '300ms')).toEndWith(0, {
-      stdout: ['10.1.10.77 on eth0, port 8472). The previous address 10.1.10.151 no longer exists'],
-    });
-    expect(link()).toMatchObject({
-      address: MAC,
-      linkinfo: { info_data: { local: '10.1.10.77' } },
-    });
-    expect(readPinnedDevices().ipv4.local).toBe('10.1.10.77');
   });
 
   it('preserves the group policy option and a custom MTU', async () => {

@@ -13,15 +13,15 @@ import {
   YES_OPTION,
 } from '../../io/command-line/options.ts';
 import { isAssignableMac, parseMac } from '../../util/net/mac.ts';
-import { pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
+import { DEFAULT_STATE_FOLDER, pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
 import { pinMacs } from './jobs/pin-mac.ts';
 import { tryReadNetworkForMacPinning } from './pin-network.ts';
 
 export const STATE_DIR_OPTION = {
   'state-dir': {
     type: 'string',
-    describe: 'Directory in which the MAC address is saved (default /var/lib/flannel-bigip)',
-    default: '/var/lib/flannel-bigip',
+    describe: `Directory in which the MAC address is saved (default ${DEFAULT_STATE_FOLDER})`,
+    default: DEFAULT_STATE_FOLDER,
   },
 } as const;
 

@@ -67,3 +67,13 @@ export async function readInterfaceAddresses(
   const text = await runIp(familyFlag, 'addr', 'show', 'dev', name, 'scope', 'global');
   return text === null ? null : parseLinkAddresses(text);
 }
+
+/** Returns the name of the interface that has an address, or null if no interface has it. */
+export async function findInterfaceWithAddress(address: string): Promise<string | null> {
+  const text = await runIp('-oneline', 'address', 'show', 'to', address);
+  return /^\d+: (\S+)/.exec(text ?? '')?.[1] ?? null;
+}
+
+export async function readHostAddresses(): Promise<string[]> {
+  return parseLinkAddresses((await runIp('address', 'show')) ?? '');
+}

@@ -27,3 +27,8 @@ export function isZeroMac(mac: string): boolean {
 export function isAssignableMac(mac: string): boolean {
   return !isMulticastMac(mac) && !isZeroMac(mac);
 }
+
+/** Builds a locally administered unicast MAC that ends with five bytes. */
+export function buildLocalMac(bytes: Iterable<number>): string {
+  return ['0a', ...Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))].join(':');
+}

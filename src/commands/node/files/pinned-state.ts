@@ -12,6 +12,10 @@ import { ensureFolder } from '../../../io/files/state-folder.ts';
 import { parseJsonObject } from '../../../util/json-object.ts';
 import { isAssignableMac, parseMac } from '../../../util/net/mac.ts';
 
+export const DEFAULT_STATE_FOLDER = '/var/lib/flannel-bigip';
+
+const PERMISSION_FIX = 'Run the command as root, or use --state-dir to choose another folder.';
+
 /** The stored properties of this host's flannel VXLAN devices, by address family. */
 export type PinnedState = Readonly<Partial<Record<FamilyName, VxlanDevice>>>;
 
@@ -79,7 +83,15 @@ export async function writePinnedState(file: string, state: PinnedState): Promis
     ensureFolder(path.dirname(file), 0o755);
     await writeAtomic(file, `${JSON.stringify(document, null, 2)}\n`, 0o644);
   } catch (cause) {
-    const fix = 'Run the command as root, or use --state-dir to choose another folder.';
-    throw fileAccessError(`Cannot write ${file}`, cause, fix);
+    throw fileAccessError(`Cannot write ${file}`, cause, PERMISSION_FIX);
+  }
+}
+
+/** @throws CliError (exit 1) if the folder is missing and cannot be created */
+export function createStateFolder(folder: string): void {
+  try {
+    ensureFolder(folder, 0o755);
+  } catch (cause) {
+    throw fileAccessError(`Cannot create ${folder}`, cause, PERMISSION_FIX);
   }
 }

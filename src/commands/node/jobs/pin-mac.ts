@@ -1,3 +1,5 @@
+import { randomBytes } from 'node:crypto';
+import path from 'node:path';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { PinNetwork } from '../../../core/plan/host/pin-network.ts';
 import {
@@ -11,16 +13,24 @@ import type { RunOptions } from '../../../engine/run.ts';
 import { writeDocument } from '../../../io/output/formats/json-yaml.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { askConfirmation, reportDeclined } from '../../../io/output/terminal/ask.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import {
   createVxlanDevice,
+  findInterfaceWithAddress,
   readInterfaceAddresses,
   readSoleFlannelVni,
   readVxlanDevice,
   setLinkMac,
 } from '../../../providers/host/vxlan.ts';
 import type { Clock } from '../../../util/clock.ts';
-import { type PinnedState, writePinnedState } from '../files/pinned-state.ts';
-import { formatPinResults, type PinResult, pinResultsToJson } from '../output/pin.ts';
+import { buildLocalMac } from '../../../util/net/mac.ts';
+import { DEFAULT_STATE_FOLDER, type PinnedState, writePinnedState } from '../files/pinned-state.ts';
+import {
+  explainReplacedMacs,
+  formatPinResults,
+  type PinResult,
+  pinResultsToJson,
+} from '../output/pin.ts';
 
 /** How often the underlay interface is checked while waiting for it to come up. */
 const POLL_INTERVAL_MS = 200;
@@ -62,8 +72,15 @@ export async function pinMacs(
 
   if (options.output === 'table') writeLine(runtime.stdout, formatPinResults(results, isDryRun));
   else await writeDocument(runtime.stdout, 'json', pinResultsToJson(results, stateFile, isDryRun));
-  if (rejection === undefined) return EXIT.done;
-  throw new CliError(rejection.why, { fix: rejection.fix });
+  if (rejection !== undefined) throw new CliError(rejection.why, { fix: rejection.fix });
+
+  const stateFolder = path.dirname(stateFile);
+  const customFolder = stateFolder === DEFAULT_STATE_FOLDER ? null : stateFolder;
+  const stream = options.output === 'table' ? runtime.stdout : runtime.stderr;
+  for (const explanation of explainReplacedMacs(results, customFolder)) {
+    writeAdvice(stream, explanation, runtime);
+  }
+  return EXIT.done;
 }
 
 /**
@@ -107,9 +124,19 @@ async function readDeviceAndDecideStep(
   const underlay = flags.interface ?? stored?.interface ?? null;
   const addresses =
     current || underlay === null ? null : await readInterfaceAddresses(underlay, family);
-  const leaseMac = network?.findLeaseMac(family, addresses ?? []) ?? null;
-  const configured = network?.device ?? null;
-  return decidePinStep({ name, stored, current, addresses, vni, configured, leaseMac, flags });
+  return decidePinStep({
+    name,
+    stored,
+    current,
+    addresses,
+    interfaceWithSavedAddress:
+      current || stored === null ? null : await findInterfaceWithAddress(stored.local),
+    randomMac: buildLocalMac(randomBytes(5)),
+    vni,
+    configured: network?.device ?? null,
+    leaseMac: network?.findLeaseMac(family, addresses ?? []) ?? null,
+    flags,
+  });
 }
 
 /** Decides what `node pin-mac` does if the underlay interface or its address did not appear in time: use another address, or fail. */

@@ -1,6 +1,8 @@
+import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { FamilyName, PinStep, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
 import { buildLegacyPinFields } from '../../../io/output/plan/legacy-json.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
 
 /** The action that `node pin-mac` planned or performed for one VXLAN device. */
 export interface PinResult {
@@ -24,13 +26,42 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
       return `${name}: ${isDryRun ? 'Would change' : 'Changed'} the MAC address from ${step.from} to ${step.device.mac}. Restart flanneld to update the lease and the Node annotation.`;
     case 'create': {
       const moveNote =
-        step.movedFrom === null ? '' : ` The previous address ${step.movedFrom} no longer exists.`;
+        step.movedFrom === null
+          ? ''
+          : ` The previous address ${step.movedFrom} no longer exists on ${step.device.interface}.`;
       return `${name}: ${isDryRun ? 'Would create' : 'Created'} the device (${describeDevice(step.device)}).${moveNote}`;
     }
     case 'refuse':
       // No `${name}:` prefix is needed, because this text already names the device.
       return step.why;
   }
+}
+
+/**
+ * Explains why a device gets a random MAC instead of the saved one, and how to get the saved one back.
+ *
+ * @param stateFolder the value of `--state-dir`, or null for the default
+ */
+export function explainReplacedMacs(
+  results: readonly PinResult[],
+  stateFolder: string | null,
+): Advice[] {
+  const stateFlags = stateFolder === null ? [] : [formatShellOption('state-dir', stateFolder)];
+  const pinCommand = (...args: string[]) =>
+    onOwnLine(citeCommand('node pin-mac', ...args, ...stateFlags));
+
+  return results.flatMap(({ name, family, step }) => {
+    if (step.do !== 'create' || step.replacedMac === undefined) return [];
+    const { replacedMac, movedFrom } = step;
+    // `--mac` applies only to the IPv4 device.
+    const restoreCommands =
+      family === 'ipv4'
+        ? pinCommand('--force', '--mac', replacedMac)
+        : advise`\n  ip link set dev ${name} address ${replacedMac}${pinCommand('--adopt')}`;
+    return advise`${name} gets a new MAC address, because the pinned MAC ${replacedMac} belongs to ${movedFrom ?? ''}. This host may be a clone of the node with that address, and would otherwise receive that node's traffic.
+If this node keeps its subnet, as with a fixed --public-ip or leases in Kubernetes, CIS may need a restart to learn the new MAC.
+If this host is not a clone, you can get the old MAC back. Run the following, and then restart flanneld:${restoreCommands}`;
+  });
 }
 
 function describeDevice({ mac, vni, local, interface: underlay, port }: VxlanDevice): string {

@@ -1,6 +1,9 @@
 /**
  * Decides how `node pin-mac` keeps the MAC of a node's VXLAN device stable across reboots. The device's settings are
  * stored, and the device is created from them before flanneld starts. flanneld reuses a device whose settings match.
+ *
+ * A saved MAC belongs to the saved address. A clone of a node has that node's state file and another address. If the clone got the
+ * saved MAC, all other nodes would send it the original's traffic.
  */
 import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
 
@@ -38,6 +41,10 @@ export interface PinFacts {
   readonly current: VxlanDevice | null;
   /** The global addresses of the underlay interface, in the kernel's order. Null if the interface does not exist. */
   readonly addresses: readonly string[] | null;
+  /** The interface that has the saved address. Null if no address is saved, or if no interface has it. */
+  readonly interfaceWithSavedAddress: string | null;
+  /** The MAC for the device if the saved MAC must not be used. */
+  readonly randomMac: string;
   readonly vni: number;
   /** Null if the network config was not read. */
   readonly configured: ConfiguredDevice | null;
@@ -56,14 +63,14 @@ export interface PinFlags {
   readonly adopt: boolean;
 }
 
-/**
- * The step of `node pin-mac` that creates the VXLAN device. `movedFrom` is the device's stored local address if the
- * underlay interface no longer has that address.
- */
+/** The step of `node pin-mac` that creates the VXLAN device. */
 interface PinCreation {
   readonly do: 'create';
   readonly device: VxlanDevice;
+  /** The saved address, if the device is created on another one. */
   readonly movedFrom: string | null;
+  /** The saved MAC, if the device gets a random MAC because this host may be a clone. */
+  readonly replacedMac?: string;
 }
 
 export type PinStep =
@@ -98,6 +105,14 @@ function decidePinStepForExistingDevice(
   if (flags.adopt) return { do: 'remember', device: { ...device, mac: current.mac } };
   if (flags.force) return { do: 'set-mac', device, from: current.mac };
 
+  if (flags.mac === null && stored !== null && stored.local !== current.local) {
+    return {
+      do: 'refuse',
+      why: `${name} has MAC ${current.mac} on ${current.local}, but the pinned MAC ${stored.mac} belongs to ${stored.local}. This host has a new address, or is a clone of another node. Nothing was changed.`,
+      fix: 'Pass --adopt to pin the current MAC.',
+    };
+  }
+
   const mismatch =
     flags.mac === null
       ? `${name} has MAC ${current.mac}, but the pinned MAC is ${desiredMac}.`
@@ -126,27 +141,42 @@ function decidePinStepForMissingDevice(facts: PinFacts): PinStep {
   }
 
   const settings = { ...DEFAULTS, ...stored, ...facts.configured, mac, vni, interface: underlay };
-  const createOn = (local: string, movedFrom: string | null): PinCreation => ({
-    do: 'create',
-    device: { ...settings, local },
-    movedFrom,
-  });
+  const local = flags.local ?? stored?.local ?? addresses?.[0];
+  if (local !== undefined && addresses?.includes(local)) {
+    return buildCreation({ ...settings, local });
+  }
 
-  if (addresses === null) return buildWaitStep(`interface ${underlay}`);
-  const local = flags.local ?? stored?.local ?? addresses[0];
-  if (local === undefined) return buildWaitStep(`an IP address on ${underlay}`);
-  if (addresses.includes(local)) return createOn(local, null);
-
-  // If the saved address does not appear, the interface's first address is used instead. An address from `--local` is never replaced.
-  const fallback = flags.local === null ? addresses[0] : undefined;
-  return buildWaitStep(
-    `address ${local} on ${underlay}`,
-    fallback === undefined ? null : createOn(fallback, local),
-  );
+  // An address from `--local` is never replaced.
+  const otherwise =
+    local === undefined || flags.local !== null
+      ? null
+      : chooseFallback({ ...settings, local }, facts);
+  const address = local === undefined ? 'an IP address' : `address ${local}`;
+  const what = addresses === null ? `interface ${underlay}` : `${address} on ${underlay}`;
+  return { do: 'wait', what, otherwise };
 }
 
-function buildWaitStep(what: string, otherwise: PinCreation | null = null): PinStep {
-  return { do: 'wait', what, otherwise };
+/** Decides how to create the device if its saved address does not appear on the underlay interface. Returns null if no address is left. */
+function chooseFallback(
+  device: VxlanDevice,
+  { addresses, interfaceWithSavedAddress, randomMac, flags }: PinFacts,
+): PinCreation | null {
+  if (interfaceWithSavedAddress !== null && flags.interface === null) {
+    return buildCreation({ ...device, interface: interfaceWithSavedAddress });
+  }
+
+  const local = addresses?.[0];
+  if (local === undefined) return null;
+
+  const creation = { ...buildCreation({ ...device, local }), movedFrom: device.local };
+  const mayBeClone = interfaceWithSavedAddress === null;
+  const isMacRequested = flags.force || flags.mac !== null;
+  if (isMacRequested || !mayBeClone) return creation;
+  return { ...creation, device: { ...creation.device, mac: randomMac }, replacedMac: device.mac };
+}
+
+function buildCreation(device: VxlanDevice): PinCreation {
+  return { do: 'create', device, movedFrom: null };
 }
 
 function matchesSavedSettings(device: VxlanDevice, stored: VxlanDevice | null): boolean {

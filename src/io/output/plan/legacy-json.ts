@@ -241,6 +241,7 @@ export function buildLegacyPinFields(
       action: step.do,
       ...('device' in step ? step.device : {}),
       ...(step.do === 'create' ? { movedFrom: step.movedFrom } : {}),
+      ...(step.do === 'create' && step.replacedMac ? { macBefore: step.replacedMac } : {}),
       ...(step.do === 'set-mac' ? { macBefore: step.from } : {}),
       ...(step.do === 'refuse' ? { reason: step.why, fix: step.fix } : {}),
     })),

@@ -17,6 +17,7 @@ const DEVICE: VxlanDevice = {
   mtu: null,
 };
 const OTHER = { ...DEVICE, mac: '5a:7d:2e:91:0c:55' };
+const RANDOM_MAC = '0a:11:22:33:44:55';
 const CONFIGURED = { port: 4789, gbp: true, mtu: 1350 };
 const NO_FLAGS = { mac: null, interface: null, local: null, force: false, adopt: false };
 
@@ -26,6 +27,8 @@ const decide = ({ flags, ...parts }: Partial<Omit<PinFacts, 'flags'>> & { flags?
     stored: null,
     current: null,
     addresses: ['10.1.10.151'],
+    interfaceWithSavedAddress: null,
+    randomMac: RANDOM_MAC,
     vni: 1,
     configured: null,
     leaseMac: null,
@@ -120,9 +123,22 @@ describe('a missing VXLAN device', () => {
       wait('address 10.1.10.151 on eth0'),
     ],
     [
-      'falls back to the current address if the stored one does not appear',
+      'falls back to the current address and a random MAC if the stored address does not appear',
       { stored: DEVICE, addresses: ['10.1.10.9', '10.1.10.8'] },
+      wait('address 10.1.10.151 on eth0', {
+        ...create({ ...DEVICE, local: '10.1.10.9', mac: RANDOM_MAC }, '10.1.10.151'),
+        replacedMac: DEVICE.mac,
+      }),
+    ],
+    [
+      'falls back to the current address and the stored MAC with --force',
+      { stored: DEVICE, addresses: ['10.1.10.9', '10.1.10.8'], flags: { force: true } },
       wait('address 10.1.10.151 on eth0', create({ ...DEVICE, local: '10.1.10.9' }, '10.1.10.151')),
+    ],
+    [
+      'falls back to a renamed interface that has the stored address',
+      { stored: DEVICE, addresses: null, interfaceWithSavedAddress: 'ens192' },
+      wait('interface eth0', create({ ...DEVICE, interface: 'ens192' })),
     ],
     [
       'waits for the address in --local without a fallback',
