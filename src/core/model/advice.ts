@@ -95,6 +95,12 @@ export function citeCommand(name: CommandName, ...args: string[]): AdvisedComman
   return { name, args };
 }
 
+/** Cites a command that the user runs on a node. It finds its connections there, so it repeats none of the user's flags for them. */
+export function citeNodeCommand(name: CommandName, ...args: string[]): AdvisedCommand {
+  const overrides = { file: undefined, kubeconfig: undefined, context: undefined };
+  return { name, args, omitsEtcdFlags: true, overrides };
+}
+
 /** Returns a command in backticks without the user's flags, for text that only mentions it, or if those flags do not apply to it. */
 export function nameCommand(name: CommandName, ...args: string[]): string {
   return renderAdvice(joinAdvice([citeCommand(name, ...args)]));

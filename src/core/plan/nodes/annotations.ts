@@ -17,7 +17,14 @@ import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
-import { advise, citeCommand, ifSiteFile, joinAdvice, onOwnLine } from '../../model/advice.ts';
+import {
+  advise,
+  citeCommand,
+  citeNodeCommand,
+  ifSiteFile,
+  joinAdvice,
+  onOwnLine,
+} from '../../model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -32,16 +39,11 @@ import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
 
-/** The commands that keep a node's MAC across reboots. They run on the node, and find its connections there, so they repeat no flags. */
-export const PIN_MAC_COMMANDS = joinAdvice(
-  (['node service install', 'node pin-mac'] as const).map((name) =>
-    onOwnLine({
-      ...citeCommand(name),
-      omitsEtcdFlags: true,
-      overrides: { file: undefined, kubeconfig: undefined, context: undefined },
-    }),
-  ),
-);
+/** The commands that keep a node's MAC across reboots. */
+export const PIN_MAC_COMMANDS = joinAdvice([
+  onOwnLine(citeNodeCommand('node service install')),
+  onOwnLine(citeNodeCommand('node pin-mac')),
+]);
 
 /**
  * Plans the annotations of the observed Nodes, so that each Node reflects its lease.

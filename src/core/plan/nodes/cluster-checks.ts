@@ -27,7 +27,7 @@ import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { buildLeasesFromNodes, isMachineNode } from '../../leases/from-nodes.ts';
 import { isRoutableSubnet, usesPodCidr } from '../../leases/leases.ts';
 import { findOmittedNodes } from '../../leases/node-coverage.ts';
-import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, asSiteEdit, citeCommand, nameCommand } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
 import type { CniName, KubeNode } from '../../model/kube-node.ts';
 import type { Pod } from '../../model/pod.ts';
@@ -285,6 +285,8 @@ function checkDuplicateVteps(leases: readonly Lease[], { network }: Site): Findi
       `Give ${node} a new VTEP MAC. First remove its annotation:`,
       `  kubectl annotate node ${quoteShellWord(node)} ${BACKEND_DATA}-`,
       `Then run \`ip link delete flannel.${network.config.vxlan.vni}\` on ${node}, and restart its flanneld. The node's pods are unreachable until flanneld is running again.`,
+      `If ${node} has a pinned MAC, save the new one there with ${nameCommand('node pin-mac', '--adopt')}.`,
+      `Finally, restart flanneld on all other nodes, because they may still send traffic for the old MAC to ${node}.`,
     ].join('\n');
 
   return [

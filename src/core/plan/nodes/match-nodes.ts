@@ -2,9 +2,14 @@
 
 import { groupBy } from '../../../util/group-by.ts';
 import { addressToString, findByFamily } from '../../../util/net/address.ts';
-import { isAssignableMac } from '../../../util/net/mac.ts';
+import { buildLocalMac, isAssignableMac } from '../../../util/net/mac.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
-import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import {
+  BACKEND_DATA,
+  diffFlannelAnnotations,
+  PUBLIC_IP,
+  parseVtepMacAsJson,
+} from '../../flannel/annotations.ts';
 import {
   getLeaseVtepMac,
   isNodeLease,
@@ -13,7 +18,7 @@ import {
   leasePublicIPs,
 } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, citeNodeCommand, joinAdvice, onOwnLine } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
@@ -24,7 +29,7 @@ interface MatchedNode {
 }
 
 /** A VXLAN lease that has a valid VTEP address and MAC. */
-interface ValidVxlanLease {
+export interface ValidVxlanLease {
   readonly key: string;
   /** The part of the key after `subnets/`. */
   readonly name: string;
@@ -174,8 +179,7 @@ function suggestDeletingStaleNode(group: DuplicateGroup): string | null {
 
 /** Builds a MAC that no other node has, by embedding the lease's public IP in it. */
 function deriveUniqueMac({ publicIP }: ValidVxlanLease): string {
-  const bytes = publicIP.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
-  return ['0a', 'f1', ...bytes].join(':');
+  return buildLocalMac([0xf1, ...publicIP.split('.').map(Number)]);
 }
 
 function reportSharedLease(group: DuplicateGroup): Finding {
@@ -190,12 +194,31 @@ function reportSharedLease(group: DuplicateGroup): Finding {
 function reportSharedMac(group: DuplicateGroup): Finding {
   const [{ node, lease }] = group;
   const message = `Nodes ${formatNodeNames(group)} have the same VTEP MAC ${lease.mac}. The BIG-IP can send traffic to only one of them.`;
-  const last = group.at(-1) ?? group[0];
-  const fix =
-    suggestDeletingStaleNode(group) ??
-    advise`Run ${citeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(last.lease))} on ${last.node.name}. Then restart its flanneld immediately, so that the other nodes learn the new MAC.`;
+  const deletion = suggestDeletingStaleNode(group);
+  const fix = deletion
+    ? `${deletion} Then restart flanneld on the remaining node, because the other nodes may still send its traffic to that machine.`
+    : suggestNewMacs(group);
   const nodes = group.map((match) => match.lease.name);
   return { ...liveError('vtep-mac-shared', node.name, message, fix), nodes };
+}
+
+/**
+ * Suggests a new MAC for all Nodes of a group but one. The other nodes send the shared MAC to the lease that was written last, so the
+ * Node that keeps the MAC must write its lease again too.
+ */
+function suggestNewMacs(group: DuplicateGroup): Advice {
+  const isAnnotated = ({ node, lease }: MatchedNode) =>
+    diffFlannelAnnotations(node.annotations, lease.publicIP, lease.mac).length === 0;
+  // CIS already knows the MAC of an annotated Node.
+  const original = group.find(isAnnotated) ?? group[0];
+  const restartOn = ({ node }: MatchedNode) => `\n  systemctl restart flanneld  # on ${node.name}`;
+  const cloneCommands = group
+    .filter((match) => match !== original)
+    .map((clone) => {
+      const pin = citeNodeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(clone.lease));
+      return advise`${onOwnLine(pin)}  # on ${clone.node.name}${restartOn(clone)}`;
+    });
+  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations, and restart CIS.`;
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */

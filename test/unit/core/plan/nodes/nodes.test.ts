@@ -151,11 +151,21 @@ describe('a failed or ambiguous match', () => {
     expect(result.matches).toEqual([]);
   });
 
+  it('leaves a shared MAC to the Node that is annotated with it, and replaces it on all others', () => {
+    const twin = (n: number) => lease(n, { BackendData: { VtepMAC: macOf(22) } });
+    const original = kubeNode(22, {
+      annotations: buildFlannelAnnotations('10.1.10.22', macOf(22)),
+    });
+    const { fixes } = match([kubeNode(21), original, kubeNode(23)], [21, 22, 23].map(twin));
+
+    expect(String(fixes[0]).match(/(?<=--mac \S+ {2}# on ).*/g)).toEqual(['node-21', 'node-23']);
+  });
+
   it.each([
     [
       null,
       'On the other node, start the kubelet with --node-ip',
-      'pin-mac --force --mac 0a:f1:0a:01:0a:16` on node-22',
+      '--mac 0a:f1:0a:01:0a:16  # on node-22\n  systemctl restart flanneld  # on node-22\n  systemctl restart flanneld  # on node-21',
     ],
     [false, 'run `kubectl delete node node-22`', 'run `kubectl delete node node-22`'],
   ])('has a fix that names the Node (Ready: %j)', (isReady, ofIP, ofMac) => {
