@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli, temporaryFolder } from '../support/cli/process.ts';
@@ -47,6 +47,67 @@ describe('node service print', () => {
     );
   });
 
+  it.each([
+    ['/srv/my state', 'ReadWritePaths="-/srv/my state"'],
+    ['/var/lib/a:b', 'ReadWritePaths=-/var/lib/a:b'],
+    ['/srv/"100%"', String.raw`ReadWritePaths="-/srv/\"100%%\""`],
+  ])('quotes the state folder %s', async (stateFolder, line) => {
+    expect((await printed('--state-dir', stateFolder))[PIN]).toContain(`\n${line}\n`);
+  });
+
+  it.each([
+    ['--state-dir', '/srv/a\nExecStartPre=/bin/true', 'a control character'],
+    ['--prefix', '/a\rb', 'a control character'],
+    ['--executable', '/opt/a\\', 'a backslash'],
+    ['--executable', '/opt/a ', 'at its end'],
+    ['--kubelet-unit', 'a\nRequires=b', 'not a valid name'],
+    ['--flanneld-unit', 'a b', 'not a valid name'],
+  ])('rejects %s %j', async (flag, value, message) => {
+    expect(await runCli(['node', 'service', 'print', flag, value])).toEndWith(64, {
+      stdout: '',
+      stderr: [message],
+    });
+  });
+
+  it.each([
+    ['nothing orders flanneld and the kubelet', {}, false],
+    ['flanneld starts after the kubelet', { flanneld: 'After=kubelet.service' }, false],
+    [
+      'flanneld starts before the network is online',
+      { flanneld: 'Before=network-online.target' },
+      false,
+    ],
+    ['the kubelet starts after flanneld', { kubelet: 'After=flanneld.service' }, true],
+    [
+      'Docker starts between them',
+      { flanneld: 'Before=docker.service', docker: '', kubelet: 'After=docker.service' },
+      true,
+    ],
+    [
+      'the Docker between them was removed',
+      { flanneld: 'Before=docker.service\nAfter=kubelet.service', kubelet: 'After=docker.service' },
+      false,
+    ],
+  ])('adds no ordering cycle if %s', async (_, orderByUnit, waitsForFlanneld) => {
+    const hostUnits = Object.entries({ flanneld: '', kubelet: '', ...orderByUnit });
+    for (const [name, order] of hostUnits) {
+      const text = `[Unit]\n${order}\n[Service]\nExecStart=/bin/true\n`;
+      writeFileSync(path.join(folder, `${name}.service`), text);
+    }
+    const units = await printed();
+    for (const [name, text] of Object.entries(units)) writeFileSync(path.join(folder, name), text);
+    const bootUnits = [PIN, ANNOTATE, ...hostUnits.map(([name]) => `${name}.service`)];
+    const target = path.join(folder, 'boot.target');
+    writeFileSync(target, `[Unit]\nWants=network-online.target ${bootUnits.join(' ')}\n`);
+    const { status, stderr } = spawnSync('systemd-analyze', ['verify', target], {
+      encoding: 'utf8',
+    });
+
+    expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
+    expect(/^After=.*flanneld/m.test(units[ANNOTATE] ?? '')).toBe(waitsForFlanneld);
+    expect(/^Wants=.*again/m.test(units[ANNOTATE] ?? '')).toBe(!waitsForFlanneld);
+  });
+
   it('uses absolute paths', async () => {
     const units = await printed('--cacert', 'ca.pem', '--kubeconfig', 'kubelet.conf');
 
@@ -59,13 +120,17 @@ describe('node service print', () => {
     expect(lines).toHaveLength(3);
     for (const line of lines) {
       // Neither flannel nor etcd is there: only what is wrong about the words themselves would end with 64.
-      expect(await runCli([...line.split(' ').slice(CLI_COMMAND.length), '--dry-run'])).toEndWith(
-        1,
-      );
+      const words = line
+        .replace(/--wait \d+s/, '--wait 1s')
+        .split(' ')
+        .slice(CLI_COMMAND.length);
+      expect(await runCli([...words, '--dry-run'])).toEndWith(1);
     }
   });
 
   it('orders the units around flanneld and the kubelet, without hard dependencies', async () => {
+    writeFileSync(path.join(folder, 'flannel.service'), '[Unit]\nBefore=k3s.service\n');
+    writeFileSync(path.join(folder, 'k3s.service'), '[Unit]\n');
     const unitArgs = ['--flanneld-unit', 'flannel.service', '--kubelet-unit', 'k3s.service'];
     const units = await printed(...unitArgs);
 
@@ -86,7 +151,7 @@ describe('node service print', () => {
         expect(text).toContain(`\n${line}\n`);
       }
     }
-    expect(units[PIN]).toContain('\nCapabilityBoundingSet=CAP_NET_ADMIN\n');
+    expect(units[PIN]).toContain('\nCapabilityBoundingSet=CAP_NET_ADMIN CAP_DAC_READ_SEARCH\n');
     expect(units[ANNOTATE]).toContain('\nCapabilityBoundingSet=CAP_DAC_READ_SEARCH\n');
   });
 
@@ -113,8 +178,9 @@ describe('node service print', () => {
 
 describe('node service on a host', () => {
   const units = () => readdirSync(path.join(folder, 'units')).sort();
+  /** The calls of systemctl that change something. */
   const calls = () =>
-    readFileSync(path.join(folder, 'calls'), 'utf8').trim().split('\n').filter(Boolean);
+    readFileSync(path.join(folder, 'calls'), 'utf8').match(/^(?!show |is-).+/gm) ?? [];
 
   /** Runs the command as on a systemd host without a network. Its systemctl records how it was called. */
   function onSystemd(...args: string[]) {
@@ -123,7 +189,7 @@ describe('node service on a host', () => {
 
   function runOnSystemd(namespaces: string, args: readonly string[], variables = {}) {
     writeFileSync(path.join(folder, 'calls'), '');
-    const script = `mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"`;
+    const script = `mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/lib && mkdir -p /run/systemd/system && exec "$@"`;
     const command = ['unshare', namespaces, 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
     const env = { ...variables, PATH: `${folder}:${process.env['PATH']}` };
     return runCli(['node', 'service', ...args, '--unit-dir', `${folder}/units`], { command, env });
@@ -150,7 +216,7 @@ describe('node service on a host', () => {
     expect(JSON.parse(status.stdout)).toMatchObject(Array(3).fill({ installed: true }));
     expect(await onSystemd('install', '--yes', '--no-annotate')).toEndWith(0, {
       stdout: [`Removed: ${ANNOTATE}, ${REANNOTATE_UNIT}.\n`],
-      stderr: '',
+      stderr: /^warning: flanneld.service does not exist .* --flanneld-unit[^\n]*\n$/,
     });
     expect(calls()).toEqual([
       `disable --now ${ANNOTATE} ${REANNOTATE_UNIT}`,
@@ -228,6 +294,19 @@ describe('node service on a host', () => {
       const result = await install('--etcd-username=flannel', 'FLANNELD_ETCD_PASSWORD=secret\n');
       expect(result).toEndWith(0, { stderr: '' });
     });
+  });
+
+  it('enables units that are installed, but were disabled', async () => {
+    await onSystemd('install', '--yes');
+    appendFileSync(
+      path.join(folder, 'systemctl'),
+      `[ "$*" != 'is-enabled ${PIN}' ] || echo disabled\n`,
+    );
+
+    expect(await onSystemd('install')).toEndWith(64);
+    expect(calls()).toEqual([]);
+    expect(await onSystemd('install', '--yes')).toEndWith(0, { stdout: ['Installed and enabled'] });
+    expect(calls()).toContain(`enable ${PIN} ${ANNOTATE}`);
   });
 
   it('asks before it installs', async () => {

@@ -1,9 +1,13 @@
+import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import net from 'node:net';
 import path from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { startCli } from '../support/cli/process.ts';
 import { startHost } from '../support/network/host.ts';
 import { startPollingCommand } from '../support/network/polling.ts';
 import { CONFIG_VALUE, nodeLease, storeWith } from '../support/sites.ts';
+import { waitUntil } from '../support/wait.ts';
 
 const MAC = '5a:7d:2e:91:0c:44';
 
@@ -43,4 +47,25 @@ it('node annotate --wait continues once the device appears', async () => {
   host.addFlannelInterface(MAC);
 
   expect((await running.result).stderr).toMatch(/^error: The kubeconfig \S+ does not exist/);
+});
+
+it('node annotate --wait tries an etcd that is not yet available again', async () => {
+  let connectionCount = 0;
+  const etcd = net.createServer((socket) => {
+    connectionCount += 1;
+    socket.destroy();
+  });
+  await once(etcd.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void etcd.close());
+  const url = `http://127.0.0.1:${(etcd.address() as net.AddressInfo).port}`;
+  const annotate = (wait: string) =>
+    startCli(['node', 'annotate', '--wait', wait, '--endpoints', url, '--etcd-api', 'v2']);
+
+  expect(await annotate('1ms').result).toEndWith(1, { stderr: ['etcd at 127.0.0.1'] });
+  const connectionsOfOneRead = connectionCount;
+  const running = annotate('10m');
+  onTestFinished(() => void running.child.kill('SIGKILL'));
+  await waitUntil('a further read', () => connectionCount > 2 * connectionsOfOneRead);
+
+  expect(running.child.exitCode).toBeNull();
 });

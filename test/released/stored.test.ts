@@ -212,7 +212,8 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
   it('installed units are replaced and removed', () => {
     writeFileSync(path.join(folder, 'systemctl'), '#!/bin/sh\n', { mode: 0o755 });
     const service = (...args: string[]) => {
-      const script = 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"';
+      const script =
+        'mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/lib && mkdir -p /run/systemd/system && exec "$@"';
       const words = [...CLI_COMMAND, 'node', 'service', ...args, '--yes', '--unit-dir', 'units'];
       const { status, stderr } = spawnSync('unshare', ['-m', 'sh', '-c', script, 'sh', ...words], {
         cwd: folder,
@@ -223,13 +224,17 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
     };
     const pin = 'units/flannel-bigip-pin-mac.service';
     const old = read(pin);
+    writeFileSync(path.join(folder, 'units/flanneld.service'), '[Unit]\n');
 
     expect(service('install', '--no-annotate')).toEqual([0, '']);
     expect(read(pin)).not.toBe(old);
     writeFileSync(path.join(folder, pin), old);
     expect(service('uninstall')).toEqual([0, '']);
-    // This one belongs to the package.
-    expect(readdirSync(path.join(folder, 'units'))).toEqual(['flannel-bigip-watch.service']);
+    // The unit of `watch` belongs to the package.
+    expect(readdirSync(path.join(folder, 'units'))).toEqual([
+      'flannel-bigip-watch.service',
+      'flanneld.service',
+    ]);
   });
 });
 

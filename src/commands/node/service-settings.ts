@@ -3,6 +3,7 @@ import { Parser } from 'yargs/helpers';
 import type { FlanneldSettings } from '../../core/flannel/flanneld-environment.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { SystemdUnitSettings } from '../../core/plan/host/systemd-units.ts';
+import { parseUnitName } from '../../core/plan/host/unit-syntax.ts';
 import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
 import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
@@ -16,6 +17,7 @@ import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { KUBELET_KUBECONFIG } from './annotate.ts';
 import { findKubeletKubeconfig } from './files/kubelet-unit.ts';
+import { readBootOrder } from './jobs/boot-units.ts';
 import { STATE_DIR_OPTION } from './pin-mac.ts';
 
 /**
@@ -77,10 +79,10 @@ export interface ResolvedUnitSettings extends SystemdUnitSettings {
  *
  * @throws CliError if the flags disable every unit, or the file in `--flanneld-env` is unreadable
  */
-export function resolveUnitSettings(
+export async function resolveUnitSettings(
   flags: ParsedFlags<typeof SYSTEMD_UNIT_OPTIONS> & { readonly unitDir: string },
   { cwd }: Runtime,
-): ResolvedUnitSettings {
+): Promise<ResolvedUnitSettings> {
   if (flags.noPin && flags.noAnnotate) {
     throw usageError(
       '--no-pin and --no-annotate cannot be used together, because no unit would remain.',
@@ -88,8 +90,8 @@ export function resolveUnitSettings(
   }
 
   const unitFolders = [path.resolve(cwd, flags.unitDir), ...SYSTEMD_UNIT_FOLDERS];
-  const flanneldUnit = addDefaultUnitSuffix(flags.flanneldUnit);
-  const kubeletUnit = addDefaultUnitSuffix(flags.kubeletUnit);
+  const flanneldUnit = parseUnitName(flags.flanneldUnit);
+  const kubeletUnit = parseUnitName(flags.kubeletUnit);
   const flanneld =
     flags.flanneldEnv === undefined
       ? findLocalFlanneld(flanneldUnit, unitFolders)
@@ -111,6 +113,7 @@ export function resolveUnitSettings(
     stateFolder: path.resolve(cwd, flags.stateDir),
     flanneldUnit,
     kubeletUnit,
+    order: await readBootOrder(flanneldUnit, kubeletUnit, unitFolders),
     kubeconfig: path.resolve(cwd, kubeconfig),
     environmentFiles: flanneld?.environmentFiles ?? [],
     environment,
@@ -123,13 +126,6 @@ export function resolveUnitSettings(
     pin: !flags.noPin,
     annotate: !flags.noAnnotate,
   };
-}
-
-/** Appends `.service` to a unit name that has no suffix, as `systemctl` does. In a unit file, systemd ignores names without a suffix. */
-function addDefaultUnitSuffix(name: string): string {
-  const hasUnitType =
-    /\.(service|socket|target|device|(auto)?mount|swap|timer|path|slice|scope)$/.test(name);
-  return hasUnitType ? name : `${name}.service`;
 }
 
 /** Returns the etcd flags for the systemd units that run `node annotate`. Flags of `node service` override flanneld's settings. */

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { CliError, EXIT } from '../../core/model/errors.ts';
-import type { ObservedState } from '../../core/model/state.ts';
+import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
 import { ANNOTATE_TIMEOUT } from '../../core/plan/host/systemd-units.ts';
 import { planLocalNodeAnnotations } from '../../core/plan/nodes/local-node.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
@@ -11,6 +11,7 @@ import type { Runtime } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { openLocalNode } from './annotate.ts';
+import { readLocalVtep } from './jobs/local-vtep.ts';
 import type { UnitProblem } from './output/units.ts';
 import type { ResolvedUnitSettings } from './service-settings.ts';
 
@@ -52,6 +53,7 @@ export async function findUnitProblems(
       message: `The systemd units run ${file}, which does not exist.`,
       fix: 'Pass the path of flannel-bigip with --executable.',
     }));
+  if (!settings.order.hasFlanneldUnit) problems.push(describeMissingFlanneldUnit(settings));
   if (!settings.annotate) return problems;
 
   // A systemd unit starts in `/`, has no terminal, and gets variables only from its environment files.
@@ -60,6 +62,16 @@ export async function findUnitProblems(
     ...problems,
     ...(await findNodeAnnotateProblems(settings, { ...runtime, cwd: '/', env })),
   ];
+}
+
+function describeMissingFlanneldUnit({ flanneldUnit, pin }: ResolvedUnitSettings): UnitProblem {
+  const consequence = pin
+    ? 'flanneld may start before the MAC address is restored'
+    : 'the kubelet may start before the Node is annotated';
+  return {
+    message: `${flanneldUnit} does not exist or is not enabled, so ${consequence}.`,
+    fix: "Pass the unit that starts flanneld with --flanneld-unit. If another program such as supervisord starts flanneld, pass that program's unit.",
+  };
 }
 
 async function findNodeAnnotateProblems(
@@ -71,7 +83,7 @@ async function findNodeAnnotateProblems(
     readLocalNode(settings, runtime),
   ]);
   if (etcd.status === 'fulfilled' && etcd.value !== null && nodes.status === 'fulfilled') {
-    return findAnnotationPlanProblems({ ...nodes.value, etcd: etcd.value.etcd });
+    return findAnnotationPlanProblems({ ...nodes.value, etcd: etcd.value.etcd }, runtime);
   }
 
   const problems = settings.isPasswordOmitted ? [OMITTED_PASSWORD] : [];
@@ -104,9 +116,15 @@ async function readLocalNode(
   return observed;
 }
 
-function findAnnotationPlanProblems(observed: ObservedState): UnitProblem[] {
+async function findAnnotationPlanProblems(
+  observed: ObservedState,
+  { env }: Runtime,
+): Promise<UnitProblem[]> {
   try {
-    planLocalNodeAnnotations(observed, null);
+    const { keys } = unwrapReadResult(observed.etcd);
+    const reading = await readLocalVtep(keys, async () => unwrapReadResult(observed.nodes), env);
+    if (reading.vtep === null && reading.hasDevice) throw new CliError(reading.pendingStep);
+    planLocalNodeAnnotations(observed, null, reading.vtep);
     return [];
   } catch (error) {
     return [convertErrorToUnitProblem(error, KEYS_FIX)];

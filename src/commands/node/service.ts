@@ -22,7 +22,8 @@ const printCommand = defineCommand({
   options: { ...SYSTEMD_UNIT_OPTIONS, ...UNIT_DIR_OPTION },
   examples: [['flannel-bigip node service print', 'Review the units before installing them']],
   async run(flags, { runtime }) {
-    printUnitFiles(buildSystemdUnits(resolveUnitSettings(flags, runtime)), flags.unitDir, runtime);
+    const settings = await resolveUnitSettings(flags, runtime);
+    printUnitFiles(buildSystemdUnits(settings), flags.unitDir, runtime);
     return EXIT.done;
   },
 });
@@ -39,10 +40,11 @@ const installCommand = defineCommand({
     ],
   ],
   async run(flags, { runtime }) {
-    const settings = resolveUnitSettings(flags, runtime);
+    const settings = await resolveUnitSettings(flags, runtime);
+    const units = buildSystemdUnits(settings);
     requireSystemd();
     writeUnitProblems(await findUnitProblems(settings, runtime), runtime);
-    return installUnits(settings, flags.unitDir, flags.yes, runtime);
+    return installUnits(units, settings, flags.unitDir, flags.yes, runtime);
   },
 });
 

@@ -38,6 +38,27 @@ const RHEL_VARIABLE_BY_SETTING: Partial<Record<keyof FlanneldSettings, string>> 
  * @param environmentFileText the content of the environment files that the unit refers to
  */
 export function readFlanneldEnvironment(text: string, environmentFileText = ''): FlanneldSettings {
+  const listValues = createFlagLookup(text, environmentFileText);
+  const settings = Object.entries(FLAG_BY_SETTING).map(([setting, flag]) => {
+    const values = listValues(flag, RHEL_VARIABLE_BY_SETTING[setting as keyof FlanneldSettings]);
+    return [setting, values.find((value) => isUsableSettingValue(value, setting))];
+  });
+  return Object.fromEntries(settings.filter(([, value]) => value !== undefined));
+}
+
+/** Extracts flanneld's `--public-ip` from the same kinds of file as `readFlanneldEnvironment`. */
+export function readFlanneldPublicIP(
+  text: string,
+  environmentFileText: string,
+): string | undefined {
+  return createFlagLookup(text, environmentFileText)('public-ip')[0];
+}
+
+/** Returns a function that lists the values which a file gives to one of flanneld's flags, starting with the one that takes precedence. */
+function createFlagLookup(
+  text: string,
+  environmentFileText: string,
+): (flag: string, extraVariable?: string) => string[] {
   const { variables, words } = readFlanneldInvocation(text, environmentFileText);
   // One word can hold a whole command line, as in `sh -c "flanneld --etcd-prefix=..."`.
   const commandWords = words.flatMap((word) =>
@@ -46,23 +67,19 @@ export function readFlanneldEnvironment(text: string, environmentFileText = ''):
   // Each distribution passes extra arguments in a different variable, so search all variables for flags.
   const argumentLists = [...[...variables.values()].map(splitShellWords), commandWords];
 
-  const settings = Object.entries(FLAG_BY_SETTING).map(([setting, flag]) => {
+  return (flag, extraVariable = '') => {
     const variableSuffix = toVariableSuffix(flag);
     const variableNames = [
       `FLANNELD_${variableSuffix}`,
       `FLANNEL_${variableSuffix}`,
-      RHEL_VARIABLE_BY_SETTING[setting as keyof FlanneldSettings] ?? '',
+      extraVariable,
     ];
-    const candidates = [
+    const values = [
       findLastFlagValue(argumentLists, flag),
       ...variableNames.map((name) => variables.get(name)),
     ];
-    return [
-      setting,
-      candidates.find((value) => value !== undefined && isUsableSettingValue(value, setting)),
-    ];
-  });
-  return Object.fromEntries(settings.filter(([, value]) => value !== undefined));
+    return values.filter((value) => value !== undefined);
+  };
 }
 
 /** Returns false for an empty value. Except for a password, also returns false if the value has an unexpanded variable or a flag. */

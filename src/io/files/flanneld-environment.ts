@@ -3,6 +3,7 @@ import path from 'node:path';
 import {
   type FlanneldSettings,
   readFlanneldEnvironment,
+  readFlanneldPublicIP,
 } from '../../core/flannel/flanneld-environment.ts';
 import { isSystemdUnit, readEnvironmentVariables } from '../../core/flannel/flanneld-start.ts';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
@@ -66,6 +67,7 @@ export interface LocalFlanneld extends FlanneldFile {
   readonly environmentFiles: readonly string[];
   /** The variables that `environmentFiles` assign. */
   readonly environment: Readonly<Record<string, string>>;
+  readonly publicIP: string | undefined;
 }
 
 /**
@@ -103,7 +105,8 @@ function parseFlanneldUnit(unit: ServiceUnit): LocalFlanneld {
     if (settings[name]) settings[name] = path.resolve(workingDirectory, settings[name]);
   }
   const environment = Object.fromEntries(readEnvironmentVariables(environmentText));
-  return { file, settings, environmentFiles, environment };
+  const publicIP = readFlanneldPublicIP(text, environmentText);
+  return { file, settings, environmentFiles, environment, publicIP };
 }
 
 /** Returns null if the file does not exist or cannot be read, for example because it requires root. */

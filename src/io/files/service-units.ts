@@ -47,6 +47,13 @@ export function findServiceUnit(name: string, folders: readonly string[]): Servi
   }
 }
 
+/** Lists the names of the services and targets in some folders. */
+export function listUnitNames(folders: readonly string[]): string[] {
+  const files = folders.filter(existsSync).flatMap(listFilesInFolder);
+  const names = new Set(files.map((file) => path.basename(file)));
+  return [...names].filter((name) => /\.(service|target)$/.test(name));
+}
+
 /**
  * Reads a unit file with its drop-ins and environment files.
  *

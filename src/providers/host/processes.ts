@@ -32,16 +32,7 @@ const FLANNELD_LOG_ERRORS =
 
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
 export async function readProcesses(clock: Clock): Promise<HostProcesses> {
-  const processes = await listProcesses();
-  const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
-
-  const candidates = await omitExitedProcesses(
-    processes.filter(({ name, netns }) => name === 'flanneld' && [ownNetns, '-'].includes(netns)),
-  );
-  // Without root, the network namespace of a process is unknown. If several flanneld processes run, as with nodes in
-  // containers, this host's own cannot be identified.
-  const isUnambiguous = candidates.length === 1 || candidates[0]?.netns === ownNetns;
-  const flanneld = isUnambiguous ? candidates[0] : undefined;
+  const { processes, ownNetns, candidates, flanneld } = await searchProcesses();
   const isStopped = processes.length > 0 && candidates.length === 0 && isSystemdHost();
   const stateIfNotFound = isStopped ? 'stopped' : 'unseen';
 
@@ -52,6 +43,30 @@ export async function readProcesses(clock: Clock): Promise<HostProcesses> {
     subnetFile: /--?subnet-file[= ](\S+)/.exec(flanneld?.args ?? '')?.[1] ?? DEFAULT_SUBNET_FILE,
     otherNamespacePids: [...pidByNamespace.values()],
   };
+}
+
+/** Returns the command line of this host's running flanneld. It is empty if that process was not found. */
+export async function readFlanneldArguments(): Promise<string[]> {
+  const { flanneld } = await searchProcesses();
+  return flanneld ? readCommandLine(flanneld) : [];
+}
+
+async function searchProcesses() {
+  const processes = await listProcesses();
+  const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
+
+  const candidates = await omitExitedProcesses(
+    processes.filter(({ name, netns }) => name === 'flanneld' && [ownNetns, '-'].includes(netns)),
+  );
+  // Without root, the network namespace of a process is unknown. If several flanneld processes run, as with nodes in
+  // containers, this host's own cannot be identified.
+  const isUnambiguous = candidates.length === 1 || candidates[0]?.netns === ownNetns;
+  return { processes, ownNetns, candidates, flanneld: isUnambiguous ? candidates[0] : undefined };
+}
+
+async function readCommandLine({ pid }: ProcessEntry): Promise<string[]> {
+  const text = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
+  return text === '' ? [] : text.replace(/\0$/, '').split('\0');
 }
 
 async function listProcesses(): Promise<ProcessEntry[]> {
@@ -66,10 +81,8 @@ async function listProcesses(): Promise<ProcessEntry[]> {
 
 /** Omits zombie processes, which `ps` still lists. They are recognized by their empty command line. */
 async function omitExitedProcesses(processes: readonly ProcessEntry[]): Promise<ProcessEntry[]> {
-  const commandLines = await Promise.all(
-    processes.map(({ pid }) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')),
-  );
-  return processes.filter((_, index) => commandLines[index] !== '');
+  const commandLines = await Promise.all(processes.map(readCommandLine));
+  return processes.filter((_, index) => commandLines[index]?.length);
 }
 
 async function inspectFlanneld(

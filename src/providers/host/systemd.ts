@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { CliError } from '../../core/model/errors.ts';
+import type { UnitProperties } from '../../core/plan/host/unit-results.ts';
 import { withFullStop } from '../../util/wording.ts';
 import { runHostProgram } from './run.ts';
 
@@ -27,4 +28,20 @@ export async function runSystemctl(
     fix: 'Run flannel-bigip as root.',
     cause: error,
   });
+}
+
+/** Reads properties of units, in the order of their names. A unit that does not exist has them too. Returns none if systemd does not respond. */
+export async function readUnitProperties(
+  names: readonly string[],
+  properties: readonly string[],
+): Promise<UnitProperties[]> {
+  // `--value` is avoided, because it needs systemd 230.
+  const args = ['show', `--property=${properties.join(',')}`, '--', ...names];
+  const output = await runSystemctl(args, { mayFail: true });
+  const blocks = output === '' ? [] : output.split('\n\n');
+  return blocks.map((block) =>
+    Object.fromEntries(
+      [...block.matchAll(/^(\w+)=(.*)/gm)].map(([, name, value]) => [name, value]),
+    ),
+  );
 }

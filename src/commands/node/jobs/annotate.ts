@@ -1,9 +1,5 @@
-import { isReadableLeaseValue } from '../../../core/flannel/lease.ts';
-import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
-import { CliError, type ExitCode } from '../../../core/model/errors.ts';
-import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.ts';
-import { planLocalNodeAnnotations } from '../../../core/plan/nodes/local-node.ts';
-import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
+import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { type LocalVtep, planLocalNodeAnnotations } from '../../../core/plan/nodes/local-node.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import {
@@ -15,59 +11,102 @@ import {
 import { executeJob, type RunOptions, showPlan } from '../../../engine/run.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
+import { StoreError, type StoreFailure } from '../../../providers/etcd/errors.ts';
 import type { EtcdProvider } from '../../../providers/etcd/provider.ts';
-import { readVxlanDevice } from '../../../providers/host/vxlan.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
-import type { Clock } from '../../../util/clock.ts';
+import { readLocalVtep } from './local-vtep.ts';
 
 interface AnnotateOptions extends RunOptions {
   /** How long to wait for flanneld: the value of `--wait` as text and in milliseconds. Null to not wait. */
   readonly waitLimit: { readonly text: string; readonly ms: number } | null;
   /** If true, nothing is written, and drift results in exit code 2. */
   readonly check: boolean | undefined;
+  /** The values of `--node`. These Nodes need not be this host's. */
+  readonly node: readonly string[] | undefined;
+}
+
+interface AnnotateProviders {
+  readonly etcd: EtcdProvider;
+  readonly nodes: KubernetesProvider;
 }
 
 /** Sets flannel's annotations on this host's Node. */
 export function annotateLocalNode(
   site: Site | null,
-  { etcd, nodes }: { readonly etcd: EtcdProvider; readonly nodes: KubernetesProvider },
+  { etcd, nodes }: AnnotateProviders,
   options: AnnotateOptions,
   runtime: Runtime,
 ): Promise<ExitCode> {
-  const job: Job = {
-    siteName: site?.name ?? null,
-    summaryVerb: 'Annotated',
-    commandName: 'node annotate',
-    noChangesMessage: "The Node's annotations match its lease.",
-    plan: (observed) => planLocalNodeAnnotations(observed, site),
-  };
-
   const access = { ...NO_PROVIDERS, etcd: openForReading(etcd), nodes: openForWriting(nodes) };
   return withProviders(access, runtime, async (providers) => {
     const { waitLimit } = options;
+    let vtep: LocalVtep | null = null;
     if (waitLimit !== null) {
       const label = `Waiting up to ${waitLimit.text} for flanneld to create its VXLAN device and lease`;
-      await showWhileWaiting(runtime, label, waitForDevice(etcd, waitLimit.ms, runtime.clock));
+      const waiting = waitForVtep({ etcd, nodes }, waitLimit.ms, runtime);
+      vtep = await showWhileWaiting(runtime, label, waiting);
     }
+
+    const job = buildJob(site, options.node === undefined ? vtep : null);
     if (options.check) return (await showPlan(job, providers, options)).code;
     return executeJob(job, providers, options);
   });
 }
 
+function buildJob(site: Site | null, vtep: LocalVtep | null): Job {
+  let hasWarnings = false;
+  return {
+    siteName: site?.name ?? null,
+    summaryVerb: 'Annotated',
+    commandName: 'node annotate',
+    get noChangesMessage() {
+      return hasWarnings ? 'See the warning above.' : "The Node's annotations match its lease.";
+    },
+    plan(observed) {
+      const plan = planLocalNodeAnnotations(observed, site, vtep);
+      hasWarnings = plan.findings.length > 0;
+      return plan;
+    },
+  };
+}
+
 const POLL_INTERVAL_MS = 250;
+const ETCD_RETRY_INTERVAL_MS = 1000;
+
+/** Waiting does not help after these failures, and each login costs etcd a password hash. */
+const CREDENTIAL_FAILURES: readonly StoreFailure[] = [
+  'auth-needed',
+  'auth-failed',
+  'permission-denied',
+];
 
 /**
- * Waits until flanneld has created the local VXLAN device and published its MAC address in a lease.
+ * Waits until flanneld has created the local VXLAN device and published its MAC address in a lease. At boot, etcd may still be starting.
  *
- * @throws CliError (exit 1) on timeout, or if etcd cannot be read
+ * @throws CliError (exit 1) on timeout, or if etcd rejects the credentials
  */
-async function waitForDevice(etcd: EtcdProvider, timeoutMs: number, clock: Clock): Promise<void> {
+async function waitForVtep(
+  { etcd, nodes }: AnnotateProviders,
+  timeoutMs: number,
+  { clock, env }: Runtime,
+): Promise<LocalVtep> {
   const deadline = clock.monotonicMs() + timeoutMs;
+  const isTimeLeft = () => clock.monotonicMs() < deadline;
   for (;;) {
-    const pendingStep = await describePendingFlanneldStep((await etcd.read()).keys);
-    if (pendingStep === null) return;
-    if (clock.monotonicMs() >= deadline) {
-      throw new CliError(`Timed out waiting for flanneld. ${pendingStep} Nothing was changed.`, {
+    const observed = await etcd.read().catch((error: unknown) => {
+      if (isTimeLeft() && mayBecomeReadable(error)) return null;
+      throw error;
+    });
+    if (observed === null) {
+      await clock.sleep(ETCD_RETRY_INTERVAL_MS);
+      continue;
+    }
+
+    const reading = await readLocalVtep(observed.keys, () => nodes.read(), env);
+    if (reading.vtep !== null) return reading.vtep;
+    if (!isTimeLeft()) {
+      const message = `Timed out waiting for flanneld. ${reading.pendingStep} Nothing was changed.`;
+      throw new CliError(message, {
         fix: 'Check that flanneld is running on this host, or increase --wait.',
       });
     }
@@ -75,22 +114,7 @@ async function waitForDevice(etcd: EtcdProvider, timeoutMs: number, clock: Clock
   }
 }
 
-/** Describes the first step that flanneld has not completed yet. Returns null if it is ready. */
-async function describePendingFlanneldStep({
-  config,
-  leases,
-}: DecodedSnapshot): Promise<string | null> {
-  if (config === null) return 'etcd has no network config.';
-  const name = formatFlannelDeviceName('ipv4', config.vxlan.vni);
-  const device = await readVxlanDevice(name);
-  if (device === null) return `The VXLAN device ${name} does not exist.`;
-
-  const isPublished = leases.some(
-    (lease) =>
-      isReadableLeaseValue(lease.value) &&
-      formatLeasePublicIP(lease) === device.local &&
-      lease.value.vtepMAC === device.mac,
-  );
-  if (isPublished) return null;
-  return `No lease has the IP ${device.local} and the MAC ${device.mac} of ${name}.`;
+function mayBecomeReadable(error: unknown): boolean {
+  if (error instanceof StoreError) return !CREDENTIAL_FAILURES.includes(error.failure);
+  return error instanceof CliError && error.exit === EXIT.failed;
 }

@@ -2,13 +2,23 @@ import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import {
   BOOT_UNIT_NAMES,
-  buildSystemdUnits,
   SYSTEMD_UNIT_NAMES,
+  type SystemdUnit,
   type SystemdUnitSettings,
 } from '../../../core/plan/host/systemd-units.ts';
+import {
+  describeAnnotateResult,
+  describeUnitResult,
+  RESULT_PROPERTIES,
+} from '../../../core/plan/host/unit-results.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { askConfirmation, reportDeclined } from '../../../io/output/terminal/ask.ts';
-import { isSystemdHost, runSystemctl } from '../../../providers/host/systemd.ts';
+import {
+  isSystemdHost,
+  readUnitProperties,
+  runSystemctl,
+} from '../../../providers/host/systemd.ts';
+import { createStateFolder } from '../files/pinned-state.ts';
 import {
   readUnitFile,
   rejectForeignUnitFile,
@@ -19,16 +29,18 @@ import { type UnitStatus, writeUnitSummary } from '../output/units.ts';
 
 /** Writes and enables the given systemd units, and removes any other flannel-bigip units. */
 export async function installUnits(
+  units: readonly SystemdUnit[],
   settings: SystemdUnitSettings,
   folder: string,
   yes: boolean | undefined,
   runtime: Runtime,
 ): Promise<ExitCode> {
-  const units = buildSystemdUnits(settings);
   const names = units.map(({ name }) => name);
   const changedUnits = units.filter(({ name, text }) => readUnitFile(folder, name) !== text);
   const obsoleteNames = listInstalledUnits(folder).filter((name) => !names.includes(name));
-  if (changedUnits.length + obsoleteNames.length === 0) {
+  const bootUnits = BOOT_UNIT_NAMES.filter((name) => names.includes(name));
+  const disabledNames = changedUnits.length > 0 ? [] : await listDisabledUnits(bootUnits);
+  if (changedUnits.length + obsoleteNames.length + disabledNames.length === 0) {
     writeLine(
       runtime.stdout,
       `No changes. These systemd units are already installed: ${names.join(', ')}.`,
@@ -39,6 +51,7 @@ export async function installUnits(
   if (changedUnits.length > 0) writeUnitSummary(changedUnits, settings, folder, runtime);
   const question = [
     ...(changedUnits.length > 0 ? ['Install these units?'] : []),
+    ...(disabledNames.length > 0 ? [`Enable ${disabledNames.join(', ')}?`] : []),
     ...(obsoleteNames.length > 0 ? [`Remove ${obsoleteNames.join(', ')}?`] : []),
   ].join(' ');
   if (!yes && !(await askConfirmation(runtime, question, 'Pass --yes to confirm.'))) {
@@ -51,8 +64,9 @@ export async function installUnits(
   }
 
   for (const unit of changedUnits) await writeUnitFile(folder, unit);
+  // A unit can write only to a folder that exists when the unit starts.
+  createStateFolder(settings.stateFolder);
   await runSystemctl(['daemon-reload']);
-  const bootUnits = BOOT_UNIT_NAMES.filter((name) => names.includes(name));
   await runSystemctl(['enable', ...bootUnits]);
 
   writeLine(
@@ -99,19 +113,36 @@ export async function uninstallUnits(
   return EXIT.done;
 }
 
-export function readUnitStatuses(folder: string): Promise<UnitStatus[]> {
+export async function readUnitStatuses(folder: string): Promise<UnitStatus[]> {
   const hasSystemd = isSystemdHost();
   const query = async (...args: string[]) =>
     hasSystemd ? runSystemctl(args, { mayFail: true }) : 'unknown';
+  const [pin, annotate, retry] = hasSystemd
+    ? await readUnitProperties(SYSTEMD_UNIT_NAMES, RESULT_PROPERTIES)
+    : [];
+  const results = [
+    describeUnitResult(pin),
+    describeAnnotateResult(annotate, retry),
+    describeUnitResult(retry),
+  ];
+
   return Promise.all(
-    SYSTEMD_UNIT_NAMES.map(async (name) => ({
+    SYSTEMD_UNIT_NAMES.map(async (name, index) => ({
       unit: name,
       installed: readUnitFile(folder, name) !== null,
       enabled: await query('is-enabled', name),
       active: await query('is-active', name),
-      result: (await query('show', '-p', 'Result', '--value', name)) || 'unknown',
+      result: results[index] ?? 'unknown',
     })),
   );
+}
+
+/** Lists the units that systemd reports as not enabled for the next boot. */
+async function listDisabledUnits(names: readonly string[]): Promise<string[]> {
+  const states = await Promise.all(
+    names.map((name) => runSystemctl(['is-enabled', name], { mayFail: true })),
+  );
+  return names.filter((_, index) => states[index] !== '' && states[index] !== 'enabled');
 }
 
 /**

@@ -2,6 +2,7 @@ import path from 'node:path';
 import { advise, nameCommand } from '../../../core/model/advice.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { SystemdUnit, SystemdUnitSettings } from '../../../core/plan/host/systemd-units.ts';
+import { isFailedResult } from '../../../core/plan/host/unit-results.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
@@ -27,6 +28,11 @@ export function writeUnitStatuses(statuses: readonly UnitStatus[], { stdout, env
     result,
   ]);
   writeLine(stdout, formatTable(header, rows, detectStyle(stdout, env)));
+
+  const failedUnits = statuses.filter(({ result }) => isFailedResult(result));
+  if (failedUnits.length === 0) return;
+  const unitFlags = failedUnits.map(({ unit }) => `-u ${unit}`).join(' ');
+  writeLine(stdout, `\nTo see the cause of the failure, run:\n  journalctl -b ${unitFlags}`);
 }
 
 /** Prints the content of each systemd unit file, preceded by a comment with its path. */

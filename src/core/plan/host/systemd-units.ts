@@ -1,11 +1,20 @@
 // Generates the systemd units that `node service` installs. They pin a node's VTEP MAC and annotate its Node at boot.
 
+import type { BootOrder } from './boot-order.ts';
+import {
+  formatCommandLine,
+  formatEnvironmentFile,
+  formatListItem,
+  formatSinglePath,
+} from './unit-syntax.ts';
+
 export interface SystemdUnitSettings {
   /** The command line that starts flannel-bigip, split into words. */
   readonly command: readonly string[];
   readonly stateFolder: string;
   readonly flanneldUnit: string;
   readonly kubeletUnit: string;
+  readonly order: BootOrder;
   readonly kubeconfig: string;
   /** flanneld's environment files, which may supply the etcd password. */
   readonly environmentFiles: readonly string[];
@@ -33,122 +42,152 @@ export function isGeneratedSystemdUnit(text: string): boolean {
   return /^# Written by flannel-bigip (node )?service; /.test(text);
 }
 
-export const SYSTEMD_UNIT_NAMES = [
-  'flannel-bigip-pin-mac.service',
-  'flannel-bigip-annotate.service',
-  'flannel-bigip-annotate-again.service',
-] as const;
+const PIN_UNIT = 'flannel-bigip-pin-mac.service';
+const ANNOTATE_UNIT = 'flannel-bigip-annotate.service';
+const RETRY_UNIT = 'flannel-bigip-annotate-again.service';
+
+export const SYSTEMD_UNIT_NAMES = [PIN_UNIT, ANNOTATE_UNIT, RETRY_UNIT] as const;
 
 /** The `--timeout` for each request to etcd or Kubernetes in the systemd units that run `node annotate`. */
 export const ANNOTATE_TIMEOUT = '5s';
 
 /**
- * The systemd directive that lets a unit read all files. It is needed because etcd's certificates may belong to a dedicated user,
- * as with Kubespray.
+ * The capability that lets a unit read all files. etcd's certificates may belong to a dedicated user, as with Kubespray, and the program
+ * may be in a user's private home folder.
  */
-const READ_ALL_FILES_CAPABILITY = 'CapabilityBoundingSet=CAP_DAC_READ_SEARCH';
+const READ_ALL_FILES = 'CAP_DAC_READ_SEARCH';
 
-/** The systemd units that are enabled at boot. The retry unit is not among them: it starts when the annotate unit fails. */
-export const BOOT_UNIT_NAMES = SYSTEMD_UNIT_NAMES.slice(0, 2);
+/** The systemd units that are enabled at boot. The retry unit is not among them, because the annotate unit starts it. */
+export const BOOT_UNIT_NAMES = [PIN_UNIT, ANNOTATE_UNIT] as const;
 
-/** Builds the units that restore a node's VTEP MAC and annotate its Node at boot (systemd.unit(5), systemd.exec(5)). */
+/**
+ * Builds the units that restore a node's VTEP MAC and annotate its Node at boot (systemd.unit(5), systemd.exec(5)).
+ *
+ * @throws CliError (exit 64) if a value cannot be written into a unit
+ */
 export function buildSystemdUnits(settings: SystemdUnitSettings): SystemdUnit[] {
-  const [pinName, annotateName, retryName] = SYSTEMD_UNIT_NAMES;
+  const { flanneldUnit, kubeletUnit, order } = settings;
+  const describeTime = (unit: string, exists: boolean) =>
+    exists ? `before ${unit} starts` : 'at boot';
+
   const units: SystemdUnit[] = [];
   if (settings.pin) {
-    const purpose = `Restores the MAC address before ${settings.flanneldUnit} starts`;
-    units.push({ name: pinName, purpose, text: renderPinUnit(settings) });
+    const purpose = `Restores the MAC address ${describeTime(flanneldUnit, order.hasFlanneldUnit)}`;
+    units.push({ name: PIN_UNIT, purpose, text: renderPinUnit(settings) });
   }
   if (settings.annotate) {
+    const purpose = `Annotates the Node ${describeTime(kubeletUnit, order.hasKubeletUnit)}`;
     units.push(
-      {
-        name: annotateName,
-        purpose: `Annotates the Node before ${settings.kubeletUnit} starts`,
-        text: renderAnnotateUnit(settings, retryName),
-      },
-      { name: retryName, purpose: 'Retries if annotating fails', text: renderRetryUnit(settings) },
+      { name: ANNOTATE_UNIT, purpose, text: renderAnnotateUnit(settings) },
+      { name: RETRY_UNIT, purpose: 'Retries if annotating fails', text: renderRetryUnit(settings) },
     );
   }
   return units;
 }
 
 function renderPinUnit(settings: SystemdUnitSettings): string {
-  const { flanneldUnit, stateFolder } = settings;
+  const { command, flanneldUnit, stateFolder, order } = settings;
   const args = ['node', 'pin-mac', '--state-dir', stateFolder, '--wait', '30s'];
   // flanneld is ordered after this unit but does not require it, so that a failure here cannot stop flanneld.
   return `${GENERATED_HEADER}
 [Unit]
 Description=Restore the pinned MAC of flannel's VXLAN device
-After=network.target
-Before=${flanneldUnit}
+${renderEarlierUnits(order, [])}Before=${flanneldUnit}
 
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=${renderCommandLine(settings, args)}
+ExecStart=${formatCommandLine([...command, ...args])}
 TimeoutStartSec=60
 ${renderSandboxing(settings)}
-CapabilityBoundingSet=CAP_NET_ADMIN
+CapabilityBoundingSet=CAP_NET_ADMIN ${READ_ALL_FILES}
 
 [Install]
 WantedBy=multi-user.target
 `;
 }
 
-function renderAnnotateUnit(settings: SystemdUnitSettings, retryUnit: string): string {
-  const { flanneldUnit, kubeletUnit } = settings;
+/**
+ * Renders the unit that annotates the Node before the kubelet starts. It waits for flanneld's unit only if the kubelet does so anyway.
+ * Otherwise, it may finish before flanneld starts, and flanneld may then replace the pinned device. So on such a host, the retry unit
+ * also runs after a success.
+ */
+function renderAnnotateUnit(settings: SystemdUnitSettings): string {
+  const { flanneldUnit, kubeletUnit, order } = settings;
+  const pinUnits = settings.pin ? [PIN_UNIT] : [];
+  const dependencies = order.isKubeletAfterFlanneld
+    ? renderEarlierUnits(order, [flanneldUnit])
+    : `${renderEarlierUnits(order, pinUnits)}Wants=${RETRY_UNIT}\n`;
   // The wait is short because it delays the kubelet, which may have to start etcd or the API server as a pod.
   return `${GENERATED_HEADER}
 [Unit]
 Description=Annotate this Kubernetes Node before its pods start
-After=network-online.target ${flanneldUnit}
-Wants=network-online.target
-Before=${kubeletUnit}
-OnFailure=${retryUnit}
+${dependencies}Before=${kubeletUnit}
+OnFailure=${RETRY_UNIT}
 
 [Service]
 Type=oneshot
 ExecStart=${renderAnnotateCommand(settings, '20s')}
 TimeoutStartSec=45
 ${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
-${READ_ALL_FILES_CAPABILITY}
+CapabilityBoundingSet=${READ_ALL_FILES}
 
 [Install]
 WantedBy=multi-user.target
 `;
 }
 
+/** Renders the retry unit. No unit waits for it, so it can wait for flanneld on any host. */
 function renderRetryUnit(settings: SystemdUnitSettings): string {
+  // systemd checks the conditions before each restart, so the retries end once the program is removed.
+  const conditions = settings.command.map(
+    (file) => `ConditionPathExists=${formatSinglePath(file)}`,
+  );
+  // A failed unit leaves the system "degraded". `EXIT_STATUS` is set since systemd 232.
+  const clearFailure = `[ "$EXIT_STATUS" != 0 ] || systemctl reset-failed ${ANNOTATE_UNIT}`;
   return `${GENERATED_HEADER}
 [Unit]
 Description=Retry annotating this Kubernetes Node until it succeeds
+After=${ANNOTATE_UNIT} ${settings.flanneldUnit}
+${conditions.join('\n')}
 StartLimitIntervalSec=0
 
 [Service]
 Type=exec
 ExecStart=${renderAnnotateCommand(settings, '60s')}
+ExecStopPost=-${formatCommandLine(['/bin/sh', '-c', clearFailure])}
 Restart=on-failure
 RestartSec=10
 ${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
-${READ_ALL_FILES_CAPABILITY}
+CapabilityBoundingSet=${READ_ALL_FILES}
 `;
 }
 
+/** Renders the lines that start a unit after the network and some other units. */
+function renderEarlierUnits({ networkTarget }: BootOrder, otherUnits: readonly string[]): string {
+  const units = networkTarget === null ? otherUnits : [networkTarget, ...otherUnits];
+  const after = units.length > 0 ? `After=${units.join(' ')}\n` : '';
+  // Unlike network.target, this target is reached only if a unit asks for it.
+  return networkTarget === 'network-online.target' ? `${after}Wants=${networkTarget}\n` : after;
+}
+
 function renderAnnotateCommand(settings: SystemdUnitSettings, wait: string): string {
-  const { kubeconfig, stateFolder, etcd: etcdFlags } = settings;
-  const command = ['node', 'annotate', '--yes', '--wait', wait, '--timeout', ANNOTATE_TIMEOUT];
+  const { command, kubeconfig, stateFolder, etcd: etcdFlags } = settings;
+  const args = ['node', 'annotate', '--yes', '--wait', wait, '--timeout', ANNOTATE_TIMEOUT];
   const pathFlags = ['--kubeconfig', kubeconfig, '--backup-dir', `${stateFolder}/backups`];
-  return renderCommandLine(settings, [...command, ...pathFlags, ...etcdFlags]);
+  return formatCommandLine([...command, ...args, ...pathFlags, ...etcdFlags]);
 }
 
 function renderEnvironmentFiles({ environmentFiles }: SystemdUnitSettings): string {
-  return environmentFiles.map((file) => `EnvironmentFile=-${escapeSpecifiers(file)}\n`).join('');
+  return environmentFiles
+    .map((file) => `EnvironmentFile=-${formatEnvironmentFile(file)}\n`)
+    .join('');
 }
 
 /** Returns the sandboxing directives. MemoryDenyWriteExecute is omitted, because V8 generates code at run time. */
 function renderSandboxing({ stateFolder }: SystemdUnitSettings): string {
-  const stateDirectory = /^\/var\/lib\/([^/]+)$/.exec(stateFolder)?.[1];
-  return `${stateDirectory ? `StateDirectory=${escapeSpecifiers(stateDirectory)}` : `ReadWritePaths=-${escapeSpecifiers(stateFolder)}`}
+  const stateDirectory = /^\/var\/lib\/([\w.-]+)$/.exec(stateFolder)?.[1];
+  return `${stateDirectory ? `StateDirectory=${stateDirectory}` : `ReadWritePaths=${formatListItem(`-${stateFolder}`)}`}
 NoNewPrivileges=yes
 ProtectSystem=strict
 ProtectHome=read-only
@@ -166,19 +205,4 @@ RestrictSUIDSGID=yes
 LockPersonality=yes
 SystemCallArchitectures=native
 UMask=0077`;
-}
-
-function renderCommandLine({ command }: SystemdUnitSettings, args: readonly string[]): string {
-  return [...command, ...args].map(quoteExecWord).join(' ');
-}
-
-/** Quotes one word of an ExecStart line (systemd.service(5), "Command lines"). */
-function quoteExecWord(word: string): string {
-  const escaped = escapeSpecifiers(word).replaceAll('$', '$$$$');
-  return /^[\w@%+=:,./$-]+$/.test(escaped) ? escaped : `"${escaped.replace(/["\\]/g, '\\$&')}"`;
-}
-
-/** Escapes `%`, which starts a specifier in every systemd setting. */
-function escapeSpecifiers(text: string): string {
-  return text.replaceAll('%', '%%');
 }

@@ -1,21 +1,97 @@
+// Decides which lease belongs to this host, and how `node annotate` changes this host's Node.
+
+import { diffFlannelAnnotations } from '../../flannel/annotations.ts';
+import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import type { Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
+import { liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
-import { planAnnotations } from './annotations.ts';
+import {
+  buildNodeChange,
+  buildNodesPlan,
+  matchManagedNodesToLeases,
+  planAnnotations,
+} from './annotations.ts';
+import { toValidVxlanLease, type ValidVxlanLease } from './match-nodes.ts';
+
+/** This host's end of flannel's tunnel. */
+export interface LocalVtep {
+  /** The lease in which flanneld has published the MAC of this host's VXLAN device. */
+  readonly lease: ValidVxlanLease;
+  /** The device's underlay address. Behind NAT, it differs from the lease's public IP. */
+  readonly local: string;
+  /** The addresses of all interfaces of this host. */
+  readonly hostAddresses: readonly string[];
+}
+
+export function listLeasesWithMac(leases: readonly Lease[], mac: string): ValidVxlanLease[] {
+  return leases
+    .filter((lease) => getLeaseVtepMac(lease) === mac)
+    .flatMap((lease) => toValidVxlanLease(lease) ?? []);
+}
 
 /**
  * Plans the annotations of this host's Node, which must be the only Node in the observed state.
  *
- * @throws CliError if etcd or the Node could not be read, or the Node has no lease
+ * @param vtep if set, the Node gets the values of no other lease than this host's
+ * @throws CliError if etcd or the Node could not be read, if the Node has no lease, or if it still shows another address
  */
-export function planLocalNodeAnnotations(observed: ObservedState, site: Site | null): Plan {
-  // The values are not needed here. The calls throw if a read failed.
-  unwrapReadResult(observed.etcd);
-  unwrapReadResult(observed.nodes);
+export function planLocalNodeAnnotations(
+  observed: ObservedState,
+  site: Site | null,
+  vtep: LocalVtep | null,
+): Plan {
+  const { leases } = unwrapReadResult(observed.etcd).keys;
+  const nodes = unwrapReadResult(observed.nodes);
+
+  const [match] = matchManagedNodesToLeases(nodes, leases, site, true).matched;
+  if (match && vtep && match.lease.publicIP !== vtep.lease.publicIP) {
+    return planNodeWithOtherLease(match.node, match.lease, vtep);
+  }
 
   const plan = planAnnotations(observed, site, true);
   const missingLease = plan.findings.find(({ rule }) => rule === 'node-without-lease');
   if (missingLease === undefined) return plan;
+
+  const [node] = nodes;
+  if (node && vtep && isNodeBehindNat(node, vtep)) {
+    const { publicIP, mac } = vtep.lease;
+    const changes = diffFlannelAnnotations(node.annotations, publicIP, mac);
+    return buildNodesPlan([buildNodeChange(node, changes)], []);
+  }
   throw new CliError(missingLease.message, { fix: missingLease.fix });
+}
+
+/** Returns whether the Node has the device's address, while the lease has a public IP that Kubernetes does not know. */
+function isNodeBehindNat({ internalIPs }: KubeNode, { lease, local }: LocalVtep): boolean {
+  return lease.publicIP !== local && internalIPs.includes(local);
+}
+
+/**
+ * Handles a Node that matches another lease than this host's. Nothing is written, because this host may be a clone that still has the
+ * original's credentials.
+ *
+ * @throws CliError if the kubelet has yet to update the Node, so that the systemd unit tries again
+ */
+function planNodeWithOtherLease(
+  { name, internalIPs, externalIPs }: KubeNode,
+  nodeLease: ValidVxlanLease,
+  { lease, hostAddresses }: LocalVtep,
+): Plan {
+  const mismatch = `Node ${name} matches lease ${nodeLease.name} (${nodeLease.publicIP}), but this host has lease ${lease.name} (${lease.publicIP}).`;
+  const mayBeOutdated =
+    internalIPs.some((address) => !hostAddresses.includes(address)) ||
+    externalIPs.includes(nodeLease.publicIP);
+  if (mayBeOutdated) {
+    throw new CliError(`${mismatch} Nothing was changed.`, {
+      fix: 'If this host has a new address, try again once the kubelet has updated the Node. If this host is a clone of another node, join it to the cluster under its own name.',
+    });
+  }
+
+  // On a host with several interfaces, the kubelet and flanneld can use different ones. Waiting would then change nothing.
+  const message = `${mismatch} The Node was not annotated. Either flanneld now uses another address, or this host is a clone of another node.`;
+  const fix = `If this host is not a clone, delete lease ${nodeLease.name}. Then add ${lease.publicIP} under kubernetes.nodes in the site file, and apply that file.`;
+  return buildNodesPlan([], [liveWarning('node-ambiguous', name, message, fix)]);
 }
