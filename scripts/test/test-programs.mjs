@@ -41,7 +41,7 @@ const PROGRAMS = [
   ['kubectl', 'kubernetes-client', 'cis', 'deploy', 'init', 'kubernetes'],
   ['promtool', 'prometheus', ...END_TO_END, 'simulation/applications'],
   ['systemd-analyze', 'systemd', 'deploy', 'linux', 'release/'],
-  ['ping', 'iputils-ping', 'lab', 'linux', 'released'],
+  ['ping', 'iputils-ping', 'lab', 'linux', 'released', 'release/boot'],
   ['iptables', 'iptables', 'lab', 'linux'],
   ['nft', 'nftables', 'lab'],
   ['sysctl', 'procps', 'lab'],
@@ -50,6 +50,8 @@ const PROGRAMS = [
   ['openssl', 'openssl', 'connections'],
   ['man', 'man-db', 'release/'],
   ['rpmbuild', 'rpm', 'release/'],
+  ['debootstrap', 'debootstrap', 'release/boot'],
+  ['systemd-nspawn', 'systemd-container', 'release/boot'],
   ['pre-commit', 'pre-commit', 'release/'],
 ];
 

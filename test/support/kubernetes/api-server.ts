@@ -400,7 +400,7 @@ function buildListPath({ apiVersion = 'v1', kind = '' }: KubernetesObject): stri
 
 /** Applies a JSON merge patch (RFC 7386). */
 function applyMergePatch(target: unknown, patch: unknown): unknown {
-  if (typeof patch !== 'object' || patch === null) return patch;
+  if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return patch;
   const merged: Record<string, unknown> = { ...(target as object) };
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete merged[key];

@@ -49,6 +49,19 @@ export function requireOldKubernetes(): TestOptions {
   return forbidSkipInCi(findOldKubernetes() === null ? skipped : {});
 }
 
+/**
+ * Returns the options for tests that need something from the machine that cannot be installed.
+ *
+ * @param skipReason what the machine is missing, or null
+ * @throws if something is missing and CI=true
+ */
+export function requireCapability(skipReason: string | null): TestOptions {
+  if (skipReason === null) return {};
+  if (process.env['CI'] === 'true')
+    throw new Error(`Cannot run these tests, because ${skipReason}.`);
+  return { skip: true, meta: { skipReason } };
+}
+
 function forbidSkipInCi(options: TestOptions): TestOptions {
   if (options.skip && process.env['CI'] === 'true') {
     throw new Error(`${options.meta?.skipReason}. Run: npm run test:setup -- --all`);
