@@ -15,6 +15,7 @@ import {
 import { currentExecutableCommand } from '../../io/files/runtime.ts';
 import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
+import { readFlanneldStart } from '../../providers/host/processes.ts';
 import { KUBELET_KUBECONFIG } from './annotate.ts';
 import { findKubeletKubeconfig } from './files/kubelet-unit.ts';
 import { readBootOrder } from './jobs/boot-units.ts';
@@ -49,7 +50,7 @@ export const SYSTEMD_UNIT_OPTIONS = {
   'flanneld-env': {
     type: 'string',
     describe:
-      "Environment file or unit file of flanneld, which supplies defaults for the etcd options (default: flanneld's unit, /etc/sysconfig/flanneld or /etc/default/flanneld)",
+      "Environment file, unit file or start script of flanneld, which supplies defaults for the etcd options (default: flanneld's unit, /etc/sysconfig/flanneld or /etc/default/flanneld)",
   },
   endpoints: { ...ETCD_OPTIONS.endpoints, describe: 'Comma-separated client URLs' },
   cacert: ETCD_OPTIONS.cacert,
@@ -95,7 +96,7 @@ export async function resolveUnitSettings(
   const flanneld =
     flags.flanneldEnv === undefined
       ? findLocalFlanneld(flanneldUnit, unitFolders)
-      : readLocalFlanneld(flags.flanneldEnv, cwd);
+      : readLocalFlanneld(flags.flanneldEnv, cwd, (await readFlanneldStart())?.workingDirectory);
   const kubeconfig =
     flags.kubeconfig ?? findKubeletKubeconfig(kubeletUnit, unitFolders) ?? KUBELET_KUBECONFIG;
 

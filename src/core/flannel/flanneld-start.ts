@@ -34,6 +34,13 @@ export function isSystemdUnit(text: string): boolean {
   return SYSTEMD_UNIT_PATTERN.test(text);
 }
 
+/** Returns whether a text that is no systemd unit is a shell script, and not only a file of variables or arguments. */
+export function isStartScript(text: string): boolean {
+  return (
+    text.startsWith('#!') || readShellLines(text).words.some((word) => /^[^-]*flanneld/.test(word))
+  );
+}
+
 /** Returns the variables that an environment file assigns. */
 export function readEnvironmentVariables(text: string): ReadonlyMap<string, string> {
   return readShellLines(text).variables;
@@ -44,8 +51,8 @@ const LOGICAL_LINE = /^[ \t]*(?:export[ \t]+)?\w+=(?:"[^"]*"|'[^']*')[ \t]*$|^.+
 
 const ASSIGNMENT = /^[ \t]*(?:export[ \t]+)?([A-Za-z_]\w*)=(.*)$/s;
 
-/** Matches a line that starts with a flag, as in MicroK8s argument files, or a script line that runs flanneld. */
-const ARGUMENT_LINE = /^[ \t]*-|^[^#]*\bflanneld\s/;
+/** Matches a line that starts with a flag, as in MicroK8s argument files, or a script line that runs flanneld under any name, such as `flanneld-amd64`. */
+const ARGUMENT_LINE = /^[ \t]*-|^[^#]*\bflanneld[\w.-]*\s/;
 
 /** The variable `SNAP_DATA`, which MicroK8s uses in its argument files without defining it there. */
 const MICROK8S_VARIABLES = new Map([['SNAP_DATA', '/var/snap/microk8s/current']]);

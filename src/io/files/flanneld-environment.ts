@@ -5,7 +5,11 @@ import {
   readFlanneldEnvironment,
   readFlanneldPublicIP,
 } from '../../core/flannel/flanneld-environment.ts';
-import { isSystemdUnit, readEnvironmentVariables } from '../../core/flannel/flanneld-start.ts';
+import {
+  isStartScript,
+  isSystemdUnit,
+  readEnvironmentVariables,
+} from '../../core/flannel/flanneld-start.ts';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import {
   findUnitConfigWrites,
@@ -87,22 +91,39 @@ export function findLocalFlanneld(
 }
 
 /**
- * Reads the configuration of this node's flanneld from a systemd unit or an environment file.
+ * Reads the configuration of this node's flanneld from a systemd unit, an environment file or a start script.
  *
+ * @param runningFolder the working directory of the running flanneld, if it is known
  * @throws CliError if the file cannot be read
  */
-export function readLocalFlanneld(file: string, cwd: string): LocalFlanneld {
+export function readLocalFlanneld(
+  file: string,
+  cwd: string,
+  runningFolder?: string,
+): LocalFlanneld {
   const source = readServiceUnit(file, cwd);
   if (isSystemdUnit(source.text)) return parseFlanneldUnit(source);
-  const environmentFiles = [path.resolve(cwd, file)];
-  return parseFlanneldUnit({ ...source, environmentFiles, environmentText: source.text });
+
+  const absoluteFile = path.resolve(cwd, file);
+  const scriptFolder = isStartScript(source.text) ? path.dirname(absoluteFile) : undefined;
+  return parseFlanneldUnit(
+    { ...source, environmentFiles: [absoluteFile], environmentText: source.text },
+    [runningFolder, scriptFolder].filter((folder) => folder !== undefined),
+  );
 }
 
-function parseFlanneldUnit(unit: ServiceUnit): LocalFlanneld {
+/** @param likelyFolders the folders in which a relative path is looked for, before it is resolved as systemd would */
+function parseFlanneldUnit(
+  unit: ServiceUnit,
+  likelyFolders: readonly string[] = [],
+): LocalFlanneld {
   const { file, text, environmentFiles, environmentText, workingDirectory } = unit;
   const settings = { ...readFlanneldEnvironment(text, environmentText) };
   for (const name of ['ca', 'cert', 'key'] as const) {
-    if (settings[name]) settings[name] = path.resolve(workingDirectory, settings[name]);
+    const relativeFile = settings[name];
+    if (!relativeFile) continue;
+    const candidates = likelyFolders.map((folder) => path.resolve(folder, relativeFile));
+    settings[name] = candidates.find(existsSync) ?? path.resolve(workingDirectory, relativeFile);
   }
   const environment = Object.fromEntries(readEnvironmentVariables(environmentText));
   const publicIP = readFlanneldPublicIP(text, environmentText);

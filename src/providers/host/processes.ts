@@ -1,6 +1,13 @@
 import { readFile, readlink } from 'node:fs/promises';
+import path from 'node:path';
+import { findLastFlagValue } from '../../core/flannel/flanneld-start.ts';
 import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
+import {
+  type FlanneldCandidate,
+  readFlanneldRelease,
+  selectFlanneldProcesses,
+} from './flanneld-program.ts';
 import { runHostProgram } from './run.ts';
 import { isSystemdHost } from './systemd.ts';
 
@@ -21,7 +28,6 @@ interface ProcessEntry {
   readonly netns: string;
   readonly ageSeconds: number;
   readonly name: string;
-  readonly args: string;
 }
 
 const DEFAULT_SUBNET_FILE = '/run/flannel/subnet.env';
@@ -40,23 +46,48 @@ export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const pidByNamespace = new Map(inOtherNamespaces.map(({ netns, pid }) => [netns, pid]));
   return {
     flanneld: flanneld ? await inspectFlanneld(flanneld, clock) : stateIfNotFound,
-    subnetFile: /--?subnet-file[= ](\S+)/.exec(flanneld?.args ?? '')?.[1] ?? DEFAULT_SUBNET_FILE,
+    subnetFile: flanneld ? await findSubnetFile(flanneld) : DEFAULT_SUBNET_FILE,
     otherNamespacePids: [...pidByNamespace.values()],
   };
 }
 
-/** Returns the command line of this host's running flanneld. It is empty if that process was not found. */
-export async function readFlanneldArguments(): Promise<string[]> {
+/** How a running flanneld was started. */
+export interface FlanneldStart {
+  readonly commandLine: readonly string[];
+  /** The folder at which its relative paths start. */
+  readonly workingDirectory: string;
+}
+
+/** Returns null if no running flanneld was found on this host. */
+export async function readFlanneldStart(): Promise<FlanneldStart | null> {
   const { flanneld } = await searchProcesses();
-  return flanneld ? readCommandLine(flanneld) : [];
+  if (flanneld === undefined) return null;
+  return {
+    commandLine: flanneld.commandLine,
+    workingDirectory: await readWorkingDirectory(flanneld),
+  };
+}
+
+async function findSubnetFile(flanneld: FlanneldCandidate): Promise<string> {
+  const file = findLastFlagValue([flanneld.commandLine], 'subnet-file') ?? DEFAULT_SUBNET_FILE;
+  return path.resolve(await readWorkingDirectory(flanneld), file);
+}
+
+/** Only root can follow the link of another user's process. For other users, the link itself stands for the folder. */
+function readWorkingDirectory({ pid }: FlanneldCandidate): Promise<string> {
+  const link = `/proc/${pid}/cwd`;
+  return readlink(link).catch(() => link);
 }
 
 async function searchProcesses() {
   const processes = await listProcesses();
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
 
-  const candidates = await omitExitedProcesses(
-    processes.filter(({ name, netns }) => name === 'flanneld' && [ownNetns, '-'].includes(netns)),
+  const similarProcesses = processes.filter(
+    ({ name, netns }) => name.startsWith('flanneld') && [ownNetns, '-'].includes(netns),
+  );
+  const candidates = selectFlanneldProcesses(
+    await Promise.all(similarProcesses.map(addCommandLine)),
   );
   // Without root, the network namespace of a process is unknown. If several flanneld processes run, as with nodes in
   // containers, this host's own cannot be identified.
@@ -64,39 +95,34 @@ async function searchProcesses() {
   return { processes, ownNetns, candidates, flanneld: isUnambiguous ? candidates[0] : undefined };
 }
 
-async function readCommandLine({ pid }: ProcessEntry): Promise<string[]> {
-  const text = await readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '');
-  return text === '' ? [] : text.replace(/\0$/, '').split('\0');
+async function addCommandLine(entry: ProcessEntry): Promise<ProcessEntry & FlanneldCandidate> {
+  const text = await readFile(`/proc/${entry.pid}/cmdline`, 'utf8').catch(() => '');
+  return { ...entry, commandLine: text === '' ? [] : text.replace(/\0$/, '').split('\0') };
 }
 
 async function listProcesses(): Promise<ProcessEntry[]> {
-  const psArgs = ['-e', '-o', 'pid=,netns=,etimes=,comm=,args=', '-ww'];
+  const psArgs = ['-e', '-o', 'pid=,netns=,etimes=,comm='];
   const { stdout } = await runHostProgram('ps', psArgs);
   return stdout.split('\n').flatMap((line) => {
-    const [, pid = '', netns = '', age, name = '', args = ''] =
-      /^\s*(\d+)\s+(\S+)\s+(\d+)\s+(\S+)\s*(.*)/.exec(line) ?? [];
-    return pid === '' ? [] : [{ pid, netns, ageSeconds: Number(age), name, args }];
+    const [, pid = '', netns = '', age, name = ''] =
+      /^\s*(\d+)\s+(\S+)\s+(\d+)\s+(\S+)/.exec(line) ?? [];
+    return pid === '' ? [] : [{ pid, netns, ageSeconds: Number(age), name }];
   });
 }
 
-/** Omits zombie processes, which `ps` still lists. They are recognized by their empty command line. */
-async function omitExitedProcesses(processes: readonly ProcessEntry[]): Promise<ProcessEntry[]> {
-  const commandLines = await Promise.all(processes.map(readCommandLine));
-  return processes.filter((_, index) => commandLines[index]?.length);
-}
-
 async function inspectFlanneld(
-  { ageSeconds, pid }: ProcessEntry,
+  flanneld: ProcessEntry & FlanneldCandidate,
   clock: Clock,
 ): Promise<FlanneldProcess> {
-  const [version, log, cgroup] = await Promise.all([
-    runHostProgram('flanneld', ['--version']),
+  const { ageSeconds, pid } = flanneld;
+  const [release, log, cgroup] = await Promise.all([
+    readFlanneldRelease(flanneld),
     runHostProgram('journalctl', ['-u', 'flanneld', '-o', 'cat', '-n', '3', '--since', '-1min']),
     readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => ''),
   ]);
   return {
     since: new Date(clock.now().getTime() - ageSeconds * 1000).toISOString(),
-    release: /v?\d+\.\d+\.\d+/.exec(version.stdout + version.stderr)?.[0] ?? null,
+    release,
     // Take the second error in the log, because flanneld may have recovered if there is only one.
     complaint: log.stdout.match(FLANNELD_LOG_ERRORS)?.[1] ?? null,
     ...(/kubepods/.test(cgroup) ? { isPod: true } : {}),

@@ -114,7 +114,8 @@ export class EtcdQuestions {
   private async *generateQuestions(answers: Answers): AsyncGenerator<Question> {
     const { flanneld, flags, providers } = this;
     if (flanneld !== null) {
-      const message = `Use the etcd connection from ${flanneld.file} (${flanneld.settings.endpoints})?`;
+      const { endpoints } = flanneld.settings;
+      const message = `Use the etcd connection from ${flanneld.file}${endpoints ? ` (${endpoints})` : ''}?`;
       const warning = describeConfigWrites(flanneld);
       yield {
         id: 'flanneld',

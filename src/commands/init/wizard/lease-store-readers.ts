@@ -47,14 +47,21 @@ function detectEtcdSelection(
 /** Loads flanneld's environment file if `--flanneld-env` names it, or if no etcd endpoints are set. */
 function loadFlanneldFile(flags: InitOptions, runtime: Runtime, providers: WizardProviders) {
   const { flanneldEnv } = flags;
-  if (flanneldEnv === undefined && providers.hasEtcdSetting('endpoints', flags, runtime)) {
-    return null;
-  }
+  const hasEndpoints = providers.hasEtcdSetting('endpoints', flags, runtime);
+  if (flanneldEnv === undefined)
+    return hasEndpoints ? null : findFlanneldFile(undefined, runtime.cwd);
 
   const flanneld = findFlanneldFile(flanneldEnv, runtime.cwd);
-  if (flanneldEnv === undefined || flanneld?.settings.endpoints !== undefined) return flanneld;
-  throw new CliError(`${flanneldEnv} does not set the etcd endpoints.`, {
+  if (hasEndpoints || flanneld?.settings.endpoints !== undefined) return flanneld;
+
+  const hasPrefix =
+    flanneld?.settings.prefix !== undefined || providers.hasEtcdSetting('prefix', flags, runtime);
+  const message = `${flanneldEnv} does not set the etcd endpoints${hasPrefix ? '' : ', and names no key prefix either'}.`;
+  const flagsToPass = hasPrefix
+    ? '--endpoints'
+    : "--endpoints, and --prefix unless flanneld uses flannel's default";
+  throw new CliError(message, {
     exit: EXIT.invalid,
-    fix: 'Pass --endpoints.',
+    fix: `Pass ${flagsToPass}. If flanneld's systemd unit turns the file's variables into flags, you can pass that unit with --flanneld-env instead.`,
   });
 }

@@ -6,7 +6,7 @@ import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.t
 import { type LocalVtep, listLeasesWithMac } from '../../../core/plan/nodes/local-node.ts';
 import { findLocalFlanneld } from '../../../io/files/flanneld-environment.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import { readFlanneldArguments } from '../../../providers/host/processes.ts';
+import { readFlanneldStart } from '../../../providers/host/processes.ts';
 import { readHostAddresses, readVxlanDevice } from '../../../providers/host/vxlan.ts';
 
 /** This host's VTEP, or a sentence about the first step that flanneld has not completed. */
@@ -57,8 +57,9 @@ async function isOwnPublicIP(
   readNodes: () => Promise<readonly KubeNode[]>,
   env: Runtime['env'],
 ): Promise<boolean> {
+  const running = await readFlanneldStart();
   const flanneldPublicIP =
-    findLastFlagValue([await readFlanneldArguments()], 'public-ip') ??
+    findLastFlagValue([running?.commandLine ?? []], 'public-ip') ??
     env['FLANNELD_PUBLIC_IP'] ??
     findLocalFlanneld()?.publicIP;
   if (address === flanneldPublicIP) return true;

@@ -1,0 +1,73 @@
+// Recognizes flanneld among a host's processes, and finds out which release is running.
+
+import { readlink, stat } from 'node:fs/promises';
+import path from 'node:path';
+import { runHostProgram } from './run.ts';
+
+/** A process whose name starts with `flanneld`. */
+export interface FlanneldCandidate {
+  readonly pid: string;
+  /** The process's name, which the kernel cuts off after 15 characters. */
+  readonly name: string;
+  readonly commandLine: readonly string[];
+}
+
+/** Matches `flanneld`, and the names that its releases are downloaded or kept under, such as `flanneld-amd64` and `flanneld-v0.12.0`. */
+const RELEASE_NAME = /^flanneld([-_](linux|amd64|arm(64)?|ppc64le|s390x|riscv64|v?\d[\d.]*))*$/;
+
+/**
+ * Selects the processes that are flanneld itself. A script counts only if it has the name of a release, and only if no program does, because
+ * scripts such as `flanneld-start` merely start flanneld.
+ */
+export function selectFlanneldProcesses<T extends FlanneldCandidate>(
+  candidates: readonly T[],
+): T[] {
+  // A zombie process, which `ps` still lists, has an empty command line.
+  const running = candidates.filter(({ commandLine }) => commandLine.length > 0);
+
+  const programs = running.filter((candidate) => !isScript(candidate));
+  const choices = [programs.filter(hasReleaseName), running.filter(hasReleaseName), programs];
+  return choices.find((choice) => choice.length > 0) ?? [];
+}
+
+function hasReleaseName({ name, commandLine }: FlanneldCandidate): boolean {
+  const fileName = commandLine
+    .map((word) => path.basename(word))
+    .find((word) => word.startsWith(name));
+  return RELEASE_NAME.test(fileName ?? '');
+}
+
+/** A script's process has the name of the script, but its command line starts with the interpreter. */
+function isScript({ name, commandLine: [program = ''] }: FlanneldCandidate): boolean {
+  return !path.basename(program).startsWith(name);
+}
+
+/** Returns the release of a running flanneld, such as `v0.20.0`, or null if it is unknown. */
+export async function readFlanneldRelease(flanneld: FlanneldCandidate): Promise<string | null> {
+  // Another program might ignore `--version`, and start instead. So might a script, unless it is the `flanneld` that users run.
+  if (!hasReleaseName(flanneld)) return null;
+  const script = flanneld.name === 'flanneld' ? 'flanneld' : null;
+  const program = isScript(flanneld) ? script : await findTrustedExecutable(flanneld);
+  if (program === null) return null;
+  const { stdout, stderr } = await runHostProgram(program, ['--version']);
+  return /\bv?0\.\d+\.\d+/.exec(stdout + stderr)?.[0] ?? null;
+}
+
+/**
+ * Returns the path of a process's executable, if running it gives no other user or container this process's privileges. Returns null
+ * also if the file has been replaced since the process started.
+ */
+async function findTrustedExecutable({ pid }: FlanneldCandidate): Promise<string | null> {
+  try {
+    const file = await readlink(`/proc/${pid}/exe`);
+    const [owner, running, onHost] = await Promise.all([
+      stat(`/proc/${pid}`),
+      stat(`/proc/${pid}/exe`),
+      stat(file),
+    ]);
+    const isSameFile = running.dev === onHost.dev && running.ino === onHost.ino;
+    return isSameFile && owner.uid === process.getuid?.() ? file : null;
+  } catch {
+    return null;
+  }
+}
