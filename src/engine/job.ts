@@ -41,6 +41,8 @@ export interface Job {
   readonly commandName?: string;
   /** The sentence that follows "No changes." if the plan is empty. By default, it says that the live state matches the site file. */
   readonly noChangesMessage?: string;
+  /** Replaces `noChangesMessage` for a job whose sentence depends on what was read. */
+  describeNoChanges?(observed: ObservedState, plan: Plan): string;
   /** Returns sentences that explain the latest plan. They are printed below its changes. */
   listPlanNotes?(): readonly string[];
   /** Set if the job can omit some of its targets. If it does, the summary names them instead of printing `noChangesMessage`. */

@@ -426,11 +426,12 @@ function finishRun(error: CliError | null): ExitCode {
   return EXIT.done;
 }
 
-function buildPlanTextOptions(job: Job, { etcd }: ObservedState, plan: Plan): PlanTextOptions {
+function buildPlanTextOptions(job: Job, observed: ObservedState, plan: Plan): PlanTextOptions {
+  const { etcd } = observed;
   const { siteName: site } = job;
   const inSyncMessage = job.isIncomplete?.(plan)
     ? 'The remaining differences from the backup cannot be rolled back automatically.'
-    : job.noChangesMessage;
+    : (job.describeNoChanges?.(observed, plan) ?? job.noChangesMessage);
   const confirmation =
     etcd.state === 'read' ? getConfirmationValue(site, etcd.value.keys.snapshot.prefix) : site;
   return {

@@ -48,6 +48,7 @@ describe('node service print', () => {
   });
 
   it.each([
+    ['/var/lib/flannel-bigip', 'ReadWritePaths=-/var/lib/flannel-bigip'],
     ['/srv/my state', 'ReadWritePaths="-/srv/my state"'],
     ['/var/lib/a:b', 'ReadWritePaths=-/var/lib/a:b'],
     ['/srv/"100%"', String.raw`ReadWritePaths="-/srv/\"100%%\""`],
@@ -307,6 +308,16 @@ describe('node service on a host', () => {
     expect(calls()).toEqual([]);
     expect(await onSystemd('install', '--yes')).toEndWith(0, { stdout: ['Installed and enabled'] });
     expect(calls()).toContain(`enable ${PIN} ${ANNOTATE}`);
+  });
+
+  it('shows the results with a systemctl that has no --value', async () => {
+    const unit = 'Result=exit-code\\nExecMainStartTimestampMonotonic=5\\n';
+    const script = `case "$*" in *--value*) exit 1;; show*) printf '${unit}\\n${unit}\\n${unit}';; esac\n`;
+    appendFileSync(path.join(folder, 'systemctl'), script);
+
+    expect(await onSystemd('status')).toEndWith(0, {
+      stdout: ['exit-code', `\n  journalctl -b -u ${PIN} -u ${ANNOTATE} -u ${REANNOTATE_UNIT}\n`],
+    });
   });
 
   it('asks before it installs', async () => {

@@ -19,7 +19,7 @@ import { BIGIP_OPTION, type DiagnosisFlags } from './options.ts';
 import { formatPingReport, pingReportToJson } from './output/ping.ts';
 import type { ProbeContext } from './probes/context.ts';
 import { pingDestinations } from './probes/ping.ts';
-import { isFailedPing } from './pure/ping.ts';
+import { addManualPing, isFailedPing } from './pure/ping.ts';
 
 const FORM_WITHOUT_SITE_FILE = advise`To ping a BIG-IP without a site file, pass the self IP of its tunnel:${onOwnLine(citeCommand('doctor ping', 'SELF-IP'))}`;
 
@@ -97,7 +97,10 @@ async function probeSite<T>(
     );
     throwMissingSiteFile(runtime, [...hints, runtime.formatAdvice(FORM_WITHOUT_SITE_FILE)]);
   }
-  return probe(await openHostProbeContext(flags, null, context));
+  const probeContext = await openHostProbeContext(flags, null, context).catch((error: unknown) => {
+    throw addManualPing(error, flags.to);
+  });
+  return probe(probeContext);
 }
 
 function parsePacketCount(text = '3'): number {

@@ -59,6 +59,8 @@ export interface FdbEntry {
   readonly isPermanent: boolean;
 }
 
+export type KernelTable = 'route' | 'arp' | 'fdb';
+
 export interface FlanneldProcess {
   /** The time at which the process started, in ISO 8601 format. */
   readonly since: string;
@@ -171,6 +173,8 @@ export interface HostState {
   readonly routes: readonly KernelRoute[];
   readonly neighbours: readonly Neighbour[];
   readonly fdb: readonly FdbEntry[];
+  /** The tables that are empty here only because they could not be read. Absent if all were read. */
+  readonly unreadTables?: readonly KernelTable[];
   /** The sysctls `net.ipv4.ip_forward` and `net.ipv6.conf.all.forwarding`. A value is null if it could not be read. */
   readonly forwarding: { readonly ipv4: boolean | null; readonly ipv6: boolean | null };
   /** The sysctls `net.ipv4.conf.*.rp_filter` by interface name, including `all`. */
@@ -193,4 +197,24 @@ export class UnreadableNodeError extends CliError {
   constructor(cause: CliError) {
     super(cause.message, { exit: cause.exit, fix: cause.fix, cause });
   }
+}
+
+/** Signals that `ip` ran, but its output does not show the host's state. That says nothing about the host's health. */
+export class UnknownIprouteOutputError extends CliError {
+  constructor() {
+    super(
+      "Cannot read this host's interfaces from the output of `ip -d addr show`. iproute2 4.11 or later is required.",
+    );
+  }
+}
+
+/** The command that lists each kernel table. */
+const COMMAND_BY_TABLE: Readonly<Record<KernelTable, string>> = {
+  route: 'ip -d route show',
+  arp: 'ip neigh show',
+  fdb: 'bridge fdb show',
+};
+
+export function describeUnreadTable(table: KernelTable): string {
+  return `\`${COMMAND_BY_TABLE[table]}\` failed, or its output has an unknown format`;
 }

@@ -48,7 +48,7 @@ export type ReadResult<T> =
   | {
       readonly state: 'skipped';
       readonly why: string;
-      /** True if `--only` excludes the system, and the attempt to read it for planning the other providers failed. */
+      /** True if a read failed without failing the command: `--only` excludes the system, or this host's iproute2 is too old for `doctor`. */
       readonly hasFailed?: true;
     };
 

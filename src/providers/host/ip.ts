@@ -43,14 +43,14 @@ export async function runIprouteCommand(command: string): Promise<void> {
 /**
  * Parses the output of `ip -j` or `bridge -j`.
  *
- * @throws CliError (exit 1) if iproute2 is too old to print valid JSON
+ * @throws JsonUnsupportedError if the text is no valid JSON
  */
 export function parseIprouteJson<T>(text: string | null): T[] {
   try {
     // Older releases print nothing for an empty table.
     return JSON.parse(text || '[]') as T[];
   } catch (cause) {
-    throw outdatedIprouteError(cause);
+    throw new JsonUnsupportedError(cause);
   }
 }
 
@@ -73,7 +73,8 @@ function explainIprouteFailure(
   if ((cause as NodeJS.ErrnoException).code === 'ENOENT') {
     return buildError(`The \`${program}\` command is not installed.`, 'Install iproute2.');
   }
-  if (/Option "-j\w*" is unknown/.test(stderr)) return outdatedIprouteError(cause);
+  if (args[0] === '-j' && /Option .* is unknown/.test(stderr))
+    return new JsonUnsupportedError(cause);
   if (/Operation not permitted|Permission denied/.test(stderr)) {
     return buildError(
       `\`${command}\` failed: operation not permitted.`,
@@ -92,13 +93,9 @@ function explainIprouteFailure(
   );
 }
 
-/** Builds the error for iproute2 before 5.0, whose JSON output is missing or broken. */
-function outdatedIprouteError(cause: unknown): CliError {
-  return new CliError(
-    'The iproute2 version on this host is too old. Version 5.0 or later is required.',
-    {
-      fix: 'Upgrade iproute2. Until then, you can still use `node pin-mac` and `node annotate`.',
-      cause,
-    },
-  );
+/** Signals that `ip` or `bridge` has rejected `-j`, or has printed invalid JSON. */
+export class JsonUnsupportedError extends CliError {
+  constructor(cause: unknown) {
+    super("This host's iproute2 did not print valid JSON.", { cause });
+  }
 }

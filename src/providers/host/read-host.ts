@@ -3,17 +3,7 @@ import { hostname, release } from 'node:os';
 import { CliError } from '../../core/model/errors.ts';
 import { type HostState, UnreadableNodeError } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
-import { parseIprouteJson, runBridge, runIp } from './ip.ts';
-import {
-  type FdbJson,
-  type LinkJson,
-  type NeighbourJson,
-  parseFdbJson,
-  parseLinkJson,
-  parseNeighbourJson,
-  parseRouteJson,
-  type RouteJson,
-} from './iproute-json.ts';
+import { readKernelState } from './kernel-state.ts';
 import { readProcesses } from './processes.ts';
 import { type TraceOptions, traceTargets } from './trace.ts';
 
@@ -45,14 +35,8 @@ async function readHostState(
   trace?: TraceOptions,
   subnetFileOverride?: string,
 ): Promise<HostState> {
-  const [links, ipv4Routes, ipv6Routes, neighbours, fdb, processes] = await Promise.all([
-    readIpCommandJson<LinkJson>('-d', 'addr', 'show').then((entries) => entries.map(parseLinkJson)),
-    readIpCommandJson<RouteJson>('-d', 'route', 'show', 'table', 'main'),
-    readIpCommandJson<RouteJson>('-6', '-d', 'route', 'show', 'table', 'main'),
-    readIpCommandJson<NeighbourJson>('neigh', 'show'),
-    runBridge('-j', 'fdb', 'show').then(parseIprouteJson<FdbJson>),
-    readProcesses(clock),
-  ]);
+  const [kernel, processes] = await Promise.all([readKernelState(), readProcesses(clock)]);
+  const { links, routes, neighbours, fdb, unreadTables } = kernel;
   const vxlanDevices = new Set(links.filter(({ vxlan }) => vxlan).map(({ name }) => name));
   const subnetFile = subnetFileOverride ?? processes.subnetFile;
 
@@ -61,9 +45,10 @@ async function readHostState(
     kernel: release(),
     isRoot: process.getuid?.() === 0,
     links,
-    routes: [...ipv4Routes, ...ipv6Routes].map(parseRouteJson),
-    neighbours: neighbours.filter(({ dev }) => vxlanDevices.has(dev)).map(parseNeighbourJson),
-    fdb: fdb.filter(({ ifname }) => vxlanDevices.has(ifname)).map(parseFdbJson),
+    routes,
+    neighbours: neighbours.filter(({ dev }) => vxlanDevices.has(dev)),
+    fdb: fdb.filter(({ dev }) => vxlanDevices.has(dev)),
+    ...(unreadTables ? { unreadTables } : {}),
     forwarding: {
       ipv4: await readBooleanSysctl('/proc/sys/net/ipv4/ip_forward'),
       ipv6: await readBooleanSysctl('/proc/sys/net/ipv6/conf/all/forwarding'),
@@ -73,12 +58,8 @@ async function readHostState(
     flanneld: processes.flanneld,
     ...(trace === undefined
       ? { pod: null, traces: null }
-      : await traceTargets(trace, links, processes.otherNamespacePids, clock)),
+      : await traceTargets(trace, kernel, processes.otherNamespacePids, clock)),
   };
-}
-
-async function readIpCommandJson<T>(...args: readonly string[]): Promise<T[]> {
-  return parseIprouteJson(await runIp('-j', ...args));
 }
 
 async function readRpFilter(interfaces: readonly string[]): Promise<Record<string, number>> {

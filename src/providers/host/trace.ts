@@ -19,8 +19,7 @@ import {
   parseAddress,
   type Subnet,
 } from '../../util/net/address.ts';
-import { parseIprouteJson } from './ip.ts';
-import { type LinkJson, parseLinkJson, parseRouteJson, type RouteJson } from './iproute-json.ts';
+import { type KernelState, lookUpRoute, readLinksInNamespace } from './kernel-state.ts';
 import { measureFilterDrops } from './packet-filter.ts';
 import { probeUnderlay } from './probe-underlay.ts';
 import { runHostProgram } from './run.ts';
@@ -62,6 +61,7 @@ interface TraceContext {
   /** The node's address that its pods use as their gateway. */
   readonly gatewayAddress: string;
   readonly flannelDevice: Link;
+  readonly kernel: KernelState;
   readonly port: number;
   readonly count: number;
   readonly clock: Clock;
@@ -98,10 +98,11 @@ const PACKET_OUTCOME_COUNTERS = [
  */
 export async function traceTargets(
   { targets, port, vni, subnetLength, count = DEFAULT_PING_COUNT }: TraceOptions,
-  links: readonly Link[],
+  kernel: KernelState,
   otherNamespacePids: readonly string[],
   clock: Clock,
 ): Promise<Pick<HostState, 'pod' | 'traces'>> {
+  const { links } = kernel;
   const flannelDevice = links.find(({ name }) => name === `flannel.${vni}`);
   const nodeAddress = parseAddress(flannelDevice?.addresses[0]?.address ?? '');
   if (flannelDevice === undefined || nodeAddress === null) return { pod: null, traces: null };
@@ -112,7 +113,7 @@ export async function traceTargets(
     length: subnetLength,
   });
   const node = { address: addressToString(nodeAddress), mtu: flannelDevice.mtu, nsenterPrefix: [] };
-  const pods = await listLocalPods(subnet, otherNamespacePids);
+  const pods = await listLocalPods(subnet, otherNamespacePids, kernel);
   const bridge = links.find(
     (link) => link !== flannelDevice && findAddressInSubnet(link, subnet) !== undefined,
   );
@@ -123,7 +124,7 @@ export async function traceTargets(
     ({ selfIP }) =>
       parseAddress(selfIP)?.family === subnet.family && !isAddressInSubnet(selfIP, subnet),
   );
-  const context = { gatewayAddress, flannelDevice, port, count, clock };
+  const context = { gatewayAddress, flannelDevice, kernel, port, count, clock };
   const traces: PacketTrace[] = [];
   for (const target of remoteTargets) {
     const pod = await choosePod(pods, target);
@@ -154,13 +155,15 @@ function findAddressInSubnet({ addresses }: Link, subnet: Subnet): string | unde
 }
 
 /** Lists the network namespaces that have an address in this node's pod subnet. Requires root. */
-async function listLocalPods(subnet: Subnet, pids: readonly string[]): Promise<Sender[]> {
+async function listLocalPods(
+  subnet: Subnet,
+  pids: readonly string[],
+  kernel: KernelState,
+): Promise<Sender[]> {
   const pods: Sender[] = [];
   for (const pid of pids) {
     const nsenterPrefix = ['nsenter', '-t', pid, '-n'];
-    const { stdout } = await runInNamespace(nsenterPrefix, 'ip', '-j', '-d', 'addr', 'show');
-    const links = parseIprouteJson<LinkJson>(stdout).map(parseLinkJson);
-    for (const link of links) {
+    for (const link of await readLinksInNamespace(nsenterPrefix, kernel)) {
       const address = findAddressInSubnet(link, subnet);
       if (address !== undefined) pods.push({ address, mtu: link.mtu, nsenterPrefix });
     }
@@ -175,9 +178,9 @@ function runInNamespace(nsenterPrefix: readonly string[], ...command: readonly s
 
 async function traceTarget(
   { selfIP, publicIP }: TraceTarget,
-  { senders, gatewayAddress, flannelDevice, port, count, clock }: TraceContext,
+  { senders, gatewayAddress, flannelDevice, kernel, port, count, clock }: TraceContext,
 ): Promise<PacketTrace> {
-  const route = await lookUpRoute(selfIP, gatewayAddress);
+  const route = await lookUpRoute(selfIP, gatewayAddress, kernel);
   const countersBefore = await readPacketCounters(flannelDevice.name);
   let countersAfter = countersBefore;
   let pings: readonly PingResult[] = [];
@@ -205,15 +208,6 @@ async function traceTarget(
   const underlay = hasLoss && publicIP ? await probeUnderlay(publicIP, port, clock) : null;
   const counterChanges = subtractCounters(countersAfter, countersBefore);
   return { to: selfIP, route, pings, moved: counterChanges, ...drops, underlay };
-}
-
-/** Returns the route that the kernel selects, including policy routing, or the error from `ip`. */
-async function lookUpRoute(destination: string, source: string): Promise<PacketTrace['route']> {
-  const args = `-j route get fibmatch ${destination} from ${source}`.split(' ');
-  const { error, stdout, stderr } = await runHostProgram('ip', args);
-  const [route] = error ? [] : parseIprouteJson<RouteJson & { table?: string }>(stdout);
-  if (route === undefined) return stderr.replace(/^RTNETLINK answers: /, '').trim();
-  return { ...parseRouteJson(route), table: route.table ?? null };
 }
 
 /** Pings with fragmentation prohibited, so that MTU problems show up as loss. */

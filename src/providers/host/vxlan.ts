@@ -1,5 +1,9 @@
 import { CliError } from '../../core/model/errors.ts';
-import type { FamilyName, VxlanDevice } from '../../core/plan/host/pinned-device.ts';
+import type {
+  ExistingVxlanDevice,
+  FamilyName,
+  VxlanDevice,
+} from '../../core/plan/host/pinned-device.ts';
 import { runIp, runIprouteCommand } from './ip.ts';
 import { parseFlannelVnis, parseLinkAddresses, parseLinkMtu, parseVxlanLink } from './link-text.ts';
 
@@ -13,7 +17,7 @@ const VXLAN_OVERHEAD_BYTES = { ipv4: 50, ipv6: 70 };
  * @returns null if the device does not exist
  * @throws CliError (exit 1) if the name belongs to another kind of device
  */
-export async function readVxlanDevice(name: string): Promise<VxlanDevice | null> {
+export async function readVxlanDevice(name: string): Promise<ExistingVxlanDevice | null> {
   const text = await runIp('-d', 'link', 'show', 'dev', name);
   if (text === null) return null;
   const device = parseVxlanLink(text);

@@ -151,7 +151,19 @@ export class Guest {
   private buildCommand(script: string): string[] {
     const enter = ['nsenter', `--target=${this.#initPid}`, '--all', '--root', '--wd'];
     const environment = ['HOME=/root', 'PATH=/usr/local/bin:/usr/sbin:/usr/bin'];
-    return [...enter, 'env', '-i', ...environment, 'sh', '-ec', script];
+    // A guest cannot shut down while a command hangs in it.
+    return [
+      'timeout',
+      '--signal=KILL',
+      '180',
+      ...enter,
+      'env',
+      '-i',
+      ...environment,
+      'sh',
+      '-ec',
+      script,
+    ];
   }
 
   /** Runs the two commands of the guide, and returns the result of the first. */
@@ -163,11 +175,11 @@ export class Guest {
   }
 
   async readMac(): Promise<string> {
-    return JSON.parse(await this.sh('ip -j link show flannel.1'))[0].address;
+    return JSON.parse(await this.sh('/bin/ip -j link show flannel.1'))[0].address;
   }
 
   async readPodIP(): Promise<string> {
-    return JSON.parse(await this.sh('ip -j -4 addr show cni0'))[0].addr_info[0].local;
+    return JSON.parse(await this.sh('/bin/ip -j -4 addr show cni0'))[0].addr_info[0].local;
   }
 
   /** Returns the console and the journal of the current boot. */
@@ -177,7 +189,7 @@ export class Guest {
   }
 
   readUnitProperty(unit: string, property: string): Promise<string> {
-    return this.sh(`systemctl show --value --property=${property} ${unit}`);
+    return this.sh(`/bin/systemctl show --value --property=${property} ${unit}`);
   }
 
   /** Returns the `result` of each unit in `node service status`. */

@@ -34,7 +34,11 @@ import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { diagnoseFromLeases } from '../pure/derived/diagnose-leases.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
 import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
-import { areExpectedLeasesMissing, skipHostUnlessNode } from '../pure/scope.ts';
+import {
+  areExpectedLeasesMissing,
+  skipHostUnlessNode,
+  skipHostWithUnknownOutput,
+} from '../pure/scope.ts';
 import { parseWebTarget } from '../pure/trace/web-target.ts';
 import { readCisDeployments, readCisResources, readWebRoutes } from './cis.ts';
 import type { ProbeContext } from './context.ts';
@@ -101,8 +105,10 @@ export async function diagnoseLive(
     const state = await addServicesAndSlices(providers, await providers.read(), checksCis);
     const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
     const kubeContext = getKubernetesProvider(providers.access)?.context;
+    const scopedState = skipHostUnlessNode(placedState, site, isNodeAccordingToUser);
     const observed = {
-      ...skipHostUnlessNode(placedState, site, isNodeAccordingToUser),
+      // `doctor ping` needs the error, because it has to fail without the host.
+      ...(pingOptions.targets ? scopedState : skipHostWithUnknownOutput(scopedState)),
       ...(kubeContext ? { kubeContext } : {}),
       webRoutes: needsWebRoutes ? await readWebRoutes(providers, state) : NOT_REQUESTED,
     };

@@ -9,7 +9,9 @@ import type { Check } from '../pure/check.ts';
 import { deriveSiteFromLeases } from '../pure/derived/leased-bigips.ts';
 import { type Diagnosis, mapDiagnosisAdvice } from '../pure/diagnose.ts';
 import {
+  addManualPing,
   createNoPingSentError,
+  describeManualPing,
   isFailedPing,
   type PingDestination,
   resolvePingDestinations,
@@ -31,7 +33,9 @@ export async function pingDestinations(
   count: number,
   initialContext: ProbeContext,
 ): Promise<{ pinged: readonly PingedAddress[]; checks: readonly Check[] }> {
-  const context = await addBigipsFromLeases(args, initialContext);
+  const context = await addBigipsFromLeases(args, initialContext).catch((error: unknown) => {
+    throw addManualPing(error, args);
+  });
   const targets = resolvePingDestinations(args, await resolveBigipSubnets(context));
 
   // The host checks support only flannel nodes.
@@ -47,8 +51,9 @@ export async function pingDestinations(
   });
   const diagnosis = mapDiagnosisAdvice(results, context.runtime.formatAdvice);
   const pinged = targets.map((target) => collectPingResults(target, diagnosis));
+  const selfIPs = targets.filter(({ publicIP }) => publicIP !== null).map(({ selfIP }) => selfIP);
   if (pinged.every(({ pings }) => pings.length === 0)) {
-    throw createNoPingSentError(diagnosis, targets);
+    throw addManualPing(createNoPingSentError(diagnosis, targets), selfIPs);
   }
   const lossyDestinations = pinged.filter(({ pings }) => pings.some(isFailedPing));
   const endpoints = new Set(
@@ -59,7 +64,26 @@ export async function pingDestinations(
     const isBigip = diagnosis.site.bigips.some((bigip) => bigip.name === name);
     return trace && isBigip ? interpretBigipReplies(name, pings, trace, diagnosis) : [];
   });
-  return { pinged, checks: [...findCausesOfLoss(targets, endpoints, diagnosis), ...replyResults] };
+  const causes = findCausesOfLoss(targets, endpoints, diagnosis);
+  const unsent = pinged
+    .filter(({ address }) => selfIPs.includes(address))
+    .flatMap(reportUnsentPings);
+  return { pinged, checks: [...causes, ...replyResults, ...unsent] };
+}
+
+/** Offers the manual test if the `ping` program could not run. */
+function reportUnsentPings({ name, address, pings }: PingedAddress): Check[] {
+  if (pings.some(({ sent, said }) => sent > 0 || said !== null)) return [];
+  const message = `No ping was sent to ${name}, because the ping command is missing or not permitted.`;
+  return [
+    {
+      id: 'packets',
+      status: 'warn',
+      subjects: [name],
+      message,
+      advice: describeManualPing([address]),
+    },
+  ];
 }
 
 /** Without a site file, replaces the placeholder site with the network in etcd and the BIG-IPs that have the self IPs. */

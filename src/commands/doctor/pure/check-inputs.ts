@@ -145,6 +145,11 @@ function requireNetworkConfig({ observed: { etcd } }: DiagnosisBasis): Input<nul
 
 /** Without a tunnel, a BIG-IP needs nothing from a node's VXLAN device, so the host checks are optional. */
 function requireHost({ site, observed: { host } }: DiagnosisBasis): Input<unknown> {
+  if (host.state === 'skipped' && host.hasFailed) {
+    const report = (target: Report) => target.warn('linux-node', { message: host.why });
+    return { explanation: { id: 'linux-node', report }, skip: { message: 'Not checked' } };
+  }
+
   const isOptional = host.state === 'skipped' && vxlanBigips(site).length === 0;
   return isOptional ? markNotApplicable(host.why) : requireRead('linux-node', host);
 }

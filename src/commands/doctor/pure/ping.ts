@@ -1,4 +1,4 @@
-import { advise, citeCommand, ifSiteFile } from '../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
@@ -82,6 +82,25 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
     });
   }
   return { name, selfIP: addressToString(selfIP), publicIP: addressToString(publicIP) };
+}
+
+/** Explains how to test the tunnel to some BIG-IPs without `doctor ping`. */
+export function describeManualPing(selfIPs: readonly string[]): string {
+  const commands = selfIPs.map((selfIP) => `\n  kubectl exec POD -- ping ${selfIP}`);
+  return `To test the tunnel manually, ping the self IP from a pod that is in one of the BIG-IP's pools:${commands.join('')}`;
+}
+
+/** Adds the manual test to an error that keeps `doctor ping` from running. Returns other errors, such as wrong arguments, unchanged. */
+export function addManualPing(error: unknown, selfIPs: readonly string[]): unknown {
+  if (!(error instanceof CliError) || selfIPs.length === 0) return error;
+  if (error.exit !== EXIT.failed && error.exit !== EXIT.invalid) return error;
+
+  const fixes = [...(error.fix ? [error.fix] : []), describeManualPing(selfIPs)];
+  return new CliError(error.message, {
+    exit: error.exit,
+    fix: joinAdvice(fixes, '\n'),
+    cause: error,
+  });
 }
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */

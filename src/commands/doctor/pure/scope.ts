@@ -1,5 +1,6 @@
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { filterPodLeases, hasReservationKey } from '../../../core/leases/bigip-lease.ts';
+import { UnknownIprouteOutputError } from '../../../core/model/host.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { isHostFlannelNode } from '../../../core/plan/host/host-node.ts';
 import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
@@ -24,6 +25,15 @@ export function skipHostUnlessNode(
   }
   const reason = 'This host is not a flannel node (use --only host to check it anyway)';
   return { ...observed, host: { state: 'skipped', why: reason } };
+}
+
+/** Marks the host as skipped if its iproute2 is too old to show its state, because that is no fault of the host. */
+export function skipHostWithUnknownOutput(observed: ObservedState): ObservedState {
+  const { host } = observed;
+  if (host.state !== 'failed') return observed;
+  const errors = [host.why, host.why.cause];
+  if (!errors.some((error) => error instanceof UnknownIprouteOutputError)) return observed;
+  return { ...observed, host: { state: 'skipped', why: host.why.message, hasFailed: true } };
 }
 
 /** Returns true if etcd holds no flannel lease for any node, or none for one of the BIG-IPs. They may be in the other store, or under another prefix. */

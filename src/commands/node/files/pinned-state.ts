@@ -4,8 +4,13 @@
  */
 
 import path from 'node:path';
+import { DEFAULT_VXLAN_PORT } from '../../../core/flannel/backends.ts';
 import { CliError, EXIT, fileAccessError } from '../../../core/model/errors.ts';
-import type { FamilyName, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
+import type {
+  ExistingVxlanDevice,
+  FamilyName,
+  VxlanDevice,
+} from '../../../core/plan/host/pinned-device.ts';
 import { writeAtomic } from '../../../io/files/atomic-file.ts';
 import { readFileIfExists } from '../../../io/files/private-file.ts';
 import { ensureFolder } from '../../../io/files/state-folder.ts';
@@ -46,24 +51,24 @@ export function readPinnedState(file: string): PinnedState {
     });
   }
 
-  // State files from earlier releases of flannel-bigip have no MTU.
-  const readDevice = (family: string) => ({
-    mtu: null,
-    ...(document[family] as Omit<VxlanDevice, 'mtu'>),
-  });
+  // State files from earlier releases of flannel-bigip have no MTU. With iproute2 3.10, releases up to 0.12 saved a port of null.
+  const readDevice = (family: string) => {
+    const device = document[family] as Omit<ExistingVxlanDevice, 'mtu'>;
+    return { mtu: null, ...device, port: device.port ?? DEFAULT_VXLAN_PORT };
+  };
   return Object.fromEntries(families.map((family) => [family, readDevice(family)]));
 }
 
 function isValidPinnedDevice(value: unknown): boolean {
   if (typeof value !== 'object' || value === null) return false;
-  const device = value as Partial<VxlanDevice>;
+  const device = value as Partial<ExistingVxlanDevice>;
   const mac = typeof device.mac === 'string' ? parseMac(device.mac) : null;
   return (
     mac !== null &&
     mac === device.mac &&
     isAssignableMac(mac) &&
     Number.isInteger(device.vni) &&
-    Number.isInteger(device.port) &&
+    (device.port === null || Number.isInteger(device.port)) &&
     typeof device.interface === 'string' &&
     typeof device.local === 'string' &&
     typeof device.learning === 'boolean' &&

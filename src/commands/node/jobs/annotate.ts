@@ -54,19 +54,13 @@ export function annotateLocalNode(
 }
 
 function buildJob(site: Site | null, vtep: LocalVtep | null): Job {
-  let hasWarnings = false;
   return {
     siteName: site?.name ?? null,
     summaryVerb: 'Annotated',
     commandName: 'node annotate',
-    get noChangesMessage() {
-      return hasWarnings ? 'See the warning above.' : "The Node's annotations match its lease.";
-    },
-    plan(observed) {
-      const plan = planLocalNodeAnnotations(observed, site, vtep);
-      hasWarnings = plan.findings.length > 0;
-      return plan;
-    },
+    describeNoChanges: (_, { findings }) =>
+      findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
+    plan: (observed) => planLocalNodeAnnotations(observed, site, vtep),
   };
 }
 

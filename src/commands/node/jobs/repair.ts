@@ -1,6 +1,6 @@
 import type { ExitCode } from '../../../core/model/errors.ts';
 import { unwrapReadResult } from '../../../core/model/state.ts';
-import { planHostRepair } from '../../../core/plan/host/repair.ts';
+import { describeRepairInSync, planHostRepair } from '../../../core/plan/host/repair.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import {
@@ -29,7 +29,8 @@ export function repairHost(
   const job: Job = {
     siteName: site?.name ?? null,
     summaryVerb: 'Repaired',
-    noChangesMessage: "This host's routes, ARP entries and FDB entries match the leases.",
+    describeNoChanges: ({ etcd, host }) =>
+      describeRepairInSync(unwrapReadResult(host), unwrapReadResult(etcd).keys),
     plan: ({ etcd, host }) =>
       planHostRepair(unwrapReadResult(host), unwrapReadResult(etcd).keys, site?.bigips ?? []),
   };

@@ -2,13 +2,13 @@ import { groupBy } from '../../../util/group-by.ts';
 import { isAssignableMac } from '../../../util/net/mac.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import type { Lease } from '../../flannel/lease.ts';
-import type { FdbEntry, HostState, KernelRoute, Neighbour } from '../../model/host.ts';
+import type { FdbEntry, HostState, KernelRoute, KernelTable, Neighbour } from '../../model/host.ts';
 import { buildLeaseEntries, type LeaseEntries, selectIpCommand } from './entries.ts';
-import type { HostNode } from './host-node.ts';
+import { type HostNode, writesOnlyFdbEntries } from './host-node.ts';
 
 /** Whether the kernel has a route, ARP entry or FDB entry that a lease requires. */
 export interface EntryState {
-  readonly is: 'right' | 'missing' | 'wrong';
+  readonly is: 'right' | 'missing' | 'wrong' | 'not compared';
   /** The kernel's actual route, ARP entry or FDB entry as text, if `is` is `wrong`. */
   readonly found?: string;
 }
@@ -32,16 +32,34 @@ interface StaleEntries {
 
 const RIGHT: EntryState = { is: 'right' };
 const MISSING: EntryState = { is: 'missing' };
+const NOT_COMPARED: EntryState = { is: 'not compared' };
+
+export function isEntryFaulty({ is }: EntryState): boolean {
+  return is === 'missing' || is === 'wrong';
+}
+
+/** Lists the kernel tables that were read, and in which this host's flanneld has an entry for each lease. */
+export function listComparableTables(node: HostNode): KernelTable[] {
+  const tables: KernelTable[] =
+    writesOnlyFdbEntries(node) === false ? ['route', 'arp', 'fdb'] : ['fdb'];
+  return tables.filter((table) => !node.host.unreadTables?.includes(table));
+}
 
 /** Compares a host's route, neighbour and FDB tables with the entries that the leases of other nodes and BIG-IPs require. */
 export function compareKernelEntries(
   node: HostNode,
   leases: readonly Lease[],
 ): { readonly compared: readonly ComparedEntries[]; readonly stale: StaleEntries } {
-  const { host } = node;
+  const { host, config } = node;
+  const tables = listComparableTables(node);
+  const ifComparable = (table: KernelTable, state: EntryState) =>
+    tables.includes(table) ? state : NOT_COMPARED;
+  // flannel before v0.9 ignores `DirectRouting`.
+  const directRouting = config.vxlan.directRouting && !writesOnlyFdbEntries(node);
+  const effectiveConfig = { ...config, vxlan: { ...config.vxlan, directRouting } };
   const expected = leases
     .filter((lease) => lease !== node.lease)
-    .flatMap((lease) => buildLeaseEntries(lease, node.config, host));
+    .flatMap((lease) => buildLeaseEntries(lease, effectiveConfig, host));
 
   // The tables are indexed, because there can be thousands of leases.
   const routes = groupBy(host.routes, ({ dst }) => dst);
@@ -52,16 +70,26 @@ export function compareKernelEntries(
     const { subnet, dev, overlay, mac, publicIP, direct } = entries;
     const fdbEntries = fdb.get(`${dev} ${mac}`) ?? [];
     const misdirectedFdb = fdbEntries.filter(({ dst }) => dst !== publicIP);
+    const neighbour = neighbours.get(`${dev} ${overlay}`);
     const usesTunnel = direct === null;
     return {
       entries,
-      route: compareRoute(routes.get(subnet) ?? [], entries),
-      arp: usesTunnel ? compareNeighbour(neighbours.get(`${dev} ${overlay}`), mac) : RIGHT,
-      fdb: usesTunnel ? compareFdb(fdbEntries, misdirectedFdb) : RIGHT,
+      route: ifComparable('route', compareRoute(routes.get(subnet) ?? [], entries)),
+      arp: ifComparable('arp', usesTunnel ? compareNeighbour(neighbour, mac) : RIGHT),
+      fdb: ifComparable('fdb', usesTunnel ? compareFdb(fdbEntries, misdirectedFdb) : RIGHT),
       misdirectedFdb,
     };
   });
-  return { compared, stale: findStaleEntries(host, node.deviceName, expected) };
+
+  const stale = findStaleEntries(host, node.deviceName, expected);
+  return {
+    compared,
+    stale: {
+      routes: tables.includes('route') ? stale.routes : [],
+      neighbours: tables.includes('arp') ? stale.neighbours : [],
+      fdb: stale.fdb,
+    },
+  };
 }
 
 function compareRoute(

@@ -1,3 +1,5 @@
+import { clearHostBits, formatSubnet } from '../../../util/net/address.ts';
+import { isReleaseAtLeast, parseFlannelRelease } from '../../flannel/flannel-release.ts';
 import { isNodeLease, isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
@@ -49,6 +51,24 @@ export function identifyHostNode(
     lease: leasedAddress ? leasesByIP.get(leasedAddress) : candidates.find(hasDeviceMac),
     publicIP: leasedAddress ?? localAddress,
   };
+}
+
+/**
+ * Returns whether this host runs flannel before v0.9, such as 0.7.1 of RHEL 7. That flanneld has one route for the whole network on its
+ * device, and writes ARP entries when the kernel asks for them (`backend/vxlan/device.go`). So it has only an FDB entry for each lease.
+ *
+ * @returns null if that is unknown, because neither flanneld's release nor the routes could be read
+ */
+export function writesOnlyFdbEntries({ host, config, deviceName }: HostNode): boolean | null {
+  const releaseText = typeof host.flanneld === 'string' ? null : host.flanneld.release;
+  const release = parseFlannelRelease(releaseText ?? '');
+  if (release !== null) return !isReleaseAtLeast(release, 9);
+  if (host.unreadTables?.includes('route')) return null;
+
+  const network = config.ipv4 && formatSubnet(clearHostBits(config.ipv4.network));
+  return host.routes.some(
+    ({ dst, dev, gateway }) => dst === network && dev === deviceName && gateway === null,
+  );
 }
 
 /** Returns whether this host is a flannel node: it has a flannel device, or a node lease has one of its addresses. */

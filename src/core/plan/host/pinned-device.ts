@@ -23,6 +23,9 @@ export interface VxlanDevice {
   readonly mtu: number | null;
 }
 
+/** A VXLAN device in the kernel. Its port is null if iproute2 does not print it. */
+export type ExistingVxlanDevice = Omit<VxlanDevice, 'port'> & { readonly port: number | null };
+
 /** The device settings that come from flannel's network config. */
 export type ConfiguredDevice = Pick<VxlanDevice, 'port' | 'gbp' | 'mtu'>;
 
@@ -38,7 +41,7 @@ export interface PinFacts {
   /** The settings of the VXLAN device that an earlier run of `node pin-mac` saved. Null if there are none. */
   readonly stored: VxlanDevice | null;
   /** The device that currently exists in the kernel. */
-  readonly current: VxlanDevice | null;
+  readonly current: ExistingVxlanDevice | null;
   /** The global addresses of the underlay interface, in the kernel's order. Null if the interface does not exist. */
   readonly addresses: readonly string[] | null;
   /** The interface that has the saved address. Null if no address is saved, or if no interface has it. */
@@ -93,10 +96,19 @@ export function decidePinStep(facts: PinFacts): PinStep {
 
 function decidePinStepForExistingDevice(
   { name, stored, vni, configured, flags }: PinFacts,
-  current: VxlanDevice,
+  current: ExistingVxlanDevice,
 ): PinStep {
+  const { port } = current;
+  if (port === null) {
+    return {
+      do: 'refuse',
+      why: `Cannot pin ${name}, because \`ip -d link show\` does not print its UDP port. Nothing was changed.`,
+      fix: 'Install iproute2 4.11 or later.',
+    };
+  }
+
   const desiredMac = flags.mac ?? stored?.mac ?? current.mac;
-  const device = { ...current, ...configured, vni, mac: desiredMac };
+  const device = { ...current, port, ...configured, vni, mac: desiredMac };
   if (current.mac === desiredMac) {
     return matchesSavedSettings(device, stored)
       ? { do: 'nothing', device }

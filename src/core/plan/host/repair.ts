@@ -7,19 +7,20 @@ import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
-import type { HostState } from '../../model/host.ts';
+import { describeUnreadTable, type HostState } from '../../model/host.ts';
 import type { BigIp } from '../../site/site.ts';
 import {
   buildFdbRemovalCommand,
   compareKernelEntries,
   type EntryState,
+  isEntryFaulty,
 } from './compare-entries.ts';
 import {
   buildArpReplaceCommand,
   buildFdbReplaceCommand,
   buildRouteReplaceCommand,
 } from './entries.ts';
-import { type HostNode, identifyHostNode } from './host-node.ts';
+import { type HostNode, identifyHostNode, writesOnlyFdbEntries } from './host-node.ts';
 
 const DOCTOR_COMMAND = ifSiteFile(citeCommand('doctor'), citeCommand('doctor', '--only', 'host'));
 
@@ -51,7 +52,16 @@ export function planHostRepair(
   const removals = stale.fdb.map((entry) =>
     buildKernelEntryRemoval(buildFdbRemovalCommand(entry), null),
   );
-  return { ...EMPTY_PLAN, changes: [...planDeviceAddress(node), ...repairs, ...removals] };
+  const addressChanges = writesOnlyFdbEntries(node) ? [] : planDeviceAddress(node);
+  return { ...EMPTY_PLAN, changes: [...addressChanges, ...repairs, ...removals] };
+}
+
+/** Says what a repair without changes has compared. */
+export function describeRepairInSync(host: HostState, { config, leases }: DecodedSnapshot): string {
+  const isOldFlannel = config && writesOnlyFdbEntries(identifyHostNode(host, leases, config, []));
+  return isOldFlannel
+    ? "This host's FDB entries match the leases. flannel before v0.9 has no route or ARP entry for each lease."
+    : "This host's routes, ARP entries and FDB entries match the leases.";
 }
 
 /** Gives a flannel device without an address the first address of the node's subnet, as flanneld does. */
@@ -85,6 +95,12 @@ function requireRepairableNode(
     throw createError(reason, advise`Run ${DOCTOR_COMMAND} to find the cause.`);
   }
 
+  const [unreadTable] = host.unreadTables ?? [];
+  if (unreadTable !== undefined) {
+    const reason = `${describeUnreadTable(unreadTable)}.`;
+    throw createError(reason, 'Restart flanneld, which then writes its entries again.');
+  }
+
   const node = identifyHostNode(host, leases, config, bigips);
   const { device, deviceName, lease } = node;
   if (device?.vxlan == null) {
@@ -112,7 +128,7 @@ function planCommandUnlessCorrect(
   command: string,
   bigipName: string | null,
 ): HostChange[] {
-  if (state.is === 'right') return [];
+  if (!isEntryFaulty(state)) return [];
   const before = state.found ?? null;
   const change = buildHostChange(before === null ? 'create' : 'update', command, bigipName);
   const fields = before === null ? [] : [{ field: 'entry', before, after: change.object }];

@@ -187,7 +187,8 @@ function renderEnvironmentFiles({ environmentFiles }: SystemdUnitSettings): stri
 /** Returns the sandboxing directives. MemoryDenyWriteExecute is omitted, because V8 generates code at run time. */
 function renderSandboxing({ stateFolder }: SystemdUnitSettings): string {
   const stateDirectory = /^\/var\/lib\/([\w.-]+)$/.exec(stateFolder)?.[1];
-  return `${stateDirectory ? `StateDirectory=${stateDirectory}` : `ReadWritePaths=${formatListItem(`-${stateFolder}`)}`}
+  // `ReadWritePaths` is needed in any case, because systemd 232 to 234 applies `ProtectSystem=strict` but ignores `StateDirectory`.
+  return `${stateDirectory ? `StateDirectory=${stateDirectory}\n` : ''}ReadWritePaths=${formatListItem(`-${stateFolder}`)}
 NoNewPrivileges=yes
 ProtectSystem=strict
 ProtectHome=read-only

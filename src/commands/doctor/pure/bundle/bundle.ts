@@ -170,10 +170,7 @@ export function createBundleRecord(
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
     ...(observed.kubernetesClusterId ? { kubernetesClusterId: observed.kubernetesClusterId } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
-    host: encodeReadResult(observed.host, (host) => ({
-      ...host,
-      subnetEnv: keepFlannelVariables(host.subnetEnv),
-    })),
+    host: encodeHost(observed.host),
   };
   return redactSecrets(record, secrets) as SupportBundleRecord;
 }
@@ -197,6 +194,14 @@ function decodeOptionalReading<T extends object>(stored: T | string | undefined)
 
 function encodeBigip({ unreadPools, ...bigip }: ObservedBigip): RecordedBigip {
   return unreadPools ? { ...bigip, poolsUnknownBecause: explainUnreadPools(unreadPools) } : bigip;
+}
+
+function encodeHost(result: ObservedState['host']): RecordedResult<HostState> {
+  if (result.state === 'skipped') return result;
+  return encodeReadResult(result, (host) => ({
+    ...host,
+    subnetEnv: keepFlannelVariables(host.subnetEnv),
+  }));
 }
 
 function encodeReadResult<T, Encoded>(

@@ -37,6 +37,7 @@ export function explainWrongRoute(
   // With DirectRouting, flanneld's routes are expected to bypass the VXLAN device.
   if (config.vxlan.directRouting) return null;
   if (typeof route !== 'string' && route.dev === deviceName) return null;
+  if (route === '' || host.unreadTables?.includes('route')) return null;
 
   // For a blackhole or unreachable route, the kernel's lookup returns only an error, so find that
   // route in the routing table.

@@ -1,15 +1,18 @@
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
 import { advise, citeCommand, citeWithSiteFile } from '../../../../../core/model/advice.ts';
+import { describeUnreadTable, type KernelTable } from '../../../../../core/model/host.ts';
 import {
   buildStaleEntryRemovalCommands,
   type ComparedEntries,
   compareKernelEntries,
+  isEntryFaulty,
+  listComparableTables,
 } from '../../../../../core/plan/host/compare-entries.ts';
-import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { type HostNode, writesOnlyFdbEntries } from '../../../../../core/plan/host/host-node.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
-import type { Report } from '../../findings.ts';
+import type { CheckDetails, Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import {
   createFlanneldRestartFix,
@@ -60,8 +63,14 @@ export function checkKernelEntries(
   }
 
   const processed = compared.filter((comparison) => !isMissedByFlanneld(comparison));
+  const comparedTables = listComparableTables(node);
   for (const { id, table, noun } of KERNEL_TABLES) {
-    const incorrect = processed.filter((comparison) => comparison[table].is !== 'right');
+    if (!comparedTables.includes(table)) {
+      report.skip(id, explainTableNotCompared(table, noun, node));
+      continue;
+    }
+
+    const incorrect = processed.filter((comparison) => isEntryFaulty(comparison[table]));
     const example = incorrect[0]?.[table];
     if (example !== undefined) {
       // One flanneld failure breaks routes, ARP entries and FDB entries alike, so only the first of these checks is reported as failed.
@@ -73,12 +82,11 @@ export function checkKernelEntries(
       ]);
       const subjects = listOwners(incorrect);
       const message = `The ${noun} for ${truncatedList(subjects)} is ${example.is} on this node.`;
-      const remediation = createFlanneldStartupFix(repairCommand);
       report.problem(id, {
         message,
         subjects,
         found: example.found,
-        remediation,
+        ...suggestRepair(node),
         impact: MAY_BREAK_LOCAL_NODE,
         causedBy: [cause],
       });
@@ -95,10 +103,27 @@ export function checkKernelEntries(
   reportStaleKernelEntries(stale, report);
 
   const status =
-    compared.length > 0
+    compared.length > 0 && comparedTables.length > 0
       ? `is tracking ${pluralize(compared.length, 'remote lease')}`
       : 'is running';
   report.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
+}
+
+function suggestRepair(node: HostNode): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const remediation = createFlanneldStartupFix(citeCommand('node repair'));
+  if (!writesOnlyFdbEntries(node)) return { remediation };
+  const advice =
+    'If traffic still fails, restart flanneld. Before v0.9, it writes no ARP entries for a lease that it has missed.';
+  return { remediation, advice };
+}
+
+function explainTableNotCompared(table: KernelTable, noun: string, node: HostNode): string {
+  if (writesOnlyFdbEntries(node) && table !== 'fdb') {
+    return `This node appears to run flannel before v0.9, which has no ${noun} for each lease`;
+  }
+  // Without the routes, it is also unknown whether this flanneld writes permanent ARP entries.
+  const unreadTable = node.host.unreadTables?.includes(table) ? table : 'route';
+  return describeUnreadTable(unreadTable);
 }
 
 function describeRemoteLeases(count: number): string {
@@ -110,7 +135,7 @@ function describeRemoteLeases(count: number): string {
  * entry and no correct ARP entry for that node.
  */
 function isMissedByFlanneld({ entries, arp, fdb }: ComparedEntries): boolean {
-  return entries.direct === null && fdb.is === 'missing' && arp.is !== 'right';
+  return entries.direct === null && fdb.is === 'missing' && isEntryFaulty(arp);
 }
 
 function describeFlanneld({ host: { flanneld } }: HostNode): string {

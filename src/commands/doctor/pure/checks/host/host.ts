@@ -170,7 +170,10 @@ function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, repor
 function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: Report): void {
   const { path, text } = host.subnetEnv;
   if (text === null) {
-    report.skip('linux-subnet-env', `${path} does not exist`);
+    report.skip(
+      'linux-subnet-env',
+      host.isRoot ? `${path} does not exist` : `${path} does not exist, or only root can read it`,
+    );
     return;
   }
 

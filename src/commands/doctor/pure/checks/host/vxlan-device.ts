@@ -5,13 +5,18 @@ import { findLink, type HostState, type Link } from '../../../../../core/model/h
 import {
   type HostNode,
   listHostUnderlayAddresses,
+  writesOnlyFdbEntries,
 } from '../../../../../core/plan/host/host-node.ts';
 import { formatAddress } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import type { Remediation } from '../../check.ts';
 import type { Report } from '../../findings.ts';
 import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
-import { createFlanneldStartupFix, createNonDisruptiveFix } from '../../fixes/remediation.ts';
+import {
+  createFlanneldRestartFix,
+  createFlanneldStartupFix,
+  createNonDisruptiveFix,
+} from '../../fixes/remediation.ts';
 
 /** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
 const VXLAN_OVERHEAD_BYTES = 50;
@@ -83,10 +88,16 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
     );
   } else if (device.addresses.length === 0 && subnet) {
     const message = `${name} has no IP address. The kernel removes a device's routes when its last address is deleted.`;
-    fail(message, formatAddress(4, subnet.base), 'none', createFlanneldStartupFix(repairCommand));
+    fail(message, formatAddress(4, subnet.base), 'none', suggestRestoringAddress(node));
   }
 
   return [...problems, ...findMtuProblem(device, findLink(host, vxlan.underlay ?? ''))];
+}
+
+/** `node repair` restores only the FDB entries of flannel before v0.9. */
+function suggestRestoringAddress(node: HostNode): Remediation {
+  if (writesOnlyFdbEntries(node)) return createFlanneldRestartFix([]);
+  return createFlanneldStartupFix(citeCommand('node repair'));
 }
 
 function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckDetails[] {
