@@ -171,6 +171,15 @@ describe('node service print', () => {
     expect(text).not.toContain('secret');
   });
 
+  it("passes flanneld's public IP to the units that annotate", async () => {
+    const unit = '[Service]\nEnvironment=FLANNELD_PUBLIC_IP=192.0.2.51\n';
+    writeFileSync(path.join(folder, 'flannel.service'), unit);
+    const units = await printed('--flanneld-unit', 'flannel');
+
+    for (const name of [ANNOTATE, REANNOTATE_UNIT])
+      expect(units[name]).toContain('\nEnvironment=FLANNELD_PUBLIC_IP=192.0.2.51\n');
+  });
+
   it('omits units with --no-pin and --no-annotate', async () => {
     expect(Object.keys(await printed('--no-pin'))).toEqual([ANNOTATE, REANNOTATE_UNIT]);
     expect(Object.keys(await printed('--no-annotate'))).toEqual([PIN]);

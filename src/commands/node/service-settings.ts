@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import path from 'node:path';
 import { Parser } from 'yargs/helpers';
 import type { FlanneldSettings } from '../../core/flannel/flanneld-environment.ts';
@@ -18,7 +19,7 @@ import type { Runtime } from '../../io/output/runtime.ts';
 import { readFlanneldStart } from '../../providers/host/processes.ts';
 import { KUBELET_KUBECONFIG } from './annotate.ts';
 import { findKubeletKubeconfig } from './files/kubelet-unit.ts';
-import { readBootOrder } from './jobs/boot-units.ts';
+import { type ObservedBootOrder, readBootOrder } from './jobs/boot-units.ts';
 import { STATE_DIR_OPTION } from './pin-mac.ts';
 
 /**
@@ -67,6 +68,7 @@ export const SYSTEMD_UNIT_OPTIONS = {
 
 /** The settings of the systemd units, plus what `node service install` needs to test those settings before installing. */
 export interface ResolvedUnitSettings extends SystemdUnitSettings {
+  readonly order: ObservedBootOrder;
   /** The etcd flags that the systemd units pass to `node annotate`, by name. */
   readonly etcdFlags: EtcdFlags;
   /** The variables that the systemd units for `node annotate` get from flanneld's environment files. */
@@ -103,6 +105,7 @@ export async function resolveUnitSettings(
   const etcdFlags = mergeEtcdFlags(flags, flanneld?.settings ?? {}, cwd);
   const password = flanneld?.settings.password;
   const environment = flanneld?.environment ?? {};
+  const publicIP = flanneld?.publicIP ?? '';
   const getsPassword =
     flags.passwordFile !== undefined || environment['FLANNELD_ETCD_PASSWORD'] === password;
 
@@ -114,11 +117,12 @@ export async function resolveUnitSettings(
     stateFolder: path.resolve(cwd, flags.stateDir),
     flanneldUnit,
     kubeletUnit,
-    order: await readBootOrder(flanneldUnit, kubeletUnit, unitFolders),
+    order: await readBootOrder({ flanneldUnit, kubeletUnit }, unitFolders),
     kubeconfig: path.resolve(cwd, kubeconfig),
     environmentFiles: flanneld?.environmentFiles ?? [],
     environment,
     flanneldFile: flanneld?.file ?? null,
+    publicIP: isIP(publicIP) === 0 ? null : publicIP,
     etcdFlags,
     etcd: Object.entries(etcdFlags).flatMap(([flag, value]) =>
       value ? [`--${Parser.decamelize(flag)}`, value] : [],

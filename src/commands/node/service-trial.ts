@@ -22,6 +22,7 @@ const TLS_FIX =
 const CREDENTIALS_FIX = 'Pass the etcd credentials with --user and --password-file.';
 const KEYS_FIX =
   'If flanneld is running, check that --prefix and --etcd-api select the keys that it uses.';
+const NAT_FIX = "Behind NAT, pass the file that has flanneld's --public-ip with --flanneld-env.";
 const GENERAL_ETCD_FIX = 'Check --endpoints, --cacert, --cert, --key, --prefix and --etcd-api.';
 const KUBECONFIG_FIX = "Pass the kubelet's kubeconfig with --kubeconfig.";
 
@@ -57,7 +58,12 @@ export async function findUnitProblems(
   if (!settings.annotate) return problems;
 
   // A systemd unit starts in `/`, has no terminal, and gets variables only from its environment files.
-  const env = { PATH: runtime.env['PATH'], ...settings.environment, CI: 'true' };
+  const env = {
+    PATH: runtime.env['PATH'],
+    FLANNELD_PUBLIC_IP: settings.publicIP ?? undefined,
+    ...settings.environment,
+    CI: 'true',
+  };
   return [
     ...problems,
     ...(await findNodeAnnotateProblems(settings, { ...runtime, cwd: '/', env })),
@@ -123,7 +129,11 @@ async function findAnnotationPlanProblems(
   try {
     const { keys } = unwrapReadResult(observed.etcd);
     const reading = await readLocalVtep(keys, async () => unwrapReadResult(observed.nodes), env);
-    if (reading.vtep === null && reading.hasDevice) throw new CliError(reading.pendingStep);
+    if (reading.vtep === null && reading.hasDevice) {
+      return [
+        convertErrorToUnitProblem(new CliError(reading.pendingStep), `${KEYS_FIX} ${NAT_FIX}`),
+      ];
+    }
     planLocalNodeAnnotations(observed, null, reading.vtep);
     return [];
   } catch (error) {

@@ -3,7 +3,13 @@ import { buildSystemdUnits } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import { defineOutputOption, YES_OPTION } from '../../io/command-line/options.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
-import { installUnits, readUnitStatuses, requireSystemd, uninstallUnits } from './jobs/service.ts';
+import {
+  installUnits,
+  readUnitStatuses,
+  reloadSystemd,
+  requireSystemd,
+  uninstallUnits,
+} from './jobs/service.ts';
 import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from './output/units.ts';
 import { resolveUnitSettings, SYSTEMD_UNIT_OPTIONS } from './service-settings.ts';
 import { findUnitProblems } from './service-trial.ts';
@@ -40,7 +46,11 @@ const installCommand = defineCommand({
     ],
   ],
   async run(flags, { runtime }) {
-    const settings = await resolveUnitSettings(flags, runtime);
+    let settings = await resolveUnitSettings(flags, runtime);
+    if (settings.order.isOutdated) {
+      await reloadSystemd(runtime);
+      settings = await resolveUnitSettings(flags, runtime);
+    }
     const units = buildSystemdUnits(settings);
     requireSystemd();
     writeUnitProblems(await findUnitProblems(settings, runtime), runtime);

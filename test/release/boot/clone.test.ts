@@ -63,6 +63,26 @@ describeBoots('a clone of a node', () => {
   });
 });
 
+describeBoots("a clone that runs the original's kubelet", () => {
+  it("takes the original's Node, which the documented steps get back", async ({ site }) => {
+    const original = await site.addNode(151);
+    await original.installUnits();
+    const clone = await cloneNode(site, original);
+    await clone.boot();
+    await clone.waitForGoodRetry();
+    await site.restartCis(original);
+    expect(await site.canBigipReach(original)).toBe(false);
+
+    await clone.powerOff();
+    await original.sh('systemctl restart kubelet');
+    await waitFor('the annotation', () =>
+      original.sh('systemctl start flannel-bigip-annotate; echo done'),
+    );
+    await site.restartCis(original);
+    expect(await site.canBigipReach(original)).toBe(true);
+  });
+});
+
 describeBoots('two nodes with one MAC', () => {
   /** Builds what a clone of a node with 0.12 left: both nodes have the MAC, and have saved it. */
   async function addNodesWithOneMac(site: BootSite) {
@@ -92,6 +112,8 @@ describeBoots('two nodes with one MAC', () => {
     const areBothReachable = async () =>
       (await canReach(peer, original)) && (await canReach(peer, clone));
     await waitFor('both nodes to be reachable', areBothReachable);
+    await site.restartCis(clone);
+    expect(await site.canBigipReach(clone)).toBe(true);
 
     await clone.reboot();
     await waitForLease(peer, clone, '10.1.10.153');
@@ -107,7 +129,8 @@ describeBoots('two nodes with one MAC', () => {
     const commands = stdout.match(/\S.* # on node-\d+$/gm) ?? [];
 
     expect(commands.length).toBeGreaterThan(0);
-    await expectFixToWork(site, commands);
+    const [annotate] = /flannel-bigip apply [^`]+/.exec(stdout) ?? [];
+    await expectFixToWork(site, [...commands, `${annotate} # on node-152`]);
   });
 
   it('are both reachable after the fix in the list of rules', async ({ site }) => {

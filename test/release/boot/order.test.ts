@@ -83,14 +83,44 @@ describeBoots('the order of the units', () => {
   });
 
   it('does not wait for flanneld because of a Docker that is disabled', async ({ site }) => {
-    const node = await site.addNode(151);
+    // Docker is bound to a helper, so it is not true that no unit wants it.
+    const node = await site.addNode(151, async (guest) => {
+      await guest.overrideUnit('docker.service', '[Unit]\nRequires=docker-helper.service');
+      const helper = '[Unit]\nBindsTo=docker.service\n[Service]\nExecStart=/bin/true';
+      await guest.writeFile('/etc/systemd/system/docker-helper.service', helper);
+    });
     await node.installUnits();
     expect(await node.readUnitProperty(ANNOTATE_UNIT, 'After')).not.toContain('flanneld');
 
-    await enableDocker(node);
-    await node.sh('systemctl daemon-reload');
+    await node.sh('systemctl enable docker.service');
     await node.installUnits();
     expect(await node.readUnitProperty(ANNOTATE_UNIT, 'After')).toContain('flanneld');
+  });
+
+  it('follows a change of the order that systemd has not loaded yet', async ({ site }) => {
+    const node = await site.addNode(151, (guest) =>
+      guest.overrideUnit('kubelet.service', '[Unit]\nAfter=flanneld.service'),
+    );
+    await node.installUnits();
+    await node.sh('rm -r /etc/systemd/system/kubelet.service.d');
+    await startFlanneldAfterKubelet(node);
+    await node.installUnits();
+
+    expect(await site.survivesReboot(node)).toBe(true);
+  });
+
+  it('has no cycle if flanneld and the kubelet start after multi-user.target', async ({ site }) => {
+    const node = await site.addNode(151, async (guest) => {
+      await guest.overrideUnit('flanneld.service', '[Unit]\nAfter=multi-user.target');
+      await guest.overrideUnit(
+        'kubelet.service',
+        '[Unit]\nAfter=multi-user.target flanneld.service',
+      );
+    });
+    await node.installUnits('--no-pin');
+
+    expect(await site.survivesReboot(node)).toBe(true);
+    expect(await node.hasFinishedBefore(ANNOTATE_UNIT, 'kubelet.service')).toBe(true);
   });
 
   it('does not keep an order that only the units of 0.12 created', async ({ site }) => {

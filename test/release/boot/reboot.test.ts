@@ -48,6 +48,7 @@ describeBoots('a reboot', () => {
 
   it('annotates a node with a new IP once the kubelet has updated its Node', async ({ site }) => {
     const node = await site.addNode(151);
+    const oldMac = await node.readMac();
     await node.installUnits();
     await node.setAddress('10.1.10.77');
     await node.reboot();
@@ -55,6 +56,15 @@ describeBoots('a reboot', () => {
     await site.restartCis(node);
 
     expect(await node.readPodIP()).toBe('10.244.77.1');
+    expect(await site.canBigipReach(node)).toBe(true);
+
+    // The log says how to get the old MAC back.
+    const log = await node.readLog();
+    const [restoreMac] = /flannel-bigip node pin-mac --force.*/.exec(log) ?? [];
+    const [annotate] = /systemctl start [\w-]+/.exec(log) ?? [];
+    await node.sh(`${restoreMac} --yes; systemctl restart flanneld; ${annotate}`);
+    await site.restartCis(node);
+    expect(await node.readMac()).toBe(oldMac);
     expect(await site.canBigipReach(node)).toBe(true);
   });
 

@@ -58,11 +58,12 @@ async function isOwnPublicIP(
   env: Runtime['env'],
 ): Promise<boolean> {
   const running = await readFlanneldStart();
-  const flanneldPublicIP =
-    findLastFlagValue([running?.commandLine ?? []], 'public-ip') ??
-    env['FLANNELD_PUBLIC_IP'] ??
-    findLocalFlanneld()?.publicIP;
-  if (address === flanneldPublicIP) return true;
+  const flanneldPublicIPs = [
+    findLastFlagValue([running?.commandLine ?? []], 'public-ip'),
+    env['FLANNELD_PUBLIC_IP'],
+    findLocalFlanneld()?.publicIP,
+  ];
+  if (flanneldPublicIPs.includes(address)) return true;
 
   const nodes = await readNodes();
   return nodes.some((node) => listNodeIps(node, { includesAnnotations: true }).includes(address));

@@ -84,6 +84,12 @@ export async function installUnits(
   return EXIT.done;
 }
 
+/** Makes systemd load the unit files that the next boot will use. That starts and stops nothing. */
+export async function reloadSystemd({ stderr }: Runtime): Promise<void> {
+  writeLine(stderr, 'Running `systemctl daemon-reload`, because unit files have changed.');
+  await runSystemctl(['daemon-reload']);
+}
+
 /** Disables and removes all flannel-bigip systemd units. */
 export async function uninstallUnits(
   folder: string,

@@ -11,6 +11,10 @@ export interface PinResult {
   readonly step: Exclude<PinStep, { do: 'wait' }>;
 }
 
+/** What must follow a change of the MAC of an existing device. */
+const NEW_MAC_STEPS =
+  'Restart flanneld to update the lease. With leases in etcd, then update the Node with `systemctl start flannel-bigip-annotate`. Finally, restart CIS.';
+
 /** Formats the text output of `node pin-mac`, with a line for each VXLAN device. */
 export function formatPinResults(results: readonly PinResult[], isDryRun: boolean): string {
   return results.map((result) => escapeUnprintable(describeResult(result, isDryRun))).join('\n');
@@ -23,7 +27,7 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
     case 'remember':
       return `${name}: ${isDryRun ? 'Would pin' : 'Pinned'} the current settings (${describeDevice(step.device)}).`;
     case 'set-mac':
-      return `${name}: ${isDryRun ? 'Would change' : 'Changed'} the MAC address from ${step.from} to ${step.device.mac}. Restart flanneld to update the lease and the Node annotation.`;
+      return `${name}: ${isDryRun ? 'Would change' : 'Changed'} the MAC address from ${step.from} to ${step.device.mac}. ${NEW_MAC_STEPS}`;
     case 'create': {
       const moveNote =
         step.movedFrom === null
@@ -60,7 +64,7 @@ export function explainReplacedMacs(
         : advise`\n  ip link set dev ${name} address ${replacedMac}${pinCommand('--adopt')}`;
     return advise`${name} gets a new MAC address, because the pinned MAC ${replacedMac} belongs to ${movedFrom ?? ''}. This host may be a clone of the node with that address, and would otherwise receive that node's traffic.
 If this node keeps its subnet, as with a fixed --public-ip or leases in Kubernetes, CIS may need a restart to learn the new MAC.
-If this host is not a clone, you can get the old MAC back. Run the following, and then restart flanneld:${restoreCommands}`;
+If this host is not a clone, you can get the old MAC back. Run:${restoreCommands}\n${NEW_MAC_STEPS}`;
   });
 }
 

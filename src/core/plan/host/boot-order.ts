@@ -11,8 +11,8 @@ export interface BootUnit {
   readonly names: readonly string[];
   readonly after: readonly string[];
   readonly before: readonly string[];
-  /** If false, no order passes through this unit, as with a Docker that was disabled in favour of containerd. */
-  readonly startsAtBoot: boolean;
+  /** The units that start with this unit. */
+  readonly wants: readonly string[];
 }
 
 export interface BootOrder {
@@ -21,54 +21,77 @@ export interface BootOrder {
   readonly hasKubeletUnit: boolean;
   /** True if the kubelet waits for flanneld even without flannel-bigip, as it does through Docker. */
   readonly isKubeletAfterFlanneld: boolean;
+  /** True if flanneld waits for `multi-user.target`, which by default waits for every enabled unit. */
+  readonly isFlanneldAfterMultiUser: boolean;
   /** The target that the units wait for. Null if even `network.target` waits for flanneld or the kubelet. */
   readonly networkTarget: string | null;
 }
 
 export const NETWORK_TARGETS = ['network-online.target', 'network.target'] as const;
 
-/** @param units the host's units, without those of flannel-bigip */
+export const MULTI_USER_TARGET = 'multi-user.target';
+
+/**
+ * @param units the host's units, without those of flannel-bigip
+ * @param startedUnits those of them that start at boot. No order passes through another unit, such as a Docker that was disabled.
+ */
 export function decideBootOrder(
   units: readonly BootUnit[],
-  flanneldUnit: string,
-  kubeletUnit: string,
+  startedUnits: ReadonlySet<BootUnit>,
+  { flanneldUnit, kubeletUnit }: { readonly flanneldUnit: string; readonly kubeletUnit: string },
 ): BootOrder {
-  const findUnit = (name: string) => units.find(({ names }) => names.includes(name));
-  const startsAfter = (later: string, earlier: string) => {
-    const [laterUnit, earlierUnit] = [findUnit(later), findUnit(earlier)];
-    if (laterUnit === undefined || earlierUnit === undefined) return false;
-    return listEarlierUnits(laterUnit, units).has(earlierUnit);
+  const startsAtBoot = (name: string) =>
+    findUnits(units, [name]).some((unit) => startedUnits.has(unit));
+  const startsAfter = (later: string, earlier: string, through: ReadonlySet<BootUnit>) => {
+    const listNext = (unit: BootUnit) =>
+      through.has(unit) || unit.names.includes(later) ? listDirectlyEarlier(unit, units) : [];
+    const earlierUnits = listReachable(findUnits(units, [later]), listNext);
+    return later !== earlier && findUnits(units, [earlier]).some((unit) => earlierUnits.has(unit));
   };
+  // Asking for a network target can start further units, so every unit counts here.
+  const allUnits = new Set(units);
   const startsEarly = (target: string) =>
-    !startsAfter(target, flanneldUnit) && !startsAfter(target, kubeletUnit);
+    !startsAfter(target, flanneldUnit, allUnits) && !startsAfter(target, kubeletUnit, allUnits);
 
   return {
-    hasFlanneldUnit: findUnit(flanneldUnit)?.startsAtBoot === true,
-    hasKubeletUnit: findUnit(kubeletUnit)?.startsAtBoot === true,
-    isKubeletAfterFlanneld: startsAfter(kubeletUnit, flanneldUnit),
+    hasFlanneldUnit: startsAtBoot(flanneldUnit),
+    hasKubeletUnit: startsAtBoot(kubeletUnit),
+    isKubeletAfterFlanneld: startsAfter(kubeletUnit, flanneldUnit, startedUnits),
+    isFlanneldAfterMultiUser: startsAfter(flanneldUnit, MULTI_USER_TARGET, startedUnits),
     networkTarget: NETWORK_TARGETS.find(startsEarly) ?? null,
   };
 }
 
-/** Lists the units that a unit waits for, directly or through other units. */
-function listEarlierUnits(unit: BootUnit, units: readonly BootUnit[]): ReadonlySet<BootUnit> {
-  const listDirectlyEarlier = (later: BootUnit) =>
-    units.filter(
-      ({ names, before }) =>
-        names.some((name) => later.after.includes(name)) ||
-        later.names.some((name) => before.includes(name)),
-    );
-
-  // Iterating over a Set also visits the elements that are added meanwhile.
-  const earlierUnits = new Set(listDirectlyEarlier(unit));
-  for (const earlierUnit of earlierUnits) {
-    if (!earlierUnit.startsAtBoot) continue;
-    for (const found of listDirectlyEarlier(earlierUnit)) earlierUnits.add(found);
-  }
-  return earlierUnits;
+/** Lists the units that start with a target, directly or through other units. */
+export function listUnitsStartedBy(
+  target: string,
+  units: readonly BootUnit[],
+): ReadonlySet<BootUnit> {
+  return listReachable(findUnits(units, [target]), ({ wants }) => findUnits(units, wants));
 }
 
-/** Extracts the ordering from a unit file and its drop-ins. The file does not show whether the unit starts at boot, so that is assumed. */
+function findUnits(units: readonly BootUnit[], wantedNames: readonly string[]): BootUnit[] {
+  return units.filter(({ names }) => names.some((name) => wantedNames.includes(name)));
+}
+
+function listDirectlyEarlier(later: BootUnit, units: readonly BootUnit[]): BootUnit[] {
+  const isBeforeLater = ({ before }: BootUnit) => later.names.some((name) => before.includes(name));
+  return [...findUnits(units, later.after), ...units.filter(isBeforeLater)];
+}
+
+function listReachable(
+  start: readonly BootUnit[],
+  listNext: (unit: BootUnit) => readonly BootUnit[],
+): ReadonlySet<BootUnit> {
+  // Iterating over a Set also visits the elements that are added meanwhile.
+  const reached = new Set(start);
+  for (const unit of reached) {
+    for (const next of listNext(unit)) reached.add(next);
+  }
+  return reached;
+}
+
+/** Extracts the ordering from a unit file and its drop-ins. */
 export function parseBootUnit(name: string, text: string): BootUnit {
   const assignments = listUnitAssignments(text);
   const listUnits = (setting: string) =>
@@ -79,6 +102,6 @@ export function parseBootUnit(name: string, text: string): BootUnit {
     names: [name],
     after: listUnits('After'),
     before: listUnits('Before'),
-    startsAtBoot: true,
+    wants: listUnits('Wants'),
   };
 }

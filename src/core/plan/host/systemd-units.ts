@@ -1,6 +1,6 @@
 // Generates the systemd units that `node service` installs. They pin a node's VTEP MAC and annotate its Node at boot.
 
-import type { BootOrder } from './boot-order.ts';
+import { type BootOrder, MULTI_USER_TARGET } from './boot-order.ts';
 import {
   formatCommandLine,
   formatEnvironmentFile,
@@ -20,6 +20,8 @@ export interface SystemdUnitSettings {
   readonly environmentFiles: readonly string[];
   /** The file that supplied defaults for the etcd flags, if any. */
   readonly flanneldFile: string | null;
+  /** flanneld's `--public-ip`, by which a node behind NAT recognizes its lease. */
+  readonly publicIP: string | null;
   /** The flags for connecting to etcd. */
   readonly etcd: readonly string[];
   readonly pin: boolean;
@@ -115,8 +117,10 @@ WantedBy=multi-user.target
 function renderAnnotateUnit(settings: SystemdUnitSettings): string {
   const { flanneldUnit, kubeletUnit, order } = settings;
   const pinUnits = settings.pin ? [PIN_UNIT] : [];
+  // A target does not wait for a unit that names it in `After`.
+  const lateTargets = order.isFlanneldAfterMultiUser ? [MULTI_USER_TARGET] : [];
   const dependencies = order.isKubeletAfterFlanneld
-    ? renderEarlierUnits(order, [flanneldUnit])
+    ? renderEarlierUnits(order, [flanneldUnit, ...lateTargets])
     : `${renderEarlierUnits(order, pinUnits)}Wants=${RETRY_UNIT}\n`;
   // The wait is short because it delays the kubelet, which may have to start etcd or the API server as a pod.
   return `${GENERATED_HEADER}
@@ -129,7 +133,7 @@ OnFailure=${RETRY_UNIT}
 Type=oneshot
 ExecStart=${renderAnnotateCommand(settings, '20s')}
 TimeoutStartSec=45
-${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
+${renderEnvironment(settings)}${renderSandboxing(settings)}
 CapabilityBoundingSet=${READ_ALL_FILES}
 
 [Install]
@@ -158,7 +162,7 @@ ExecStart=${renderAnnotateCommand(settings, '60s')}
 ExecStopPost=-${formatCommandLine(['/bin/sh', '-c', clearFailure])}
 Restart=on-failure
 RestartSec=10
-${renderEnvironmentFiles(settings)}${renderSandboxing(settings)}
+${renderEnvironment(settings)}${renderSandboxing(settings)}
 CapabilityBoundingSet=${READ_ALL_FILES}
 `;
 }
@@ -178,10 +182,11 @@ function renderAnnotateCommand(settings: SystemdUnitSettings, wait: string): str
   return formatCommandLine([...command, ...args, ...pathFlags, ...etcdFlags]);
 }
 
-function renderEnvironmentFiles({ environmentFiles }: SystemdUnitSettings): string {
-  return environmentFiles
-    .map((file) => `EnvironmentFile=-${formatEnvironmentFile(file)}\n`)
-    .join('');
+function renderEnvironment({ environmentFiles, publicIP }: SystemdUnitSettings): string {
+  const lines = environmentFiles.map((file) => `EnvironmentFile=-${formatEnvironmentFile(file)}`);
+  if (publicIP !== null)
+    lines.push(`Environment=${formatListItem(`FLANNELD_PUBLIC_IP=${publicIP}`)}`);
+  return lines.map((line) => `${line}\n`).join('');
 }
 
 /** Returns the sandboxing directives. MemoryDenyWriteExecute is omitted, because V8 generates code at run time. */

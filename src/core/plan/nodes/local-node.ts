@@ -1,6 +1,7 @@
 // Decides which lease belongs to this host, and how `node annotate` changes this host's Node.
 
-import { diffFlannelAnnotations } from '../../flannel/annotations.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { diffFlannelAnnotations, PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import type { Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
@@ -92,6 +93,6 @@ function planNodeWithOtherLease(
 
   // On a host with several interfaces, the kubelet and flanneld can use different ones. Waiting would then change nothing.
   const message = `${mismatch} The Node was not annotated. Either flanneld now uses another address, or this host is a clone of another node.`;
-  const fix = `If this host is not a clone, delete lease ${nodeLease.name}. Then add ${lease.publicIP} under kubernetes.nodes in the site file, and apply that file.`;
+  const fix = `If this host is not a clone, delete lease ${nodeLease.name}. Then run the following, and annotate the Node again:\n  kubectl annotate --overwrite node ${quoteShellWord(name)} ${PUBLIC_IP}=${lease.publicIP}`;
   return buildNodesPlan([], [liveWarning('node-ambiguous', name, message, fix)]);
 }

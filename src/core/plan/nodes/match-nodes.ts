@@ -18,7 +18,14 @@ import {
   leasePublicIPs,
 } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { type Advice, advise, citeNodeCommand, joinAdvice, onOwnLine } from '../../model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  citeNodeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
@@ -218,7 +225,7 @@ function suggestNewMacs(group: DuplicateGroup): Advice {
       const pin = citeNodeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(clone.lease));
       return advise`${onOwnLine(pin)}  # on ${clone.node.name}${restartOn(clone)}`;
     });
-  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations, and restart CIS.`;
+  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS.`;
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */
