@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { extractRollbackArgs, listBackupFilesOfRun } from '../support/cli/rollback-command.ts';
@@ -95,4 +95,41 @@ it('keeps the annotations until the lease of a BIG-IP that was added later is go
   expect(await run(extractRollbackArgs(second))).toEndWith(0);
   expect(await run(rollbackArgs)).toEndWith(0);
   expect(cluster.annotations()['node-21']).toEqual(INITIAL_NODE_ANNOTATIONS);
+});
+
+describe("the rollback of the repair of a rebooted node's annotation", () => {
+  const DEAD_MAC = '5a:7d:2e:91:0c:ff';
+
+  async function repairAndRollBack(
+    command: readonly string[],
+    oldAnnotations: Record<string, string>,
+  ) {
+    cluster.api.store.update(nodeObject(21, { annotations: oldAnnotations }));
+    const repair = await run([...command, ...connectionFlags, '-o', 'json']);
+    return run(['restore', JSON.parse(repair.stdout).run, ...connectionFlags]);
+  }
+
+  it.each([[ADD], [['apply', '--only', 'nodes']]])(
+    'warns after %j, and writes the old MAC',
+    async (command) => {
+      const oldAnnotations = expectedNodeAnnotations(21, DEAD_MAC);
+      expect(await repairAndRollBack(command, oldAnnotations)).toEndWith(0, {
+        stdout: [
+          /MAC of node-21 differs from the node's lease.*become unreachable.*\[rollback-mac-differs\]/,
+          /The rollback is complete, but pods may now be unreachable.*\n$/,
+        ],
+      });
+      expect(cluster.annotations()['node-21']).toEqual(oldAnnotations);
+    },
+  );
+
+  it("does not warn if the old annotation has the lease's MAC in another format", async () => {
+    const annotations = expectedNodeAnnotations(21);
+    const key = 'flannel.alpha.coreos.com/backend-data';
+    const oldAnnotations = { ...annotations, [key]: annotations[key].replace('{', '{"VNI":1,') };
+    const result = await repairAndRollBack(ADD, oldAnnotations);
+
+    expect(result).toEndWith(0, { stdout: ['The rollback is complete.'] });
+    expect(cluster.annotations()['node-21']).toEqual(oldAnnotations);
+  });
 });

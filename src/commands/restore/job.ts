@@ -114,6 +114,8 @@ function createRunJob(
         const caveat = isUnverified ? ', unless a warning above applies' : '';
         return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.`;
       }
+      if (plan.findings.some(({ rule }) => rule === 'rollback-mac-differs'))
+        return 'The rollback is complete, but pods may now be unreachable. See the warnings above.';
       return isUnverified
         ? 'The rollback is complete, unless a warning above applies.'
         : 'The rollback is complete.';

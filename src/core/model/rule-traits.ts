@@ -215,6 +215,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'routes-stay': { ...ORDINARY, leavesRollbackIncomplete: true },
   'rollback-maybe-unsaved': ORDINARY,
   'rollback-unverified': { ...ORDINARY, isRepeatedInPrompt: true },
+  'rollback-mac-differs': { ...ORDINARY, isRepeatedInPrompt: true },
   'rollback-incomplete': { ...ORDINARY, leavesRollbackIncomplete: true },
 };
 

@@ -16,6 +16,7 @@ import { checkRemovedBigipLeases } from '../lease-warnings.ts';
 import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
+import { warnIfMacsDifferFromLeases } from './dead-macs.ts';
 import {
   listEarlierRollbacks,
   listRunIds,
@@ -121,7 +122,13 @@ function planRecordedWrites(
     isEtcdChange(change) || isNodeDeletion(change) ? { ...change, needs } : change,
   );
   const findings = [...plan.findings, ...checkRemovedBigipLeases(changes, observed, site)];
-  return keepAnnotationsForLaterBigips({ ...plan, changes, findings }, backups, site, observed);
+  const finalPlan = keepAnnotationsForLaterBigips(
+    { ...plan, changes, findings },
+    backups,
+    site,
+    observed,
+  );
+  return warnIfMacsDifferFromLeases(finalPlan, site, observed);
 }
 
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {
