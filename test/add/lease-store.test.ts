@@ -127,6 +127,7 @@ describe('with --kubeconfig', () => {
 
     expect(result).toEndWith(0, { stdout: ['Applied and verified: 4 changes.'] });
     expect(result.stdout).not.toContain('again with --kubeconfig');
+    expect(api.requestedUrls.join()).not.toContain('daemonsets');
     expect(result.stdout).toMatch(/next reboot.*node pin-mac\n/s);
     expect(api.store.get('node-151').metadata.annotations).toMatchObject({
       'flannel.alpha.coreos.com/backend-data': expect.stringContaining('5a:7d:2e:91:0c:44'),
@@ -328,7 +329,7 @@ describe('if no node has a lease in etcd', () => {
   });
 
   it('has the same doubt without --kubeconfig', async () => {
-    await v3.fill({});
+    await v3.fill({ [CONFIG_KEY]: permanent(configWithRange(1, 99)) });
     expect(await add()).toEndWith(0, { stdout: DOUBT });
   });
 
@@ -343,11 +344,10 @@ describe('if no node has a lease in etcd', () => {
 
   it('has no doubt once nodes have leases, although they have the same annotations', async () => {
     await v3.fill(clusterKeys());
-    const { api, flags } = await startOldCluster();
+    const { flags } = await startOldCluster();
     const result = await add(...flags, '--dry-run');
     expect(result).toEndWith(0);
     expect(result.stdout + result.stderr).not.toContain('kube-subnet-mgr');
-    expect(api.requestedUrls.join()).not.toContain('daemonsets');
   });
 
   it('names both readings before it suggests --network', async () => {

@@ -1,4 +1,4 @@
-import { ignoreCliError, usageError } from '../../core/model/errors.ts';
+import { type ExitCode, ignoreCliError, usageError } from '../../core/model/errors.ts';
 import type { BigIp } from '../../core/site/site.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
 import { openNodesForAnnotations } from '../../engine/connect/nodes.ts';
@@ -115,18 +115,21 @@ export const addCommand = defineCommand({
       throw createSiteFileError(siteFile, await readDeclaredBigips(siteFile, runtime), given);
     if (!canPrompt(runtime)) requireCompleteRequest(given);
 
-    const etcd = new EtcdProvider(
-      await resolveEtcdAccess(flags, null, runtime, {
-        readOtherStore: () => true,
-        searchNetworks: ({ snapshot, leases }) =>
-          snapshot.config === null || !isEtcdUsedByNodes(leases, [], given),
-        searchDaemonSets: ({ leases }) => !isEtcdUsedByNodes(leases, [], given),
-      }),
-    );
-    const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
-    const access = { ...NO_PROVIDERS, etcd: openForWriting(etcd), nodes };
+    const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
+      readOtherStore: () => true,
+      searchNetworks: ({ snapshot, leases }) =>
+        snapshot.config === null || !isEtcdUsedByNodes(leases, [], given),
+      searchDaemonSets: ({ leases }) => !isEtcdUsedByNodes(leases, [], given),
+    });
     const context = createJobContext(flags, runtime);
-    return withProviders(access, runtime, (providers) => addBigip(given, providers, context));
+    const add = (apiIfEmpty?: 'v2' | 'v3'): Promise<ExitCode> => {
+      const etcd = openForWriting(new EtcdProvider({ ...etcdAccess, apiIfEmpty }));
+      const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
+      return withProviders({ ...NO_PROVIDERS, etcd, nodes }, runtime, (providers) =>
+        addBigip(given, providers, context, add),
+      );
+    };
+    return add();
   },
 });
 

@@ -1,6 +1,7 @@
+import type { KubeSubnetManager } from '../../core/flannel/annotations.ts';
 import { joinAdvice } from '../../core/model/advice.ts';
 import { EMPTY_PLAN } from '../../core/model/change.ts';
-import { CliError, type ExitCode } from '../../core/model/errors.ts';
+import { CliError, EmptyEtcdError, type ExitCode } from '../../core/model/errors.ts';
 import type { Finding } from '../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
@@ -12,31 +13,32 @@ import { executeJob } from '../../engine/run.ts';
 import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
-import { checkLeaseStore, isEtcdUsedByNodes } from './pure/lease-store.ts';
+import { checkLeaseStore, isEtcdUsedByNodes, wouldReplaceNodeMac } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import type { PartialAddRequest } from './pure/request.ts';
-import { askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
+import { askEtcdApi, askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
 
-const LEASE_STORE_DOUBT =
-  'Not verified: whether flanneld reads this etcd. If it runs with --kube-subnet-mgr, the lease has no effect. See the warning above.';
-
-/** Writes a BIG-IP's lease and, if needed, the network config and the Node annotations. */
+/**
+ * Writes a BIG-IP's lease and, if needed, the network config and the Node annotations.
+ *
+ * @param addInStore starts again with one of etcd's stores, which the user has chosen because both are empty
+ */
 export async function addBigip(
   given: PartialAddRequest,
   providers: ProviderSet,
   context: JobContext,
+  addInStore: (api: 'v2' | 'v3') => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const { runtime, options } = context;
   const observed = await providers.read();
-  const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
-  const mayUseKubernetes =
-    observed.nodes.state === 'read' && !isEtcdUsedByNodes(leases, observed.nodes.value, given);
-  const cluster = mayUseKubernetes ? getKubernetesProvider(providers.access) : null;
-  const daemonSet = (await cluster?.findKubeSubnetManager()) ?? null;
+  const daemonSet = await findDaemonSetIfNeeded(given, observed, providers);
   const execute = (request: PartialAddRequest, state?: ObservedState) =>
     executeJob(createAddJob(request, daemonSet, context), providers, options, state);
 
   const leaseStoreFinding = checkLeaseStore(given, observed, daemonSet);
+  if (canPrompt(runtime) && needsChoiceOfStore(given, observed, leaseStoreFinding))
+    return addInStore(await askEtcdApi(runtime));
+
   if (observed.etcd.state !== 'read') {
     const error = explainEtcdFailure(observed, leaseStoreFinding);
     if (error === null || observed.etcd.state !== 'failed') return execute(given, observed);
@@ -52,6 +54,29 @@ export async function addBigip(
   const request = await askRequiredValues(given, etcd, leaseStoreFinding, runtime);
   if (skipsPrompt(options)) return execute(request);
   return execute(await askOptionalValues(request, etcd, getKnownNodes(observed.nodes), runtime));
+}
+
+/** Looks for flannel's DaemonSet if etcd does not show that nodes use it, or if its leases would replace a Node's MAC. */
+async function findDaemonSetIfNeeded(
+  given: PartialAddRequest,
+  observed: ObservedState,
+  { access }: ProviderSet,
+): Promise<KubeSubnetManager | null> {
+  const { etcd, nodes } = observed;
+  if (nodes.state !== 'read') return null;
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  if (isEtcdUsedByNodes(leases, nodes.value, given) && !wouldReplaceNodeMac(observed)) return null;
+  return (await getKubernetesProvider(access)?.findKubeSubnetManager()) ?? null;
+}
+
+/** Returns whether a new network is requested, and only the choice between two empty stores keeps it from being planned. */
+function needsChoiceOfStore(
+  { network }: PartialAddRequest,
+  { etcd }: ObservedState,
+  leaseStoreFinding: Finding | null,
+): boolean {
+  const isEtcdEmpty = etcd.state === 'failed' && etcd.why instanceof EmptyEtcdError;
+  return isEtcdEmpty && network !== undefined && leaseStoreFinding?.severity !== 'error';
 }
 
 /** Returns the error for an unreadable etcd that flannel may not use at all, or null. What the Nodes show precedes etcd's error. */
@@ -74,11 +99,11 @@ function explainEtcdFailure(
   });
 }
 
-/** @param daemonSet the name of a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one */
+/** @param daemonSet a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one */
 function createAddJob(
   request: PartialAddRequest,
-  daemonSet: string | null,
-  { options, formatRollback }: JobContext,
+  daemonSet: KubeSubnetManager | null,
+  { runtime, options, formatRollback }: JobContext,
 ): Job {
   let latest: AddPlan = { plan: EMPTY_PLAN };
   return {
@@ -102,6 +127,6 @@ function createAddJob(
     listPlanNotes: () => latest.notes ?? [],
     listRemainingSteps: () => latest.remainingSteps ?? [],
     describeConclusion: () =>
-      latest.isLeaseStoreInDoubt && !options.dryRun ? LEASE_STORE_DOUBT : null,
+      latest.conclusion && !options.dryRun ? runtime.formatAdvice(latest.conclusion) : null,
   };
 }

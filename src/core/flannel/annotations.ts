@@ -153,3 +153,10 @@ export function diffBigipNodeAnnotations(
   const after = JSON.stringify({ VtepMAC: mac, VNI: requiredVni ?? keptVni ?? undefined });
   return [{ annotation: BACKEND_DATA, before, after }, ...otherChanges];
 }
+
+/** A DaemonSet that runs flanneld with `--kube-subnet-mgr`. */
+export interface KubeSubnetManager {
+  /** The DaemonSet as `NAMESPACE/NAME`. */
+  readonly name: string;
+  readonly readyPods: number;
+}

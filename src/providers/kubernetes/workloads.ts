@@ -1,6 +1,9 @@
 import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
 import { readCisArguments } from '../../core/cis/arguments.ts';
-import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
+import {
+  enablesKubeSubnetManager,
+  type KubeSubnetManager,
+} from '../../core/flannel/annotations.ts';
 import { type CisDeployment, isCisImage } from '../../core/model/cis.ts';
 import type { KubeNode } from '../../core/model/kube-node.ts';
 
@@ -94,16 +97,19 @@ function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelect
 
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
 
-/** Returns a DaemonSet's name, as `NAMESPACE/NAME`, if it runs flanneld with `--kube-subnet-mgr`. Otherwise, it returns null. */
-export function nameKubeSubnetManager({ metadata, spec, status }: V1DaemonSet): string | null {
+/** Returns null unless a DaemonSet runs flanneld with `--kube-subnet-mgr`. */
+export function readKubeSubnetManager({
+  metadata,
+  spec,
+  status,
+}: V1DaemonSet): KubeSubnetManager | null {
   // Old manifests of flannel have a DaemonSet for each architecture, and most of those never get a pod.
   if (!status?.currentNumberScheduled) return null;
 
   const containers = spec?.template.spec?.containers ?? [];
   const words = containers.flatMap(({ command = [], args = [] }) => [...command, ...args]);
-  return enablesKubeSubnetManager(words.join(' '))
-    ? `${metadata?.namespace}/${metadata?.name}`
-    : null;
+  if (!enablesKubeSubnetManager(words.join(' '))) return null;
+  return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: status.numberReady ?? 0 };
 }
 
 /** Lists the ConfigMaps that a flannel DaemonSet mounts, as `NAMESPACE/configmaps/NAME`. */

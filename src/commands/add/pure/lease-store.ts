@@ -1,8 +1,11 @@
 // Most clusters run flanneld with `--kube-subnet-mgr`, which ignores etcd. A node's lease in etcd proves the opposite. Without one, such
 // a cluster can look like a new one, or like one whose etcd has lost its keys. `add` must work for those two, so it refuses only on a
-// sign that flanneld has, or once had, that flag.
+// sign that flanneld has, or once had, that flag. Leases can also be leftovers of a migration, which matters if they would replace a MAC.
 
-import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
+import {
+  detectAnnotationWriter,
+  type KubeSubnetManager,
+} from '../../../core/flannel/annotations.ts';
 import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases, filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { isMachineNode } from '../../../core/leases/from-nodes.ts';
@@ -17,6 +20,7 @@ import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import { planAnnotations, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import { findNodeReservations } from '../../../core/plan/nodes/node-reservations.ts';
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { addressToString } from '../../../util/net/address.ts';
@@ -69,24 +73,24 @@ function doNodesUseReservations(leases: readonly Lease[], nodes: readonly KubeNo
 /**
  * Checks whether flannel keeps its leases in Kubernetes.
  *
- * @param daemonSet the name of a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one
+ * @param daemonSet a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one
  * @returns an error if the cluster shows something that flannel-bigip cannot have written, and a warning if that cannot be told. Null if
- *   a node has a lease in etcd, or if the Nodes were read and show no sign of that flag.
+ *   a node has a lease in etcd that is no leftover, or if the Nodes were read and show no sign of that flag.
  */
 export function checkLeaseStore(
   request: PartialAddRequest,
   observed: ObservedState,
-  daemonSet: string | null,
+  daemonSet: KubeSubnetManager | null,
 ): Finding | null {
   const { etcd } = observed;
   const nodes = getKnownNodes(observed.nodes);
-  if (etcd.state === 'read' && isEtcdUsedByNodes(etcd.value.keys.leases, nodes, request))
-    return null;
-  const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
   const init = onOwnLine(buildInitCommand(request));
+  if (etcd.state === 'read' && isEtcdUsedByNodes(etcd.value.keys.leases, nodes, request))
+    return checkLeftoverLeases(observed, daemonSet, init);
 
+  const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
   const flanneldDaemonSet =
-    daemonSet ?? (etcd.state === 'read' ? etcd.value.kubeSubnetManagerKey : undefined);
+    daemonSet?.name ?? (etcd.state === 'read' ? etcd.value.kubeSubnetManagerKey : undefined);
   const isWrittenByFlanneld =
     annotationFinding?.severity === 'error' || nodes.some(({ hasFlanneld }) => hasFlanneld);
   if (isWrittenByFlanneld || flanneldDaemonSet !== undefined) {
@@ -108,6 +112,26 @@ export function checkLeaseStore(
   const message = `${etcdStatus} may keep its leases in Kubernetes, as it does in most clusters.${annotations}`;
   const fix = advise`If flanneld runs with --kube-subnet-mgr, it ignores etcd. In that case, create a site file instead:${init}`;
   return { ...liveWarning(RULE, undefined, message, fix), place: 'etcd' };
+}
+
+/** Returns whether the leases in etcd would replace a MAC that a Node already has. */
+export function wouldReplaceNodeMac(observed: ObservedState): boolean {
+  return planAnnotations(observed, null).changes.some(replacesNodeMac);
+}
+
+/** Refuses to overwrite flanneld's MACs after a finished migration. During a migration, some nodes still use their leases in etcd. */
+function checkLeftoverLeases(
+  observed: ObservedState,
+  daemonSet: KubeSubnetManager | null,
+  init: Advice,
+): Finding | null {
+  if (daemonSet === null || !wouldReplaceNodeMac(observed)) return null;
+  // The Node of a BIG-IP has no kubelet, and so never gets a ready pod.
+  const machineCount = getKnownNodes(observed.nodes).filter(isMachineNode).length;
+  if (daemonSet.readyPods < Math.max(machineCount, 1)) return null;
+
+  const message = `The leases in etcd look like leftovers, and their MACs would replace those that flanneld has written on the Nodes. The DaemonSet ${daemonSet.name} has --kube-subnet-mgr and a ready pod for each Node, so flannel keeps its leases in Kubernetes.`;
+  return createRefusal(RULE, message, advise`Create a site file for this cluster instead:${init}`);
 }
 
 /** A sign of `--kube-subnet-mgr` can be a leftover, so the advice covers both cases. */

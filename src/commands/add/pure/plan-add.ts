@@ -1,4 +1,9 @@
-import type { Advice } from '../../../core/model/advice.ts';
+import {
+  detectAnnotationWriter,
+  type KubeSubnetManager,
+} from '../../../core/flannel/annotations.ts';
+import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
+import { type Advice, advise } from '../../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
 import type { CliError } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
@@ -11,7 +16,7 @@ import { checkEtcdSupportsAdd, suggestOtherPrefixes } from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
-import { listRemainingSteps } from './remaining-steps.ts';
+import { listRemainingSteps, START_NEW_CLUSTER } from './remaining-steps.ts';
 import { type PartialAddRequest, requireCompleteRequest } from './request.ts';
 
 /** The plan of `add` for one observed state, and the text that goes with it. */
@@ -21,15 +26,18 @@ export interface AddPlan {
   readonly refusal?: CliError;
   readonly notes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
-  /** True if flanneld may not read this etcd. */
-  readonly isLeaseStoreInDoubt?: boolean;
+  /** The text that ends the output, after the rollback command. */
+  readonly conclusion?: Advice;
 }
 
-/** @param daemonSet the name of a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one */
+const LEASE_STORE_DOUBT =
+  'Not verified: whether flanneld reads this etcd. If it runs with --kube-subnet-mgr, the lease has no effect. See the warning above.';
+
+/** @param daemonSet a DaemonSet that has `--kube-subnet-mgr`, if the Kubernetes API shows one */
 export function planAdd(
   request: PartialAddRequest,
   observed: ObservedState,
-  daemonSet: string | null,
+  daemonSet: KubeSubnetManager | null,
 ): AddPlan {
   if (observed.etcd.state !== 'read') return { plan: EMPTY_PLAN };
   const etcd = observed.etcd.value;
@@ -50,26 +58,43 @@ export function planAdd(
   const isTarget = (name: string) => name === 'etcd' || name === 'nodes';
   const options = { ...DEFAULT_APPLY_OPTIONS, checksLeaseStore: false };
   const applyPlan = planApply(draft.site, observed, isTarget, options);
+  const isNewCluster =
+    applyPlan.findings.some(({ rule }) => rule === 'new-network') &&
+    nodes.every(({ annotations }) => detectAnnotationWriter(annotations) === null);
+  const plan = adaptPlan(applyPlan, [...draft.warnings, ...warnings], etcd, isNewCluster);
+  if (isNewCluster) return { plan, notes: draft.notes, conclusion: START_NEW_CLUSTER };
+
   const { leases } = etcd.keys;
   const progress = {
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
   };
   return {
-    plan: adaptPlan(applyPlan, [...draft.warnings, ...warnings], etcd),
+    plan,
     notes: draft.notes,
     remainingSteps: listRemainingSteps(draft, applyPlan, progress),
-    isLeaseStoreInDoubt: warnings.length > 0,
+    ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),
   };
 }
 
 /** Adapts the plan of `apply`, which assumes that the site has all BIG-IPs of the cluster, and owns their subnets. */
-function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd): Plan {
+function adaptPlan(
+  plan: Plan,
+  warnings: readonly Finding[],
+  etcd: ObservedEtcd,
+  isNewCluster: boolean,
+): Plan {
   const applyFindings = plan.findings
     .filter(({ rule }) => rule !== 'undeclared-reservation')
     // `warnings` already says whether the range includes the subnet of this BIG-IP.
     .filter(({ rule, about }) => rule !== 'range-includes-bigip' || about === undefined)
-    .map((finding) => adaptFinding(finding, etcd));
+    // The conclusion says to start flanneld, and to annotate the Nodes afterwards.
+    .filter(({ rule }) => rule !== 'no-node-leases' || !isNewCluster)
+    .map((finding) =>
+      finding.rule === 'new-network'
+        ? adaptNewNetworkWarning(finding, etcd, isNewCluster)
+        : adaptFinding(finding),
+    );
   return {
     ...plan,
     findings: [...applyFindings, ...warnings.map((warning) => ({ ...warning, place: 'etcd' }))],
@@ -77,8 +102,8 @@ function adaptPlan(plan: Plan, warnings: readonly Finding[], etcd: ObservedEtcd)
   };
 }
 
-/** Leaves the instruction to restart flanneld to the remaining steps, and names flags and other prefixes instead of the site file. */
-function adaptFinding(finding: Finding, etcd: ObservedEtcd): Finding {
+/** Leaves the instruction to restart flanneld to the remaining steps, and names flags instead of the site file. */
+function adaptFinding(finding: Finding): Finding {
   if (finding.rule === 'flanneld-restart') {
     const message = "The new range needs a restart of each node's flanneld, one at a time.";
     const fix =
@@ -89,6 +114,18 @@ function adaptFinding(finding: Finding, etcd: ObservedEtcd): Finding {
     const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
     return { ...finding, fix };
   }
-  const fix = finding.rule === 'new-network' ? suggestOtherPrefixes(etcd) : null;
-  return fix === null ? finding : { ...finding, fix };
+  return finding;
+}
+
+/** Names other prefixes. A new cluster gets no remaining steps, so this warning has their advice about lost keys. */
+function adaptNewNetworkWarning(
+  finding: Finding,
+  etcd: ObservedEtcd,
+  isNewCluster: boolean,
+): Finding {
+  const prefixAdvice =
+    suggestOtherPrefixes(etcd) ??
+    'If you meant to use an existing network, check --prefix and --endpoints.';
+  const fix = isNewCluster ? advise`${prefixAdvice}\n${RESTORE_EMPTY_ETCD}` : prefixAdvice;
+  return { ...finding, fix };
 }

@@ -7,6 +7,9 @@ import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/anno
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
 
+/** A new cluster needs leases before any other step, and a repeated `add` lists those steps. */
+export const START_NEW_CLUSTER = advise`Next, start flanneld on the nodes.\nOnce each node has a lease, run this command again to see the remaining steps.\nTo check the leases, run:${onOwnLine(citeCommand('list'))}`;
+
 const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`;
 const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
 const ANNOTATE_AND_START_CIS =

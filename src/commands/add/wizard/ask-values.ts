@@ -4,9 +4,10 @@ import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import { askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
+import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
+import { ETCD_API_PROMPT, FLANNEL_RELEASES } from '../../init/pure/questions/etcd-api-question.ts';
 import {
   findDraftErrorAt,
   parseDraftNetworkConfig,
@@ -70,6 +71,15 @@ export async function askOptionalValues(
   return (await askConfirmation(runtime, question, 'Pass --keep-range.'))
     ? requestKeepingRange
     : request;
+}
+
+/** Asks the question of `init` for an etcd in which neither store has flannel's keys. */
+export function askEtcdApi(runtime: Runtime): Promise<'v2' | 'v3'> {
+  const choices = (['v3', 'v2'] as const).map((api) => ({
+    value: api,
+    name: `${api} (${FLANNEL_RELEASES[api]})`,
+  }));
+  return askChoice(runtime, ETCD_API_PROMPT, choices, 'v3');
 }
 
 function askNetwork(

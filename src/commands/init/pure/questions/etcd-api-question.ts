@@ -10,7 +10,9 @@ import {
 import { pluralize } from '../../../../util/wording.ts';
 import type { Question } from './question.ts';
 
-const FLANNEL_RELEASES = { v3: 'flannel 0.18 and later', v2: 'flannel up to 0.17' };
+export const ETCD_API_PROMPT = 'Which etcd API version does flanneld use?';
+
+export const FLANNEL_RELEASES = { v3: 'flannel 0.18 and later', v2: 'flannel up to 0.17' };
 
 /** Builds the question for `--etcd-api`. The default is v3, unless only v2 has leases that nodes renew. */
 export function buildEtcdApiQuestion(snapshotsByApi: ReadonlyMap<string, Snapshot>): Question {
@@ -32,7 +34,7 @@ export function buildEtcdApiQuestion(snapshotsByApi: ReadonlyMap<string, Snapsho
       : `Only ${likelyApi} has node leases with a TTL, so --etcd-api ${likelyApi} is probably right. A lease without TTL shows no running node, because it may be a copy that etcdctl migrate left.`;
   return {
     id: 'etcd-api',
-    message: 'Which etcd API version does flanneld use?',
+    message: ETCD_API_PROMPT,
     initial: likelyApi ?? 'v3',
     isGuess: true,
     guidance: [`${cause}, so init cannot tell which one flanneld uses. ${advice}`],
