@@ -1,6 +1,6 @@
 # Add these jobs to your .gitlab-ci.yml. They validate site files on every push and check for drift on a schedule.
 # flannel-bigip is not published on npmjs.com, so do not install it by name. Replace the URL in both jobs with that of
-# your own copy of the repository, and the tag with the release or commit that you have reviewed.
+# your own copy of the repository. The repository has no tags. Create this tag in your copy, or replace it with the ID of a commit.
 flannel-validate:
   image: node:22
   script:
