@@ -12,7 +12,7 @@ const BIGIP_MAC = JSON.parse(LEASE_VALUE).BackendData.VtepMAC;
 
 let host: NamespaceHost;
 let programFolder: string;
-const { checkHost, readStatuses, repair } = createHostChecker(() => host);
+const { checkHost, readStatuses, repair, ping } = createHostChecker(() => host);
 
 beforeEach(async () => {
   host = await startHost({
@@ -81,25 +81,34 @@ describe('doctor', () => {
   it("finds the subnet file in flanneld's working directory, and not in that of its wrapper", async () => {
     writeFileSync(path.join(programFolder, 'subnet.env'), 'FLANNEL_SUBNET=10.244.20.1/24\n');
     await startScript('flanneld');
-    await startBinary('flanneld-amd64', '--subnet-file=./subnet.env');
+    await startBinary('flanneld.bin', '--subnet-file=./subnet.env');
 
     expect(await checkHost()).toEndWith(0, { stdout: [`${programFolder}/subnet.env matches`] });
   });
 
-  it('does not take the release of another flanneld on PATH for that of the running one', async () => {
-    writeScript('flanneld', '0.7.1');
-    await startBinary('flanneld');
+  it.each([startBinary, startScript])(
+    'does not take the release of another flanneld on PATH for that of the running one: %#',
+    async (startFlanneld) => {
+      await startFlanneld('flanneld');
+      writeFileSync(path.join(host.folder, 'flanneld'), '#!/bin/sh\necho 0.7.1\n', { mode: 0o755 });
+      vi.stubEnv('PATH', `${host.folder}:${process.env['PATH']}`);
 
-    expect(await readStatuses()).toMatchObject({ 'linux-route': 'pass', 'linux-arp': 'pass' });
-  });
+      expect(await readStatuses()).toMatchObject({ 'linux-route': 'pass', 'linux-arp': 'pass' });
+    },
+  );
 });
+
+function configureOldDevice(): void {
+  host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
+  host.ip('route', 'add', '10.244.0.0/16', 'dev', 'flannel.1');
+}
 
 describe.each([
   ['its version', () => startScript('flanneld', '0.7.1')],
   ['its route', () => startBinary('flanneld')],
 ])('flannel before v0.9, recognized by %s', (_, startFlanneld) => {
   beforeEach(async () => {
-    host.ip('addr', 'add', '10.244.20.0/16', 'dev', 'flannel.1');
+    configureOldDevice();
     await startFlanneld();
   });
 
@@ -116,11 +125,44 @@ describe.each([
 });
 
 it('compares all entries of a newer flanneld, although the route of an older one is left', async () => {
-  host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
-  host.ip('route', 'add', '10.244.0.0/16', 'dev', 'flannel.1');
+  configureOldDevice();
   await startScript('flanneld', 'v0.9.0');
 
   expect(await repair()).toEndWith(0, { stdout: ['Repaired and verified: 3 changes'] });
+});
+
+it('compares all entries of an unknown release that has routes for leases, beside one for the network', async () => {
+  configureOldDevice();
+  host.ip(...'route add 10.244.100.0/24 via 10.244.100.0 dev flannel.1 onlink'.split(' '));
+  await startBinary('flanneld');
+
+  expect(await repair()).toEndWith(0, { stdout: ['Repaired and verified: 2 changes'] });
+});
+
+it('restores the only route of flannel before v0.9, and never blames the default route', async () => {
+  host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
+  host.ip('route', 'add', 'default', 'via', '10.1.10.2');
+  host.bridge(
+    'fdb',
+    'add',
+    BIGIP_MAC,
+    'dev',
+    'flannel.1',
+    'dst',
+    '10.1.10.245',
+    'self',
+    'permanent',
+  );
+  host.exec('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
+  await startScript('flanneld', '0.7.1');
+
+  expect(await readStatuses()).toMatchObject({ 'linux-route': 'fail', 'linux-fdb': 'pass' });
+  const pinged = await ping();
+  expect(pinged).toEndWith(2, { stdout: ['flannel-bigip node repair'] });
+  expect(pinged.stdout).not.toContain('ip route del');
+  expect(await repair()).toEndWith(0, { stdout: ['Repaired and verified: 1 change'] });
+  expect(host.ip('route')).toContain('10.244.0.0/16 dev flannel.1');
+  expect(await checkHost()).toEndWith(0);
 });
 
 describe('node service print with a start script that has relative paths', () => {

@@ -1,5 +1,6 @@
 // Recognizes flanneld among a host's processes, and finds out which release is running.
 
+import { existsSync } from 'node:fs';
 import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { runHostProgram } from './run.ts';
@@ -26,7 +27,7 @@ export function selectFlanneldProcesses<T extends FlanneldCandidate>(
   const running = candidates.filter(({ commandLine }) => commandLine.length > 0);
 
   const programs = running.filter((candidate) => !isScript(candidate));
-  const choices = [programs.filter(hasReleaseName), running.filter(hasReleaseName), programs];
+  const choices = [programs.filter(hasReleaseName), programs, running.filter(hasReleaseName)];
   return choices.find((choice) => choice.length > 0) ?? [];
 }
 
@@ -44,13 +45,23 @@ function isScript({ name, commandLine: [program = ''] }: FlanneldCandidate): boo
 
 /** Returns the release of a running flanneld, such as `v0.20.0`, or null if it is unknown. */
 export async function readFlanneldRelease(flanneld: FlanneldCandidate): Promise<string | null> {
-  // Another program might ignore `--version`, and start instead. So might a script, unless it is the `flanneld` that users run.
+  // Another program might ignore `--version`, and start instead.
   if (!hasReleaseName(flanneld)) return null;
-  const script = flanneld.name === 'flanneld' ? 'flanneld' : null;
-  const program = isScript(flanneld) ? script : await findTrustedExecutable(flanneld);
+  const program = isScript(flanneld)
+    ? await findScriptOnPath(flanneld)
+    : await findTrustedExecutable(flanneld);
   if (program === null) return null;
   const { stdout, stderr } = await runHostProgram(program, ['--version']);
   return /\bv?0\.\d+\.\d+/.exec(stdout + stderr)?.[0] ?? null;
+}
+
+/** Returns the path of a running script if it is the `flanneld` that this user's PATH has. Another one may be of another release. */
+async function findScriptOnPath({ pid, commandLine }: FlanneldCandidate): Promise<string | null> {
+  const folders = (process.env['PATH'] ?? '').split(path.delimiter);
+  const onPath = folders.map((folder) => path.join(folder, 'flanneld')).find(existsSync);
+  const script = commandLine.find((word) => path.basename(word) === 'flanneld');
+  if (onPath === undefined || script === undefined) return null;
+  return (await isSameFile(onPath, path.resolve(`/proc/${pid}/cwd`, script))) ? onPath : null;
 }
 
 /**
@@ -60,14 +71,14 @@ export async function readFlanneldRelease(flanneld: FlanneldCandidate): Promise<
 async function findTrustedExecutable({ pid }: FlanneldCandidate): Promise<string | null> {
   try {
     const file = await readlink(`/proc/${pid}/exe`);
-    const [owner, running, onHost] = await Promise.all([
-      stat(`/proc/${pid}`),
-      stat(`/proc/${pid}/exe`),
-      stat(file),
-    ]);
-    const isSameFile = running.dev === onHost.dev && running.ino === onHost.ino;
-    return isSameFile && owner.uid === process.getuid?.() ? file : null;
+    const isOwnProcess = (await stat(`/proc/${pid}`)).uid === process.getuid?.();
+    return isOwnProcess && (await isSameFile(file, `/proc/${pid}/exe`)) ? file : null;
   } catch {
     return null;
   }
+}
+
+async function isSameFile(...files: [string, string]): Promise<boolean> {
+  const [first, second] = await Promise.all(files.map((file) => stat(file).catch(() => null)));
+  return first != null && first.dev === second?.dev && first.ino === second.ino;
 }

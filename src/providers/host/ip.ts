@@ -81,6 +81,12 @@ function explainIprouteFailure(
       'Run flannel-bigip as root, or with CAP_NET_ADMIN.',
     );
   }
+  if (/unknown command "dstport"/.test(stderr)) {
+    return buildError(
+      `\`${command}\` failed, because iproute2 is too old.`,
+      'Install iproute2 4.11 or later.',
+    );
+  }
   if (/Operation not supported|Unknown device type/.test(stderr)) {
     return buildError(
       `\`${command}\` failed, because the kernel does not support VXLAN.`,

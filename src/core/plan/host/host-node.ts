@@ -59,16 +59,36 @@ export function identifyHostNode(
  *
  * @returns null if that is unknown, because neither flanneld's release nor the routes could be read
  */
-export function writesOnlyFdbEntries({ host, config, deviceName }: HostNode): boolean | null {
+export function writesOnlyFdbEntries(node: HostNode): boolean | null {
+  const { host, deviceName } = node;
   const releaseText = typeof host.flanneld === 'string' ? null : host.flanneld.release;
   const release = parseFlannelRelease(releaseText ?? '');
   if (release !== null) return !isReleaseAtLeast(release, 9);
   if (host.unreadTables?.includes('route')) return null;
 
-  const network = config.ipv4 && formatSubnet(clearHostBits(config.ipv4.network));
-  return host.routes.some(
-    ({ dst, dev, gateway }) => dst === network && dev === deviceName && gateway === null,
+  // Beside the routes of a newer flanneld, a route for the whole network is a leftover, or was added manually.
+  const hasLeaseRoutes = host.routes.some(
+    ({ dev, gateway }) => dev === deviceName && gateway !== null,
   );
+  return hasNetworkRoute(node) && !hasLeaseRoutes;
+}
+
+/** Returns the command that restores the only route of flannel before v0.9. Returns null unless that route is known to be missing. */
+export function buildMissingNetworkRouteCommand(node: HostNode): string | null {
+  const isKnown = writesOnlyFdbEntries(node) && !node.host.unreadTables?.includes('route');
+  if (!isKnown || hasNetworkRoute(node)) return null;
+  return `ip route replace ${formatPodNetwork(node)} dev ${node.deviceName}`;
+}
+
+function hasNetworkRoute(node: HostNode): boolean {
+  const network = formatPodNetwork(node);
+  return node.host.routes.some(
+    ({ dst, dev, gateway }) => dst === network && dev === node.deviceName && gateway === null,
+  );
+}
+
+function formatPodNetwork({ config }: HostNode): string {
+  return config.ipv4 ? formatSubnet(clearHostBits(config.ipv4.network)) : '';
 }
 
 /** Returns whether this host is a flannel node: it has a flannel device, or a node lease has one of its addresses. */

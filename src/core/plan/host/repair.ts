@@ -20,7 +20,12 @@ import {
   buildFdbReplaceCommand,
   buildRouteReplaceCommand,
 } from './entries.ts';
-import { type HostNode, identifyHostNode, writesOnlyFdbEntries } from './host-node.ts';
+import {
+  buildMissingNetworkRouteCommand,
+  type HostNode,
+  identifyHostNode,
+  writesOnlyFdbEntries,
+} from './host-node.ts';
 
 const DOCTOR_COMMAND = ifSiteFile(citeCommand('doctor'), citeCommand('doctor', '--only', 'host'));
 
@@ -53,14 +58,18 @@ export function planHostRepair(
     buildKernelEntryRemoval(buildFdbRemovalCommand(entry), null),
   );
   const addressChanges = writesOnlyFdbEntries(node) ? [] : planDeviceAddress(node);
-  return { ...EMPTY_PLAN, changes: [...addressChanges, ...repairs, ...removals] };
+  const routeCommand = buildMissingNetworkRouteCommand(node);
+  const networkRoute = routeCommand
+    ? planCommandUnlessCorrect({ is: 'missing' }, routeCommand, null)
+    : [];
+  return { ...EMPTY_PLAN, changes: [...addressChanges, ...repairs, ...networkRoute, ...removals] };
 }
 
 /** Says what a repair without changes has compared. */
 export function describeRepairInSync(host: HostState, { config, leases }: DecodedSnapshot): string {
   const isOldFlannel = config && writesOnlyFdbEntries(identifyHostNode(host, leases, config, []));
   return isOldFlannel
-    ? "This host's FDB entries match the leases. flannel before v0.9 has no route or ARP entry for each lease."
+    ? "This host's FDB entries match the leases. It appears to run flannel before v0.9, which has no route or ARP entry for each lease."
     : "This host's routes, ARP entries and FDB entries match the leases.";
 }
 

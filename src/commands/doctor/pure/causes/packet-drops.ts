@@ -12,7 +12,10 @@ import type {
   PacketTrace,
 } from '../../../../core/model/host.ts';
 import { formatKernelRoute } from '../../../../core/plan/host/compare-entries.ts';
-import type { HostNode } from '../../../../core/plan/host/host-node.ts';
+import {
+  buildMissingNetworkRouteCommand,
+  type HostNode,
+} from '../../../../core/plan/host/host-node.ts';
 import { formatSubnet, parseSubnet } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { CheckId } from '../check.ts';
@@ -32,12 +35,15 @@ const PERSIST_RULE_ADVICE =
 /** Detects that packets to a pod or BIG-IP bypass flanneld's route, because an `ip rule` or another route takes precedence. */
 export function explainWrongRoute(
   { route, to: destination }: PacketTrace,
-  { host, deviceName, config }: HostNode,
+  node: HostNode,
 ): DropCause | null {
+  const { host, deviceName, config } = node;
   // With DirectRouting, flanneld's routes are expected to bypass the VXLAN device.
   if (config.vxlan.directRouting) return null;
   if (typeof route !== 'string' && route.dev === deviceName) return null;
   if (route === '' || host.unreadTables?.includes('route')) return null;
+  // Without flanneld's route, the packets rightly take another one, such as the default route.
+  if (buildMissingNetworkRouteCommand(node) !== null) return null;
 
   // For a blackhole or unreachable route, the kernel's lookup returns only an error, so find that
   // route in the routing table.

@@ -9,8 +9,13 @@ import {
   isEntryFaulty,
   listComparableTables,
 } from '../../../../../core/plan/host/compare-entries.ts';
-import { type HostNode, writesOnlyFdbEntries } from '../../../../../core/plan/host/host-node.ts';
+import {
+  buildMissingNetworkRouteCommand,
+  type HostNode,
+  writesOnlyFdbEntries,
+} from '../../../../../core/plan/host/host-node.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import type { CheckId } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
@@ -66,7 +71,7 @@ export function checkKernelEntries(
   const comparedTables = listComparableTables(node);
   for (const { id, table, noun } of KERNEL_TABLES) {
     if (!comparedTables.includes(table)) {
-      report.skip(id, explainTableNotCompared(table, noun, node));
+      reportTableNotCompared({ id, table, noun }, node, report);
       continue;
     }
 
@@ -115,6 +120,22 @@ function suggestRepair(node: HostNode): Pick<CheckDetails, 'remediation' | 'advi
   const advice =
     'If traffic still fails, restart flanneld. Before v0.9, it writes no ARP entries for a lease that it has missed.';
   return { remediation, advice };
+}
+
+function reportTableNotCompared(
+  { id, table, noun }: { readonly id: CheckId; readonly table: KernelTable; readonly noun: string },
+  node: HostNode,
+  report: Report,
+): void {
+  if (table === 'route' && buildMissingNetworkRouteCommand(node) !== null) {
+    report.problem(id, {
+      message: `The route for flannel's whole network through ${node.deviceName} is missing. flannel before v0.9 has no other route.`,
+      remediation: createFlanneldStartupFix(citeCommand('node repair')),
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+    return;
+  }
+  report.skip(id, explainTableNotCompared(table, noun, node));
 }
 
 function explainTableNotCompared(table: KernelTable, noun: string, node: HostNode): string {

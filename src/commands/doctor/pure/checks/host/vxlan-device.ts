@@ -94,7 +94,7 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
   return [...problems, ...findMtuProblem(device, findLink(host, vxlan.underlay ?? ''))];
 }
 
-/** `node repair` restores only the FDB entries of flannel before v0.9. */
+/** `node repair` does not restore the address of flannel before v0.9, whose prefix length depends on the release. */
 function suggestRestoringAddress(node: HostNode): Remediation {
   if (writesOnlyFdbEntries(node)) return createFlanneldRestartFix([]);
   return createFlanneldStartupFix(citeCommand('node repair'));
