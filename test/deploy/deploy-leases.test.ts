@@ -19,6 +19,7 @@ import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { cleanEnvironment } from '../support/etcd/server.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
+import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { startPod } from '../support/kubernetes/pod.ts';
 import { findInvalidManifestFields } from '../support/kubernetes/schema.ts';
@@ -161,6 +162,12 @@ describe('watch in the cluster', () => {
 
   it('reconciles the routes of the BIG-IP, and writes only to its state volume', async () => {
     const bigip = await device();
+    // `watch` warns if a Ready Node waits long for its route, which depends on the speed of this machine.
+    const asJoiningNode = (node: NodeObject) => ({
+      ...node,
+      status: { ...(node['status'] as object), conditions: [{ type: 'Ready', status: 'False' }] },
+    });
+    for (const node of api.store.all()) api.store.update(asJoiningNode(node));
     const { data = {}, metadata: site } = findSingle(built, 'ConfigMap');
     const text = (data['flannel-bigip.yaml'] ?? '')
       .replace('https://10.1.1.245', bigip.url)
@@ -190,7 +197,7 @@ describe('watch in the cluster', () => {
       fetch(`http://127.0.0.1:${port}${probe?.httpGet?.path}`);
     try {
       await waitUntil('the first routes', () => routes().length === 2);
-      api.store.create(leaseNode(153, 77));
+      api.store.create(asJoiningNode(leaseNode(153, 77)));
       await waitUntil('the route of a new Node', () =>
         routes().includes('10.244.77.0/24 10.1.10.153'),
       );

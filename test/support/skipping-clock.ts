@@ -15,6 +15,7 @@ const MAX_SKIPPED_MS = 15_000;
 export class SkippingClock implements Clock {
   #skippedMs = 0;
   #areSleepsSuspended = false;
+  #frozenAt: number | null = null;
   /** Holds a function for each pending sleep, which adjusts that sleep to the current time. */
   readonly #sleepSchedulers = new Set<() => void>();
 
@@ -23,12 +24,16 @@ export class SkippingClock implements Clock {
   }
 
   monotonicMs(): number {
+    return this.#frozenAt ?? this.readRunningTime();
+  }
+
+  private readRunningTime(): number {
     return systemClock.monotonicMs() + this.#skippedMs;
   }
 
   sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     if (signal?.aborted) return Promise.resolve();
-    const dueAt = this.monotonicMs() + delayMs;
+    const dueAt = this.readRunningTime() + delayMs;
     return new Promise((resolve) => {
       let timer: NodeJS.Timeout | undefined;
       const wakeUp = () => {
@@ -40,7 +45,7 @@ export class SkippingClock implements Clock {
       const schedule = () => {
         clearTimeout(timer);
         if (this.#areSleepsSuspended) return;
-        timer = setTimeout(wakeUp, Math.max(Math.ceil(dueAt - this.monotonicMs()), 0));
+        timer = setTimeout(wakeUp, Math.max(Math.ceil(dueAt - this.readRunningTime()), 0));
       };
       this.#sleepSchedulers.add(schedule);
       signal?.addEventListener('abort', wakeUp);
@@ -67,6 +72,17 @@ export class SkippingClock implements Clock {
   suspendSleeps(): void {
     this.#areSleepsSuspended = true;
     for (const schedule of this.#sleepSchedulers) schedule();
+  }
+
+  /**
+   * Stops the monotonic time until the returned function is called, while sleeps still end. Nothing then becomes overdue, however slow
+   * the machine is. For example, `watch` does not warn that a node has had no path for 10 seconds.
+   */
+  freeze(): () => void {
+    this.#frozenAt = this.readRunningTime();
+    return () => {
+      this.#frozenAt = null;
+    };
   }
 
   /** Works like `waitUntil`, and skips ahead in small steps while the condition is unmet. */

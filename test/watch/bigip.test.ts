@@ -291,7 +291,6 @@ it.each<[what: string, faults: readonly BigIpFault[]]>([
   const device = await startDevice();
   configureVxlanManually(device);
   for (const fault of faults) device.fail(fault);
-  // Skipped time counts towards the deadline for retries, so the timeout is 3 s plus the 15 s that may be skipped.
   const running = watchWithFlags(
     createSiteWithoutCis([device]),
     '--only',
@@ -299,6 +298,7 @@ it.each<[what: string, faults: readonly BigIpFault[]]>([
     '--timeout',
     '18s',
   );
+  running.clock.freeze();
   await running.clock.advanceUntil('the records', () =>
     running.stderr().includes('In sync with the site file'),
   );

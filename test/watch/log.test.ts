@@ -144,6 +144,7 @@ it('logs a Ready Node on which flanneld does not start, but none that soon gets 
   const watch = await startWatch(site);
   await watch.untilLogged('In sync with the site file');
 
+  const resumeTime = watch.clock.freeze();
   for (const number of [161, 162]) {
     const { metadata, status, ...node } = leaseNode(number, number - 80);
     server.store.create({
@@ -158,6 +159,7 @@ it('logs a Ready Node on which flanneld does not start, but none that soon gets 
   server.store.update({ ...node, metadata: { ...node.metadata, annotations } });
   await watch.untilMetric('ready_nodes_unreachable{bigip="bigip-1"} 1');
 
+  resumeTime();
   await watch.untilLogged('has no path');
   expect(watch.listRecords('has no path')).toMatchObject([
     { level: 'warn', msg: 'bigip-1 has no path to the pods on node-162' },

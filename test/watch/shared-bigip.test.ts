@@ -129,6 +129,7 @@ it('stops without writing a route while a read of the pools hangs', async () => 
     if (path.includes('/ltm/pool')) poolReadCount++;
   });
   const watch = await startWatch((await createSite([device])).site);
+  watch.clock.freeze();
   await watch.until('the reads for the metrics and for the routes', () => poolReadCount >= 2);
 
   await watch.stop();
