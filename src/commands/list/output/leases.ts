@@ -40,12 +40,10 @@ const ROUTE_COLUMNS: readonly Column[] = [
   ['ROUTE', formatRouteStateCell],
 ];
 
-const IDENTIFYING_COLUMNS = ['SUBNET', 'NAME'];
-
 const FLANNEL_COLUMNS = ['BACKEND', 'VTEP MAC', 'VNI', 'EXPIRES', 'IN RANGE'];
 
 /** A narrow terminal omits these columns, in this order. `IN RANGE` stays, because it shows that no node can get a BIG-IP's subnet. */
-const OPTIONAL_COLUMNS = ['BACKEND', 'VNI', 'VTEP MAC', 'KIND', 'EXPIRES'];
+const OPTIONAL_COLUMNS = ['BACKEND', 'VNI', 'KIND', 'VTEP MAC', 'EXPIRES'];
 
 const LEASE_KIND_NOUNS = [
   ['node', 'node'],
@@ -131,10 +129,12 @@ export function formatLeaseList(
     hasRoutes: leases.some(({ routes }) => routes !== undefined),
     isTerminal: style.width !== null,
   });
+  const hasNames = leases.some(({ name, node }) => (name ?? node) !== null);
+  const identifyingColumns = hasNames ? ['SUBNET', 'NAME'] : ['SUBNET'];
   // With `-o wide`, no column is omitted or truncated, however narrow the terminal is.
   const priorities = wide
     ? { keys: header }
-    : { keys: IDENTIFYING_COLUMNS, spare: OPTIONAL_COLUMNS };
+    : { keys: identifyingColumns, spare: OPTIONAL_COLUMNS };
   const table = formatTable(header, leases.map(row), style, priorities);
 
   const findings = leases.flatMap((lease) => lease.problems);

@@ -86,12 +86,32 @@ describe('the table of leases', () => {
     const shown = (leases: typeof dual, width: number, wide = false) =>
       formatLeaseList(leases, { ...short, wide }, { ...PLAIN, width, unicode: true }).split('\n');
 
-    it('keeps EXPIRES and IN RANGE at 80 columns', () => {
+    const unnamed = listEtcdLeases(
+      buildSnapshot({ leases: [node(20), bigipReservation] }),
+      null,
+    ).leases;
+
+    it('keeps the MAC, EXPIRES, IN RANGE and a single name at 80 columns', () => {
       expect(shown(single, 80).slice(0, 3)).toEqual([
-        'SUBNET           PUBLIC IP    EXPIRES    KIND   NAME     IN RANGE',
-        '10.244.20.0/24   10.1.10.20   after TTL  node   -        yes',
-        '10.244.100.0/24  10.1.10.245  never      bigip  bigip-1  no',
+        'SUBNET           PUBLIC IP    VTEP MAC           EXPIRES    NAME     IN RANGE',
+        '10.244.20.0/24   10.1.10.20   0a:00:00:00:00:14  after TTL  -        yes',
+        '10.244.100.0/24  10.1.10.245  00:0c:29:2e:db:2e  never      bigip-1  no',
       ]);
+    });
+
+    it('omits NAME at 80 columns if no lease has a name', () => {
+      expect(shown(unnamed, 80).slice(0, 3)).toEqual([
+        'SUBNET           PUBLIC IP    VTEP MAC           EXPIRES    IN RANGE',
+        '10.244.20.0/24   10.1.10.20   0a:00:00:00:00:14  after TTL  yes',
+        '10.244.100.0/24  10.1.10.245  00:0c:29:2e:db:2e  never      no',
+      ]);
+    });
+
+    it('keeps the empty columns in a wide terminal and in a pipe', () => {
+      const header =
+        /^SUBNET +PUBLIC IP +BACKEND +VTEP MAC +VNI +EXPIRES +KIND +NAME +IN RANGE +PROBLEMS\n/;
+      expect(shown(unnamed, 160).join('\n')).toMatch(header);
+      expect(formatLeaseList(unnamed, short, PLAIN)).toMatch(header);
     });
 
     it('never truncates a subnet or an IPv4 address', () => {
