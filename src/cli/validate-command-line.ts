@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import type { Options } from 'yargs';
 import { Parser } from 'yargs/helpers';
 import { COMMAND_LOADERS } from '../commands/index.ts';
-import { nameCommand } from '../core/model/advice.ts';
+import { advise, citeCommand, nameCommand, onOwnLine } from '../core/model/advice.ts';
 import type { CliError } from '../core/model/errors.ts';
 import { usageError } from '../core/model/errors.ts';
 import {
@@ -17,6 +17,7 @@ import { maskPasswordInAddress } from '../util/redact.ts';
 import { formatShellOption } from '../util/shell-quote.ts';
 import { didYouMean, findClosestWord } from '../util/suggest.ts';
 import type { MatchedCommand } from './parser.ts';
+import { formatAdviceWithFlags } from './suggested-command.ts';
 
 /** The fix for a usage error that is not specific to one command. */
 export const GENERAL_HELP_HINT = `Run \`${PROGRAM} --help\` for usage.`;
@@ -36,6 +37,7 @@ export function validateCommandLine({
   const remainingArgs = positionals.slice(words.split(' ').length).map(String);
 
   if (words === 'apply') rejectFlagsOfAdd(options);
+  if (words === 'validate') rejectEndpointsFlag(options);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -75,6 +77,15 @@ function rejectFlagsOfAdd(flags: Readonly<Record<string, unknown>>): void {
   throw usageError(
     `Unknown option --${Parser.decamelize(name)}. apply takes its BIG-IPs from a site file.`,
     `To add a BIG-IP without a site file, run ${nameCommand('add')} with these flags.`,
+  );
+}
+
+function rejectEndpointsFlag(flags: Readonly<Record<string, unknown>>): void {
+  if (flags['endpoints'] === undefined) return;
+  const doctor = onOwnLine(citeCommand('doctor', '--only', 'etcd'));
+  throw usageError(
+    'Unknown option --endpoints. validate checks only files.',
+    formatAdviceWithFlags(advise`To check the network config in etcd, run:${doctor}`, flags),
   );
 }
 

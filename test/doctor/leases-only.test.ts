@@ -1,7 +1,15 @@
 // `doctor --only etcd,nodes` without a site file.
 
-import { expect, it, onTestFinished } from 'vitest';
-import { clusterKeys, leaseKey, PEER_LEASE, WIDE_CONFIG } from '../add/keys.ts';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import {
+  CONFIG_KEY,
+  clusterKeys,
+  configWithRange,
+  leaseKey,
+  PEER_LEASE,
+  permanent,
+  WIDE_CONFIG,
+} from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { listUnusableAdvice } from '../support/cli/usable-advice.ts';
@@ -119,6 +127,72 @@ it.each([
     `! etcd-range: flannel's allocation range includes 10.244.${octet}.0/24`,
   );
   expect(screen).toContain(advice);
+});
+
+describe('the advice for a range that includes a BIG-IP', () => {
+  const leaseWithVni = nodeLease('10.1.10.245', '00:0c:29:2e:db:2e');
+
+  it.each([
+    ['one BIG-IP', { 100: LEASE_VALUE }, configWithRange(1, 99)],
+    ['a lease that also has a VNI', { 100: leaseWithVni }, configWithRange(1, 99)],
+    ['an HA pair', { 100: LEASE_VALUE, 101: PEER_LEASE }, configWithRange(1, 99)],
+    ['an HA pair below the nodes', { 10: LEASE_VALUE, 11: PEER_LEASE }, configWithRange(12, 255)],
+    ["a node's reservation", { ...NODE_RESERVATION, 100: LEASE_VALUE }, configWithRange(1, 99)],
+    ['BIG-IPs on both sides', { 10: LEASE_VALUE, 100: PEER_LEASE }, configWithRange(11, 99)],
+  ])('changes only the range when it is run as printed for %s', async (_, leases, config) => {
+    const { check } = await startCluster(clusterKeys(WIDE_CONFIG, leases));
+    const report = await check('etcd');
+    expect(report.screen).toContain('Then restart flanneld');
+
+    for (const [, command = ''] of report.output.matchAll(/^ +flannel-bigip (add .*)/gm)) {
+      // With that flag, `add` would also write to the Nodes.
+      expect(command).not.toContain('--kubeconfig');
+      const { code, output } = await run([...command.split(' '), '--yes']);
+      expect(code, output).toBe(0);
+    }
+
+    expect(await store.all()).toEqual(clusterKeys(config, leases));
+    expect((await check('etcd')).output).not.toContain('etcd-range');
+  });
+
+  it("keeps its condition if the lease may be a node's", async () => {
+    const cluster = await startCluster(clusterKeys(WIDE_CONFIG, { 100: LEASE_VALUE }));
+    const { screen } = await cluster.runWithoutKubeconfig('--only', 'etcd');
+    expect(screen).toMatch(
+      /If that lease belongs to a node, change nothing\..* add 10\.244\.100\.0\/24 /,
+    );
+  });
+
+  const withTwoLeases = (secondLease: string) =>
+    clusterKeys(WIDE_CONFIG, { 100: LEASE_VALUE, 101: secondLease });
+  const dualStackKeys = {
+    [CONFIG_KEY]: permanent(
+      WIDE_CONFIG.replace('{', '{"EnableIPv6":true,"IPv6Network":"fd00:10:244::/56",'),
+    ),
+    [`${leaseKey(100)}&fd00:10:244:64::-64`]: permanent(
+      `${LEASE_VALUE.slice(0, -1)},"PublicIPv6":"fd00:10:1::245","BackendV6Data":{"VtepMAC":"00:0c:29:2e:db:2f"}}`,
+    ),
+  };
+
+  it.each([
+    ['nodes are on both sides', clusterKeys(WIDE_CONFIG, { 40: LEASE_VALUE }), 'No narrower range'],
+    ['the network is dual-stack', dualStackKeys, 'Set SubnetMin'],
+    ['two leases share a MAC', withTwoLeases(LEASE_VALUE.replace('.245', '.246')), 'Set SubnetMin'],
+    ['two leases share an IP', withTwoLeases(PEER_LEASE.replace('.246', '.245')), 'Set SubnetMin'],
+  ])('does not name add if %s', async (_, keys, advice) => {
+    await store.fill(keys);
+    const { stdout } = await runBuiltCli([
+      'doctor',
+      '--only',
+      'etcd',
+      '-o',
+      'json',
+      '--endpoints',
+      etcd.endpoints.join(','),
+    ]);
+    expect(stdout).toContain(advice);
+    expect(stdout).not.toContain('flannel-bigip add');
+  });
 });
 
 it("repairs the annotation of a node's new MAC with the printed command", async () => {

@@ -2,13 +2,21 @@
 
 import { suggestRangeFix } from '../../../../../core/allocation/range-findings.ts';
 import type { RangeConflict } from '../../../../../core/allocation/verdict.ts';
-import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
-import { formatReservationKey } from '../../../../../core/leases/bigip-lease.ts';
+import type { DecodedSnapshot, StoredLease } from '../../../../../core/flannel/snapshot.ts';
+import { formatReservationKey, hasBigipPublicIP } from '../../../../../core/leases/bigip-lease.ts';
 import { assessSiteRange } from '../../../../../core/leases/site-range.ts';
-import { advise, citeCommand, onOwnLine } from '../../../../../core/model/advice.ts';
+import {
+  type Advice,
+  type AdvisedCommand,
+  advise,
+  citeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../../../../core/model/advice.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
-import { vxlanBigips } from '../../../../../core/site/site.ts';
-import { formatSubnet } from '../../../../../util/net/address.ts';
+import { listLeaseMacs } from '../../../../../core/plan/etcd/key-changes.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import { addressToString, compareSubnets, formatSubnet } from '../../../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_CHECKS, failureOf } from '../../findings.ts';
@@ -53,15 +61,53 @@ export function checkRangeExcludesLeasedBigips(
     if (verdict === null || verdict.kind === 'excluded') continue;
 
     const subnets = verdict.includedSubnets.map(formatSubnet).join(' and ');
+    const commands = citeNarrowingCommands(verdict, site, keys);
     report.warn('etcd-range', {
       rule: 'range-includes-bigip',
       message: `flannel's allocation range includes ${subnets}. Only a BIG-IP's lease keeps flannel from allocating its subnet to a node.`,
-      advice: suggestSafeRange(verdict, observed.nodes.state === 'read'),
+      advice: suggestSafeRange(verdict, commands, observed.nodes.state === 'read'),
     });
   }
 }
 
-function suggestSafeRange(verdict: RangeConflict, areNodesRead: boolean): string {
+/** Cites an `add` command for each BIG-IP in the range, which narrows the range and keeps the lease. Returns none if `add` cannot do that. */
+function citeNarrowingCommands(
+  verdict: RangeConflict,
+  site: Site,
+  { config, leases }: DecodedSnapshot,
+): AdvisedCommand[] {
+  // `add` rejects a network with IPv6, and a BIG-IP whose public IP or MAC is also in another lease.
+  if (verdict.kind !== 'can-narrow' || config?.ipv6) return [];
+  const bigips = vxlanBigips(site)
+    .filter(({ ipv4 }) => verdict.includedSubnets.includes(ipv4.subnet))
+    .sort((a, b) => compareSubnets(a.ipv4.subnet, b.ipv4.subnet));
+  if (bigips.some((bigip) => countLeasesWithIpOrMac(bigip, leases) > 1)) return [];
+
+  // To `add`, another BIG-IP's lease may be a node's, which must stay in the range. The outermost BIG-IPs therefore come first.
+  const isBelowRange = ({ ipv4 }: TunnelBigIp) =>
+    ipv4.subnet.base < verdict.narrowedRange.subnetMin;
+  const lowerBigips = bigips.filter(isBelowRange);
+  const upperBigips = bigips.filter((bigip) => !isBelowRange(bigip));
+  return [...lowerBigips, ...upperBigips.toReversed()].map(citeAddCommand);
+}
+
+function countLeasesWithIpOrMac(bigip: TunnelBigIp, leases: readonly StoredLease[]): number {
+  const hasMac = (lease: StoredLease) => listLeaseMacs(lease).includes(bigip.ipv4.vtepMAC ?? '');
+  return leases.filter((lease) => hasBigipPublicIP(lease, [bigip]) || hasMac(lease)).length;
+}
+
+/** The command omits the kubeconfig, with which `add` would also annotate the Nodes. */
+function citeAddCommand({ ipv4: { subnet, publicIP, vtepMAC } }: TunnelBigIp): AdvisedCommand {
+  const flags = [`--public-ip ${addressToString(publicIP)}`, `--vtep-mac ${vtepMAC}`];
+  const overrides = { kubeconfig: undefined, context: undefined };
+  return { ...citeCommand('add', formatSubnet(subnet), ...flags), overrides };
+}
+
+function suggestSafeRange(
+  verdict: RangeConflict,
+  commands: readonly AdvisedCommand[],
+  areNodesRead: boolean,
+): Advice {
   const { fix, correction } = suggestRangeFix(verdict);
   if (correction === undefined)
     return "Do not delete a BIG-IP's lease. No narrower range keeps the subnets of all nodes.";
@@ -70,5 +116,7 @@ function suggestSafeRange(verdict: RangeConflict, areNodesRead: boolean): string
   const condition = areNodesRead
     ? 'Narrow'
     : 'If that lease belongs to a node, change nothing. With --kubeconfig, doctor recognizes nodes. Otherwise, narrow';
-  return `${condition} the range in the network config in etcd. ${fix} Then restart flanneld on each node, one at a time.`;
+  const howToNarrow =
+    commands.length > 0 ? advise` To do that, run:${joinAdvice(commands.map(onOwnLine))}\n` : ' ';
+  return advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}Then restart flanneld on each node, one at a time.`;
 }
