@@ -1,7 +1,7 @@
 // An error for a likely guess names the command that does what the user meant.
 
 import { describe, expect, it } from 'vitest';
-import { clusterKeys, PEER_LEASE } from '../add/keys.ts';
+import { clusterKeys, leaseKey, PEER_LEASE } from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
@@ -43,4 +43,51 @@ describe('validate', () => {
   it('still corrects a misspelled option of its own', async () => {
     expect(await run('validate --fixx')).toEndWith(64, { stderr: ['Did you mean --fix?'] });
   });
+});
+
+describe('remove with an IP address', () => {
+  it('changes nothing, and prints a command that removes the lease with that public IP', async () => {
+    await store.fill(KEYS);
+    const result = await runOnEtcd('remove 10.1.10.245 --yes');
+    expect(result).toEndWith(1, { stderr: ['10.1.10.245 is the public IP of a lease.'] });
+    expect(result.stderr).not.toContain('--force');
+    expect(await store.all()).toEqual(KEYS);
+
+    const [command = ''] = listCommands(result);
+    expect(command).toMatch(/^remove 10\.244\.100\.0\/24 --endpoints \S+$/);
+    expect(await run(`${command} --yes`)).toEndWith(0);
+    expect(Object.keys(await store.all())).not.toContain(leaseKey(100));
+  });
+
+  it("says that the lease is a node's, and leaves its protection in place", async () => {
+    await store.fill(KEYS);
+    const result = await runOnEtcd('remove 10.1.10.151 --yes');
+    expect(result).toEndWith(1, { stderr: ["10.1.10.151 is the public IP of a node's lease."] });
+
+    const refusal = await run(`${listCommands(result)[0]} --yes`);
+    expect(refusal.stdout + refusal.stderr).toContain('the lease of a node that may be running');
+    expect(await store.all()).toEqual(KEYS);
+  });
+
+  it.each([
+    ['10.1.10.245 10.1.10.246', PEER_LEASE],
+    ['10.1.10.245', PEER_LEASE.replace('.246', '.245')],
+  ])('prints a command for each lease of %s', async (targets, secondLease) => {
+    await store.fill(clusterKeys(CONFIG_VALUE, { 100: LEASE_VALUE, 101: secondLease }));
+    const commands = listCommands(await runOnEtcd(`remove ${targets} --yes`));
+    expect(commands.map((line) => line.split(' ')[1])).toEqual([
+      '10.244.100.0/24',
+      '10.244.101.0/24',
+    ]);
+  });
+
+  it.each(['10.1.10.24', '10.244.100.1'])(
+    'points to list if no lease has the public IP %s',
+    async (ip) => {
+      await store.fill(KEYS);
+      const result = await runOnEtcd(`remove ${ip} --yes`);
+      expect(result).toEndWith(1, { stderr: ['to see all leases'] });
+      expect(listCommands(result)).toEqual([]);
+    },
+  );
 });

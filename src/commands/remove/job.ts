@@ -1,6 +1,14 @@
+import { isNodeLease, leasePublicIPs } from '../../core/flannel/lease.ts';
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
-import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
+import { formatLeaseArgument } from '../../core/leases/rules.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  joinAdvice,
+  onOwnLine,
+} from '../../core/model/advice.ts';
 import type { Change } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -17,6 +25,7 @@ import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob, type RunOptions } from '../../engine/run.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
+import { formatSubnet, parseAddress, sameAddress } from '../../util/net/address.ts';
 import {
   explainNothingToRemove,
   printEmptyFolderNote,
@@ -60,7 +69,7 @@ export async function removeBigipsAndLeases(
       }
       if (!allowsMissingTargets) {
         const missing = findUnknownRemovalTargets(targets, observed, site, unfinishedDeletions);
-        rejectMissingTargets(missing, options, runtime);
+        rejectMissingTargets(missing, observed, options, runtime);
       }
       // The job plans again after the removal, when the targets are expected to be missing.
       allowsMissingTargets = true;
@@ -105,20 +114,44 @@ export function findBigipAddressInBackups(
 
 function rejectMissingTargets(
   missing: readonly string[],
+  { etcd }: ObservedState,
   flags: Pick<RunOptions, 'backupDir'>,
   runtime: Runtime,
 ): void {
   const [first] = missing;
   if (first === undefined) return;
 
+  const message = `No lease was found for ${missing.join(', ')}. Nothing was changed.`;
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const suggestions = missing.flatMap((target) => suggestLeasesWithPublicIP(target, leases));
+  if (suggestions.length > 0) throw new CliError(message, { fix: joinAdvice(suggestions, '\n') });
+
   const address = findBigipAddressInBackups([first], flags, runtime);
   const nodeNote = first.includes('/')
     ? ''
     : " A node's name selects no lease. If you meant a node, pass the subnet that `list` shows beside its name, with --force and --confirm.";
-  throw new CliError(`No lease was found for ${missing.join(', ')}. Nothing was changed.`, {
+  throw new CliError(message, {
     // The fix suggests no similar BIG-IP name, because the user might then remove a BIG-IP that is in use.
     fix: address
       ? advise`The site file has no BIG-IP named ${first}. ${suggestRedeclaringBigip(address)}`
       : advise`Run ${citeCommand('list')} to see all leases. To remove a BIG-IP by name, the name must be in the site file.${nodeNote}`,
   });
+}
+
+/** Suggests a command for each lease whose public IP is the target. The command for a node's lease omits `--force`, so that `remove` still warns. */
+function suggestLeasesWithPublicIP(target: string, leases: readonly StoredLease[]): Advice[] {
+  const address = parseAddress(target);
+  if (address === null) return [];
+
+  return leases
+    .filter((lease) => leasePublicIPs(lease).some((publicIP) => sameAddress(publicIP, address)))
+    .map((lease) => {
+      const [subnet] = lease.subnets;
+      const command = citeCommand(
+        'remove',
+        subnet ? formatSubnet(subnet) : formatLeaseArgument(lease),
+      );
+      const noun = isNodeLease(lease) ? "a node's lease" : 'a lease';
+      return advise`${target} is the public IP of ${noun}. To remove that lease, run:${onOwnLine(command)}`;
+    });
 }
