@@ -14,7 +14,7 @@ import { GLOBAL_OPTIONS } from '../io/command-line/options.ts';
 import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
 import { maskPasswordInAddress } from '../util/redact.ts';
-import { formatShellOption } from '../util/shell-quote.ts';
+import { formatShellOption, quoteShellWord } from '../util/shell-quote.ts';
 import { didYouMean, findClosestWord } from '../util/suggest.ts';
 import type { MatchedCommand } from './parser.ts';
 import { formatAdviceWithFlags } from './suggested-command.ts';
@@ -38,6 +38,7 @@ export function validateCommandLine({
 
   if (words === 'apply') rejectFlagsOfAdd(options);
   if (words === 'validate') rejectEndpointsFlag(options);
+  if (words === 'add') rejectSubnetFlag(options);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -86,6 +87,15 @@ function rejectEndpointsFlag(flags: Readonly<Record<string, unknown>>): void {
   throw usageError(
     'Unknown option --endpoints. validate checks only files.',
     formatAdviceWithFlags(advise`To check the network config in etcd, run:${doctor}`, flags),
+  );
+}
+
+function rejectSubnetFlag({ subnet }: Readonly<Record<string, unknown>>): void {
+  if (subnet === undefined) return;
+  const argument = typeof subnet === 'string' && subnet !== '' ? quoteShellWord(subnet) : 'SUBNET';
+  throw usageError(
+    'Unknown option --subnet. add takes the subnet as an argument.',
+    `Run ${nameCommand('add', argument)} with the other flags.`,
   );
 }
 
@@ -209,7 +219,12 @@ const COMMAND_SYNONYMS: Readonly<Record<string, string>> = {
   check: 'doctor',
   plan: 'diff',
   lint: 'validate',
+  ls: 'list',
+  leases: 'list',
+  delete: 'remove',
   rollback: 'restore',
+  undo: 'restore',
+  wizard: 'add (for a lease in etcd) or init (for a site file)',
   version: '--version',
   uninstall: 'remove (for a BIG-IP) or node service uninstall (for a node)',
   trace: 'doctor trace',

@@ -1,7 +1,9 @@
 // An error for a likely guess names the command that does what the user meant.
 
+import { mkdirSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterKeys, leaseKey, PEER_LEASE } from '../add/keys.ts';
+import { BIGIP_FLAGS, clusterKeys, leaseKey, PEER_LEASE } from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
@@ -90,4 +92,45 @@ describe('remove with an IP address', () => {
       expect(listCommands(result)).toEqual([]);
     },
   );
+});
+
+it.each([
+  ['ls', 'Did you mean list?'],
+  ['leases list', 'Did you mean list?'],
+  ['delete 10.244.100.0/24', 'Did you mean remove?'],
+  ['undo', 'Did you mean restore?'],
+  ['wizard', 'Did you mean add (for a lease in etcd) or init (for a site file)?'],
+  ['add --subnet', '`flannel-bigip add SUBNET`'],
+  ['add --subnet-mn 10.244.1.0', 'Did you mean --subnet-min?'],
+])('%s is rejected with a suggestion', async (line, suggestion) => {
+  expect(await run(line)).toEndWith(64, { stderr: [suggestion] });
+});
+
+it('add --subnet says that the subnet is an argument', async () => {
+  expect(await run(`add --subnet 10.244.100.0/24 ${BIGIP_FLAGS.join(' ')}`)).toEndWith(64, {
+    stderr: ['Unknown option --subnet.', '`flannel-bigip add 10.244.100.0/24`'],
+  });
+});
+
+describe('restore last', () => {
+  it.each([
+    ['restore last', '`flannel-bigip backup list`'],
+    ['restore latest --backup-dir kept', '`flannel-bigip backup list --backup-dir kept`'],
+  ])('%s says how to find the ID of the run', async (line, command) => {
+    expect(await run(line)).toEndWith(3, { stderr: ['does not exist.', command, 'restore RUN'] });
+  });
+
+  it.each([
+    ['the working directory', 'last', 'restore last'],
+    ['the backup folder', 'kept/last', 'restore last --backup-dir kept'],
+  ])('restores a file with that name in %s', async (_, file, line) => {
+    const cwd = temporaryFolder();
+    mkdirSync(path.join(cwd, 'kept'));
+    await store.fill(KEYS);
+    expect(await runOnEtcd(`backup ${file}`, cwd)).toEndWith(0);
+    await store.remove(leaseKey(100));
+
+    expect(await runOnEtcd(`${line} --yes`, cwd)).toEndWith(0);
+    expect(await store.all()).toEqual(KEYS);
+  });
 });

@@ -8,10 +8,13 @@ import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';
 import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { quoteShellWord } from '../../util/shell-quote.ts';
+import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import type { RestoreRequest } from './job.ts';
 
 const RUN_ID = /^[0-9a-f]{8}$/;
+
+/** Users guess that these words select the newest run. That run may be another cluster's, so the error only points to the list of runs. */
+const WORDS_FOR_NEWEST_RUN = ['last', 'latest'];
 
 /**
  * Reads the backups that the arguments of `restore` select. An argument is the ID of a run only if no file has that name.
@@ -39,6 +42,11 @@ export async function readBackupsToRestore(
     );
   }
 
+  const guess = files.find(
+    (name) => WORDS_FOR_NEWEST_RUN.includes(name) && !existsSync(path.resolve(runtime.cwd, name)),
+  );
+  if (guess !== undefined) throw createNewestRunError(guess, backupDir);
+
   const backups: Backup[] = [];
   for (const file of files)
     backups.push(parseBackupFile(await readTextInput(file, runtime, BACKUP_OR_PLAN_FILE), file));
@@ -50,6 +58,16 @@ export async function readBackupsToRestore(
     );
   }
   return { ...selected, runs: null };
+}
+
+function createNewestRunError(word: string, backupDir: string | undefined): CliError {
+  const folderFlags = backupDir === undefined ? [] : [formatShellOption('backup-dir', backupDir)];
+  const list = citeCommand('backup list', ...folderFlags);
+  const restore = citeCommand('restore', 'RUN', ...folderFlags);
+  return new CliError(`${word} does not exist.`, {
+    exit: EXIT.invalid,
+    fix: advise`To roll back a run, find its ID with ${list}, which shows the newest run last. Then run ${restore}.`,
+  });
 }
 
 /** The default folder is searched even with `--backup-dir`, because that flag is also the remedy for a default folder that is read-only. */
