@@ -46,9 +46,11 @@ export interface Application extends PoolBackend {
   readonly loss: 'all' | 'some' | null;
   /** True if the pool's backend has a weight of 0, and another pool of the split serves the clients. */
   readonly hasZeroWeight?: true;
+  /** True if the BIG-IP selects only pods that are shutting down, and may still serve. The loss is certain only once they stop. */
+  readonly isDraining?: boolean;
 }
 
-type Conclusion = Pick<Application, 'problem' | 'loss'>;
+type Conclusion = Pick<Application, 'problem' | 'loss' | 'isDraining'>;
 
 const PODS_LOST: Conclusion = { problem: 'pods-lost-with-nodes', loss: 'all' };
 
@@ -118,6 +120,9 @@ export function addObstructions(
   isObstructed: ObstructionFinder,
   traffic: Traffic,
 ): Application {
+  if (application.isDraining && application.members.some(({ member }) => isObstructed(member)))
+    return { ...application, isDraining: false };
+
   const isAffected = ({ member, problem }: MemberService) =>
     member.kind !== 'foreign' && OBSTRUCTION_SYMPTOMS.includes(problem) && isObstructed(member);
   if (application.hasZeroWeight || !application.members.some(isAffected)) return application;
@@ -226,7 +231,12 @@ function explainWhyNobodyIsServed(
     const worstProblem = findWorstProblem(members);
     if (worstProblem === null) return { problem: 'empty', loss: 'all' };
     const isOutdated = ['stale', 'other-service', 'wrong-port'].includes(worstProblem);
-    return { problem: isOutdated ? worstProblem : 'all-down', loss: 'all' };
+    if (isOutdated) return { problem: worstProblem, loss: 'all' };
+
+    const selectedMembers = members.filter(({ member }) => isSelectable(member));
+    const isDraining =
+      selectedMembers.length > 0 && selectedMembers.every((service) => service.isDraining);
+    return { problem: 'all-down', loss: 'all', isDraining };
   }
 
   if (werePodsLost) return PODS_LOST;

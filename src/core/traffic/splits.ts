@@ -80,7 +80,13 @@ export function excuseUnusedBackends<Application extends EvaluatedPool>(
     const isEmpty = problem === 'no-endpoints' || problem === 'empty-without-service';
     if (hasZeroWeight(pool)) {
       const isQuiet = isEmpty || problem === 'pods-not-ready';
-      return { ...application, problem: isQuiet ? null : problem, loss: null, hasZeroWeight: true };
+      return {
+        ...application,
+        problem: isQuiet ? null : problem,
+        loss: null,
+        isDraining: false,
+        hasZeroWeight: true,
+      };
     }
     return isEmpty && isServedByOtherCluster(listMatches(pool))
       ? { ...application, problem: null }

@@ -51,6 +51,8 @@ export interface MemberService {
   readonly isServing: boolean;
   /** True if the path to a ready member is broken, or if the BIG-IP selects a dead member outside a rollout. */
   readonly losesTraffic: boolean;
+  /** True if the member's pod is shutting down, and nothing shows that its clients already fail. */
+  readonly isDraining?: boolean;
 }
 
 /** A rollout gives members these problems until CIS has updated the pool. */
@@ -123,7 +125,8 @@ export class MemberEvaluator {
         (this.isRollingOut(backend) || this.mayBeRollingOutUnlisted(observed));
       const isServing = isSelected && absence === 'stale' && !isDead;
       const losesTraffic = isDead && !isRollout && !hasOnlyDisabledVirtualServers(pool);
-      return { member, problem: absence, isServing, losesTraffic };
+      const isDraining = this.isDraining(observed);
+      return { member, problem: absence, isServing, losesTraffic, isDraining };
     }
 
     const breakage = this.findBreakage(observed);
@@ -188,6 +191,13 @@ export class MemberEvaluator {
     if (absence !== 'not-ready') return absence === 'node-not-ready';
     const pod = pods?.find(({ ip }) => ip === toCanonicalIP(member.address));
     return pod === undefined || !this.isShuttingDown(pod);
+  }
+
+  private isDraining(observed: ObservedMember): boolean {
+    if (observed.member.endpoint !== 'not-ready') return false;
+    const memberIP = toCanonicalIP(observed.member.address);
+    const pod = observed.pods?.find(({ ip }) => ip === memberIP);
+    return pod !== undefined && this.isShuttingDown(pod) && this.findBreakage(observed) === null;
   }
 
   private isShuttingDown({ isTerminating, node = '' }: ServicePod): boolean {

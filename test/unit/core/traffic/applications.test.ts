@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { assert, describe, expect, test } from 'vitest';
 import { isHealthy } from '../../../../src/commands/doctor/pure/check.ts';
 import { selectInitialPings } from '../../../../src/commands/doctor/pure/paths/ping-rounds.ts';
 import { selectProbeTargets } from '../../../../src/commands/doctor/pure/paths/probe-targets.ts';
@@ -8,6 +8,7 @@ import type { ServiceSlice } from '../../../../src/core/model/pod.ts';
 import { createFailedReading, createReading } from '../../../../src/core/model/reading.ts';
 import type { KubeService } from '../../../../src/core/model/service.ts';
 import type { BigipPingResults, ObservedState } from '../../../../src/core/model/state.ts';
+import { addObstructions } from '../../../../src/core/traffic/applications.ts';
 import { diagnose } from '../../../support/diagnosis.ts';
 import { toReading } from '../../../support/readings.ts';
 import { buildClusterSite, flannelNode } from '../../commands/doctor/pure/node-cluster.ts';
@@ -299,6 +300,23 @@ describe('the verdict names the application, but nothing fails', () => {
       problem: 'empty-without-service',
       message: containing('/k8s/old is empty'),
     });
+  });
+});
+
+test('a pool with only a terminating pod is draining, unless something obstructs that pod', () => {
+  const slice = { ...withUnready(BOTH_PODS, POD_12), terminating: [POD_12] };
+  const { applications, trafficByBigip } = diagnoseShop({
+    members: [web(POD_12)],
+    serviceSlices: createReading([slice]),
+  });
+  const [application] = applications.get('bigip-1') ?? [];
+  const traffic = trafficByBigip.get('bigip-1');
+  assert(application && traffic);
+
+  expect(application).toMatchObject({ loss: 'all', isDraining: true });
+  expect(addObstructions(application, () => true, traffic)).toMatchObject({
+    loss: 'all',
+    isDraining: false,
   });
 });
 

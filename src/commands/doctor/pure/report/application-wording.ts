@@ -11,6 +11,9 @@ import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 
+/** Ends a sentence about the requests that a draining application loses. */
+export const ONCE_PODS_STOP = 'once the terminating pods stop, unless the pool is updated';
+
 /** Names an application by its Service, or by its pool if the Service is unknown. */
 export function nameApplication({ pool }: Pick<Application, 'pool'>): string {
   return pool.service?.name ?? pool.path;
@@ -106,6 +109,7 @@ export function describePoolProblem(application: Application, traffic: Traffic):
       `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
     'empty-without-service': () => `${emptiness}, and no Service was found for it`,
     'all-down': () => {
+      if (application.isDraining) return 'Only terminating pods are selected';
       if (isServedByLowerPriority(application))
         return 'The pods are down, and only members of lower priority respond';
       return members.some(({ member }) => isMarkedDown(member))

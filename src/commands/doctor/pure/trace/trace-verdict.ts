@@ -4,7 +4,11 @@ import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
-import { describeLostMembers, describePoolProblem } from '../report/application-wording.ts';
+import {
+  describeLostMembers,
+  describePoolProblem,
+  ONCE_PODS_STOP,
+} from '../report/application-wording.ts';
 import { describeUnservedRequest } from './request-wording.ts';
 import { isMissingOnBigip, type TracedRequest } from './requests.ts';
 import { nameSubject, startsFromRequests, type TraceSubject } from './subject.ts';
@@ -85,11 +89,16 @@ function describePoolFailure(allPools: readonly TracedPool[]): string | null {
     exposedPools.find(({ application }) => application.servingCount === 0);
   if (failingPool) {
     const { application, traffic } = failingPool;
-    const isPartlyServed = exposedPools.some((pool) => pool.application.servingCount > 0);
+    const isPartlyServed = exposedPools.some(
+      (pool) => pool.application.servingCount > 0 || pool.application.isDraining,
+    );
     const losingPools = pools.map((pool) => pool.application).filter(({ loss }) => loss !== null);
-    const loss =
+    const currentLoss =
       describeLostMembers(losingPools) ??
       (isPartlyServed ? 'loses some requests' : 'loses all requests');
+    const loss = losingPools.every(({ isDraining }) => isDraining)
+      ? `loses requests ${ONCE_PODS_STOP}`
+      : currentLoss;
     const effect = application.loss === null ? 'has no serving member in a pool' : loss;
     const problem = describePoolProblem(application, traffic) ?? 'No member serves';
     return `${effect}. ${problem}.`;

@@ -57,7 +57,7 @@ export function mayStillServe(application: Application, units: readonly Traffic[
   const losingMembers = members.filter(({ losesTraffic }) => losesTraffic);
   if (problem === 'node-silent') return losingMembers.every(({ member }) => answersPings(member));
   if (problem === 'wrong-port') return !members.some(({ member }) => isMarkedDown(member));
-  return isServedByLowerPriority(application);
+  return application.isDraining === true || isServedByLowerPriority(application);
 }
 
 export function servesClients({ pool, servingCount }: Application): boolean {

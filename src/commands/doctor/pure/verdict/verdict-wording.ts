@@ -13,6 +13,7 @@ import {
   describeLostMembers,
   isServedByLowerPriority,
   nameApplication,
+  ONCE_PODS_STOP,
   rankProblem,
 } from '../report/application-wording.ts';
 import {
@@ -190,13 +191,16 @@ export function describeLosses(
 ): string {
   if (losses.length === 0) return '';
   const isTotal = applications.every(
-    ({ servingCount, pool }) => servingCount === 0 || pool.isRetired || pool.isControlPlane,
+    ({ servingCount, isDraining, pool }) =>
+      (servingCount === 0 && !isDraining) || pool.isRetired || pool.isControlPlane,
   );
   if (isTotal && losses.length > 1 && !isUncertain && !losses.some(isServedByLowerPriority))
     return ': no pool of this cluster serves its clients';
 
   // A Service may have several pools, or a pool on several active units.
-  const services = [...groupBy(losses, nameApplication)].map(([name, pools]) => ({
+  const currentLosses = losses.filter(({ isDraining }) => !isDraining);
+  const drainingNames = new Set(losses.filter(({ isDraining }) => isDraining).map(nameApplication));
+  const services = [...groupBy(currentLosses, nameApplication)].map(([name, pools]) => ({
     name,
     lostMembers: describeLostMembers(pools),
   }));
@@ -204,7 +208,10 @@ export function describeLosses(
   const failingNames = services
     .filter(({ lostMembers }) => lostMembers === null)
     .map(({ name }) => name);
-  const servedNames = new Set(applications.filter(servesClients).map(nameApplication));
+  const servedNames = new Set([
+    ...applications.filter(servesClients).map(nameApplication),
+    ...drainingNames,
+  ]);
   const deadNames = failingNames.filter((name) => !servedNames.has(name));
   const partlyServedNames = failingNames.filter((name) => servedNames.has(name));
 
@@ -219,6 +226,8 @@ export function describeLosses(
       names.length === 1 ? degradedServices[0]?.lostMembers : 'have lost some members';
     clauses.push(`${truncatedList(names)} ${predicate}`);
   }
+  if (drainingNames.size > 0)
+    clauses.push(`requests to ${truncatedList([...drainingNames])} fail ${ONCE_PODS_STOP}`);
   return `: ${clauses.join(', and ')}`;
 }
 

@@ -53,6 +53,8 @@ export function describeProblem(
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const affectedPools = applications.map(({ pool }) => pool);
   const adviseOnOutdated = () => adviseOnOutdatedPools(affectedPools, traffic, context);
+  const adviseOnRollout = () =>
+    `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdated()}`;
   const downMembers = applications
     .flatMap(({ pool }) => [...pool.clusterMembers, ...pool.declaredMembers])
     .filter(isMarkedDown);
@@ -98,7 +100,7 @@ export function describeProblem(
     case 'not-ready':
       return {
         message: `${name} still selects members of ${pools} whose pods are not ready: ${addresses}.`,
-        advice: `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdated()}`,
+        advice: adviseOnRollout(),
       };
     case 'node-not-ready':
       return {
@@ -163,6 +165,12 @@ export function describeProblem(
         advice: `Unless it is scaled to zero on purpose, check the Service's selector:${formatExamplePodsCommand(affected)}`,
       };
     default:
+      if (applications.every(({ isDraining }) => isDraining)) {
+        return {
+          message: `${name} selects only terminating pods in ${pools}.`,
+          advice: adviseOnRollout(),
+        };
+      }
       return {
         message: applications.every(isServedByLowerPriority)
           ? `${name}: only members of lower priority serve the clients of ${pools}.`

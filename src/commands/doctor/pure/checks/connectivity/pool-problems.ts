@@ -79,11 +79,11 @@ export function reportPoolProblems(
     (application) => !reportedPools.has(application) && needsResult(application, traffic),
   );
   const identifyResult = (application: Application) => {
-    const { problem, loss, hasZeroWeight } = application;
+    const { problem, loss, hasZeroWeight, isDraining } = application;
     // The advice for an empty pool comes from the cause that its resource shows.
     const result =
       problem === 'empty' ? findResultOfEmptyPools([application], traffic, context) : undefined;
-    return `${problem} ${loss !== null} ${hasZeroWeight} ${result?.cause?.id}`;
+    return `${problem} ${loss !== null} ${hasZeroWeight} ${isDraining} ${result?.cause?.id}`;
   };
   for (const group of groupBy(otherPools, identifyResult).values())
     reportProblem(group, traffic, context);
