@@ -68,6 +68,81 @@ describe('doctor', () => {
     expect((await setup.diagnose()).failedIds).toContain('bigip-pools');
   });
 
+  describe('with an empty pool of an Ingress', () => {
+    const INGRESS_POOL = '/k8s/ingress_shop_web';
+    const UNREADY_PODS = endpointsOf('web', [], PODS);
+    /** Endpoints that a user has written often have no `targetRef`. */
+    const UNREADY_ADDRESSES = {
+      ...UNREADY_PODS,
+      subsets: [{ notReadyAddresses: PODS.map((ip) => ({ ip })), ports: [{ port: 8080 }] }],
+    };
+
+    async function createEmptyPools(endpoints: typeof DNS, pools = [INGRESS_POOL]) {
+      const scene = await createScene();
+      serveEndpoints(scene.api, [DNS, endpoints]);
+      for (const pool of pools) {
+        putPool(scene.device, pool, []);
+        putVirtualServer(scene.device, `${pool}_vs`, { pool });
+      }
+      return scene;
+    }
+
+    it.each([
+      ['refer to pods', UNREADY_PODS, 'pods-not-ready', 'No pod is ready'],
+      [
+        'refer to no pod',
+        UNREADY_ADDRESSES,
+        'empty-without-service',
+        'no ready pod is listed for its Service',
+      ],
+    ])(
+      'says that no pod is ready if the unready addresses %s',
+      async (_, endpoints, problem, message) => {
+        const scene = await createEmptyPools(endpoints);
+
+        const { code, text } = await scene.run();
+        expect(code).toBe(0);
+        expect(text).toContain(message);
+        expect(text).not.toContain('no Service');
+
+        const { pools } = JSON.parse((await scene.setup.doctor(['-o', 'json'])).stdout);
+        expect(pools).toMatchObject([{ service: 'shop/web', state: 'warning', problem }]);
+      },
+    );
+
+    it('does not deny a ready pod beside addresses that refer to no pod', async () => {
+      const { subsets = [] } = endpointsOf('web', ['10.244.13.5']);
+      const scene = await createEmptyPools({
+        ...UNREADY_ADDRESSES,
+        subsets: [...subsets, ...UNREADY_ADDRESSES.subsets],
+      });
+      expect((await scene.run()).text).toContain('although ready pods are listed for shop/web.');
+    });
+
+    it('says nothing about the pods if the Endpoints were not read', async () => {
+      const scene = await createEmptyPools(UNREADY_PODS);
+      scene.api.lists.delete(ENDPOINTS_PATH);
+
+      const { code, text } = await scene.run();
+      expect(code).toBe(0);
+      expect(text).toContain('The pool is empty, and the endpoints of its Service were not read');
+      expect(text).not.toMatch(/no Service (was|is)|no ready pod/);
+    });
+
+    it('still says that another pool has no Service', async () => {
+      const scene = await createEmptyPools(UNREADY_ADDRESSES, [
+        INGRESS_POOL,
+        '/k8s/ingress_shop_old',
+      ]);
+
+      const { text } = await scene.run();
+      expect(text).toContain(`in pool ${INGRESS_POOL}, and no ready pod is listed for shop/web.`);
+      expect(text).toContain(
+        'in pool /k8s/ingress_shop_old, and no Service is known to belong to it.',
+      );
+    });
+  });
+
   it('gives the same result from a support bundle', async () => {
     const { setup } = await createShop(PODS, [...toMembers(PODS), UNANSWERED_MEMBER]);
     expect(await setup.doctor(['bundle', 'case.tar.gz'])).toEndWith(0);

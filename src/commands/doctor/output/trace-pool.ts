@@ -105,7 +105,8 @@ function describeService({ services, pods }: PoolHops): Hop {
   const label = 'Service';
   const names = truncatedList(services);
   if (services.length === 0) return { status: 'skip', label, text: 'Unknown' };
-  if (pods === null) return { status: 'skip', label, text: `${names}. Its pods were not read` };
+  if (pods === null)
+    return { status: 'skip', label, text: `${names}. Its endpoints were not checked` };
   const text = `${names}, ${pods.ready}/${pods.total} pods ready`;
   return { status: pods.ready > 0 ? 'pass' : 'warn', label, text };
 }

@@ -64,6 +64,27 @@ export function describeLostMembers(losingPools: readonly Application[]): string
   return `has lost ${downCount} of ${first.members.length} members`;
 }
 
+/** Each clause ends a sentence about empty pools. */
+export const SERVICE_STATE_CLAUSES = {
+  unread: (services: string) => `and the endpoints of ${services} were not read`,
+  'no-ready-pod': (services: string) => `and no ready pod is listed for ${services}`,
+  'ready-pods': (services: string) => `although ready pods are listed for ${services}`,
+};
+
+/**
+ * An empty pool also has the problem `empty-without-service` if its Service is known, but the endpoints were not read, or are not all pods.
+ * Returns what is known about that Service. Returns null for any other pool.
+ */
+export function classifyServiceOfEmptyPool(
+  { problem, pool }: Application,
+  { cluster }: Traffic,
+): keyof typeof SERVICE_STATE_CLAUSES | null {
+  if (problem !== 'empty-without-service' || pool.service === null) return null;
+  const pods = cluster.getEndpoints()?.listPods(...pool.services);
+  if (pods === undefined) return 'unread';
+  return pods.some(({ isReady }) => isReady) ? 'ready-pods' : 'no-ready-pod';
+}
+
 /** Describes the problem of a pool in a short sentence without a full stop. Returns null if it has none. */
 export function describePoolProblem(application: Application, traffic: Traffic): string | null {
   const { problem, pool, pods, members } = application;
@@ -107,7 +128,11 @@ export function describePoolProblem(application: Application, traffic: Traffic):
     'missing-pods': () => 'Ready pods of the Service are not members',
     empty: () =>
       `${emptiness}, but ${pluralize(readyCount, 'pod')} ${readyCount === 1 ? 'is' : 'are'} ready`,
-    'empty-without-service': () => `${emptiness}, and no Service was found for it`,
+    'empty-without-service': () => {
+      const serviceState = classifyServiceOfEmptyPool(application, traffic);
+      if (serviceState === null) return `${emptiness}, and no Service was found for it`;
+      return `${emptiness}, ${SERVICE_STATE_CLAUSES[serviceState]('its Service')}`;
+    },
     'all-down': () => {
       if (application.isDraining) return 'Only terminating pods are selected';
       if (isServedByLowerPriority(application))

@@ -15,7 +15,12 @@ import {
 } from '../publications/results.ts';
 import { findCauses } from '../trace/causes.ts';
 import { isDown } from '../verdict/verdict-evidence.ts';
-import { describePoolProblem, nameApplication, rankProblem } from './application-wording.ts';
+import {
+  classifyServiceOfEmptyPool,
+  describePoolProblem,
+  nameApplication,
+  rankProblem,
+} from './application-wording.ts';
 import { type AffectedPublication, describeSharedCause, identifyCause } from './resource-causes.ts';
 
 /** What a cause does to an application, worst first. */
@@ -67,7 +72,8 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
     .flatMap((group) => splitByEffect(group, pools))
     .flatMap((group) => describeResources(group, pools, diagnosis));
   const identifyPoolCause = (pool: AffectedPool) =>
-    findPoolFailure(pool, diagnosis) ?? `${pool.application.problem} ${findEffect(pool)}`;
+    findPoolFailure(pool, diagnosis) ??
+    `${pool.application.problem} ${classifyServiceOfEmptyPool(pool.application, pool.traffic)} ${findEffect(pool)}`;
   const poolGroups = [...groupBy(unexplainedPools, identifyPoolCause).values()].flatMap((group) =>
     describePools(group, diagnosis),
   );

@@ -13,10 +13,15 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
-import { formatPodsCommand } from '../../fixes/kubectl-command.ts';
+import { formatObjectCommand, formatPodsCommand } from '../../fixes/kubectl-command.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
 import type { PublicationResult } from '../../publications/results.ts';
-import { isServedByLowerPriority, nameApplication } from '../../report/application-wording.ts';
+import {
+  classifyServiceOfEmptyPool,
+  isServedByLowerPriority,
+  nameApplication,
+  SERVICE_STATE_CLAUSES,
+} from '../../report/application-wording.ts';
 import {
   describeMembersWithoutNode,
   describeMissingPodNodes,
@@ -141,13 +146,7 @@ export function describeProblem(
           adviseOnEmptyPools(applications, traffic, context),
       };
     case 'empty-without-service':
-      return {
-        message: `${name} has ${noMember} in ${pools}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
-        // With a known cause, the warning of `cis-publications` has the advice.
-        advice: adviseFromPublication(affected)
-          ? undefined
-          : `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`,
-      };
+      return describePoolsWithUnknownPods(`${name} has ${noMember} in ${pools}`, affected);
     case 'pods-lost-with-nodes':
       return {
         message: `${name}: ${poolsServeNoClient}, because the pods of ${services} were lost with their nodes.`,
@@ -178,6 +177,36 @@ export function describeProblem(
         advice: adviseOnIdleMembers(),
       };
   }
+}
+
+/** @param emptiness the start of the message, which says that the pools have no member */
+function describePoolsWithUnknownPods(
+  emptiness: string,
+  affected: AffectedPools,
+): Pick<CheckDetails, 'message' | 'advice'> {
+  const { applications, traffic } = affected;
+  const [first] = applications;
+  const serviceState = first && classifyServiceOfEmptyPool(first, traffic);
+  // With a known cause, the warning of `cis-publications` has the advice.
+  const isCauseKnown = adviseFromPublication(affected) !== undefined;
+  if (!serviceState) {
+    const advice = `Check that the resource which declares the pool names an existing Service and one of its ports. ${AS3_LABELS_ADVICE}`;
+    return {
+      message: `${emptiness}, and no Service is known to belong to ${applications.length === 1 ? 'it' : 'them'}.`,
+      advice: isCauseKnown ? undefined : advice,
+    };
+  }
+
+  const services = truncatedList([...new Set(applications.map(nameApplication))]);
+  const note =
+    serviceState === 'unread'
+      ? ''
+      : 'Some endpoints refer to no pod, so their readiness was not checked. ';
+  const advice = `${note}To see the ready endpoints, run:${formatObjectCommand('describe', 'service', nameApplication(first))}`;
+  return {
+    message: `${emptiness}, ${SERVICE_STATE_CLAUSES[serviceState](services)}.`,
+    advice: isCauseKnown ? undefined : advice,
+  };
 }
 
 function adviseOnUnreadyPods(affected: AffectedPools): string {

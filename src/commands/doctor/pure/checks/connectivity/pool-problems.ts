@@ -27,7 +27,10 @@ import {
   failureOf,
   packetLossOn,
 } from '../../findings.ts';
-import { isServedByLowerPriority } from '../../report/application-wording.ts';
+import {
+  classifyServiceOfEmptyPool,
+  isServedByLowerPriority,
+} from '../../report/application-wording.ts';
 import { describeOtherReadings } from './other-readings.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools } from './pool-members.ts';
@@ -83,7 +86,8 @@ export function reportPoolProblems(
     // The advice for an empty pool comes from the cause that its resource shows.
     const result =
       problem === 'empty' ? findResultOfEmptyPools([application], traffic, context) : undefined;
-    return `${problem} ${loss !== null} ${hasZeroWeight} ${isDraining} ${result?.cause?.id}`;
+    const serviceState = classifyServiceOfEmptyPool(application, traffic);
+    return `${problem} ${serviceState} ${loss !== null} ${hasZeroWeight} ${isDraining} ${result?.cause?.id}`;
   };
   for (const group of groupBy(otherPools, identifyResult).values())
     reportProblem(group, traffic, context);
