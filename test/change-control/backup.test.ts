@@ -111,7 +111,9 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
   it('restores node leases only with --include-nodes, with a TTL of one day', async () => {
     await command('backup', 'b.json');
     for (const key of [CONFIG, LEASE, NODE]) await client.remove(key);
-    expect(await command('restore', 'b.json', '--yes')).toEndWith(0);
+    expect(await command('restore', 'b.json', '--yes')).toEndWith(0, {
+      stdout: ['each node without a lease may take a new subnet'],
+    });
     const keysWithout = await client.all();
     expect(await command('restore', 'b.json', '--yes', '--include-nodes')).toEndWith(0);
     const listed = await command('list', '--ttl', '-o', 'json');

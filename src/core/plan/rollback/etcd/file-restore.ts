@@ -105,7 +105,7 @@ export function reportConflict(copy: StoredLease, existing: StoredLease): Findin
     : liveError('subnet-held-by-node', key, message, fix);
 }
 
-/** Warns if flannel's network config is recreated in etcd without the node leases. Each flanneld that waits for the config would then take a new subnet. */
+/** Warns if flannel's network config is recreated in etcd without the node leases. Each flanneld that waits for the config may then take a new subnet. */
 function checkNodesLeftWithoutLease(backup: DecodedSnapshot, store: DecodedSnapshot): Finding[] {
   if (store.config !== null) return [];
   const currentNames = new Set(store.leases.map(({ name }) => name));
@@ -114,7 +114,7 @@ function checkNodesLeftWithoutLease(backup: DecodedSnapshot, store: DecodedSnaps
   );
   if (missing.length === 0) return [];
 
-  const message = `The backup has ${pluralize(missing.length, 'node lease')} that etcd no longer has. As soon as the network config is restored, each node without a lease takes a new subnet, and its running pods become unreachable.`;
+  const message = `The backup has ${pluralize(missing.length, 'node lease')} that etcd no longer has. As soon as the network config is restored, each node without a lease may take a new subnet, which would make its running pods unreachable.`;
   const fix = 'Add --include-nodes to restore the node leases too.';
   // In all flannel versions, a node whose lease is missing can get a different subnet.
   return [liveWarning('node-lease-not-restored', undefined, message, fix)];
