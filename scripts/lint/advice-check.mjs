@@ -35,6 +35,7 @@ const EXEMPTIONS = {
   'Delete the reservation if it is unused': 'a lease in etcd',
   'If no flanneld uses the ... store yet': 'a network config in etcd',
   'Delete the unused lease': 'a lease in etcd',
+  'If this host is not a clone, delete lease': 'a lease in etcd',
   'Only one of them can work': 'a lease in etcd',
 };
 
