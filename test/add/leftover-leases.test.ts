@@ -12,6 +12,7 @@ import { BIGIP_FLAGS, CONFIG_KEY, configWithRange, leaseKey, permanent } from '.
 const etcd = useEtcd();
 const client = createEtcdTestClient(etcd, 'v3');
 
+const ROLLED_OUT = { numberReady: 2, updatedNumberScheduled: 2 };
 const PLACEHOLDER_NODE = { ...leaseNode(246, 101), status: {} };
 
 describe.each([true, false])('leases with other MACs than the Nodes (TTL: %s)', (expires) => {
@@ -21,7 +22,7 @@ describe.each([true, false])('leases with other MACs than the Nodes (TTL: %s)', 
     [leaseKey(2)]: { value: nodeLease('10.1.10.152', '5a:7d:2e:91:0c:45'), expires },
   };
 
-  async function startCluster(flag: string, numberReady: number) {
+  async function startCluster(flag: string, counts: object) {
     await client.fill(keys);
     const api = await startApiServer([leaseNode(151, 1), leaseNode(152, 2)]);
     onTestFinished(() => api.stop());
@@ -31,7 +32,7 @@ describe.each([true, false])('leases with other MACs than the Nodes (TTL: %s)', 
         kind: 'DaemonSet',
         metadata: { namespace: 'kube-flannel', name: 'kube-flannel-ds' },
         spec: { template: { spec: { containers: [{ name: 'flannel', args: [flag] }] } } },
-        status: { currentNumberScheduled: 2, numberReady },
+        status: { observedGeneration: 2, currentNumberScheduled: 2, ...counts },
       },
     ]);
     const add = (...args: string[]) =>
@@ -46,7 +47,7 @@ describe.each([true, false])('leases with other MACs than the Nodes (TTL: %s)', 
   it.each([[[]], [[PLACEHOLDER_NODE]]])(
     'are refused as leftovers if each machine has a ready pod with that flag: %#',
     async (otherNodes) => {
-      const { api, add, countPatches } = await startCluster('--kube-subnet-mgr', 2);
+      const { api, add, countPatches } = await startCluster('--kube-subnet-mgr', ROLLED_OUT);
       api.addObjects(otherNodes);
 
       expect(await add()).toEndWith(1, {
@@ -59,11 +60,23 @@ describe.each([true, false])('leases with other MACs than the Nodes (TTL: %s)', 
   );
 
   it.each([
-    ['only half of the nodes have migrated', '--kube-subnet-mgr', 1, 200],
-    ['the DaemonSet uses etcd', '--etcd-endpoints=https://10.1.10.151:2379', 2, 200],
-    ['the DaemonSets may not be read', '--kube-subnet-mgr', 2, 403],
-  ])('repair the Nodes if %s', async (_, flag, numberReady, status) => {
-    const { api, add, countPatches } = await startCluster(flag, numberReady);
+    [
+      'only half of the nodes have migrated',
+      '--kube-subnet-mgr',
+      { ...ROLLED_OUT, numberReady: 1 },
+      200,
+    ],
+    [
+      'a ready pod still has the old template',
+      '--kube-subnet-mgr',
+      { ...ROLLED_OUT, updatedNumberScheduled: 1 },
+      200,
+    ],
+    ['all ready pods still have the old template', '--kube-subnet-mgr', { numberReady: 2 }, 200],
+    ['the DaemonSet uses etcd', '--etcd-endpoints=https://10.1.10.151:2379', ROLLED_OUT, 200],
+    ['the DaemonSets may not be read', '--kube-subnet-mgr', ROLLED_OUT, 403],
+  ])('repair the Nodes if %s', async (_, flag, counts, status) => {
+    const { api, add, countPatches } = await startCluster(flag, counts);
     if (status !== 200) api.listFailures.set('/apis/apps/v1/daemonsets', status);
 
     expect(await add()).toEndWith(0, { stdout: ['Restart CIS'] });

@@ -1,4 +1,10 @@
-import type { V1ConfigMap, V1DaemonSet, V1Deployment, V1PodList } from '@kubernetes/client-node';
+import type {
+  V1ConfigMap,
+  V1DaemonSet,
+  V1DaemonSetStatus,
+  V1Deployment,
+  V1PodList,
+} from '@kubernetes/client-node';
 import { readCisArguments } from '../../core/cis/arguments.ts';
 import {
   enablesKubeSubnetManager,
@@ -109,7 +115,15 @@ export function readKubeSubnetManager({
   const containers = spec?.template.spec?.containers ?? [];
   const words = containers.flatMap(({ command = [], args = [] }) => [...command, ...args]);
   if (!enablesKubeSubnetManager(words.join(' '))) return null;
-  return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: status.numberReady ?? 0 };
+  return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: countReadyPods(status) };
+}
+
+/** Counts no more pods than the current template has, because those of an earlier one may still use etcd. */
+function countReadyPods(status: V1DaemonSetStatus): number {
+  const { numberReady = 0, updatedNumberScheduled, observedGeneration } = status;
+  // The controller omits a count of zero. A status without a generation says nothing about a rollout.
+  const updatedPods = updatedNumberScheduled ?? (observedGeneration ? 0 : numberReady);
+  return Math.min(numberReady, updatedPods);
 }
 
 /** Lists the ConfigMaps that a flannel DaemonSet mounts, as `NAMESPACE/configmaps/NAME`. */
