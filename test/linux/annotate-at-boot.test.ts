@@ -155,17 +155,23 @@ describe('node annotate --wait behind NAT', () => {
     });
   });
 
-  it('reads --public-ip from the running flanneld', async () => {
+  async function startHostWithFlanneld(publicIP: string) {
     const host = await startHost({ 'etcd.json': buildStore(situation.leases) });
     host.addFlannelInterface(MAC);
     writeFileSync(path.join(host.folder, 'flanneld'), '#!/bin/sh\nread -r end\n', { mode: 0o755 });
     const [program, ...prefix] = host.commandPrefix;
-    const flanneld = spawn(program, [...prefix, './flanneld', '-public-ip', NAT_IP]);
+    const flanneld = spawn(program, [...prefix, './flanneld', '-public-ip', publicIP]);
     onTestFinished(() => void flanneld.kill());
     await waitUntil(
       'flanneld',
       () => readFileSync(`/proc/${flanneld.pid}/comm`, 'utf8') === 'flanneld\n',
     );
+    return host;
+  }
+
+  it('reads --public-ip from the running flanneld, also beside one in an unknown namespace', async () => {
+    await startHostWithFlanneld('192.0.2.52');
+    const host = await startHostWithFlanneld(NAT_IP);
     const flags = ['--wait', '300ms', '--kubeconfig', 'none', '--endpoints', 'file:etcd.json'];
 
     // Only a run that has found its lease gets as far as printing a report.

@@ -83,15 +83,16 @@ async function searchProcesses() {
   const processes = await listProcesses();
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
 
-  const similarProcesses = processes.filter(
-    ({ name, netns }) => name.startsWith('flanneld') && [ownNetns, '-'].includes(netns),
+  const similarProcesses = await Promise.all(
+    processes.filter(({ name }) => name.startsWith('flanneld')).map(addCommandLine),
   );
-  const candidates = selectFlanneldProcesses(
-    await Promise.all(similarProcesses.map(addCommandLine)),
-  );
+  const selectInNamespace = (namespace: string | undefined) =>
+    selectFlanneldProcesses(similarProcesses.filter(({ netns }) => netns === namespace));
+  const ownCandidates = selectInNamespace(ownNetns);
   // Without root, the network namespace of a process is unknown. If several flanneld processes run, as with nodes in
   // containers, this host's own cannot be identified.
-  const isUnambiguous = candidates.length === 1 || candidates[0]?.netns === ownNetns;
+  const candidates = ownCandidates.length > 0 ? ownCandidates : selectInNamespace('-');
+  const isUnambiguous = ownCandidates.length > 0 || candidates.length === 1;
   return { processes, ownNetns, candidates, flanneld: isUnambiguous ? candidates[0] : undefined };
 }
 
