@@ -1,8 +1,24 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { runCli, TUNED_CLI_COMMAND, temporaryFolder } from '../support/cli/process.ts';
 import type { NamespaceHost } from '../support/network/host.ts';
+
+/** Runs the CLI with a `ps` that omits the processes of other tests. Their network namespaces are unreadable on the host. */
+function runAmongOwnProcesses(host: NamespaceHost, args: readonly string[]) {
+  const folder = temporaryFolder();
+  const script = '#!/bin/sh\n/bin/ps "$@" | grep -Ev "^ *[0-9]+ +- "\n';
+  writeFileSync(path.join(folder, 'ps'), script, { mode: 0o755 });
+  return runCli(args, {
+    cwd: host.folder,
+    command: [...host.commandPrefix, ...TUNED_CLI_COMMAND],
+    env: { PATH: `${folder}:${process.env['PATH']}` },
+  });
+}
 
 /** Returns functions that run the commands for a node on a host whose folder has the file store `etcd.json`. */
 export function createHostChecker(getHost: () => NamespaceHost) {
-  const run = (...args: string[]) => getHost().run(...args, '--endpoints', 'file:etcd.json');
+  const run = (...args: string[]) =>
+    runAmongOwnProcesses(getHost(), [...args, '--endpoints', 'file:etcd.json']);
   // Nothing replies to pings on such a host, so only the checks of its own state are selected.
   const checks = 'linux-flanneld,linux-subnet-env,linux-device,linux-route,linux-arp,linux-fdb';
   const checkHost = (...args: string[]) => run('doctor', '--only', checks, ...args);
