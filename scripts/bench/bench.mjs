@@ -31,7 +31,7 @@ const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
 const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
 const DOCTOR_NODE_COUNT = 500;
-const PREVIOUS_RELEASE = '0.11.0';
+const PREVIOUS_RELEASE = '0.12.0';
 /** The limits for `watch` are ratios to the image of this release. */
 const WATCH_BASELINE = '0.10.0';
 /** This leaves a margin below the limit of 256 MiB that the manifests set. */

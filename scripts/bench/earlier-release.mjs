@@ -6,7 +6,7 @@ import { buildCommit } from '../lib/build-commit.mjs';
 const COMMITS_BY_VERSION = {
   '0.7.0': 'd7ec2fdd17138a395026ec2e499add485f81bdcd',
   '0.10.0': '9227f060a02987d10359df25779bb0b3bbf629f4',
-  '0.11.0': '832f6084156c61f6f97117b5f74ae20e04d9457a',
+  '0.12.0': '9579bd3dab8faf74e49fb7053f9f3ebe49477c02',
 };
 
 /**
