@@ -8,6 +8,7 @@ const PROGRAM = 'flannel-bigip';
 /** These environment variables have no corresponding flag. */
 const STANDALONE_VARIABLES = [
   [['ETCDCTL_PASSWORD', 'FLANNELD_ETCD_PASSWORD'], 'Password of the etcd user'],
+  [['FLANNELD_PUBLIC_IP'], 'Public IP by which node annotate finds the lease of a node behind NAT'],
   [['BIGIP_USERNAME', 'BIGIP_PASSWORD'], 'BIG-IP credentials. Missing values are prompted for'],
   [
     ['BIGIP_PASSWORD_FILE'],
