@@ -249,14 +249,15 @@ it("the installed release's text shows the same state as its JSON", async () => 
   for (const name of ['eth0', 'peer0', 'flannel.1']) host.ip('-6', 'addr', 'flush', 'dev', name);
   for (const command of commands) host.ip(...command.split(' '));
   host.bridge(...'fdb add 0a:00:00:00:00:03 dev flannel.1 dst 10.1.10.3 self dynamic'.split(' '));
-  const [asJson, asText] = [['-j'], []].map((flags) => ({
+  const readState = (...flags: string[]) => ({
     links: host.ip(...flags, '-d', 'addr', 'show'),
     routes: host.ip(...flags, '-d', 'route', 'show', 'table', 'main'),
     ipv6Routes: host.ip(...flags, '-6', '-d', 'route', 'show', 'table', 'main'),
     neighbours: host.ip(...flags, 'neigh', 'show'),
     fdb: host.bridge(...flags, 'fdb', 'show'),
-  }));
-  if (!asJson || !asText) throw new Error('An output is missing.');
+  });
+  const asJson = readState('-j');
+  const asText = readState();
 
   expect(parseLinksText(asText.links)).toEqual(JSON.parse(asJson.links).map(parseLinkJson));
   for (const table of ['routes', 'ipv6Routes'] as const)

@@ -107,8 +107,9 @@ describeBoots('two nodes with one MAC', () => {
       await getGuest(node).sh(command.startsWith('flannel-bigip') ? `${command} --yes` : command);
     }
 
-    const [original, peer, clone] = [151, 152, 153].map((n) => getGuest(`node-${n}`));
-    if (!original || !peer || !clone) throw new Error('A node is missing.');
+    const original = getGuest('node-151');
+    const peer = getGuest('node-152');
+    const clone = getGuest('node-153');
     const areBothReachable = async () =>
       (await canReach(peer, original)) && (await canReach(peer, clone));
     await waitFor('both nodes to be reachable', areBothReachable);

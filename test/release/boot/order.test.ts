@@ -83,7 +83,7 @@ describeBoots('the order of the units', () => {
   });
 
   it('does not wait for flanneld because of a Docker that is disabled', async ({ site }) => {
-    // Docker is bound to a helper, so it is not true that no unit wants it.
+    // The helper's `BindsTo` refers to Docker, but neither unit starts at boot.
     const node = await site.addNode(151, async (guest) => {
       await guest.overrideUnit('docker.service', '[Unit]\nRequires=docker-helper.service');
       const helper = '[Unit]\nBindsTo=docker.service\n[Service]\nExecStart=/bin/true';

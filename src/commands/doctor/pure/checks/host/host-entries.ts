@@ -26,6 +26,8 @@ import {
 } from '../../fixes/remediation.ts';
 import { findVxlanDeviceProblems } from './vxlan-device.ts';
 
+const REPAIR_COMMAND = citeCommand('node repair');
+
 const KERNEL_TABLES = [
   { id: 'linux-route', table: 'route', noun: 'route' },
   { id: 'linux-arp', table: 'arp', noun: 'ARP entry' },
@@ -55,13 +57,12 @@ export function checkKernelEntries(
     ...new Set(comparisons.map(({ entries }) => getOwnerName(entries.lease))),
   ];
   const missedOwners = listOwners(compared.filter(isMissedByFlanneld));
-  const repairCommand = citeCommand('node repair');
   if (missedOwners.length > 0) {
     report.problem('linux-flanneld', {
       supersededBy: [failureOf(['linux-flanneld'])],
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
-      remediation: createFlanneldRestartFix([repairCommand]),
+      remediation: createFlanneldRestartFix([REPAIR_COMMAND]),
       advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeWithSiteFile('apply', '--rewrite')}.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
@@ -115,7 +116,7 @@ export function checkKernelEntries(
 }
 
 function suggestRepair(node: HostNode): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const remediation = createFlanneldStartupFix(citeCommand('node repair'));
+  const remediation = createFlanneldStartupFix(REPAIR_COMMAND);
   if (!writesOnlyFdbEntries(node)) return { remediation };
   const advice =
     'If traffic still fails, restart flanneld. Before v0.9, it writes no ARP entries for a lease that it has missed.';
@@ -130,7 +131,7 @@ function reportTableNotCompared(
   if (table === 'route' && buildMissingNetworkRouteCommand(node) !== null) {
     report.problem(id, {
       message: `The route for flannel's whole network through ${node.deviceName} is missing. flannel before v0.9 has no other route.`,
-      remediation: createFlanneldStartupFix(citeCommand('node repair')),
+      remediation: createFlanneldStartupFix(REPAIR_COMMAND),
       impact: MAY_BREAK_LOCAL_NODE,
     });
     return;

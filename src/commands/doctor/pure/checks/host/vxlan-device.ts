@@ -18,6 +18,8 @@ import {
   createNonDisruptiveFix,
 } from '../../fixes/remediation.ts';
 
+const REPAIR_COMMAND = citeCommand('node repair');
+
 /** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
 const VXLAN_OVERHEAD_BYTES = 50;
 
@@ -72,19 +74,18 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
 
   const leaseMac = lease ? getLeaseVtepMac(lease) : null;
   const subnet = ipv4Subnet(lease);
-  const repairCommand = citeCommand('node repair');
   if (leaseMac !== null && leaseMac !== device.mac) {
     const message = `The MAC of ${name} does not match this node's lease, so the device drops incoming packets.`;
     // The repair must follow, because the kernel flushes a device's ARP entries when its MAC changes.
     const setMacCommand = `ip link set dev ${name} address ${leaseMac} up`;
-    fail(message, leaseMac, device.mac, createFlanneldStartupFix(setMacCommand, repairCommand));
+    fail(message, leaseMac, device.mac, createFlanneldStartupFix(setMacCommand, REPAIR_COMMAND));
   } else if (!isUp) {
     const message = `${name} is down, so the kernel has removed its routes.`;
     fail(
       message,
       'up',
       'down',
-      createFlanneldStartupFix(`ip link set dev ${name} up`, repairCommand),
+      createFlanneldStartupFix(`ip link set dev ${name} up`, REPAIR_COMMAND),
     );
   } else if (device.addresses.length === 0 && subnet) {
     const message = `${name} has no IP address. The kernel removes a device's routes when its last address is deleted.`;
@@ -97,7 +98,7 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
 /** `node repair` does not restore the address of flannel before v0.9, whose prefix length depends on the release. */
 function suggestRestoringAddress(node: HostNode): Remediation {
   if (writesOnlyFdbEntries(node)) return createFlanneldRestartFix([]);
-  return createFlanneldStartupFix(citeCommand('node repair'));
+  return createFlanneldStartupFix(REPAIR_COMMAND);
 }
 
 function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckDetails[] {
