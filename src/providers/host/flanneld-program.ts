@@ -16,6 +16,9 @@ export interface FlanneldCandidate {
 /** Matches `flanneld`, and the names that its releases are downloaded or kept under, such as `flanneld-amd64` and `flanneld-v0.12.0`. */
 const RELEASE_NAME = /^flanneld([-_](linux|amd64|arm(64)?|ppc64le|s390x|riscv64|v?\d[\d.]*))*$/;
 
+/** flanneld v0.9 to v0.14 prints this version if it was built with a plain `go build`. */
+const UNSET_VERSION = '0.5.3+git';
+
 /**
  * Selects the processes that are flanneld itself. A script counts only if it has the name of a release, and only if no program does, because
  * scripts such as `flanneld-start` merely start flanneld.
@@ -52,7 +55,8 @@ export async function readFlanneldRelease(flanneld: FlanneldCandidate): Promise<
     : await findTrustedExecutable(flanneld);
   if (program === null) return null;
   const { stdout, stderr } = await runHostProgram(program, ['--version']);
-  return /\bv?0\.\d+\.\d+/.exec(stdout + stderr)?.[0] ?? null;
+  const output = stdout + stderr;
+  return output.includes(UNSET_VERSION) ? null : (/\bv?0\.\d+\.\d+/.exec(output)?.[0] ?? null);
 }
 
 /** Returns the path of a running script if it is the `flanneld` that this user's PATH has. Another one may be of another release. */
