@@ -6,7 +6,7 @@ import type { NamespaceHost } from '../support/network/host.ts';
 /** Runs the CLI with a `ps` that omits the processes of other tests. Their network namespaces are unreadable on the host. */
 function runAmongOwnProcesses(host: NamespaceHost, args: readonly string[]) {
   const folder = temporaryFolder();
-  const script = '#!/bin/sh\n/bin/ps "$@" | grep -Ev "^ *[0-9]+ +- "\n';
+  const script = `#!/bin/sh\nPATH=\${PATH#*:} ps "$@" | grep -Ev "^ *[0-9]+ +- "\n`;
   writeFileSync(path.join(folder, 'ps'), script, { mode: 0o755 });
   return runCli(args, {
     cwd: host.folder,

@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
+import { OLD_PS } from '../support/network/old-programs.ts';
 import { CONFIG_VALUE, LEASE_VALUE, nodeLease, storeWith } from '../support/sites.ts';
 import { waitUntil } from '../support/wait.ts';
 import { createHostChecker } from './host-checks.ts';
@@ -47,6 +48,10 @@ function startBinary(name: string, ...args: string[]): Promise<void> {
 
 function writeScript(name: string, release: string): void {
   const script = `#!/bin/sh\n[ "$1" != --version ] || { echo ${release}; exit; }\nread -r end\n`;
+  installOnPath(name, script);
+}
+
+function installOnPath(name: string, script: string): void {
   writeFileSync(path.join(programFolder, name), script, { mode: 0o755 });
   vi.stubEnv('PATH', `${programFolder}:${process.env['PATH']}`);
 }
@@ -78,6 +83,34 @@ describe('doctor', () => {
     },
   );
 
+  it("tells a stopped flanneld from a running one with CentOS 7's ps", async () => {
+    installOnPath('ps', OLD_PS);
+    expect(await checkHost()).toEndWith(2, { stdout: ['flanneld is not running'] });
+    await startBinary('flanneld');
+    expect(await readStatuses()).toMatchObject({ 'linux-flanneld': 'pass' });
+  });
+
+  it.each([
+    ['prints one column', 'echo ,netns=,etimes=,comm=; /bin/ps -e -o pid='],
+    ['omits flannel-bigip itself', 'echo "1 4026531833 0 bash"'],
+    ['prints an unknown line', '/bin/ps "$@"; echo "7 flanneld"'],
+  ])('claims neither a stopped flanneld nor a node without pods if ps %s', async (_, script) => {
+    installOnPath('ps', `#!/bin/sh\n${script}\n`);
+    host.exec('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
+    host.ip(...'neigh add 10.1.10.245 lladdr 02:00:00:00:00:01 dev eth0'.split(' '));
+
+    expect(await readStatuses()).toMatchObject({ 'linux-flanneld': 'skip' });
+    const pinged = await ping();
+    expect(pinged).toEndWith(2, { stdout: ['`ps` failed'] });
+    expect(pinged.stdout).not.toContain('no pod was found');
+  });
+
+  it('does not take a build that calls itself 0.5.3+git for flannel before v0.9', async () => {
+    await startScript('flanneld', '0.5.3+git');
+    expect(await readStatuses()).toMatchObject({ 'linux-route': 'pass', 'linux-arp': 'pass' });
+    expect(await repair()).toEndWith(0, { stdout: ['No changes.'] });
+  });
+
   it("finds the subnet file in flanneld's working directory, and not in that of its wrapper", async () => {
     writeFileSync(path.join(programFolder, 'subnet.env'), 'FLANNEL_SUBNET=10.244.20.1/24\n');
     await startScript('flanneld');
@@ -105,6 +138,7 @@ function configureOldDevice(): void {
 
 describe.each([
   ['its version', () => startScript('flanneld', '0.7.1')],
+  ['its route, as a build without a version', () => startScript('flanneld', '0.5.3+git')],
   ['its route', () => startBinary('flanneld')],
 ])('flannel before v0.9, recognized by %s', (_, startFlanneld) => {
   beforeEach(async () => {

@@ -3,6 +3,7 @@
  * be plain data and their property names must not change.
  */
 import { CliError } from './errors.ts';
+import type { ForwardingTable } from './iptables.ts';
 
 export interface Link {
   readonly name: string;
@@ -135,11 +136,13 @@ export interface NftChain {
 export interface PacketDrops {
   /**
    * The iptables rules that probably dropped the test pings, because their counters rose by the number of pings sent.
-   * Null if no packet was lost, or without root privileges.
+   * Null if no packet was lost, or if the rules could not be read, as without root privileges.
    */
   readonly droppedBy: readonly DropRule[] | null;
   /** The nftables chains that may have dropped the packets. They have no counters that could confirm it. */
   readonly nftChains: readonly NftChain[];
+  /** Present if the firewall may have rules that were not read, although `droppedBy` is not null. */
+  readonly isIncomplete?: true;
 }
 
 /** The result of sending test packets from this host to a BIG-IP's overlay self IP. */
@@ -179,11 +182,15 @@ export interface HostState {
   readonly forwarding: { readonly ipv4: boolean | null; readonly ipv6: boolean | null };
   /** The sysctls `net.ipv4.conf.*.rp_filter` by interface name, including `all`. */
   readonly rpFilter: Readonly<Record<string, number>>;
-  /** The flanneld process. `unseen` means that the host's processes are not visible, as in a container. */
+  /** Absent if no test was requested, if the rules could not be read, and in support bundles up to 0.13.0. */
+  readonly forwardingTables?: readonly ForwardingTable[];
+  /** The flanneld process. `unseen` means that the host's processes could not be listed, or are not visible, as in a container. */
   readonly flanneld: FlanneldProcess | 'stopped' | 'unseen';
   readonly subnetEnv: { readonly path: string; readonly text: string | null };
   /** The IP of a pod on this node. Null if no pod was found. */
   readonly pod: string | null;
+  /** The program that failed or had unknown output, if that may be the reason why no pod was found. */
+  readonly podSearchFailedIn?: 'ps' | 'nsenter';
   /** The results of sending test packets to the BIG-IPs. Null if no test was requested, or if this host has no flannel device. */
   readonly traces: readonly PacketTrace[] | null;
 }
@@ -216,5 +223,9 @@ const COMMAND_BY_TABLE: Readonly<Record<KernelTable, string>> = {
 };
 
 export function describeUnreadTable(table: KernelTable): string {
-  return `\`${COMMAND_BY_TABLE[table]}\` failed, or its output has an unknown format`;
+  return describeUnreadOutput(COMMAND_BY_TABLE[table]);
+}
+
+export function describeUnreadOutput(command: string): string {
+  return `\`${command}\` failed, or its output has an unknown format`;
 }

@@ -41,16 +41,17 @@ export async function runIprouteCommand(command: string): Promise<void> {
 }
 
 /**
- * Parses the output of `ip -j` or `bridge -j`.
+ * Parses the output of `ip -j` or `bridge -j`. Returns null unless it is a list whose entries have the expected field.
  *
- * @throws JsonUnsupportedError if the text is no valid JSON
+ * @param requiredField a field that every entry has in the known format
  */
-export function parseIprouteJson<T>(text: string | null): T[] {
+export function parseIprouteJson<T>(text: string | null, requiredField: keyof T): T[] | null {
   try {
     // Older releases print nothing for an empty table.
-    return JSON.parse(text || '[]') as T[];
-  } catch (cause) {
-    throw new JsonUnsupportedError(cause);
+    const entries = JSON.parse(text || '[]') as T[];
+    return entries.every((entry) => entry[requiredField] !== undefined) ? entries : null;
+  } catch {
+    return null;
   }
 }
 
@@ -99,9 +100,9 @@ function explainIprouteFailure(
   );
 }
 
-/** Signals that `ip` or `bridge` has rejected `-j`, or has printed invalid JSON. */
+/** Signals that `ip` or `bridge` has rejected `-j`. */
 export class JsonUnsupportedError extends CliError {
   constructor(cause: unknown) {
-    super("This host's iproute2 did not print valid JSON.", { cause });
+    super("This host's iproute2 cannot print JSON.", { cause });
   }
 }

@@ -1,6 +1,7 @@
 // Reads the kernel's interfaces and tables with iproute2. Releases before 5.0 have JSON for only some commands, and with other fields, so
 // only their text is read.
 
+import { readlink } from 'node:fs/promises';
 import { isAddressInSubnet } from '../../core/model/bigip/addresses.ts';
 import { ignoreCliError } from '../../core/model/errors.ts';
 import {
@@ -45,7 +46,7 @@ const FIRST_SNAPSHOT_WITH_JSON = 190319;
 export async function readKernelState(): Promise<KernelState> {
   if (isOldIproute((await runHostProgram('ip', ['-V'])).stdout)) return readAsText();
   try {
-    return await readAsJson();
+    return (await readAsJson()) ?? (await readAsText());
   } catch (error) {
     if (error instanceof JsonUnsupportedError) return readAsText();
     throw error;
@@ -57,19 +58,21 @@ function isOldIproute(versionText: string): boolean {
   return Number(snapshot) < FIRST_SNAPSHOT_WITH_JSON || Number(major) < 5;
 }
 
-async function readAsJson(): Promise<KernelState> {
-  const readIpJson = async <T>(...args: readonly string[]) =>
-    parseIprouteJson<T>(await runIp('-j', ...args));
+/** Returns null if the JSON has an unknown format. */
+async function readAsJson(): Promise<KernelState | null> {
+  const readIpJson = async <T>(args: readonly string[], requiredField: keyof T) =>
+    parseIprouteJson<T>(await runIp('-j', ...args), requiredField);
   const [links, ipv4Routes, ipv6Routes, neighbours, fdb] = await Promise.all([
-    readIpJson<LinkJson>(...LINK_ARGS),
-    readIpJson<RouteJson>(...ROUTE_ARGS),
-    readIpJson<RouteJson>('-6', ...ROUTE_ARGS),
-    readIpJson<NeighbourJson>('neigh', 'show'),
-    runBridge('-j', 'fdb', 'show').then(parseIprouteJson<FdbJson>),
+    runIp('-j', ...LINK_ARGS).then(parseLinksJson),
+    readIpJson<RouteJson>(ROUTE_ARGS, 'dst'),
+    readIpJson<RouteJson>(['-6', ...ROUTE_ARGS], 'dst'),
+    readIpJson<NeighbourJson>(['neigh', 'show'], 'dev'),
+    runBridge('-j', 'fdb', 'show').then((text) => parseIprouteJson<FdbJson>(text, 'ifname')),
   ]);
+  if (!links || !ipv4Routes || !ipv6Routes || !neighbours || !fdb) return null;
   return {
     format: 'json',
-    links: links.map(parseLinkJson),
+    links,
     routes: [...ipv4Routes, ...ipv6Routes].map(parseRouteJson),
     neighbours: neighbours.map(parseNeighbourJson),
     fdb: fdb.map(parseFdbJson),
@@ -107,11 +110,23 @@ async function readAsText(): Promise<KernelState> {
   };
 }
 
-/** Reads the interfaces in another network namespace. Returns none if its process has exited. */
+/** Every network namespace has a loopback interface, so an empty list is an unknown format too. */
+function parseLinksJson(text: string | null): Link[] | null {
+  const links = parseIprouteJson<LinkJson>(text, 'ifname');
+  return links?.length ? links.map(parseLinkJson) : null;
+}
+
+/** Returns the command prefix that runs a program in the network namespace of a process. */
+export function buildNsenterPrefix(pid: string): [string, ...string[]] {
+  return ['nsenter', '-t', pid, '-n'];
+}
+
+/** Reads the interfaces in the network namespace of a process. Returns none if it has exited, and null if they cannot be read. */
 export async function readLinksInNamespace(
-  [program = '', ...nsenterArgs]: readonly string[],
+  pid: string,
   { format }: KernelState,
-): Promise<Link[]> {
+): Promise<Link[] | null> {
+  const [program, ...nsenterArgs] = buildNsenterPrefix(pid);
   const formatFlags = format === 'json' ? ['-j'] : [];
   const { stdout } = await runHostProgram(program, [
     ...nsenterArgs,
@@ -119,11 +134,14 @@ export async function readLinksInNamespace(
     ...formatFlags,
     ...LINK_ARGS,
   ]);
-  if (format === 'text') return parseLinksText(stdout) ?? [];
-  return parseIprouteJson<LinkJson>(stdout).map(parseLinkJson);
+  const links = format === 'json' ? parseLinksJson(stdout) : parseLinksText(stdout);
+  if (links !== null) return links;
+
+  const namespace = await readlink(`/proc/${pid}/ns/net`).catch(() => null);
+  return namespace === null ? [] : null;
 }
 
-/** Returns the route that the kernel selects, including policy routing, or the error from `ip`. */
+/** Returns the route that the kernel selects, including policy routing, or the kernel's error. An empty string means that neither is known. */
 export async function lookUpRoute(
   destination: string,
   source: string,
@@ -137,11 +155,11 @@ export async function lookUpRoute(
     'from',
     source,
   ]);
-  const failure = stderr.replace(/^RTNETLINK answers: /, '').trim();
+  const failure = /^RTNETLINK answers: (.*)/m.exec(stderr)?.[1] ?? '';
   if (error) return failure;
 
   if (format === 'json') {
-    const [route] = parseIprouteJson<RouteJson & { table?: string }>(stdout);
+    const [route] = parseIprouteJson<RouteJson & { table?: string }>(stdout, 'dst') ?? [];
     return route ? { ...parseRouteJson(route), table: route.table ?? null } : failure;
   }
 

@@ -1,10 +1,11 @@
 /**
- * Finds the firewall rule that drops a probe's packets, by comparing the iptables counters before
- * and after the probe.
+ * Reads this host's firewall. The rule that drops a probe's packets is found by comparing the iptables counters before and after the
+ * probe.
  */
-import type { ChainPosition, DropRule, NftChain, PacketDrops } from '../../core/model/host.ts';
+import type { DropRule, NftChain, PacketDrops } from '../../core/model/host.ts';
+import type { ForwardingTable } from '../../core/model/iptables.ts';
 import type { Clock } from '../../util/clock.ts';
-import { groupBy } from '../../util/group-by.ts';
+import { isIptablesSaveOutput, parseDropRules, parseForwardingTables } from './iptables-text.ts';
 import { runHostProgram } from './run.ts';
 
 /** A host may use the nftables and the legacy backend of iptables at the same time. */
@@ -13,15 +14,29 @@ const IPTABLES_TOOLS = ['iptables', 'iptables-legacy'];
 /** After the probes, nothing is sent for this long, to measure how much unrelated traffic each firewall rule drops. */
 const BASELINE_INTERVAL_MS = 1_000;
 
-/** Reads the iptables rules that drop packets, with their counters. Returns null without root access. */
+/** Returns null if the rules cannot be read, as without root access. */
+export async function readForwardingTables(): Promise<ForwardingTable[] | null> {
+  const listings = await listIptablesRules();
+  return listings?.flatMap(({ text, tool }) => parseForwardingTables(text, tool)) ?? null;
+}
+
+/** Reads the iptables rules that drop packets, with their counters. Returns null if they cannot be read. */
 export async function readDropRules(): Promise<readonly DropRule[] | null> {
+  const listings = await listIptablesRules();
+  return listings?.flatMap(({ text, tool }) => parseDropRules(text, tool)) ?? null;
+}
+
+/** Returns the output of each installed backend. Returns null if one fails, or prints an unknown format. */
+async function listIptablesRules(): Promise<{ tool: string; text: string }[] | null> {
   const results = await Promise.all(
-    IPTABLES_TOOLS.map((tool) => runHostProgram(`${tool}-save`, ['-c'])),
+    IPTABLES_TOOLS.map(async (tool) => ({
+      tool,
+      ...(await runHostProgram(`${tool}-save`, ['-c'])),
+    })),
   );
-  if (results.some(({ error }) => error !== null && error.code !== 'ENOENT')) return null;
-  return results.flatMap(({ stdout }, index) =>
-    parseDropRules(stdout, IPTABLES_TOOLS[index] ?? ''),
-  );
+  const installed = results.filter(({ error }) => error?.code !== 'ENOENT');
+  if (installed.some(({ error, stdout }) => error || !isIptablesSaveOutput(stdout))) return null;
+  return installed.map(({ tool, stdout }) => ({ tool, text: stdout }));
 }
 
 /**
@@ -50,70 +65,8 @@ export async function measureFilterDrops(
     const afterBaseline = await readDropRules();
     droppedBy = afterBaseline && findRulesDroppingProbes(before, after, afterBaseline, probeCount);
   }
-  return { droppedBy, nftChains: await readNftChains() };
-}
-
-/**
- * Parses the output of `iptables-save -c`. Returns the rules and chain policies that drop packets.
- */
-export function parseDropRules(text: string, tool: string): DropRule[] {
-  const tableSections = text.split(/^\*/m).slice(1);
-  return tableSections.flatMap((section) => {
-    const [table = '', ...lines] = section.split('\n');
-    return findDropsInTable(lines).map((drop) => ({ tool, table, ...drop }));
-  });
-}
-
-function findDropsInTable(lines: readonly string[]): Omit<DropRule, 'tool' | 'table'>[] {
-  const policies = parseChainPolicies(lines);
-  const rules = parseChainRules(lines);
-  const drops = [
-    ...policies.filter(({ policy }) => policy === 'DROP'),
-    ...rules.filter(({ target }) => target === 'DROP' || target === 'REJECT'),
-  ];
-
-  // Follow the jumps backwards from a rule to its entry points: the rules in built-in chains, such as INPUT, that lead
-  // to it.
-  const rulesByTarget = groupBy(rules, ({ target }) => target);
-  const builtInChains = new Set(policies.map(({ chain }) => chain));
-  const findEntryPoints = ({ chain, number }: ChainPosition): ChainPosition[] =>
-    builtInChains.has(chain)
-      ? [{ chain, number }]
-      : (rulesByTarget.get(chain) ?? []).flatMap(findEntryPoints);
-
-  return drops.map(({ chain, rule, number, packets }) => {
-    const entryPointsByChain = groupBy(findEntryPoints({ chain, number }), (entry) => entry.chain);
-    const entries = [...entryPointsByChain.values()].map(findEarliestPosition);
-    return { chain, rule, number, packets, entries };
-  });
-}
-
-function parseChainPolicies(lines: readonly string[]) {
-  return lines.flatMap((line) => {
-    const [, chain = '', policy = '', packets] = /^:(\S+) ([A-Z]+) \[(\d+):/.exec(line) ?? [];
-    const rule = `-P ${chain} ${policy}`;
-    return chain ? [{ chain, policy, rule, number: null, packets: Number(packets) }] : [];
-  });
-}
-
-function parseChainRules(lines: readonly string[]) {
-  const ruleCountByChain = new Map<string, number>();
-  return lines.flatMap((line) => {
-    const [, packets, rule = '', chain = ''] = /^\[(\d+):\d+\] (-A (\S+).*)/.exec(line) ?? [];
-    if (packets === undefined) return [];
-
-    const number = (ruleCountByChain.get(chain) ?? 0) + 1;
-    ruleCountByChain.set(chain, number);
-    // Match only after the last quote, because a quoted comment may contain `-j` too.
-    const target = / -[jg] ([^\s"]+)[^"]*$/.exec(rule)?.[1] ?? '';
-    return [{ chain, target, rule, number, packets: Number(packets) }];
-  });
-}
-
-function findEarliestPosition(positions: readonly ChainPosition[]): ChainPosition {
-  return positions.reduce((earliest, position) =>
-    (position.number ?? 0) < (earliest.number ?? 0) ? position : earliest,
-  );
+  const nftChains = await readNftChains();
+  return nftChains ? { droppedBy, nftChains } : { droppedBy, nftChains: [], isIncomplete: true };
 }
 
 /**
@@ -157,12 +110,19 @@ interface NftChainJson {
   readonly hook?: string;
 }
 
-/** Reads the nftables base chains that iptables does not list, such as firewalld's. Requires root and `nft`. */
-async function readNftChains(): Promise<NftChain[]> {
+/** Reads the nftables base chains that iptables does not list, such as firewalld's. Returns null if `nft` is installed, but prints no list. */
+async function readNftChains(): Promise<NftChain[] | null> {
   const { error, stdout } = await runHostProgram('nft', ['-j', 'list', 'chains']);
-  if (error !== null) return [];
+  if (error !== null) return error.code === 'ENOENT' ? [] : null;
+  try {
+    return parseNftChains(stdout);
+  } catch {
+    return null;
+  }
+}
 
-  const { nftables } = JSON.parse(stdout) as { nftables: { chain?: NftChainJson }[] };
+function parseNftChains(json: string): NftChain[] {
+  const { nftables } = JSON.parse(json) as { nftables: { chain?: NftChainJson }[] };
   return nftables.flatMap(({ chain }): NftChain[] => {
     if (chain?.type !== 'filter' || chain.hook === undefined) return [];
     const { family, table, name, hook } = chain;

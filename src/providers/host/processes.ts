@@ -17,9 +17,9 @@ export interface HostProcesses {
   readonly subnetFile: string;
   /**
    * The ID of one process in each network namespace other than the host's. Any of these may belong
-   * to a pod. Empty without root access.
+   * to a pod. Empty without root access, and null if the processes could not be listed.
    */
-  readonly otherNamespacePids: readonly string[];
+  readonly otherNamespacePids: readonly string[] | null;
 }
 
 interface ProcessEntry {
@@ -39,7 +39,10 @@ const FLANNELD_LOG_ERRORS =
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
 export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const { processes, ownNetns, candidates, flanneld } = await searchProcesses();
-  const isStopped = processes.length > 0 && candidates.length === 0 && isSystemdHost();
+  if (processes === null)
+    return { flanneld: 'unseen', subnetFile: DEFAULT_SUBNET_FILE, otherNamespacePids: null };
+
+  const isStopped = candidates.length === 0 && isSystemdHost();
   const stateIfNotFound = isStopped ? 'stopped' : 'unseen';
 
   const inOtherNamespaces = processes.filter(({ netns }) => netns !== ownNetns && netns !== '-');
@@ -84,7 +87,7 @@ async function searchProcesses() {
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
 
   const similarProcesses = await Promise.all(
-    processes.filter(({ name }) => name.startsWith('flanneld')).map(addCommandLine),
+    (processes ?? []).filter(({ name }) => name.startsWith('flanneld')).map(addCommandLine),
   );
   const selectInNamespace = (namespace: string | undefined) =>
     selectFlanneldProcesses(similarProcesses.filter(({ netns }) => netns === namespace));
@@ -101,14 +104,20 @@ async function addCommandLine(entry: ProcessEntry): Promise<ProcessEntry & Flann
   return { ...entry, commandLine: text === '' ? [] : text.replace(/\0$/, '').split('\0') };
 }
 
-async function listProcesses(): Promise<ProcessEntry[]> {
-  const psArgs = ['-e', '-o', 'pid=,netns=,etimes=,comm='];
-  const { stdout } = await runHostProgram('ps', psArgs);
-  return stdout.split('\n').flatMap((line) => {
-    const [, pid = '', netns = '', age, name = ''] =
-      /^\s*(\d+)\s+(\S+)\s+(\d+)\s+(\S+)/.exec(line) ?? [];
-    return pid === '' ? [] : [{ pid, netns, ageSeconds: Number(age), name }];
-  });
+/** Returns null if the list could not be read. A complete list includes this process. */
+async function listProcesses(): Promise<ProcessEntry[] | null> {
+  // Up to procps 3.3.11, as on CentOS 7, all that follows `=` is the heading of one column, so each column needs its own `-o`.
+  const columnArgs = ['pid', 'netns', 'etimes', 'comm'].flatMap((column) => ['-o', `${column}=`]);
+  const { error, stdout } = await runHostProgram('ps', ['-e', ...columnArgs]);
+  const processes = stdout.trim().split('\n').map(parseProcessLine);
+  if (error !== null || !processes.every((entry) => entry !== null)) return null;
+  return processes.some(({ pid }) => Number(pid) === process.pid) ? processes : null;
+}
+
+function parseProcessLine(line: string): ProcessEntry | null {
+  const [, pid, netns = '', age, name = ''] =
+    /^\s*(\d+)\s+(\S+)\s+(-?\d+)\s*(\S*)/.exec(line) ?? [];
+  return pid === undefined ? null : { pid, netns, ageSeconds: Number(age), name };
 }
 
 async function inspectFlanneld(

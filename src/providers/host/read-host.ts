@@ -4,6 +4,7 @@ import { CliError } from '../../core/model/errors.ts';
 import { type HostState, UnreadableNodeError } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import { readKernelState } from './kernel-state.ts';
+import { readForwardingTables } from './packet-filter.ts';
 import { readProcesses } from './processes.ts';
 import { type TraceOptions, traceTargets } from './trace.ts';
 
@@ -39,6 +40,7 @@ async function readHostState(
   const { links, routes, neighbours, fdb, unreadTables } = kernel;
   const vxlanDevices = new Set(links.filter(({ vxlan }) => vxlan).map(({ name }) => name));
   const subnetFile = subnetFileOverride ?? processes.subnetFile;
+  const forwardingTables = trace && vxlanDevices.size > 0 ? await readForwardingTables() : null;
 
   return {
     hostname: hostname(),
@@ -54,6 +56,7 @@ async function readHostState(
       ipv6: await readBooleanSysctl('/proc/sys/net/ipv6/conf/all/forwarding'),
     },
     rpFilter: await readRpFilter(links.map(({ name }) => name)),
+    ...(forwardingTables ? { forwardingTables } : {}),
     subnetEnv: { path: subnetFile, text: await readFileOrNull(subnetFile) },
     flanneld: processes.flanneld,
     ...(trace === undefined

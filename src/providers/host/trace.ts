@@ -19,7 +19,12 @@ import {
   parseAddress,
   type Subnet,
 } from '../../util/net/address.ts';
-import { type KernelState, lookUpRoute, readLinksInNamespace } from './kernel-state.ts';
+import {
+  buildNsenterPrefix,
+  type KernelState,
+  lookUpRoute,
+  readLinksInNamespace,
+} from './kernel-state.ts';
 import { measureFilterDrops } from './packet-filter.ts';
 import { probeUnderlay } from './probe-underlay.ts';
 import { runHostProgram } from './run.ts';
@@ -94,14 +99,14 @@ const PACKET_OUTCOME_COUNTERS = [
  * change in the kernel's packet counters belongs to one target. Without a flannel device,
  * nothing is sent.
  *
- * @param otherNamespacePids processes in other network namespaces, among which a pod is searched
+ * @param otherNamespacePids processes in other network namespaces, among which a pod is searched; null if they are unknown
  */
 export async function traceTargets(
   { targets, port, vni, subnetLength, count = DEFAULT_PING_COUNT }: TraceOptions,
   kernel: KernelState,
-  otherNamespacePids: readonly string[],
+  otherNamespacePids: readonly string[] | null,
   clock: Clock,
-): Promise<Pick<HostState, 'pod' | 'traces'>> {
+): Promise<Pick<HostState, 'pod' | 'podSearchFailedIn' | 'traces'>> {
   const { links } = kernel;
   const flannelDevice = links.find(({ name }) => name === `flannel.${vni}`);
   const nodeAddress = parseAddress(flannelDevice?.addresses[0]?.address ?? '');
@@ -113,7 +118,7 @@ export async function traceTargets(
     length: subnetLength,
   });
   const node = { address: addressToString(nodeAddress), mtu: flannelDevice.mtu, nsenterPrefix: [] };
-  const pods = await listLocalPods(subnet, otherNamespacePids, kernel);
+  const { pods, failedIn } = await listLocalPods(subnet, otherNamespacePids, kernel);
   const bridge = links.find(
     (link) => link !== flannelDevice && findAddressInSubnet(link, subnet) !== undefined,
   );
@@ -130,7 +135,11 @@ export async function traceTargets(
     const pod = await choosePod(pods, target);
     traces.push(await traceTarget(target, { ...context, senders: pod ? [pod, node] : [node] }));
   }
-  return { pod: pods[0]?.address ?? null, traces };
+  return {
+    pod: pods[0]?.address ?? null,
+    ...(failedIn && { podSearchFailedIn: failedIn }),
+    traces,
+  };
 }
 
 /**
@@ -157,18 +166,23 @@ function findAddressInSubnet({ addresses }: Link, subnet: Subnet): string | unde
 /** Lists the network namespaces that have an address in this node's pod subnet. Requires root. */
 async function listLocalPods(
   subnet: Subnet,
-  pids: readonly string[],
+  pids: readonly string[] | null,
   kernel: KernelState,
-): Promise<Sender[]> {
+): Promise<{ pods: Sender[]; failedIn?: HostState['podSearchFailedIn'] }> {
+  if (pids === null) return { pods: [], failedIn: 'ps' };
+
   const pods: Sender[] = [];
+  let hasUnreadNamespace = false;
   for (const pid of pids) {
-    const nsenterPrefix = ['nsenter', '-t', pid, '-n'];
-    for (const link of await readLinksInNamespace(nsenterPrefix, kernel)) {
+    const nsenterPrefix = buildNsenterPrefix(pid);
+    const links = await readLinksInNamespace(pid, kernel);
+    hasUnreadNamespace ||= links === null;
+    for (const link of links ?? []) {
       const address = findAddressInSubnet(link, subnet);
       if (address !== undefined) pods.push({ address, mtu: link.mtu, nsenterPrefix });
     }
   }
-  return pods;
+  return pods.length === 0 && hasUnreadNamespace ? { pods, failedIn: 'nsenter' } : { pods };
 }
 
 function runInNamespace(nsenterPrefix: readonly string[], ...command: readonly string[]) {

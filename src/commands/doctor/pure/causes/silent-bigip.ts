@@ -3,7 +3,11 @@ import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
 import { stripRouteDomain } from '../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
-import type { PacketTrace } from '../../../../core/model/host.ts';
+import {
+  describeUnreadOutput,
+  type HostState,
+  type PacketTrace,
+} from '../../../../core/model/host.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import { addressToString } from '../../../../util/net/address.ts';
@@ -26,7 +30,7 @@ export function listBigipSilenceCauses(
   const { config, deviceName } = node;
   const missingEntries = ping?.isPod
     ? `The BIG-IP has no entries for this pod yet. ${PUBLISH_ADVICE}`
-    : `The BIG-IP has no entries for ${deviceName}, which sent the pings because no pod was found. ${PUBLISH_ADVICE}`;
+    : `The BIG-IP has no entries for ${deviceName}, which sent the pings because ${explainMissingPod(node.host)}. ${PUBLISH_ADVICE}`;
   if (device !== null) {
     const hasArpEntry = device.arp.some(
       ({ ipAddress }) => stripRouteDomain(ipAddress) === ping?.from,
@@ -39,6 +43,11 @@ export function listBigipSilenceCauses(
   const unappliedEntries = advise`The BIG-IP has no entries for this node yet. To see whether any are missing, run ${citeCommand('diff')}.`;
   if (!cis) return [wrongTunnel, unappliedEntries];
   return [wrongTunnel, missingEntries, ...describeOutdatedNodeMac(node, site)];
+}
+
+function explainMissingPod({ podSearchFailedIn }: HostState): string {
+  if (podSearchFailedIn === undefined) return 'no pod was found';
+  return `this node's pods are unknown: ${describeUnreadOutput(podSearchFailedIn)}`;
 }
 
 /** With leases in etcd, a reboot changes the node's MAC, and flanneld does not update the Node annotation from which CIS reads it. */
