@@ -63,10 +63,10 @@ describe('the remaining steps', () => {
   const CHECK_TUNNEL = 'On the BIG';
   const START_CIS = 'Start F5 Container';
   const RESTART_CIS = 'Restart F5 Container';
-  const PING = 'As root on';
+  const PINGS = ['Ping a pool', 'If that pod'];
   const PIN_MACS = "A node's next";
   const CREATE_SITE_FILE = 'To use diff';
-  const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, PING, PIN_MACS, CREATE_SITE_FILE];
+  const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, ...PINGS, PIN_MACS, CREATE_SITE_FILE];
 
   const listSteps = (text: string) => [...text.matchAll(STEP_PATTERN)].map(([, start]) => start);
   async function add(nodes: readonly NodeObject[], bigipLease: string) {
@@ -85,8 +85,8 @@ describe('the remaining steps', () => {
   it.each([
     ["a node's new MAC", rebooted, LEASE_VALUE, [RESTART_CIS, PIN_MACS]],
     ['the new MAC of a node that is not Ready', notReady, LEASE_VALUE, [PIN_MACS]],
-    ['a changed lease', annotatedNode(11), OLD_LEASE, [CHECK_TUNNEL, PING]],
-    ['both changes', rebooted, OLD_LEASE, [CHECK_TUNNEL, RESTART_CIS, PING, PIN_MACS]],
+    ['a changed lease', annotatedNode(11), OLD_LEASE, [CHECK_TUNNEL, ...PINGS]],
+    ['both changes', rebooted, OLD_LEASE, [CHECK_TUNNEL, RESTART_CIS, ...PINGS, PIN_MACS]],
   ])('fit on the last screen after %s', async (_, node, lease, steps) => {
     expect(listSteps(getLastScreen(await add([node, annotatedNode(12)], lease)))).toEqual(steps);
   });
@@ -97,7 +97,7 @@ describe('the remaining steps', () => {
 
   it('are those of the first day after a new lease', async () => {
     const { stdout } = await runCliFast([...(await startCluster([annotatedNode(11)])), '--yes']);
-    expect(listSteps(stdout).slice(-5)).toEqual(FIRST_STEPS);
+    expect(listSteps(stdout).slice(-FIRST_STEPS.length)).toEqual(FIRST_STEPS);
   });
 
   it('restart CIS if one node has rebooted and another has joined', async () => {

@@ -25,6 +25,7 @@ const OTHER_PROGRAM_WORDS = [
   '--heap-growing-percent',
   '--iface',
   '--install-links',
+  '--ip-masq',
   '--kube-subnet-mgr',
   '--kubeconfig-file',
   '--list',

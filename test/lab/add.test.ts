@@ -8,7 +8,7 @@ import { LAB_TIMEOUT_MS } from './time-limits.ts';
 
 type LabResult = Awaited<ReturnType<typeof addAndRollBack>>;
 
-const PASSED = ['works in both directions', '0 warnings, 1 passed'];
+const PASSED = ['replies through the tunnel', '0 warnings, 1 passed'];
 const REBOOT_CAUSE = ['before a reboot', 'is not 5a:7d:2e:91:0c:44', 'apply --only nodes'];
 
 function expectPingResults(pings: LabResult['pings']): void {

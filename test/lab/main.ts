@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import '../support/network/fast-key-exchange.ts';
 import { addAndRollBack } from './add.ts';
 import type { Flows, LabBase } from './base.ts';
+import { followGuideOnDockerNode } from './docker-node.ts';
 import { ETCD_EVENTS, type LabEvent, observeEvent } from './events.ts';
 import type { LabFault } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
@@ -51,6 +52,7 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --all            Run every fault or event in turn, and print one line of JSON for each
   --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
   --add STORE      Run add, doctor ping and the rollback on etcd's v2 or v3 store, with client certificates, and print JSON
+  --docker         Follow the guide on a node with Docker's firewall and CentOS 7's programs, and print JSON
   --list           List the faults and events`;
 
 const options = readOptions();
@@ -67,6 +69,7 @@ function readOptions() {
         all: { type: 'boolean' },
         outages: { type: 'boolean' },
         add: { type: 'string' },
+        docker: { type: 'boolean' },
         list: { type: 'boolean' },
         help: { type: 'boolean' },
         shell: { type: 'string', multiple: true, default: [] },
@@ -96,6 +99,7 @@ function requireProgram(name: string): string {
 
 function startLab(): Promise<LabBase> {
   if (options.add) return EtcdLab.start(options.root, null, parseEtcdApi(options.add));
+  if (options.docker) return EtcdLab.start(options.root, null);
 
   const flanneld = `flanneld-${options.release ?? 'v0.28'}`;
   const realFlanneld =
@@ -287,6 +291,8 @@ const lab = await startLab();
 let code = 0;
 try {
   if (options.add && lab instanceof EtcdLab) console.log(JSON.stringify(await addAndRollBack(lab)));
+  else if (options.docker && lab instanceof EtcdLab)
+    console.log(JSON.stringify(await followGuideOnDockerNode(lab)));
   else if (options.outages) await showOutages(lab);
   else if (options.all)
     await (hasEvents || !(lab instanceof EtcdLab) ? showAllEvents(lab) : showAllFaults(lab));

@@ -61,7 +61,7 @@ it('names the bypass, and claims nothing about the tunnel, if the BIG-IP replies
 
   const result = await ping();
   expect(result).toEndWith(0, { stdout: ['3/3 replies', BYPASS, 'remove DirectRouting'] });
-  expect(result.stdout).not.toContain('both directions');
+  expect(result.stdout).not.toContain('replies through the tunnel');
 });
 
 it('names the bypass instead of the MAC, CIS or the UDP port if the BIG-IP does not reply', async () => {
@@ -79,7 +79,7 @@ it('names the bypass instead of the MAC, CIS or the UDP port if the BIG-IP does 
 
 it('tests the tunnel to a BIG-IP behind a router', async () => {
   const { ping, silenceBigip } = await joinBigip(BEHIND_ROUTER);
-  expect(await ping()).toEndWith(0, { stdout: ['works in both directions', '0 warnings'] });
+  expect(await ping()).toEndWith(0, { stdout: ['replies through the tunnel', '0 warnings'] });
 
   silenceBigip();
   const result = await ping();

@@ -64,6 +64,8 @@ const { checkHost, readStatuses, repair, ping } = createHostChecker(() => host);
 const RELEASES = [
   ['without JSON', 'echo "Option \\"$1\\" is unknown, try \\"ip -help\\"." >&2; exit 255'],
   ['with broken JSON', 'echo "[{},{\\"ifindex\\":1\\"ifname\\":\\"lo\\"}]"; exit 0'],
+  ['with empty JSON', 'exit 0'],
+  ['with JSON of another shape', 'echo \'{"eth0":[]}\'; exit 0'],
 ] as const;
 
 describe.each(RELEASES)('with an iproute2 %s', (_, jsonFlagHandler) => {
@@ -222,6 +224,35 @@ it('doctor ping prints the manual test if ping cannot run', async () => {
   await repair();
   replace('ping', 'exit 127');
   expect(await ping()).toEndWith(2, { stdout: [MANUAL_PING] });
+});
+
+describe('output in an unknown format', () => {
+  beforeEach(async () => {
+    startFlannel();
+    await repair();
+  });
+
+  it('is not taken for an empty FDB', async () => {
+    replace('bridge', `[ "$1" != -j ] || { "$real" "$@" | sed 's/"ifname"/"dev"/g'; exit; }`);
+    expect(await readStatuses()).toMatchObject(ALL_TABLES_PASS);
+  });
+
+  it('is not taken for a wrong route', async () => {
+    replace('ip', 'case "$*" in *"route get"*) echo "Usage: ip route" >&2; exit 255;; esac');
+    expect(await readStatuses()).toMatchObject(ALL_TABLES_PASS);
+  });
+
+  it.each([
+    ['iptables-save', 'echo "Chain INPUT (policy DROP)"', 'skip'],
+    ['nft', 'echo "table inet firewalld {"', 'skip'],
+    ['iptables-save', ':', 'pass'],
+  ])('is told from a firewall without rules: %s runs %s', async (program, script, status) => {
+    replace('iptables-legacy-save', 'exit');
+    replace(program, `${script}; exit`);
+    const args = ['--only', 'linux-packet-filter', '--endpoints', 'file:etcd.json', '-o', 'json'];
+    const { checks } = JSON.parse((await host.run('doctor', ...args)).stdout);
+    expect(checks).toMatchObject([{ status, message: expect.stringContaining('firewall') }]);
+  });
 });
 
 it("the installed release's text shows the same state as its JSON", async () => {

@@ -1,16 +1,17 @@
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { buildScriptWithoutFlag, OLD_PS } from '../../support/network/old-programs.ts';
 import { describeBoots, it } from './boot-test.ts';
 import { ANNOTATE_UNIT, type Guest, PIN_UNIT } from './guest.ts';
 import { BIGIP_MAC, type BootSite, ETCD_URL } from './site.ts';
 
-/** Replaces a program with one that rejects a flag, as an older release does. */
-async function rejectFlag(node: Guest, program: string, flag: string): Promise<void> {
-  const script = `#!/bin/sh
-for word; do case $word in ${flag}*) echo "Option \\"$word\\" is unknown" >&2; exit 255;; esac; done
-PATH=/usr/sbin:/usr/bin exec ${program} "$@"`;
+async function replaceProgram(node: Guest, program: string, script: string): Promise<void> {
   await node.writeFile(`/usr/local/bin/${program}`, script);
   await node.sh(`chmod +x /usr/local/bin/${program}`);
+}
+
+function rejectFlag(node: Guest, program: string, flag: string): Promise<void> {
+  return replaceProgram(node, program, buildScriptWithoutFlag(program, flag));
 }
 
 /** Starts a pod in a network namespace of its own, and gives the BIG-IP its ARP entry. */
@@ -25,25 +26,30 @@ async function startPod(site: BootSite, node: Guest): Promise<void> {
     ip -n bigip neigh replace 10.244.151.2 dev tunnel lladdr ${await node.readMac()} nud permanent`);
 }
 
-/** Returns the commands of a section of the guide, adapted to this site. */
+/** Returns the commands of a section of the guide, adapted to this site, whose BIG-IP has no REST API. */
 function readGuideCommands(heading: string): string[] {
   const guide = readFileSync('docs/guides/flannel-etcd.md', 'utf8');
   const [section = ''] = guide.slice(guide.indexOf(`# ${heading}\n`)).split(/\n#+ /);
   const commands = section.match(/(?<=^|`)flannel-bigip [^`\n]+/gm) ?? [];
-  return commands.map((command) =>
-    command
-      .replace('10.244.100.10', '10.244.245.10')
-      .replace(/(install|repair|apply .*)$/, '$& --yes'),
-  );
+  return commands
+    .filter((command) => !command.includes('--bigip '))
+    .map((command) =>
+      command
+        .replace('10.244.100.10', '10.244.245.10')
+        .replace(/(install|repair|apply .*)$/, '$& --yes'),
+    );
 }
 
 describeBoots('an old host', () => {
-  it("can follow the guide without iproute2's JSON and systemctl's --value", async ({ site }) => {
+  it("can follow the guide with an old ps, and without iproute2's JSON and systemctl's --value", async ({
+    site,
+  }) => {
     const node = await site.addNode(151);
     await site.grantAdminAccess(node);
     await rejectFlag(node, 'ip', '-j');
     await rejectFlag(node, 'bridge', '-j');
     await rejectFlag(node, 'systemctl', '--value');
+    await replaceProgram(node, 'ps', OLD_PS);
     await startPod(site, node);
     const follow = async (heading: string) => {
       const commands = readGuideCommands(heading);
@@ -51,7 +57,7 @@ describeBoots('an old host', () => {
       return node.sh([`export ETCDCTL_ENDPOINTS=${ETCD_URL}`, ...commands].join('\n'));
     };
 
-    expect(await follow('Test the tunnel')).toContain('works in both directions');
+    expect(await follow('Test the tunnel')).toContain('to pings from a pod');
     await follow('Node annotations and reboots');
     expect(await site.survivesReboot(node)).toBe(true);
     expect(await node.readUnitResults()).toMatchObject({

@@ -4,6 +4,7 @@ import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import { addsFirstAnnotations, type Change, type Plan } from '../../../core/model/change.ts';
 import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
+import { PING_FROM_BIGIP, PING_IN_TMSH } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
 
@@ -15,7 +16,7 @@ const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Serv
 const ANNOTATE_AND_START_CIS =
   'For F5 Container Ingress Services (CIS), run this command again with --kubeconfig to annotate the Nodes. Then start CIS, and publish a Service.';
 const RESTART_CIS = `Restart F5 Container Ingress Services (CIS), which still has a node's old MAC. ${CIS_START_WARNING} ${RESTART_CIS_HINT}`;
-const PIN_MACS = advise`A node's next reboot changes its MAC, which breaks its annotations. To prevent that, run as root on each node:${PIN_MAC_COMMANDS}`;
+const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
 const CREATE_SITE_FILE = advise`To use diff and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
 
 interface ClusterProgress {
@@ -41,9 +42,8 @@ export function listRemainingSteps(
   return [
     ...(hasNodeLeases ? [] : [START_FLANNELD]),
     describeTunnelCheck(addedSite),
-    ...(needsCisRestart(plan)
-      ? [RESTART_CIS, describePing(addedSite, 'a published Service')]
-      : [startCis, describePing(addedSite, 'that Service')]),
+    needsCisRestart(plan) ? RESTART_CIS : startCis,
+    ...listTunnelTests(addedSite, plan),
     ...(hasAnnotatedNodes ? [PIN_MACS] : []),
     CREATE_SITE_FILE,
   ];
@@ -54,7 +54,7 @@ function listRepairSteps(addedSite: AddedSite, plan: Plan): Advice[] {
   return [
     ...(isLeaseChanged ? [describeTunnelCheck(addedSite)] : []),
     ...(needsCisRestart(plan) ? [RESTART_CIS] : []),
-    ...(isLeaseChanged ? [describePing(addedSite, 'a published Service')] : []),
+    ...(isLeaseChanged ? listTunnelTests(addedSite, plan) : []),
     ...(plan.changes.some(replacesNodeMac) ? [PIN_MACS] : []),
   ];
 }
@@ -77,11 +77,15 @@ function describeTunnelCheck({ site, bigip }: AddedSite): string {
   return `On the BIG-IP, check the tunnel: local address ${addressToString(publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)}, and ${selfIpDescription}.`;
 }
 
-function describePing({ bigip }: AddedSite, service: string): Advice {
+function listTunnelTests({ bigip }: AddedSite, plan: Plan): Advice[] {
   const { selfIP } = bigip.ipv4;
   const ping = {
     ...citeCommand('doctor ping', selfIP ? addressToString(selfIP) : 'SELF-IP'),
     overrides: { kubeconfig: undefined, context: undefined },
   };
-  return advise`As root on a node with a pod of ${service}, ping that self IP:${onOwnLine(ping)}`;
+  return [
+    // The restart of CIS must stay on the last screen, which leaves no room for another command.
+    needsCisRestart(plan) ? `${PING_IN_TMSH}.` : PING_FROM_BIGIP,
+    advise`If that pod does not reply, ping the tunnel's self IP as root on its node:${onOwnLine(ping)}`,
+  ];
 }

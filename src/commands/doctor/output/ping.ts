@@ -32,7 +32,9 @@ export function formatPingReport(
     return [style.colour.bold(escapeUnprintable(title)), ...lines].join('\n');
   });
 
-  if (checks.length > 0) sections.push(formatChecks(checks, style));
+  // Masqueraded pings fail on a healthy node too, so the fix of a warning cannot wait until no check fails.
+  const alwaysExplained = checks.filter(({ status, advice }) => status === 'warn' && advice);
+  if (checks.length > 0) sections.push(formatChecks(checks, style, { alwaysExplained }));
   return sections.join('\n\n');
 }
 

@@ -22,12 +22,14 @@ interface Extras {
   readonly nextStep?: string | undefined;
   /** Gets no details, because the end of the report explains it. */
   readonly leadingCause?: Explanation | undefined;
+  /** These get details even beside a failure. */
+  readonly alwaysExplained?: readonly Check[];
 }
 
 const ID_COLUMN_WIDTH = 'linux-packet-filter'.length;
 
-export function formatChecks(checks: readonly Check[], style: Style): string {
-  return formatSections(groupChecksForDisplay(checks, []), style);
+export function formatChecks(checks: readonly Check[], style: Style, extras: Extras = {}): string {
+  return formatSections(groupChecksForDisplay(checks, []), style, extras);
 }
 
 /**
@@ -37,14 +39,14 @@ export function formatChecks(checks: readonly Check[], style: Style): string {
 export function formatSections(
   displaySections: readonly DisplaySection[],
   style: Style,
-  { nextStep, leadingCause }: Extras = {},
+  { nextStep, leadingCause, alwaysExplained = [] }: Extras = {},
 ): string {
   const checks = displaySections.flatMap((section) => section.checks);
   const sections = displaySections.map((section) =>
     [style.colour.bold(section.title), ...formatCheckLines(section.checks, style)].join('\n'),
   );
 
-  const details = selectChecksToExplain(checks)
+  const details = [...new Set([...selectChecksToExplain(checks), ...alwaysExplained])]
     .filter((check) => check !== leadingCause)
     .map((check) => formatCheckDetails(check, style));
   if (nextStep !== undefined)

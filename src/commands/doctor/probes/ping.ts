@@ -3,7 +3,7 @@ import { unwrapReadResult } from '../../../core/model/state.ts';
 import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress } from '../output/ping.ts';
-import { findCausesOfLoss } from '../pure/causes/ping-causes.ts';
+import { findCausesOfLoss, listDockerObstacles } from '../pure/causes/ping-causes.ts';
 import { describeTunnelBypass } from '../pure/causes/tunnel-bypass.ts';
 import type { Check } from '../pure/check.ts';
 import { deriveSiteFromLeases } from '../pure/derived/leased-bigips.ts';
@@ -17,7 +17,7 @@ import {
   resolvePingDestinations,
   type SentPing,
 } from '../pure/ping.ts';
-import { interpretBigipReplies } from '../pure/ping-replies.ts';
+import { interpretBigipReplies, reportBigipsWithoutPings } from '../pure/ping-replies.ts';
 import { diagnoseLive, openDoctorProviders, resolveBigipSubnets } from './collect.ts';
 import type { ProbeContext } from './context.ts';
 
@@ -68,13 +68,22 @@ export async function pingDestinations(
   const unsent = pinged
     .filter(({ address }) => selfIPs.includes(address))
     .flatMap(reportUnsentPings);
-  return { pinged, checks: [...causes, ...replyResults, ...unsent] };
+  return {
+    pinged,
+    checks: [
+      ...causes,
+      ...listDockerObstacles(diagnosis),
+      ...replyResults,
+      ...unsent,
+      ...(includesPod ? reportBigipsWithoutPings(diagnosis) : []),
+    ],
+  };
 }
 
 /** Offers the manual test if the `ping` program could not run. */
 function reportUnsentPings({ name, address, pings }: PingedAddress): Check[] {
   if (pings.some(({ sent, said }) => sent > 0 || said !== null)) return [];
-  const message = `No ping was sent to ${name}, because the ping command is missing or not permitted.`;
+  const message = `${name} was not tested, because the ping command is missing, is not permitted, or has unknown output.`;
   return [
     {
       id: 'packets',

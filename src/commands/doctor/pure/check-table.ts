@@ -33,6 +33,7 @@ import { checkBigipToPods, checkInboundPacketFilter } from './checks/connectivit
 import { checkStandbyHasPools } from './checks/connectivity/standby-pools.ts';
 import { checkEtcd, checkNodeBackends } from './checks/etcd/etcd.ts';
 import { checkRangeExcludesLeasedBigips, reportLeasedBigips } from './checks/etcd/leased-bigips.ts';
+import { checkDockerForwarding } from './checks/host/docker-forwarding.ts';
 import { checkHost } from './checks/host/host.ts';
 import { checkKernelEntries } from './checks/host/host-entries.ts';
 import { checkVxlanDevice } from './checks/host/vxlan-device.ts';
@@ -132,6 +133,7 @@ function listHostSteps(inputs: CheckInputs, context: Context): CheckStep[] {
         checkHost(localNode, { ...context, leases });
         checkVxlanDevice(localNode, context.report);
         checkKernelEntries(localNode, { ...context, leases });
+        checkDockerForwarding(localNode, context);
       },
     }),
   ];

@@ -2,9 +2,12 @@ import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { PacketTrace } from '../../../core/model/host.ts';
 import { getObservedDevice } from '../../../core/model/state.ts';
 import { hasPodRoutes } from '../../../core/site/site.ts';
+import { TMSH_PING_COMMAND } from '../../../core/traffic/tunnel-test.ts';
 import { type Check, hasNoPacketLoss } from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { isFailedPing, type SentPing } from './ping.ts';
+
+const UNTESTED_DIRECTION = `Clients connect from the BIG-IP to a pod, which these pings have not tested. For that, run \`${TMSH_PING_COMMAND}\` on the BIG-IP.`;
 
 /** Says what the replies of a BIG-IP to this node's pings show. Returns no result if a ping failed. */
 export function interpretBigipReplies(
@@ -21,17 +24,31 @@ export function interpretBigipReplies(
   if (!hasUsedTunnel(trace, diagnosis)) return results;
 
   const result = { id: 'packets', subjects: [name] } as const;
-  const success = `The tunnel between this node and ${name} works in both directions.`;
+  const sender = pings.some(({ isPod }) => isPod)
+    ? 'a pod on this node'
+    : "this node's flannel device";
+  const success = `${name} replies through the tunnel to pings from ${sender}.`;
   const lostPing = pings.find((ping) => !hasNoPacketLoss(ping));
-  if (lostPing === undefined) return [{ ...result, status: 'pass', message: success }];
+  if (lostPing === undefined)
+    return [{ ...result, status: 'pass', message: `${success} ${UNTESTED_DIRECTION}` }];
 
   const { from: address } = lostPing;
   if (hasArpEntry(name, address, diagnosis)) {
     const message = `${name} replies to the pod, but pings from this node's flannel device (${address}) are lost, although the BIG-IP should have an ARP entry for that address.`;
     return [{ ...result, status: 'warn', message }];
   }
-  const message = `${success} The flannel device (${address}) needs no reply, because CIS writes ARP entries only for pods.`;
+  const message = `${success} The flannel device (${address}) needs no reply, because CIS writes ARP entries only for pods. ${UNTESTED_DIRECTION}`;
   return [{ ...result, status: 'pass', message }];
+}
+
+/** Names the BIG-IPs that could not ping a pod, so that the pings of this node are not mistaken for theirs. */
+export function reportBigipsWithoutPings({ site, pings }: Diagnosis): Check[] {
+  return site.bigips.flatMap(({ name }): Check[] => {
+    const { answers = {}, failure = 'the BIG-IP was not read' } = pings.get(name) ?? {};
+    if (failure === null || Object.keys(answers).length > 0) return [];
+    const message = `The direction that clients use was not tested, because ${name} sent no ping: ${failure}`;
+    return [{ id: 'bigip-to-pods', status: 'skip', subjects: [name], message }];
+  });
 }
 
 /** Returns whether the pings left through the flannel device, and that device received at least as many packets as there were replies. */

@@ -3,6 +3,7 @@ import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { TMSH_PING_COMMAND } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
@@ -87,7 +88,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
 /** Explains how to test the tunnel to some BIG-IPs without `doctor ping`. */
 export function describeManualPing(selfIPs: readonly string[]): string {
   const commands = selfIPs.map((selfIP) => `\n  kubectl exec POD -- ping ${selfIP}`);
-  return `To test the tunnel manually, ping the self IP from a pod that is in one of the BIG-IP's pools:${commands.join('')}`;
+  return `To test the tunnel manually, ping a pool member with \`${TMSH_PING_COMMAND}\` on the BIG-IP. For the other direction, ping the self IP from that pod:${commands.join('')}`;
 }
 
 /** Adds the manual test to an error that keeps `doctor ping` from running. Returns other errors, such as wrong arguments, unchanged. */

@@ -253,7 +253,7 @@ function stripUnrelatedMetadata(node: KubeNode, labelKeys: readonly string[]): K
 }
 
 function keepFlannelVariables(file: HostState['subnetEnv']): HostState['subnetEnv'] {
-  const lines = file.text?.split('\n').filter((line) => line.startsWith('FLANNEL_'));
+  const lines = file.text?.split('\n').filter((line) => /^(FLANNEL_|DOCKER_OPT_BIP=)/.test(line));
   return lines === undefined ? file : { ...file, text: `${lines.join('\n')}\n` };
 }
 

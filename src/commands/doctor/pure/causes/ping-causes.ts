@@ -2,10 +2,12 @@ import { filterPodLeases } from '../../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../../core/leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
 import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
+import { findLink } from '../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { BigIp } from '../../../../core/site/site.ts';
-import type { Check, CheckId } from '../check.ts';
+import { type Check, type CheckId, isSkippedWithoutCause } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
+import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import type { PingDestination } from '../ping.ts';
@@ -46,6 +48,16 @@ export function findCausesOfLoss(
     .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))
     .filter((check) => !isReplaced(check));
   return [...new Set([...generalCauses, ...tracedCauses])];
+}
+
+/** Selects the results about Docker's firewall and bridge. Either can keep clients from this node's pods, whatever its pings show. */
+export function listDockerObstacles({ checks, localNode }: Diagnosis): readonly Check[] {
+  if (!localNode || !findLink(localNode.host, DOCKER_BRIDGE)) return [];
+  return checks.filter(
+    (check) =>
+      (check.id === 'linux-packet-filter' && check.status === 'warn') ||
+      (check.id === 'linux-bridge' && isSkippedWithoutCause(check)),
+  );
 }
 
 /**

@@ -46,8 +46,9 @@ export function diagnoseDerivedSite(
 }
 
 function addBigipFlags(command: AdvisedCommand, { bigipFlags }: Derivation): AdvisedCommand {
-  const { name, args } = command;
-  return name.startsWith('doctor') ? { ...command, args: [...args, bigipFlags] } : command;
+  if (!command.name.startsWith('doctor')) return command;
+  const otherArgs = command.args.filter((arg) => arg !== '--bigip URL');
+  return { ...command, args: [...otherArgs, bigipFlags] };
 }
 
 /** Puts `init` before a fix that needs a site file. It replaces `validate --fix`, because `init` writes a valid file. */

@@ -13,6 +13,7 @@ import {
   onOwnLine,
 } from '../../../../core/model/advice.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
+import { TMSH_PING_COMMAND } from '../../../../core/traffic/tunnel-test.ts';
 import { type Check, isHealthy, type Observations } from '../check.ts';
 import { type Diagnosis, diagnose, mapDiagnosisAdvice } from '../diagnose.ts';
 import { deriveSiteFromReservations } from './leased-bigips.ts';
@@ -25,7 +26,7 @@ const PING_COMMAND: AdvisedCommand = {
   overrides: { kubeconfig: undefined, context: undefined },
 };
 
-const PING_STEP = advise`To test a BIG-IP's tunnel, run as root on a node, with the tunnel's self IP:${onOwnLine(PING_COMMAND)}`;
+const PING_STEP = advise`To test a BIG-IP's tunnel, ping a pool member with \`${TMSH_PING_COMMAND}\`. If it does not reply, run as root on its node, with the tunnel's self IP:${onOwnLine(PING_COMMAND)}`;
 
 /** Checks etcd and the Nodes for a user who has no site file. It reads no BIG-IP. */
 export function diagnoseFromLeases(

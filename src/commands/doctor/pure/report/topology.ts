@@ -270,16 +270,26 @@ function addReport(
   isLocalNode: boolean,
   isEveryMemberDown: boolean,
 ): Link {
-  const hostPing = isLocalNode ? checks.find(({ id }) => id === 'packets')?.status : undefined;
-  if (hostPing === 'fail') return { state: 'down', evidence: 'host-failure' };
+  const hostPing = isLocalNode ? checks.find(({ id }) => id === 'packets') : undefined;
+  const isLossOutweighed = link.state === 'verified' && hostPing?.effect !== 'lost';
+  if (hostPing?.status === 'fail' && !isLossOutweighed)
+    return { state: 'down', evidence: 'host-failure' };
 
   // If every pool member is down, the BIG-IP serves no client. A successful ping must not make it look healthy.
   if (link.state === 'verified' && !isEveryMemberDown) return link;
-  if (hostPing === 'pass' && !isEveryMemberDown) return { state: 'verified', evidence: 'pings' };
+  if (hostPing?.status === 'pass' && !isEveryMemberDown && !mayBlockClients(link, checks))
+    return { state: 'verified', evidence: 'pings' };
 
   const failure = findFailureEvidence(checks, isLocalNode);
   if (failure !== null) return { state: 'down', evidence: failure };
   return link.state === 'verified' ? { state: 'routed', evidence: 'untested' } : link;
+}
+
+/** A pod's ping can succeed while connections to that pod fail, so it outweighs neither the BIG-IP's tests nor the node's firewall. */
+function mayBlockClients(link: Link, checks: readonly Check[]): boolean {
+  const isFirewallProblem = ({ id, status }: Check) =>
+    id === 'linux-packet-filter' && (status === 'warn' || status === 'fail');
+  return link.state === 'down' || checks.some(isFirewallProblem);
 }
 
 /** Finds a failed check that cuts off a node in spite of correct routes. */

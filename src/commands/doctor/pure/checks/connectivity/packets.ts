@@ -2,12 +2,13 @@ import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.t
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
-import type { PacketTrace } from '../../../../../core/model/host.ts';
+import { describeUnreadOutput, type PacketTrace } from '../../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
+import { explainMasqueradedPings } from '../../causes/masquerading.ts';
 import {
   checkStrictRpFilter,
   type DropCause,
@@ -62,6 +63,8 @@ interface Destination {
   readonly assumedPortNote: string | null;
   /** The reasons for which the BIG-IP itself may not reply, each with its fix. Empty for a pod. */
   readonly silenceCauses: readonly Advice[];
+  /** Explains that the pings may be lost only because the node masquerades them. It is null if that cannot be the cause. */
+  readonly masqueradeCause: Advice | null;
   /** Sentences that say how the pings bypass the BIG-IP's tunnel. It is null if they do not, or if the destination is a pod. */
   readonly bypassNote: string | null;
 }
@@ -82,15 +85,20 @@ export function checkHostPings(
     if (trace !== undefined) {
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
-      const silenceCauses = listBigipSilenceCauses(
-        bigip,
-        getObservedDevice(observed, name),
-        trace,
-        node,
-        site,
-      );
+      const device = getObservedDevice(observed, name);
+      const masqueradeCause = isSilenceUnexplained(trace, name, node)
+        ? explainMasqueradedPings(bigip, device, trace, node)
+        : null;
+      const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, site);
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
-      const destination = { name, monitorsLocalPods, assumedPortNote, silenceCauses, bypassNote };
+      const destination = {
+        name,
+        monitorsLocalPods,
+        assumedPortNote,
+        silenceCauses,
+        masqueradeCause,
+        bypassNote,
+      };
       reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
       const message = advise`Cannot ping ${name}, because ${ifSiteFile('the site file sets no selfIP for it', 'its tunnel has no self IP')}`;
@@ -133,6 +141,7 @@ function checkPodPings(
         monitorsLocalPods: false,
         assumedPortNote: null,
         silenceCauses: [],
+        masqueradeCause: null,
         bypassNote: null,
       };
       reportPingResult(trace, destination, node, report);
@@ -155,7 +164,7 @@ function reportPingResult(
   const { sent, said: pingError } = smallPing;
   if (sent === 0 && pingError === null) {
     report.skip(PING_CHECK_IDS, {
-      message: 'The ping command is missing or not permitted',
+      message: 'The ping command is missing, is not permitted, or has unknown output',
       subjects: [name],
     });
     return;
@@ -178,7 +187,11 @@ function reportPingResult(
   }
   report.pass('linux-underlay', `${name} is reachable over the underlay network`, name);
   if (smallPing.isPod) {
-    report.pass('linux-packet-filter', 'The firewall allows pod traffic and its replies', name);
+    report.pass(
+      'linux-packet-filter',
+      'The firewall allows pings from a pod, and their replies',
+      name,
+    );
   } else if (!node.host.isRoot) {
     report.skip('linux-packet-filter', { ...REQUIRES_ROOT, subjects: [name] });
   }
@@ -211,7 +224,7 @@ function reportLossOutsideTunnel(
 
 function reportPacketLoss(
   trace: PacketTrace,
-  { name, monitorsLocalPods, assumedPortNote, silenceCauses }: Destination,
+  { name, monitorsLocalPods, assumedPortNote, silenceCauses, masqueradeCause }: Destination,
   path: string,
   node: HostNode,
   report: Report,
@@ -238,6 +251,7 @@ function reportPacketLoss(
       message: `Pings ${path} get no reply. The result is inconclusive, because the health monitors of ${name} do reach pods on this node.`,
       subjects: [name],
       advice:
+        masqueradeCause ??
         'A self IP with allow-service none may not reply to pings. To test the tunnel without pings, send a request from a pod to a virtual server, or check the counters with `tmsh show net tunnels tunnel`.',
     });
     return;
@@ -246,16 +260,12 @@ function reportPacketLoss(
   const message = areOnlyLargeLost
     ? `Large pings (${largePing?.size} bytes) ${path} are lost, but small pings succeed. A link on the path has a smaller MTU.`
     : `Pings ${path} are lost. ${localLoss ?? 'The pings leave this host, but no reply arrives.'}`;
-  const generalAdvice = suggestFixForUnexplainedLoss(
-    trace,
-    areOnlyLargeLost,
-    effectiveVxlanPort(node.config),
-  );
-  const isBigipSilent =
-    silenceCauses.length > 0 && smallPing?.received === 0 && haveLeftHost(trace);
+  const generalAdvice = suggestFixForUnexplainedLoss(trace, areOnlyLargeLost, node);
+  const causes = masqueradeCause ? [masqueradeCause, ...silenceCauses] : silenceCauses;
+  const isBigipSilent = causes.length > 0 && smallPing?.received === 0 && haveLeftHost(trace);
   const causeAdvice = isBigipSilent
     ? joinAdvice(
-        ['Possible causes:', ...silenceCauses, `Packets are dropped on the way. ${generalAdvice}`],
+        ['Possible causes:', ...causes, `Packets are dropped on the way. ${generalAdvice}`],
         '\n- ',
       )
     : generalAdvice;
@@ -263,8 +273,23 @@ function reportPacketLoss(
     isLostRemotely && assumedPortNote
       ? advise`${assumedPortNote}\nIf the port is correct, look for another cause. ${causeAdvice}`
       : causeAdvice;
-  const impact: Impact = [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
+  const impact: Impact = masqueradeCause
+    ? MAY_BREAK_ALL_PATHS
+    : [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
   report.problem('packets', { message, subjects: [name], advice, impact, causedBy: otherCauses });
+}
+
+/** Returns whether all of the first sender's pings left through the tunnel without a reply, and no drop or closed port was observed. */
+function isSilenceUnexplained(trace: PacketTrace, name: string, node: HostNode): boolean {
+  const { pings, droppedBy, underlay } = trace;
+  if (pings[0]?.received !== 0 || !haveLeftHost(trace) || droppedBy?.length) return false;
+  if (underlay && (underlay.udp !== 'silent' || underlay.ping === 'unreachable')) return false;
+
+  const localCause =
+    explainWrongRoute(trace, node) ??
+    explainInputDrop(trace, name, node) ??
+    explainRpFilterDrop(trace, node);
+  return localCause === null;
 }
 
 /** Reports each route, packet filter or underlay problem that explains a lost ping. */
@@ -295,7 +320,13 @@ function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, repo
   reportCause(explainRpFilterDrop(trace, node));
 
   const [smallPing] = trace.pings;
-  if (smallPing?.sent && trace.droppedBy !== null && trace.nftChains.length === 0) {
+  if (trace.droppedBy === null || trace.isIncomplete) {
+    report.skipIfNoResult(
+      'linux-packet-filter',
+      "Cannot read all rules of this host's firewall",
+      name,
+    );
+  } else if (smallPing?.sent && trace.nftChains.length === 0) {
     report.pass('linux-packet-filter', 'The firewall dropped no test packets', name);
   }
   checkUnderlay(trace, name, node, report);
@@ -305,14 +336,18 @@ function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, repo
 function suggestFixForUnexplainedLoss(
   { droppedBy }: PacketTrace,
   areOnlyLargeLost: boolean,
-  port: number,
+  { host, config }: HostNode,
 ): string {
   if (areOnlyLargeLost) {
     return 'Raise the MTU of that link, or lower the MTU of the nodes and pods. VXLAN adds 50 bytes to each packet.';
   }
-  if (droppedBy === null)
-    return "Run this command as root to check whether this host's firewall drops the packets.";
+  if (droppedBy === null) {
+    return host.isRoot
+      ? `Check this host's firewall manually. ${describeUnreadOutput('iptables-save -c')}.`
+      : "Run this command as root to check whether this host's firewall drops the packets.";
+  }
 
+  const port = effectiveVxlanPort(config);
   const firewallAdvice = `Check that firewalls and security groups on the path allow UDP port ${port} in both directions.`;
   // VMware NSX has used both 8472 and 4789 as its default VXLAN port.
   if (port !== 8472 && port !== 4789) return firewallAdvice;

@@ -1,13 +1,10 @@
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
-import type { Link } from '../../../../../core/model/host.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { type Site, vxlanBigips } from '../../../../../core/site/site.ts';
 import {
-  formatAddress,
   formatSubnet,
   parseSubnet,
   type Subnet,
@@ -24,6 +21,7 @@ import {
   createNonDisruptiveFix,
   LIST_FLANNEL_PODS_COMMAND,
 } from '../../fixes/remediation.ts';
+import { checkPodBridge } from './pod-bridge.ts';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
 export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {
@@ -96,7 +94,10 @@ function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: R
 
 function checkFlanneld({ host: { flanneld } }: HostNode, site: Site, report: Report): void {
   if (flanneld === 'unseen') {
-    report.skip('linux-flanneld', "The host's processes are not visible from here");
+    report.skip(
+      'linux-flanneld',
+      "The host's processes are not visible from here, or `ps` cannot list them",
+    );
   } else if (flanneld === 'stopped') {
     reportStoppedFlanneld(site, report);
   } else if (flanneld.complaint !== null) {
@@ -177,7 +178,7 @@ function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: R
     return;
   }
 
-  const { subnet: subnetText, mtu } = parseSubnetEnv(text);
+  const { subnet: subnetText, mtu, dockerBridgeAddress } = parseSubnetEnv(text);
   const fileSubnet = subnetText === null ? null : parseSubnet(subnetText);
   const conflictingBigip =
     fileSubnet && vxlanBigips(site).find(({ ipv4 }) => subnetsOverlap(ipv4.subnet, fileSubnet));
@@ -210,69 +211,36 @@ function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: R
       found: `FLANNEL_MTU=${mtu}`,
       remediation: createFlanneldRestartFix([]),
     });
-  } else if (lease === undefined) {
-    report.skip('linux-subnet-env', 'This node has no lease to compare with subnet.env');
+  } else if (leasedSubnet === null) {
+    report.skip('linux-subnet-env', 'This node has no IPv4 lease to compare with subnet.env');
+  } else if (fileSubnet === null) {
+    checkDockerOptions(path, dockerBridgeAddress, leasedSubnet, report);
   } else {
     report.pass('linux-subnet-env', `${path} matches the lease`);
   }
 }
 
-const POD_BRIDGE_NAMES = ['docker0', 'cni0', 'cbr0'];
-
-function checkPodBridge({ host: { links }, lease, config }: HostNode, report: Report): void {
-  const subnet = ipv4Subnet(lease);
-  const clusterCidr = config.ipv4?.network;
-  if (!subnet || !clusterCidr) {
-    const cause = failureOf(['linux-node']);
-    report.skip('linux-bridge', {
-      message: "This node's pod subnet is unknown",
-      causedBy: [cause],
-    });
-    return;
-  }
-
-  const subnetText = formatSubnet(subnet);
-  const bridge = links.find((link) => !link.vxlan && findAddressInSubnet(link, subnet));
-  const namedBridge = links.find(({ name }) => POD_BRIDGE_NAMES.includes(name));
-  const staleAddress = namedBridge && findAddressInSubnet(namedBridge, clusterCidr);
-
-  if (bridge?.isUp) {
-    report.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
-  } else if (bridge) {
-    report.problem('linux-bridge', {
-      message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
-      remediation: createNonDisruptiveFix(`ip link set dev ${quoteShellWord(bridge.name)} up`),
-      impact: MAY_BREAK_LOCAL_NODE,
-    });
-  } else if (staleAddress) {
-    const { name } = namedBridge;
-    const current = `${staleAddress.address}/${staleAddress.length}`;
-    const desired = `${formatAddress(4, subnet.base + 1n)}/${subnet.length}`;
-    report.problem('linux-bridge', {
-      message: `This node's subnet is now ${subnetText}, but the bridge ${name} still has an address from another subnet. Pods on that bridge have IPs that are not routed to this node.`,
-      expected: desired,
-      found: current,
-      remediation: {
-        commands: [
-          `ip addr add ${desired} dev ${quoteShellWord(name)}`,
-          `ip addr del ${current} dev ${quoteShellWord(name)}`,
-        ],
-        interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
-      },
-      advice:
-        'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
-      impact: MAY_BREAK_LOCAL_NODE,
-    });
+/** A difference is only a warning, because Docker may not read this file, and pods may not use its bridge. */
+function checkDockerOptions(
+  path: string,
+  bridgeAddress: string | null,
+  leasedSubnet: Subnet,
+  report: Report,
+): void {
+  const bridgeSubnet = parseSubnet(bridgeAddress ?? '');
+  if (bridgeSubnet === null) {
+    report.skip('linux-subnet-env', `${path} has no subnet in FLANNEL_SUBNET or DOCKER_OPT_BIP`);
+  } else if (subnetContains(leasedSubnet, bridgeSubnet)) {
+    report.pass('linux-subnet-env', `DOCKER_OPT_BIP in ${path} matches the lease`);
   } else {
-    report.skip(
-      'linux-bridge',
-      `No bridge has an IP in ${subnetText}, because no pod has started on this node yet`,
-    );
+    report.warn('linux-subnet-env', {
+      message: `DOCKER_OPT_BIP in ${path} does not match this node's lease. If Docker starts with that option, its containers get IPs that are not routed to this node.`,
+      expected: `--bip within ${formatSubnet(leasedSubnet)}`,
+      found: `--bip=${bridgeAddress}`,
+      advice:
+        "Check that flanneld's unit runs mk-docker-opts.sh after each start, so that the file is current before Docker starts.",
+    });
   }
-}
-
-function findAddressInSubnet({ addresses }: Link, subnet: Subnet) {
-  return addresses.find(({ address }) => isAddressInSubnet(address, subnet));
 }
 
 function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: Report): void {

@@ -1,0 +1,96 @@
+// Docker sets the policy of FORWARD to DROP, and accepts only the connections that its containers start. Unless flanneld adds rules, a
+// pod's pings then succeed while clients cannot connect, so this check evaluates the rules themselves.
+
+import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
+import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import type { DropRule } from '../../../../../core/model/host.ts';
+import type { ForwardingTable } from '../../../../../core/model/iptables.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
+import type { Subnet } from '../../../../../util/net/address.ts';
+import { type FirstPacket, listPossibleOutcomes } from '../../causes/iptables-outcomes.ts';
+import { explainForwardDrop } from '../../causes/packet-drops.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { failureOf } from '../../findings.ts';
+import { DOCKER_BRIDGE, listPodBridges } from './pod-bridge.ts';
+
+/** Warns if no iptables rule could accept a new connection from the tunnel to a pod on Docker's bridge. */
+export function checkDockerForwarding(node: HostNode, context: CheckContext): void {
+  const { host, config, deviceName, lease } = node;
+  const subnet = ipv4Subnet(lease);
+  const tunnelBigips = vxlanBigips(context.site);
+  const hasOnlyStaticRoutes = tunnelBigips.length === 0 && context.site.bigips.length > 0;
+  if (!subnet || !config.ipv4 || hasOnlyStaticRoutes) return;
+
+  const bridges = listPodBridges(host, subnet);
+  const arePodsOnDockerBridge = bridges.length === 1 && bridges[0]?.name === DOCKER_BRIDGE;
+  if (!arePodsOnDockerBridge || doesBigipReachLocalPod(node, subnet, context)) return;
+
+  const packet = {
+    source: config.ipv4.network,
+    destination: subnet,
+    inInterface: deviceName,
+    outInterface: DOCKER_BRIDGE,
+    isPing: false,
+  };
+  const [drop] = (host.forwardingTables ?? []).flatMap(
+    (table) => findCertainDrop(table, packet) ?? [],
+  );
+  if (drop === undefined) return;
+
+  context.report.warn('linux-packet-filter', {
+    ...explainForwardDrop({ droppedBy: [drop], nftChains: [] }, node),
+    message: `The policy of FORWARD is DROP, and no iptables rule accepts new connections from ${deviceName} to the pods on ${DOCKER_BRIDGE}. A BIG-IP therefore cannot connect to them through the tunnel, even if their own pings succeed.`,
+    found: `${drop.tool}: ${drop.rule}`,
+    subjects: tunnelBigips.map(({ name }) => name),
+    supersededBy: hasDroppedTestPackets(drop, node, context)
+      ? [failureOf(['linux-packet-filter'])]
+      : [],
+  });
+}
+
+/** Returns the last rule or policy that a packet can reach in FORWARD, if the policy is DROP and nothing can accept the packet. */
+function findCertainDrop(table: ForwardingTable, packet: FirstPacket): DropRule | null {
+  if (table.builtInChain !== 'FORWARD' || table.policy !== 'DROP') return null;
+
+  const outcomes = listPossibleOutcomes(table, packet);
+  const lastOutcome = outcomes.at(-1);
+  const isDropped = outcomes.every(({ target }) => target === 'DROP' || target === 'REJECT');
+  if (!isDropped || lastOutcome === undefined) return null;
+
+  const { chain, number, target } = lastOutcome;
+  const rule =
+    number === null ? `-P ${chain} ${target}` : `${target} in rule ${number} of ${chain}`;
+  return { tool: table.tool, table: 'filter', chain, number, rule, packets: 0 };
+}
+
+/** A reply from one of the node's own addresses does not count, because packets to those are not forwarded. */
+function doesBigipReachLocalPod(
+  { host, lease }: HostNode,
+  subnet: Subnet,
+  { trafficByBigip, pings }: CheckContext,
+): boolean {
+  const hostAddresses = host.links.flatMap(({ addresses }) =>
+    addresses.map(({ address }) => address),
+  );
+  const isLocalPod = (ip: string) => isAddressInSubnet(ip, subnet) && !hostAddresses.includes(ip);
+  const respondingIPs = [...pings.values()].flatMap(({ answers, activeMembers = [] }) => [
+    ...Object.keys(answers).filter((ip) => answers[ip]),
+    ...activeMembers,
+  ]);
+  return (
+    respondingIPs.some(isLocalPod) ||
+    [...trafficByBigip.values()].some((traffic) => traffic.hasRespondingPodOn(lease?.name ?? ''))
+  );
+}
+
+function hasDroppedTestPackets(
+  drop: DropRule,
+  { host }: HostNode,
+  { pings }: CheckContext,
+): boolean {
+  const tests = [...(host.traces ?? []), ...[...pings.values()].map(({ drops }) => drops)];
+  return tests
+    .flatMap((test) => test?.droppedBy ?? [])
+    .some(({ chain, number }) => chain === drop.chain && number === drop.number);
+}

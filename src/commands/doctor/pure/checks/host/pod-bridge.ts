@@ -1,0 +1,92 @@
+import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
+import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import {
+  formatAddress,
+  formatSubnet,
+  parseIpv4,
+  type Subnet,
+} from '../../../../../util/net/address.ts';
+import { quoteShellWord } from '../../../../../util/shell-quote.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
+import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
+
+export const DOCKER_BRIDGE = 'docker0';
+
+const POD_BRIDGE_NAMES = [DOCKER_BRIDGE, 'cni0', 'cbr0'];
+
+/** Checks that the bridge of the local node's pods is up, and has an address in the node's subnet. */
+export function checkPodBridge({ host, lease, config }: HostNode, report: Report): void {
+  const subnet = ipv4Subnet(lease);
+  const clusterCidr = config.ipv4?.network;
+  if (!subnet || !clusterCidr) {
+    const cause = failureOf(['linux-node']);
+    report.skip('linux-bridge', {
+      message: "This node's pod subnet is unknown",
+      causedBy: [cause],
+    });
+    return;
+  }
+
+  const subnetText = formatSubnet(subnet);
+  const [bridge] = listPodBridges(host, subnet);
+  const namedBridge = host.links.find(({ name }) => POD_BRIDGE_NAMES.includes(name));
+  const staleAddress = namedBridge && findAddressInSubnet(namedBridge, clusterCidr);
+
+  if (bridge?.isUp) {
+    report.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
+  } else if (bridge) {
+    report.problem('linux-bridge', {
+      message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
+      remediation: createNonDisruptiveFix(`ip link set dev ${quoteShellWord(bridge.name)} up`),
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else if (staleAddress) {
+    const { name } = namedBridge;
+    const current = `${staleAddress.address}/${staleAddress.length}`;
+    const desired = formatBridgeAddress(subnet);
+    report.problem('linux-bridge', {
+      message: `This node's subnet is now ${subnetText}, but the bridge ${name} still has an address from another subnet. Pods on that bridge have IPs that are not routed to this node.`,
+      expected: desired,
+      found: current,
+      remediation: {
+        commands: [
+          `ip addr add ${desired} dev ${quoteShellWord(name)}`,
+          `ip addr del ${current} dev ${quoteShellWord(name)}`,
+        ],
+        interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
+      },
+      advice:
+        'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
+  } else {
+    report.skip('linux-bridge', explainMissingBridge(host, subnet));
+  }
+}
+
+/** Lists the interfaces, except flannel's own, that have an address in the node's pod subnet. */
+export function listPodBridges({ links }: HostState, subnet: Subnet): Link[] {
+  return links.filter((link) => !link.vxlan && findAddressInSubnet(link, subnet));
+}
+
+/** A Docker that has started without flannel's options looks like an unused Docker on a CNI node that has no pod yet. */
+function explainMissingBridge(host: HostState, subnet: Subnet): string {
+  const observation = `No bridge has an IP in ${formatSubnet(subnet)}. With a CNI plugin, that is normal until the first pod starts`;
+  const dockerAddress = findLink(host, DOCKER_BRIDGE)?.addresses.find(
+    ({ address }) => parseIpv4(address) !== null,
+  );
+  if (dockerAddress === undefined) return observation;
+
+  const { address, length } = dockerAddress;
+  return `${observation}. ${DOCKER_BRIDGE} has ${address}/${length}. If pods use that bridge, Docker needs flannel's \`--bip=${formatBridgeAddress(subnet)}\``;
+}
+
+function formatBridgeAddress({ base, length }: Subnet): string {
+  return `${formatAddress(4, base + 1n)}/${length}`;
+}
+
+function findAddressInSubnet({ addresses }: Link, subnet: Subnet) {
+  return addresses.find(({ address }) => isAddressInSubnet(address, subnet));
+}

@@ -1,0 +1,93 @@
+/** Follows the guide for flannel on etcd on a node with Docker's firewall and the programs of CentOS 7. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { callsIn } from '../docs/command-lines.ts';
+import { readPage } from '../docs/markdown.ts';
+import {
+  type DockerRules,
+  dockerMasquerading,
+  FLANNELD_FORWARDING,
+  FLANNELD_NAT,
+  KUBE_PROXY_FORWARDING,
+  KUBE_PROXY_NAT,
+  renderDockerRules,
+} from '../support/network/docker-rules.ts';
+import { buildScriptWithoutFlag, OLD_PS } from '../support/network/old-programs.ts';
+import { BIGIP_LEASE_KEY, type EtcdLab } from './lab.ts';
+import { runInNamespaceOrThrow, type ShellResult } from './shell.ts';
+import { canBigipConnect, listenInPod } from './tcp.ts';
+import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
+
+const MASQUERADING = dockerMasquerading('10.244.10.0/24');
+const DEFAULT_RULES = { nat: [MASQUERADING], filter: FLANNELD_FORWARDING };
+
+export async function followGuideOnDockerNode(lab: EtcdLab) {
+  installProgram(lab, 'ps', OLD_PS);
+  for (const name of ['ip', 'bridge'])
+    installProgram(lab, name, buildScriptWithoutFlag(name, '-j'));
+  await lab.vtep.setAutoLastHop(false);
+  await lab.etcd.remove(BIGIP_LEASE_KEY);
+  await listenInPod(lab.node);
+  const [add] = await followSection(lab, 'Add the lease with one command');
+  await lab.settle();
+
+  const testWithRules = async (rules: DockerRules) => {
+    await loadRules(lab, rules);
+    return testTunnel(lab);
+  };
+  const masqueraded = await testWithRules(DEFAULT_RULES);
+  const exempted = await testWithRules({ ...DEFAULT_RULES, nat: [...FLANNELD_NAT, MASQUERADING] });
+  const masqueradedAndDropped = await testWithRules({ nat: [MASQUERADING] });
+  const dropped = await testWithRules({});
+  for (const command of dropped.fromNode?.stdout.match(/(?<=^ +)iptables -.*/gm) ?? [])
+    await lab.runRemediation(command);
+  const repaired = await testTunnel(lab);
+
+  await lab.blockVxlanOnUnderlay();
+  const brokenTunnel = await testWithRules(DEFAULT_RULES);
+  return { add, masqueraded, exempted, masqueradedAndDropped, dropped, repaired, brokenTunnel };
+}
+
+function installProgram({ folder }: EtcdLab, name: string, script: string): void {
+  writeFileSync(path.join(folder, 'bin', name), script, { mode: 0o755 });
+}
+
+async function loadRules({ node }: EtcdLab, { nat = [], filter = [] }: DockerRules): Promise<void> {
+  const text = renderDockerRules({
+    nat: [...KUBE_PROXY_NAT, ...nat],
+    filter: [...KUBE_PROXY_FORWARDING, ...filter],
+  });
+  await runInNamespaceOrThrow(node.spec.name, `iptables-restore -c <<'END'\n${text}END`);
+}
+
+async function testTunnel(lab: EtcdLab) {
+  // This also gives the pool members the state that their monitors would report.
+  await lab.testFlows();
+  const canConnect = await canBigipConnect(lab.node);
+  const [fromBigip, fromNode] = await followSection(lab, 'Test the tunnel');
+  return { canConnect, fromBigip, fromNode };
+}
+
+/** Runs the commands of a section of the guide on the node, with the lab's addresses and without a site file. */
+async function followSection(lab: EtcdLab, title: string): Promise<ShellResult[]> {
+  const labValues: Record<string, string> = {
+    add: 'add --yes',
+    '00:0c:29:2e:db:2e': lab.tunnelMac,
+    '/etc/kubernetes/admin.conf': lab.cluster.kubeconfig('admin'),
+    '10.244.23.7': lab.node.podIP,
+    'https://10.1.1.245': `${lab.device.url},fingerprint=${lab.device.fingerprint}`,
+  };
+  const commands = readPage('docs/guides/flannel-etcd.md')
+    .filter((section) => section.title === title)
+    .flatMap(({ blocks }) => blocks)
+    .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? callsIn(block.text) : []));
+
+  mkdirSync(path.join(lab.folder, 'empty'), { recursive: true });
+  const results = [];
+  for (const words of commands) {
+    const args = words.map((word) => labValues[word] ?? word).join(' ');
+    const line = `ETCDCTL_ENDPOINTS=${lab.etcd.url} flannel-bigip ${args} ${REQUEST_TIMEOUT_FLAG}`;
+    results.push(await lab.runOnNode(lab.node, `cd empty && ${line}`));
+  }
+  return results;
+}
