@@ -73,6 +73,17 @@ export function createFlanneldRestartFix(
   };
 }
 
+/**
+ * Creates a fix that runs the commands while the local flanneld is stopped. It ends with a restart, so that a Docker that requires
+ * flanneld reads its subnet again.
+ */
+export function createFlanneldStopFix(commands: readonly FixCommand[]): Remediation {
+  return {
+    ...createFlanneldRestartFix([{ verb: 'stop' }, ...commands]),
+    interrupts: `${FLANNELD_RESTART_IMPACT} If a unit has BindsTo=flanneld.service, it stops with the units that require it, and you must start them again.`,
+  };
+}
+
 /** Returns the nodes on which to restart flanneld after a malformed lease is deleted from etcd. */
 export function selectNodesForRestart(scope: FlanneldRestartScope): Omit<FlanneldAction, 'verb'> {
   return scope === 'every-node' ? { on: 'every node' } : { where: RESTART_SCOPE_TEXT[scope] };

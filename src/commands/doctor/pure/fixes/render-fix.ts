@@ -85,7 +85,9 @@ type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
 /** Renders a flanneld action as a systemctl command, with the affected nodes in a trailing comment. */
 function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly string[] {
   const comment = on === undefined ? where : `on ${on}`;
-  return [`systemctl ${verb} flanneld${comment === undefined ? '' : `   # ${comment}`}`];
+  // A plain stop also stops the units that require flanneld, such as Docker and the kubelet, and no start of flanneld brings them back.
+  const jobMode = verb === 'stop' ? ' --job-mode=ignore-dependencies' : '';
+  return [`systemctl ${verb} flanneld${jobMode}${comment === undefined ? '' : `   # ${comment}`}`];
 }
 
 /** Creates a renderer for clusters in which flanneld runs as a pod. That is possible even if the leases are in etcd. */
@@ -96,7 +98,7 @@ function createKubectlRenderer(
   return (action) => {
     const { verb, on, where } = action;
     if (where !== undefined) return renderSystemdAction(action);
-    // A flannel pod cannot be stopped. The `start` action that follows recreates the pod instead.
+    // A flannel pod cannot be stopped. The `restart` action that follows recreates the pod instead.
     if (verb === 'stop') return [];
 
     const nodeName = on === undefined ? localNodeName : nodeNames.find((name) => name === on);

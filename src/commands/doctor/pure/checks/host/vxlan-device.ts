@@ -1,4 +1,8 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
+import {
+  isReleaseAtLeast,
+  parseFlannelRelease,
+} from '../../../../../core/flannel/flannel-release.ts';
 import { getLeaseVtepMac, ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../../core/model/advice.ts';
 import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
@@ -15,6 +19,7 @@ import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
+  createFlanneldStopFix,
   createNonDisruptiveFix,
 } from '../../fixes/remediation.ts';
 
@@ -125,8 +130,7 @@ function usesHostAddress(host: HostState, { vxlan }: Link): boolean {
 
 /**
  * Suggests recreating the VXLAN device manually with the MAC that other nodes already know. flanneld
- * reuses an existing device, but gives a new one a new MAC. flanneld is stopped first, because from
- * v0.27.4 it recreates a deleted device immediately.
+ * reuses an existing device, but gives a new one a new MAC.
  */
 function suggestRecreatingDevice(node: HostNode): Remediation {
   const { host, deviceName: name, device, lease, config, publicIP } = node;
@@ -144,8 +148,15 @@ function suggestRecreatingDevice(node: HostNode): Remediation {
       `ip link add ${name} address ${leaseMac} type vxlan id ${config.vxlan.vni} local ${localIP} dev ${quoteShellWord(underlay.name)} dstport ${effectiveVxlanPort(config)} nolearning${gbpOption}`,
     );
   }
-  return {
-    ...createFlanneldStartupFix({ verb: 'stop' }, ...commands, { verb: 'start' }),
-    interrupts: 'The commands interrupt only traffic that is already failing.',
-  };
+  return needsFlanneldStop(host)
+    ? createFlanneldStopFix(commands)
+    : createFlanneldRestartFix(commands);
+}
+
+/** From v0.27.4, a running flanneld recreates a deleted device immediately. Only a service can be stopped, and a pod cannot. */
+function needsFlanneldStop({ flanneld }: HostState): boolean {
+  if (typeof flanneld === 'string') return true;
+  if (flanneld.isPod) return false;
+  const release = parseFlannelRelease(flanneld.release ?? '');
+  return release === null || isReleaseAtLeast(release, 27, 4);
 }

@@ -403,17 +403,16 @@ describe("the local node's kernel state", () => {
       ['ip link del flannel.1'],
     ],
   ])(
-    "with %s, suggests recreating the device with the lease's MAC while flanneld is stopped",
+    "with %s, suggests recreating the device with the lease's MAC, and restarting flanneld",
     (_what, links, removal) => {
       const { checks } = diagnoseSite({ host: read(host({ links })) });
       expect(findFirstFailure(checks)).toMatchObject({
         id: 'linux-device',
         remediation: {
           commands: [
-            'systemctl stop flanneld',
             ...removal,
             `ip link add flannel.1 address ${macOf(11)} type vxlan id 1 local 10.1.10.11 dev eth0 dstport 8472 nolearning`,
-            'systemctl start flanneld',
+            'systemctl restart flanneld',
           ],
         },
       });

@@ -1,0 +1,56 @@
+import { describe, expect, it } from 'vitest';
+import type { FlanneldProcess, HostState } from '../../../../../../src/core/model/host.ts';
+import { diagnoseSite, host, macOf, read } from '../observations.ts';
+
+const RECREATE = [
+  'ip link del flannel.1',
+  `ip link add flannel.1 address ${macOf(11)} type vxlan id 1 local 10.1.10.11 dev eth0 dstport 8472 nolearning`,
+];
+
+function running(release: string | null): FlanneldProcess {
+  return { since: '2026-01-01T00:00:00.000Z', release, complaint: null };
+}
+
+function findFix(flanneld: HostState['flanneld']) {
+  const links = host().links.map((link) => ({
+    ...link,
+    vxlan: link.vxlan && { ...link.vxlan, port: 4789 },
+  }));
+  const { checks } = diagnoseSite({ host: read(host({ links, flanneld })) });
+  return checks.find(({ id }) => id === 'linux-device')?.remediation;
+}
+
+describe('the fix for a device with wrong settings', () => {
+  it.each(['0.7.1', 'v0.27.3'])('does not stop flanneld %s', (release) => {
+    expect(findFix(running(release))).toMatchObject({
+      commands: [...RECREATE, 'systemctl restart flanneld'],
+      interrupts: expect.stringMatching(/Docker restarts too\.$/),
+    });
+  });
+
+  it.each([
+    ['is v0.27.4', running('v0.27.4')],
+    ['has an unknown release', running(null)],
+    ['is not visible', 'unseen'],
+  ] as const)('stops only flanneld if it %s', (_, flanneld) => {
+    expect(findFix(flanneld)).toMatchObject({
+      commands: [
+        'systemctl stop flanneld --job-mode=ignore-dependencies',
+        ...RECREATE,
+        'systemctl restart flanneld',
+      ],
+      interrupts: expect.stringMatching(/Docker restarts too.*BindsTo=/),
+    });
+  });
+
+  it.each(['v0.20.0', 'v0.28.9', null])('deletes the pod of flanneld %s last', (release) => {
+    expect(findFix({ ...running(release), isPod: true })).toMatchObject({
+      commands: [
+        ...RECREATE,
+        'kubectl delete pod -A -l app=flannel --field-selector spec.nodeName=node-11',
+        "kubectl delete pod -A -l 'app!=flannel,k8s-app in (canal,flannel)' --field-selector spec.nodeName=node-11",
+      ],
+      interrupts: expect.not.stringContaining('BindsTo='),
+    });
+  });
+});
