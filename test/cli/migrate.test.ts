@@ -190,7 +190,12 @@ describe.each([
     expect(retired.stdout).not.toContain('restart flanneld');
     // Wrapped at the width of the terminal.
     const output = retired.stdout.replace(/\s+/g, ' ');
-    for (const word of ['--snapshot-count=1', '3.5.32', 'etcdutl check v2store']) {
+    for (const word of [
+      '--snapshot-count=1',
+      '3.5.32',
+      'etcdutl check v2store',
+      'start that member',
+    ]) {
       expect(output.includes(word)).toBe(from === 'v2');
     }
     expect(afterRefusal).toEqual(before);

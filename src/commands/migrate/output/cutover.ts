@@ -95,5 +95,5 @@ export const ETCD_3_6_UPGRADE_NOTE = [
   'etcd 3.6 does not start if the v2 store contains a key or an empty folder.',
   "etcd 3.6 also does not start if the write-ahead log contains v2 requests since the last snapshot. The deletions of flannel's keys are such requests.",
   'Before you upgrade, restart each member once without --enable-v2 and with --snapshot-count=1 to take a snapshot.',
-  'Then stop one member and check it with etcdutl 3.5.32 or later (older releases do not inspect the log):\n  etcdutl check v2store --data-dir DIR',
+  'Then stop one member and check it with etcdutl 3.5.32 or later (older releases do not inspect the log):\n  etcdutl check v2store --data-dir DIR\nAfterwards, start that member again, and any service that stopped with it.',
 ].join(' ');
