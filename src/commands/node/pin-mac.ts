@@ -3,6 +3,7 @@ import path from 'node:path';
 import { MAX_VNI } from '../../core/flannel/backends.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { PinFlags } from '../../core/plan/host/pinned-device.ts';
+import { DEFAULT_STATE_FOLDER } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import { parseDuration } from '../../io/command-line/duration.ts';
 import {
@@ -13,7 +14,7 @@ import {
   YES_OPTION,
 } from '../../io/command-line/options.ts';
 import { isAssignableMac, parseMac } from '../../util/net/mac.ts';
-import { DEFAULT_STATE_FOLDER, pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
+import { pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
 import { pinMacs } from './jobs/pin-mac.ts';
 import { tryReadNetworkForMacPinning } from './pin-network.ts';
 

@@ -1,8 +1,11 @@
+import path from 'node:path';
 import { EXIT } from '../../core/model/errors.ts';
 import { buildSystemdUnits } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import { defineOutputOption, YES_OPTION } from '../../io/command-line/options.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
+import { writeAdvice } from '../../io/output/terminal/write-wrapped.ts';
+import { findMacMismatches } from './jobs/mac-mismatches.ts';
 import {
   installUnits,
   readUnitStatuses,
@@ -10,6 +13,7 @@ import {
   requireSystemd,
   uninstallUnits,
 } from './jobs/service.ts';
+import { formatMacMismatch } from './output/pin.ts';
 import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from './output/units.ts';
 import { resolveUnitSettings, SYSTEMD_UNIT_OPTIONS } from './service-settings.ts';
 import { findUnitProblems } from './service-trial.ts';
@@ -79,6 +83,10 @@ const statusCommand = defineCommand({
     const statuses = await readUnitStatuses(flags.unitDir);
     if (flags.output === 'json') await writeDocument(runtime.stdout, 'json', statuses);
     else writeUnitStatuses(statuses, runtime);
+
+    for (const mismatch of await findMacMismatches(path.resolve(runtime.cwd, flags.unitDir))) {
+      writeAdvice(runtime.stderr, formatMacMismatch(mismatch), runtime);
+    }
     return EXIT.done;
   },
 });

@@ -17,8 +17,6 @@ import { ensureFolder } from '../../../io/files/state-folder.ts';
 import { parseJsonObject } from '../../../util/json-object.ts';
 import { isAssignableMac, parseMac } from '../../../util/net/mac.ts';
 
-export const DEFAULT_STATE_FOLDER = '/var/lib/flannel-bigip';
-
 const PERMISSION_FIX = 'Run the command as root, or use --state-dir to choose another folder.';
 
 /** The stored properties of this host's flannel VXLAN devices, by address family. */

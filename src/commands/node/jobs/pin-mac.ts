@@ -24,7 +24,7 @@ import {
 } from '../../../providers/host/vxlan.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { buildLocalMac } from '../../../util/net/mac.ts';
-import { DEFAULT_STATE_FOLDER, type PinnedState, writePinnedState } from '../files/pinned-state.ts';
+import { type PinnedState, writePinnedState } from '../files/pinned-state.ts';
 import {
   explainReplacedMacs,
   formatPinResults,
@@ -74,10 +74,8 @@ export async function pinMacs(
   else await writeDocument(runtime.stdout, 'json', pinResultsToJson(results, stateFile, isDryRun));
   if (rejection !== undefined) throw new CliError(rejection.why, { fix: rejection.fix });
 
-  const stateFolder = path.dirname(stateFile);
-  const customFolder = stateFolder === DEFAULT_STATE_FOLDER ? null : stateFolder;
   const stream = options.output === 'table' ? runtime.stdout : runtime.stderr;
-  for (const explanation of explainReplacedMacs(results, customFolder)) {
+  for (const explanation of explainReplacedMacs(results, path.dirname(stateFile))) {
     writeAdvice(stream, explanation, runtime);
   }
   return EXIT.done;

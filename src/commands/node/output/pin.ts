@@ -1,5 +1,6 @@
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { FamilyName, PinStep, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
+import { DEFAULT_STATE_FOLDER } from '../../../core/plan/host/systemd-units.ts';
 import { buildLegacyPinFields } from '../../../io/output/plan/legacy-json.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
@@ -41,29 +42,38 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
   }
 }
 
-/**
- * Explains why a device gets a random MAC instead of the saved one, and how to get the saved one back.
- *
- * @param stateFolder the value of `--state-dir`, or null for the default
- */
-export function explainReplacedMacs(
-  results: readonly PinResult[],
-  stateFolder: string | null,
-): Advice[] {
-  const stateFlags = stateFolder === null ? [] : [formatShellOption('state-dir', stateFolder)];
-  const pinCommand = (...args: string[]) =>
-    onOwnLine(citeCommand('node pin-mac', ...args, ...stateFlags));
+/** A VXLAN device whose MAC is not the saved one. */
+export interface MacMismatch {
+  readonly name: string;
+  readonly mac: string;
+  readonly savedMac: string;
+  readonly stateFolder: string;
+}
 
+/** Formats the warning of `node service status`. It suggests `--adopt`, which interrupts no traffic, and is safe on a clone. */
+export function formatMacMismatch({ name, mac, savedMac, stateFolder }: MacMismatch): Advice {
+  return advise`warning: ${name} has MAC ${mac}, but the pinned MAC is ${savedMac}. flanneld may have replaced the device, and CIS may need a restart to learn the new MAC.
+To keep the current MAC and settings at the next boot, run:${citePinCommand(stateFolder, '--adopt')}`;
+}
+
+function citePinCommand(stateFolder: string, ...args: string[]): Advice {
+  const stateFlags =
+    stateFolder === DEFAULT_STATE_FOLDER ? [] : [formatShellOption('state-dir', stateFolder)];
+  return onOwnLine(citeCommand('node pin-mac', ...args, ...stateFlags));
+}
+
+/** Explains why a device gets a random MAC instead of the saved one, and how to get the saved one back. */
+export function explainReplacedMacs(results: readonly PinResult[], stateFolder: string): Advice[] {
   return results.flatMap(({ name, family, step }) => {
     if (step.do !== 'create' || step.replacedMac === undefined) return [];
     const { replacedMac, movedFrom } = step;
     // `--mac` applies only to the IPv4 device.
     const restoreCommands =
       family === 'ipv4'
-        ? pinCommand('--force', '--mac', replacedMac)
-        : advise`\n  ip link set dev ${name} address ${replacedMac}${pinCommand('--adopt')}`;
+        ? citePinCommand(stateFolder, '--force', '--mac', replacedMac)
+        : advise`\n  ip link set dev ${name} address ${replacedMac}${citePinCommand(stateFolder, '--adopt')}`;
     return advise`${name} gets a new MAC address, because the pinned MAC ${replacedMac} belongs to ${movedFrom ?? ''}. This host may be a clone of the node with that address, and would otherwise receive that node's traffic.
-If this node keeps its subnet, as with a fixed --public-ip or leases in Kubernetes, CIS may need a restart to learn the new MAC.
+CIS may need a restart to learn the new MAC.
 If this host is not a clone, you can get the old MAC back. Run:${restoreCommands}\n${NEW_MAC_STEPS}`;
   });
 }

@@ -1,11 +1,13 @@
 // Generates the systemd units that `node service` installs. They pin a node's VTEP MAC and annotate its Node at boot.
 
+import { findLastFlagValue, readUnitInvocation } from '../../flannel/flanneld-start.ts';
 import { type BootOrder, MULTI_USER_TARGET } from './boot-order.ts';
 import {
   formatCommandLine,
   formatEnvironmentFile,
   formatListItem,
   formatSinglePath,
+  unescapeArgument,
 } from './unit-syntax.ts';
 
 export interface SystemdUnitSettings {
@@ -44,7 +46,10 @@ export function isGeneratedSystemdUnit(text: string): boolean {
   return /^# Written by flannel-bigip (node )?service; /.test(text);
 }
 
-const PIN_UNIT = 'flannel-bigip-pin-mac.service';
+/** The default of `--state-dir`, which the units share with `node pin-mac`. */
+export const DEFAULT_STATE_FOLDER = '/var/lib/flannel-bigip';
+
+export const PIN_UNIT = 'flannel-bigip-pin-mac.service';
 const ANNOTATE_UNIT = 'flannel-bigip-annotate.service';
 const RETRY_UNIT = 'flannel-bigip-annotate-again.service';
 
@@ -85,6 +90,12 @@ export function buildSystemdUnits(settings: SystemdUnitSettings): SystemdUnit[] 
     );
   }
   return units;
+}
+
+/** Returns the `--state-dir` in the text of a pin unit, which every release writes. Returns null if the flag is missing. */
+export function parseUnitStateFolder(text: string): string | null {
+  const folder = findLastFlagValue([readUnitInvocation(text, '').words], 'state-dir');
+  return folder === undefined ? null : unescapeArgument(folder);
 }
 
 function renderPinUnit(settings: SystemdUnitSettings): string {

@@ -11,6 +11,11 @@ export function formatCommandLine([program = '', ...args]: readonly string[]): s
   return [program, ...literalArgs].map(formatListItem).join(' ');
 }
 
+/** Reverts the doubling of `%` and `$` in an argument of a command line whose quotes are already removed. */
+export function unescapeArgument(argument: string): string {
+  return argument.replace(/([%$])\1/g, '$1');
+}
+
 /** Formats one item of a setting that is split at spaces, such as `ReadWritePaths`. */
 export function formatListItem(value: string): string {
   const escaped = escapeSpecifiers(value);
