@@ -7,7 +7,7 @@ import { runCli, temporaryFolder } from '../support/cli/process.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { startHost } from '../support/network/host.ts';
-import { CONFIG_VALUE, nodeLease, storeWith } from '../support/sites.ts';
+import { CONFIG_VALUE, DEFAULT_SITE_YAML, nodeLease, storeWith } from '../support/sites.ts';
 import { waitUntil } from '../support/wait.ts';
 
 /** The address and the MAC of the host's device. */
@@ -20,7 +20,7 @@ type Leases = readonly (readonly [string, string])[];
 
 interface Situation {
   readonly leases: Leases;
-  readonly internalIP: string;
+  readonly internalIP: string | readonly string[];
   readonly externalIP?: string;
   readonly annotations?: Readonly<Record<string, string>>;
 }
@@ -36,7 +36,7 @@ async function startNode({ leases, internalIP, externalIP, annotations = {} }: S
   host.addFlannelInterface(MAC);
   host.ip('addr', 'add', `${SECOND_NIC_IP}/24`, 'dev', 'peer0');
   const addresses = [
-    { type: 'InternalIP', address: internalIP },
+    ...[internalIP].flat().map((address) => ({ type: 'InternalIP', address })),
     ...(externalIP ? [{ type: 'ExternalIP', address: externalIP }] : []),
   ];
   const api = await startApiServer([
@@ -53,6 +53,7 @@ async function startNode({ leases, internalIP, externalIP, annotations = {} }: S
   const flags = ['--yes', '--endpoints', 'file:etcd.json', '--kubeconfig', kubeconfig];
   return {
     api,
+    cwd,
     annotate: (args = ['--wait', '300ms'], env = {}) =>
       runCli(['node', 'annotate', ...flags, ...args], {
         cwd,
@@ -117,6 +118,60 @@ describe('node annotate --wait on a host whose kubelet uses a second NIC', () =>
     expect(result).toEndWith(0, { stdout: ['The Node was not annotated', 'node-ambiguous'] });
     expect(result.stdout).not.toContain('annotations match');
     expect(node.readAnnotations()).toEqual(annotations);
+  });
+});
+
+describe('node annotate --wait with a Node that matches no lease', () => {
+  const annotations = buildFlannelAnnotations(OLD_IP, OLD_MAC);
+  const situation: Situation = { leases: [[IP, MAC]], internalIP: SECOND_NIC_IP, annotations };
+
+  it("uses this host's lease if the Node's address is on a second NIC", async () => {
+    const { annotate, readAnnotations } = await startNode(situation);
+
+    expect(await annotate()).toEndWith(0, { stdout: ['stale-arp-entry'] });
+    expect(readAnnotations()).toEqual(buildFlannelAnnotations(IP, MAC));
+    expect(await annotate()).toEndWith(0, { stdout: ['annotations match'] });
+  });
+
+  it('does not warn about ARP entries if the Node had no MAC', async () => {
+    const { annotate, readAnnotations } = await startNode({ ...situation, annotations: {} });
+
+    expect((await annotate()).stdout).not.toContain('stale-arp-entry');
+    expect(readAnnotations()).toEqual(buildFlannelAnnotations(IP, MAC));
+  });
+
+  it.each<[string, Partial<Situation>]>([
+    ["has another host's address, like the original of a clone", { internalIP: '192.168.0.50' }],
+    ['has only one of its addresses on this host', { internalIP: [SECOND_NIC_IP, OLD_IP] }],
+    ['has no InternalIP', { internalIP: [] }],
+    ['has an unusable lease', { leases: [...situation.leases, [OLD_IP, 'no MAC']] }],
+  ])('writes nothing if the Node %s', async (_, parts) => {
+    const { annotate, readAnnotations } = await startNode({ ...situation, ...parts });
+
+    expect(await annotate()).toEndWith(1, { stderr: ['cannot be annotated'] });
+    expect(readAnnotations()).toEqual(annotations);
+  });
+
+  it('writes nothing if the site file ignores the Node', async () => {
+    const { cwd, annotate, readAnnotations } = await startNode(situation);
+    const site = `${DEFAULT_SITE_YAML}kubernetes: { ignoreNodes: '!edge' }\n`;
+    writeFileSync(path.join(cwd, 'flannel-bigip.yaml'), site);
+
+    expect(await annotate()).toEndWith(0);
+    expect(readAnnotations()).toEqual(annotations);
+  });
+
+  it("writes nothing if this host's addresses cannot be parsed", async () => {
+    const { cwd, annotate, readAnnotations } = await startNode(situation);
+    const ip = path.join(cwd, 'ip');
+    const garble = '[ "$1" != address ] || exec echo unknown format';
+    writeFileSync(
+      ip,
+      readFileSync(ip, 'utf8').replace('\n', () => `\n${garble}\n`),
+    );
+
+    expect(await annotate()).toEndWith(1, { stderr: ['cannot be annotated'] });
+    expect(readAnnotations()).toEqual(annotations);
   });
 });
 

@@ -81,6 +81,40 @@ describeBoots('a reboot', () => {
     await node.waitForGoodRetry();
   });
 
+  it.for([
+    { kind: 'two NICs', kubeletNic: 'eth1', kubeletAddress: '192.168.0.151' },
+    { kind: 'its old address still on eth0', kubeletNic: 'eth0', kubeletAddress: '10.1.10.151' },
+  ])(
+    'annotates a renumbered node with $kind once its old lease is gone',
+    async ({ kubeletNic, kubeletAddress }, { site }) => {
+      const node = await site.addNode(151);
+      await node.installUnits();
+      const after = `ip link add eth1 up type veth; ip addr replace ${kubeletAddress}/24 dev ${kubeletNic}`;
+      await node.setAddress('10.1.10.151', { after });
+      await node.overrideUnit(
+        'kubelet.service',
+        `[Service]\nEnvironment=KUBELET_NODE_IP=${kubeletAddress}`,
+      );
+      await node.reboot();
+      await node.setAddress('10.1.10.77', { after });
+      await node.reboot();
+      await node.waitForGoodRetry();
+      expect(await node.readLog()).toContain('node-ambiguous');
+
+      await node.sh(`flannel-bigip remove 10.244.151.0/24 --force --confirm /coreos.com/network --endpoints ${ETCD_URL}
+      systemctl start ${ANNOTATE_UNIT}`);
+      await site.restartCis(node);
+      expect(await site.canBigipReach(node)).toBe(true);
+
+      // If the saved address still exists, the pin unit creates the device on it, and flanneld replaces that device.
+      const { stderr } = await node.run('flannel-bigip node service status');
+      expect(stderr.includes('node pin-mac --adopt')).toBe(kubeletNic === 'eth0');
+      await node.sh('flannel-bigip node pin-mac --adopt');
+      await node.reboot();
+      expect(await site.canBigipReach(node)).toBe(true);
+    },
+  );
+
   it('annotates a node behind NAT', async ({ site }) => {
     // The node accepts packets for its public IP, but has that address on no interface.
     await site.sh('ip -n bigip route add 192.0.2.51 via 10.1.10.151');

@@ -36,7 +36,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
-import { matchNodesToLeases } from './match-nodes.ts';
+import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
 
 /** The commands that keep a node's MAC across reboots. */
@@ -66,6 +66,20 @@ export function planAnnotations(
   }
 
   const { matched, findings } = matchManagedNodesToLeases(nodes.value, leases, site, isPartial);
+  const isConfigMissing = etcd.state === 'read' && etcd.value.keys.snapshot.config === null;
+  return planMatchedAnnotations(
+    matched,
+    site,
+    isConfigMissing ? findings.map(deferToMissingConfig) : findings,
+  );
+}
+
+/** Plans the annotations of Nodes whose leases are known. */
+export function planMatchedAnnotations(
+  matched: readonly MatchedNode[],
+  site: Site | null,
+  matchFindings: readonly Finding[] = [],
+): Plan {
   const outdatedNodes = matched
     .map(({ node, lease: { publicIP, mac } }) => ({
       node,
@@ -77,13 +91,9 @@ export function planAnnotations(
   // Stale ARP entries of CIS need no warning if every BIG-IP has routes to the pods, because traffic then does not use them.
   const bigips = site ? vxlanBigips(site) : [];
   const usesCisArpEntries = bigips.length === 0 || !bigips.every(hasPodRoutes);
-  const isConfigMissing = etcd.state === 'read' && etcd.value.keys.snapshot.config === null;
   return buildNodesPlan(
     outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
-    [
-      ...(isConfigMissing ? findings.map(deferToMissingConfig) : findings),
-      ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : []),
-    ],
+    [...matchFindings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
   );
 }
 

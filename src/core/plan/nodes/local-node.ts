@@ -1,7 +1,7 @@
 // Decides which lease belongs to this host, and how `node annotate` changes this host's Node.
 
 import { quoteShellWord } from '../../../util/shell-quote.ts';
-import { diffFlannelAnnotations, PUBLIC_IP } from '../../flannel/annotations.ts';
+import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
 import type { Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
@@ -10,12 +10,12 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import {
-  buildNodeChange,
   buildNodesPlan,
   matchManagedNodesToLeases,
   planAnnotations,
+  planMatchedAnnotations,
 } from './annotations.ts';
-import { toValidVxlanLease, type ValidVxlanLease } from './match-nodes.ts';
+import { createLeaseLookupByNode, toValidVxlanLease, type ValidVxlanLease } from './match-nodes.ts';
 
 /** This host's end of flannel's tunnel. */
 export interface LocalVtep {
@@ -23,8 +23,8 @@ export interface LocalVtep {
   readonly lease: ValidVxlanLease;
   /** The device's underlay address. Behind NAT, it differs from the lease's public IP. */
   readonly local: string;
-  /** The addresses of all interfaces of this host. */
-  readonly hostAddresses: readonly string[];
+  /** The addresses of all interfaces of this host. Null if they are unknown. */
+  readonly hostAddresses: readonly string[] | null;
 }
 
 export function listLeasesWithMac(leases: readonly Lease[], mac: string): ValidVxlanLease[] {
@@ -57,12 +57,19 @@ export function planLocalNodeAnnotations(
   if (missingLease === undefined) return plan;
 
   const [node] = nodes;
-  if (node && vtep && isNodeBehindNat(node, vtep)) {
-    const { publicIP, mac } = vtep.lease;
-    const changes = diffFlannelAnnotations(node.annotations, publicIP, mac);
-    return buildNodesPlan([buildNodeChange(node, changes)], []);
+  if (node && vtep) {
+    // Any lease counts, even an unusable one, because it may belong to the original of a clone.
+    const hasNoLease = createLeaseLookupByNode(leases, site?.kubernetes.nodes)(node).length === 0;
+    if (isNodeBehindNat(node, vtep) || (hasNoLease && isNodeOnHost(node, vtep))) {
+      return planMatchedAnnotations([{ node, lease: vtep.lease }], site);
+    }
   }
   throw new CliError(missingLease.message, { fix: missingLease.fix });
+}
+
+/** Returns whether the Node has InternalIPs, and all are known to be on this host. flanneld may use another interface than the kubelet. */
+function isNodeOnHost({ internalIPs }: KubeNode, { hostAddresses }: LocalVtep): boolean {
+  return internalIPs.length > 0 && internalIPs.every((address) => hostAddresses?.includes(address));
 }
 
 /** Returns whether the Node has the device's address, while the lease has a public IP that Kubernetes does not know. */
@@ -83,7 +90,7 @@ function planNodeWithOtherLease(
 ): Plan {
   const mismatch = `Node ${name} matches lease ${nodeLease.name} (${nodeLease.publicIP}), but this host has lease ${lease.name} (${lease.publicIP}).`;
   const mayBeOutdated =
-    internalIPs.some((address) => !hostAddresses.includes(address)) ||
+    internalIPs.some((address) => !hostAddresses?.includes(address)) ||
     externalIPs.includes(nodeLease.publicIP);
   if (mayBeOutdated) {
     throw new CliError(`${mismatch} Nothing was changed.`, {

@@ -30,7 +30,7 @@ import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
 
-interface MatchedNode {
+export interface MatchedNode {
   readonly node: KubeNode;
   readonly lease: ValidVxlanLease;
 }
