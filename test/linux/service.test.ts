@@ -329,6 +329,33 @@ describe('node service on a host', () => {
     });
   });
 
+  it('does not guess whose result it is if systemctl omits units', async () => {
+    appendFileSync(path.join(folder, 'systemctl'), '[ "$1" != show ] || echo Result=exit-code\n');
+    const { stdout } = await onSystemd('status', '-o', 'json');
+
+    expect(JSON.parse(stdout)).toMatchObject(Array(3).fill({ result: 'unknown' }));
+  });
+
+  it.each(['echo unknown format', 'exit 1'])(
+    'takes the boot order from the unit files if a later query ends with `%s`',
+    async (answer) => {
+      const orderByUnit = {
+        flanneld: '',
+        docker: 'After=flanneld.service',
+        kubelet: 'After=docker.service',
+      };
+      for (const [name, order] of Object.entries(orderByUnit))
+        writeFileSync(path.join(folder, 'units', `${name}.service`), `[Unit]\n${order}\n`);
+      const script = `shift 3; [ "$1" = default.target ] || { ${answer}; exit; }
+      printf 'Names=%s\\nLoadState=loaded\\nAfter=docker.service\\n\\n' "$@"`;
+      appendFileSync(path.join(folder, 'systemctl'), script);
+
+      expect(await onSystemd('print')).toEndWith(0, {
+        stdout: ['After=network-online.target flanneld.service'],
+      });
+    },
+  );
+
   it('asks before it installs', async () => {
     expect(await onSystemd('install')).toEndWith(64, {
       stderr: ['cannot prompt without a terminal. Pass --yes'],

@@ -30,15 +30,21 @@ export async function runSystemctl(
   });
 }
 
-/** Reads properties of units, in the order of their names. A unit that does not exist has them too. Returns none if systemd does not respond. */
+/**
+ * Reads properties of units, in the order of their names. A unit that does not exist has them too.
+ *
+ * @returns null unless the output has properties for each unit, for example if systemd does not respond
+ */
 export async function readUnitProperties(
   names: readonly string[],
   properties: readonly string[],
-): Promise<UnitProperties[]> {
+): Promise<UnitProperties[] | null> {
   // `--value` is avoided, because it needs systemd 230.
   const args = ['show', `--property=${properties.join(',')}`, '--', ...names];
   const output = await runSystemctl(args, { mayFail: true });
-  const blocks = output === '' ? [] : output.split('\n\n');
+  const blocks = output.split('\n\n').filter((block) => /^\w+=/m.test(block));
+  if (blocks.length !== names.length) return null;
+
   return blocks.map((block) =>
     Object.fromEntries(
       [...block.matchAll(/^(\w+)=(.*)/gm)].map(([, name, value]) => [name, value]),

@@ -31,15 +31,15 @@ export interface ObservedBootOrder extends BootOrder {
 
 /**
  * Reads how this host orders flanneld, the kubelet and the network. A running systemd is asked, because it also knows implicit ordering,
- * and which units it starts. Without it, the unit files in `folders` are read, and all of them are assumed to start.
+ * and which units it starts. Without its complete answer, the unit files in `folders` are read, and all are assumed to start.
  */
 export async function readBootOrder(
   names: { readonly flanneldUnit: string; readonly kubeletUnit: string },
   folders: readonly string[],
 ): Promise<ObservedBootOrder> {
   const rootNames = [DEFAULT_TARGET, names.flanneldUnit, names.kubeletUnit, ...NETWORK_TARGETS];
-  const loadedUnits = isSystemdHost() ? await queryRelatedUnits(rootNames) : [];
-  if (loadedUnits.length === 0) {
+  const loadedUnits = isSystemdHost() ? await queryRelatedUnits(rootNames) : null;
+  if (loadedUnits === null || loadedUnits.length === 0) {
     const units = readBootUnitFiles(folders);
     return { ...decideBootOrder(units, new Set(units), names), isOutdated: false };
   }
@@ -51,8 +51,8 @@ export async function readBootOrder(
   };
 }
 
-/** Asks systemd for some units, and for all that they start or wait for. */
-async function queryRelatedUnits(rootNames: readonly string[]): Promise<UnitProperties[]> {
+/** Asks systemd for some units, and for all that they start or wait for. Returns null if any answer is unreadable. */
+async function queryRelatedUnits(rootNames: readonly string[]): Promise<UnitProperties[] | null> {
   const units: UnitProperties[] = [];
   // The units of an earlier `install` are skipped, because they put flanneld before the kubelet on any host.
   const visitedNames = new Set<string>(SYSTEMD_UNIT_NAMES);
@@ -60,6 +60,7 @@ async function queryRelatedUnits(rootNames: readonly string[]): Promise<UnitProp
   while (pendingNames.length > 0) {
     for (const name of pendingNames) visitedNames.add(name);
     const queriedUnits = await readUnitProperties(pendingNames, PROPERTIES);
+    if (queriedUnits === null) return null;
     const loadedUnits = queriedUnits.filter((unit) => unit['LoadState'] === 'loaded');
     units.push(...loadedUnits);
 

@@ -123,9 +123,8 @@ export async function readUnitStatuses(folder: string): Promise<UnitStatus[]> {
   const hasSystemd = isSystemdHost();
   const query = async (...args: string[]) =>
     hasSystemd ? runSystemctl(args, { mayFail: true }) : 'unknown';
-  const [pin, annotate, retry] = hasSystemd
-    ? await readUnitProperties(SYSTEMD_UNIT_NAMES, RESULT_PROPERTIES)
-    : [];
+  const units = hasSystemd ? await readUnitProperties(SYSTEMD_UNIT_NAMES, RESULT_PROPERTIES) : null;
+  const [pin, annotate, retry] = units ?? [];
   const results = [
     describeUnitResult(pin),
     describeAnnotateResult(annotate, retry),

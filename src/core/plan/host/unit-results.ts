@@ -24,6 +24,7 @@ export function describeUnitResult(unit: UnitProperties | undefined): string {
   if (unit['Result'] !== 'success') return unit['Result'];
   if (getStartTime(unit) === 0) return 'not run';
   if (['start', 'running'].includes(unit['SubState'] ?? '')) return 'running';
+  if (!unit['ExecMainCode'] || !unit['ExecMainStatus']) return 'unknown';
   if (unit['ExecMainCode'] !== EXITED) return 'stopped';
   // `systemctl reset-failed` clears `Result`, but keeps the exit status.
   return unit['ExecMainStatus'] === '0' ? 'success' : 'exit-code';

@@ -21,6 +21,7 @@ const FAILED = { SubState: 'failed', Result: 'exit-code', ExecMainStatus: '1' };
 
 it.each([
   ['could not be read', undefined, 'unknown'],
+  ['was read only in part', { Result: 'success' }, 'unknown'],
   ['has never started', NEVER_STARTED, 'not run'],
   ['has finished', started(5), 'success'],
   ['has finished, and remains active', started(5, { SubState: 'exited' }), 'success'],
