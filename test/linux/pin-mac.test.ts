@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { CLI_COMMAND } from '../support/cli/process.ts';
+import { CLI_COMMAND, runCli } from '../support/cli/process.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
 import { startPollingCommand } from '../support/network/polling.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
@@ -424,5 +424,45 @@ describe('node pin-mac', () => {
     const damaged = '{"kind":"PinnedDevices","ipv4":{"mac":"x"}}';
     writeFileSync(path.join(state, 'pinned-devices.json'), damaged);
     expect(await pin()).toEndWith(3, { stderr: ['pinned-devices.json is corrupt'] });
+  });
+});
+
+describe('node pin-mac with output of ip that it cannot parse', () => {
+  /** @param pattern a shell pattern for the arguments with which `ip` prints an unknown format */
+  function pinWithGarbledIp(pattern: string) {
+    const realIp = host.exec('sh', '-c', 'command -v ip').trim();
+    const script = `#!/bin/sh\ncase "$*" in ${pattern}) echo unknown format;; *) exec ${realIp} "$@";; esac\n`;
+    writeFileSync(path.join(host.folder, 'ip'), script, { mode: 0o755 });
+    return runCli(['node', 'pin-mac', '--state-dir', state, '--wait', '300ms'], {
+      command: [...host.commandPrefix, ...CLI_COMMAND],
+      env: { PATH: `${host.folder}:${process.env['PATH']}` },
+    });
+  }
+
+  beforeEach(async () => {
+    host.addFlannelInterface(MAC);
+    await pin();
+    host.ip('link', 'del', 'flannel.1');
+  });
+
+  it.each(['-oneline*', '-4*'])('restores the MAC if only `ip %s` is affected', async (pattern) => {
+    expect(await pinWithGarbledIp(pattern)).toEndWith(0);
+    expect(link().address).toBe(MAC);
+  });
+
+  it.each(['-oneline*', '-oneline*|-4*'])(
+    'does not conclude from `ip %s` that the saved address is gone',
+    async (pattern) => {
+      host.ip('addr', 'del', '10.1.10.151/24', 'dev', 'eth0');
+      host.ip('addr', 'add', '10.1.10.151/24', 'dev', 'peer0');
+      host.ip('addr', 'add', '192.168.0.151/24', 'dev', 'eth0');
+
+      expect(await pinWithGarbledIp(pattern)).toEndWith(1, { stderr: ['`ip address show`'] });
+      expect(readPinnedDevices().ipv4).toEqual(DEVICE);
+    },
+  );
+
+  it('does not claim that the device is of another kind', async () => {
+    expect(await pinWithGarbledIp('-d*')).toEndWith(1, { stderr: ['Cannot parse'] });
   });
 });

@@ -21,6 +21,7 @@ import {
   readSoleFlannelVni,
   readVxlanDevice,
   setLinkMac,
+  UNREADABLE,
 } from '../../../providers/host/vxlan.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { buildLocalMac } from '../../../util/net/mac.ts';
@@ -120,15 +121,18 @@ async function readDeviceAndDecideStep(
   // `--mac` and `--local` apply only to the IPv4 device.
   const flags = family === 'ipv4' ? requestedFlags : { ...requestedFlags, mac: null, local: null };
   const underlay = flags.interface ?? stored?.interface ?? null;
-  const addresses =
+  const addressReading =
     current || underlay === null ? null : await readInterfaceAddresses(underlay, family);
+  const interfaceReading =
+    current || stored === null ? null : await findInterfaceWithAddress(stored.local);
+  const addresses = addressReading === UNREADABLE ? null : addressReading;
   return decidePinStep({
     name,
     stored,
     current,
     addresses,
-    interfaceWithSavedAddress:
-      current || stored === null ? null : await findInterfaceWithAddress(stored.local),
+    interfaceWithSavedAddress: interfaceReading === UNREADABLE ? null : interfaceReading,
+    hasUnreadableAddresses: addressReading === UNREADABLE || interfaceReading === UNREADABLE,
     randomMac: buildLocalMac(randomBytes(5)),
     vni,
     configured: network?.device ?? null,

@@ -46,6 +46,8 @@ export interface PinFacts {
   readonly addresses: readonly string[] | null;
   /** The interface that has the saved address. Null if no address is saved, or if no interface has it. */
   readonly interfaceWithSavedAddress: string | null;
+  /** True if `ip` printed addresses in an unknown format. A null in `addresses` or `interfaceWithSavedAddress` then proves nothing. */
+  readonly hasUnreadableAddresses: boolean;
   /** The MAC for the device if the saved MAC must not be used. */
   readonly randomMac: string;
   readonly vni: number;
@@ -163,15 +165,24 @@ function decidePinStepForMissingDevice(facts: PinFacts): PinStep {
     local === undefined || flags.local !== null
       ? null
       : chooseFallback({ ...settings, local }, facts);
-  const address = local === undefined ? 'an IP address' : `address ${local}`;
-  const what = addresses === null ? `interface ${underlay}` : `${address} on ${underlay}`;
-  return { do: 'wait', what, otherwise };
+  return { do: 'wait', what: describeAwaitedResource(facts, underlay, local), otherwise };
+}
+
+function describeAwaitedResource(
+  { addresses, hasUnreadableAddresses }: PinFacts,
+  underlay: string,
+  local: string | undefined,
+): string {
+  if (hasUnreadableAddresses)
+    return '`ip address show` to print a format that flannel-bigip can parse';
+  if (addresses === null) return `interface ${underlay}`;
+  return `${local === undefined ? 'an IP address' : `address ${local}`} on ${underlay}`;
 }
 
 /** Decides how to create the device if its saved address does not appear on the underlay interface. Returns null if no address is left. */
 function chooseFallback(
   device: VxlanDevice,
-  { addresses, interfaceWithSavedAddress, randomMac, flags }: PinFacts,
+  { addresses, interfaceWithSavedAddress, hasUnreadableAddresses, randomMac, flags }: PinFacts,
 ): PinCreation | null {
   if (interfaceWithSavedAddress !== null && flags.interface === null) {
     return buildCreation({ ...device, interface: interfaceWithSavedAddress });
@@ -184,6 +195,8 @@ function chooseFallback(
   const mayBeClone = interfaceWithSavedAddress === null;
   const isMacRequested = flags.force || flags.mac !== null;
   if (isMacRequested || !mayBeClone) return creation;
+  // The saved address may still exist, so the saved MAC must not be replaced.
+  if (hasUnreadableAddresses) return null;
   return { ...creation, device: { ...creation.device, mac: randomMac }, replacedMac: device.mac };
 }
 

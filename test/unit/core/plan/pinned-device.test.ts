@@ -28,6 +28,7 @@ const decide = ({ flags, ...parts }: Partial<Omit<PinFacts, 'flags'>> & { flags?
     current: null,
     addresses: ['10.1.10.151'],
     interfaceWithSavedAddress: null,
+    hasUnreadableAddresses: false,
     randomMac: RANDOM_MAC,
     vni: 1,
     configured: null,
