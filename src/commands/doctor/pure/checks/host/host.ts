@@ -119,7 +119,8 @@ function reportStoppedFlanneld(site: Site, report: Report): void {
     message:
       'flanneld is not running. This node does not renew its lease or learn about new nodes.',
     remediation: createFlanneldStartupFix({ verb: 'start' }),
-    advice: 'If flanneld stops again, run `journalctl -u flanneld` to see why.',
+    advice:
+      'If Docker and the kubelet have stopped with flanneld, start them too. If flanneld stops again, run `journalctl -u flanneld` to see why.',
     impact: MAY_BREAK_LOCAL_NODE,
   });
 }
