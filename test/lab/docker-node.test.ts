@@ -70,3 +70,10 @@ it('the ping from the BIG-IP reports the observed drop only once', () => {
     stdout: ['1 failure, 0 warnings', FORWARDING_FIX],
   });
 });
+
+it('both pings succeed, but warn, if the firewall forwards nothing else', () => {
+  const { canConnect, fromBigip, fromNode } = results.onlyPings;
+  expect(canConnect).toBe(false);
+  for (const result of [fromBigip, fromNode])
+    expect(result).toEndWith(0, { stdout: ['Rule 8 of FORWARD blocks', 'iptables -I FORWARD 8'] });
+});

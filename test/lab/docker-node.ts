@@ -19,6 +19,7 @@ import { canBigipConnect, listenInPod } from './tcp.ts';
 import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
 
 const MASQUERADING = dockerMasquerading('10.244.10.0/24');
+const FIREWALLD_FORWARDING = ['-A FORWARD -p icmp -j ACCEPT', '-A FORWARD -j REJECT'];
 const DEFAULT_RULES = { nat: [MASQUERADING], filter: FLANNELD_FORWARDING };
 
 export async function followGuideOnDockerNode(lab: EtcdLab) {
@@ -38,6 +39,9 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
   const masqueraded = await testWithRules(DEFAULT_RULES);
   const exempted = await testWithRules({ ...DEFAULT_RULES, nat: [...FLANNELD_NAT, MASQUERADING] });
   const masqueradedAndDropped = await testWithRules({ nat: [MASQUERADING] });
+  const onlyPings = await testWithRules({
+    filter: [...FIREWALLD_FORWARDING, ...FLANNELD_FORWARDING],
+  });
   const dropped = await testWithRules({});
   for (const command of dropped.fromNode?.stdout.match(/(?<=^ +)iptables -.*/gm) ?? [])
     await lab.runRemediation(command);
@@ -45,7 +49,16 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
 
   await lab.blockVxlanOnUnderlay();
   const brokenTunnel = await testWithRules(DEFAULT_RULES);
-  return { add, masqueraded, exempted, masqueradedAndDropped, dropped, repaired, brokenTunnel };
+  return {
+    add,
+    masqueraded,
+    exempted,
+    masqueradedAndDropped,
+    onlyPings,
+    dropped,
+    repaired,
+    brokenTunnel,
+  };
 }
 
 function installProgram({ folder }: EtcdLab, name: string, script: string): void {
@@ -61,9 +74,11 @@ async function loadRules({ node }: EtcdLab, { nat = [], filter = [] }: DockerRul
 }
 
 async function testTunnel(lab: EtcdLab) {
-  // This also gives the pool members the state that their monitors would report.
-  await lab.testFlows();
   const canConnect = await canBigipConnect(lab.node);
+  const address = lab.node.podIP;
+  const member = { name: `${address}:80`, address, state: canConnect ? 'up' : 'down' };
+  lab.device.put('ltm/pool', { name: 'web', partition: 'Common', members: [member] });
+
   const [fromBigip, fromNode] = await followSection(lab, 'Test the tunnel');
   return { canConnect, fromBigip, fromNode };
 }

@@ -16,9 +16,13 @@ const FORWARDING_CHAINS = [
 /** These modules test nothing but their options. */
 const KNOWN_MODULES = ['comment', 'conntrack', 'state', 'mark'];
 
+const QUOTED_TEXT = /"(?:[^"\\]|\\.)*"/g;
+
 /** A host without any table has empty output. */
 export function isIptablesSaveOutput(text: string): boolean {
-  return text.split('\n').every((line) => /^($|[#*:]|COMMIT$|\[\d+:\d+\] -A )/.test(line));
+  return joinQuotedLines(text)
+    .split('\n')
+    .every((line) => /^($|[#*:]|COMMIT$|\[\d+:\d+\] -A )/.test(line));
 }
 
 /** Returns the rules and chain policies that drop packets. */
@@ -39,8 +43,13 @@ export function parseForwardingTables(text: string, tool: string): ForwardingTab
   });
 }
 
+/** A rule's comment may have line breaks. */
+function joinQuotedLines(text: string): string {
+  return text.replace(QUOTED_TEXT, (quoted) => quoted.replaceAll('\n', ' '));
+}
+
 function splitTables(text: string): Map<string, string[]> {
-  const sections = text
+  const sections = joinQuotedLines(text)
     .split(/^\*/m)
     .slice(1)
     .map((section) => section.split('\n'));
@@ -68,7 +77,7 @@ function parseReachableChains(
 /** Parses a rule such as `-A FORWARD -i docker0 ! -o docker0 -j ACCEPT`. */
 function parseRule(text: string): IptablesRule {
   // Comments and other free text may look like options.
-  const withoutFreeText = text.replace(/"(?:[^"\\]|\\.)*"/g, 'TEXT').replace(/ --comment \S+/g, '');
+  const withoutFreeText = text.replace(QUOTED_TEXT, 'TEXT').replace(/ --comment \S+/g, '');
   const [conditions = '', jump, target = ''] = withoutFreeText.split(/ -([jg]) (\S+)/);
 
   const matches: IptablesMatch[] = [];

@@ -142,7 +142,7 @@ function wasSkippedForLackOfRootOnNode(check: Check, checks: readonly Check[]): 
 
   // On a node, a check can also be skipped for other reasons, such as a missing site file.
   const isOnNode = checks.some(
-    ({ id, status }) => getCheckTraits(id).part === 'host' && status !== 'skip',
+    ({ id, status }) => getCheckTraits(id).provider === 'host' && status !== 'skip',
   );
   return !isOnNode || check.requiresRoot === true;
 }

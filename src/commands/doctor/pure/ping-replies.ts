@@ -42,9 +42,11 @@ export function interpretBigipReplies(
 }
 
 /** Names the BIG-IPs that could not ping a pod, so that the pings of this node are not mistaken for theirs. */
-export function reportBigipsWithoutPings({ site, pings }: Diagnosis): Check[] {
+export function reportBigipsWithoutPings({ site, observed, pings }: Diagnosis): Check[] {
   return site.bigips.flatMap(({ name }): Check[] => {
-    const { answers = {}, failure = 'the BIG-IP was not read' } = pings.get(name) ?? {};
+    const result = observed.bigips.get(name);
+    const readFailure = result?.state === 'failed' ? result.why.message : 'it was not read';
+    const { answers = {}, failure = readFailure } = pings.get(name) ?? {};
     if (failure === null || Object.keys(answers).length > 0) return [];
     const message = `The direction that clients use was not tested, because ${name} sent no ping: ${failure}`;
     return [{ id: 'bigip-to-pods', status: 'skip', subjects: [name], message }];

@@ -68,7 +68,14 @@ function resolveDestination(arg: string, site: Site): PingDestination {
   const clusterCidrs = site.network.pods;
   if (!clusterCidrs.some((cidr) => isAddressInSubnet(podIP, cidr))) {
     const cidrList = clusterCidrs.map(formatSubnet).join(', ');
-    throw usageError(`${arg} is outside the cluster CIDR ${cidrList}.`, 'Specify a pod IP.');
+    const dockerHint =
+      site.cni === 'flannel'
+        ? " If a pod has this address, Docker on its node may run without flannel's `--bip`."
+        : '';
+    throw usageError(
+      `${arg} is outside the cluster CIDR ${cidrList}.`,
+      `Specify a pod IP.${dockerHint}`,
+    );
   }
   return { name: arg, selfIP: podIP, publicIP: null };
 }
@@ -106,7 +113,7 @@ export function addManualPing(error: unknown, selfIPs: readonly string[]): unkno
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
 export function createNoPingSentError(
-  { site, observed: { host }, pings }: Observations,
+  { site, observed: { host, bigips }, pings }: Observations,
   destinations: readonly PingDestination[],
 ): CliError {
   if (host.state === 'failed') return host.why;
@@ -120,6 +127,9 @@ export function createNoPingSentError(
       fix: `Try a BIG-IP account with the Resource Administrator or Administrator role${nodeHint}.`,
     });
   }
+
+  const unreadBigip = [...bigips.values()].find((result) => result.state === 'failed');
+  if (unreadBigip) return new CliError(unreadBigip.why.message, { fix: unreadBigip.why.fix });
 
   if (isIpv6Only) {
     return new CliError('No BIG-IP is available to send an IPv6 ping.', {

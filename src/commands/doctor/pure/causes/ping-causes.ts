@@ -43,6 +43,8 @@ export function findCausesOfLoss(
     (check) => CONNECTIVITY_CHECKS.includes(check.id) && concernsEndpoint(check),
   );
   const causeIds = new Set(connectivityChecks.map(({ id, because }) => because ?? id));
+  // A rule that was seen to drop the packets is a cause, even if one silent pod is too little for a connectivity check to fail.
+  causeIds.add('linux-packet-filter');
   const generalCauses = checks
     .filter(({ id, status }) => status === 'fail' && causeIds.has(id))
     .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))

@@ -80,7 +80,7 @@ export function createFlanneldRestartFix(
 export function createFlanneldStopFix(commands: readonly FixCommand[]): Remediation {
   return {
     ...createFlanneldRestartFix([{ verb: 'stop' }, ...commands]),
-    interrupts: `${FLANNELD_RESTART_IMPACT} If a unit has BindsTo=flanneld.service, it stops with the units that require it, and you must start them again.`,
+    interrupts: `${FLANNELD_RESTART_IMPACT} If Docker has BindsTo=flanneld.service, you must start Docker and the kubelet again afterwards.`,
   };
 }
 

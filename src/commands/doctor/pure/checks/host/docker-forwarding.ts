@@ -7,7 +7,7 @@ import type { DropRule } from '../../../../../core/model/host.ts';
 import type { ForwardingTable } from '../../../../../core/model/iptables.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
-import type { Subnet } from '../../../../../util/net/address.ts';
+import { formatSubnet } from '../../../../../util/net/address.ts';
 import { type FirstPacket, listPossibleOutcomes } from '../../causes/iptables-outcomes.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -24,23 +24,29 @@ export function checkDockerForwarding(node: HostNode, context: CheckContext): vo
 
   const bridges = listPodBridges(host, subnet);
   const arePodsOnDockerBridge = bridges.length === 1 && bridges[0]?.name === DOCKER_BRIDGE;
-  if (!arePodsOnDockerBridge || doesBigipReachLocalPod(node, subnet, context)) return;
+  if (!arePodsOnDockerBridge) return;
 
-  const packet = {
-    source: config.ipv4.network,
+  const source = config.ipv4.network;
+  const flow = {
+    source,
     destination: subnet,
     inInterface: deviceName,
     outInterface: DOCKER_BRIDGE,
-    isPing: false,
   };
-  const [drop] = (host.forwardingTables ?? []).flatMap(
-    (table) => findCertainDrop(table, packet) ?? [],
-  );
+  const findDrop = (packet: FirstPacket) =>
+    host.forwardingTables?.flatMap((table) => findCertainDrop(table, packet) ?? [])[0];
+  const drop = findDrop({ ...flow, isPing: false });
   if (drop === undefined) return;
 
+  // firewalld and ufw forward pings, but no connections. A reply contradicts only rules that would drop the ping too.
+  const doPingsCount = findDrop({ ...flow, isPing: true }) !== undefined;
+  if (doesBigipReachLocalPod(node, doPingsCount, context)) return;
+
+  const culprit =
+    drop.number === null ? 'The DROP policy of FORWARD' : `Rule ${drop.number} of ${drop.chain}`;
   context.report.warn('linux-packet-filter', {
     ...explainForwardDrop({ droppedBy: [drop], nftChains: [] }, node),
-    message: `The policy of FORWARD is DROP, and no iptables rule accepts new connections from ${deviceName} to the pods on ${DOCKER_BRIDGE}. A BIG-IP therefore cannot connect to them through the tunnel, even if their own pings succeed.`,
+    message: `${culprit} blocks new connections from ${formatSubnet(source)} through ${deviceName} to the pods on ${DOCKER_BRIDGE}, and no earlier iptables rule accepts them. A BIG-IP's tunnel needs those connections, even if pings succeed.`,
     found: `${drop.tool}: ${drop.rule}`,
     subjects: tunnelBigips.map(({ name }) => name),
     supersededBy: hasDroppedTestPackets(drop, node, context)
@@ -67,15 +73,16 @@ function findCertainDrop(table: ForwardingTable, packet: FirstPacket): DropRule 
 /** A reply from one of the node's own addresses does not count, because packets to those are not forwarded. */
 function doesBigipReachLocalPod(
   { host, lease }: HostNode,
-  subnet: Subnet,
+  doPingsCount: boolean,
   { trafficByBigip, pings }: CheckContext,
 ): boolean {
   const hostAddresses = host.links.flatMap(({ addresses }) =>
     addresses.map(({ address }) => address),
   );
-  const isLocalPod = (ip: string) => isAddressInSubnet(ip, subnet) && !hostAddresses.includes(ip);
+  const isLocalPod = (ip: string) =>
+    isAddressInSubnet(ip, ipv4Subnet(lease)) && !hostAddresses.includes(ip);
   const respondingIPs = [...pings.values()].flatMap(({ answers, activeMembers = [] }) => [
-    ...Object.keys(answers).filter((ip) => answers[ip]),
+    ...Object.keys(answers).filter((ip) => doPingsCount && answers[ip]),
     ...activeMembers,
   ]);
   return (

@@ -3,6 +3,10 @@ import {
   createBundleRecord,
   decodeObservedState,
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
+import {
+  createNoPingSentError,
+  resolvePingDestinations,
+} from '../../../../../../src/commands/doctor/pure/ping.ts';
 import { reportBigipsWithoutPings } from '../../../../../../src/commands/doctor/pure/ping-replies.ts';
 import { buildTopology } from '../../../../../../src/commands/doctor/pure/report/topology.ts';
 import type { HostState, PacketTrace } from '../../../../../../src/core/model/host.ts';
@@ -22,6 +26,7 @@ import { ROUTED_BIGIP } from '../node-cluster.ts';
 import {
   device,
   diagnoseSite,
+  failed,
   host,
   idsOf,
   link,
@@ -283,6 +288,19 @@ it('doctor ping says so if only the node, and not the BIG-IP, has pinged a pod',
   ).toMatchObject([
     { status: 'skip', message: expect.stringContaining('bigip-1 sent no ping: denied') },
   ]);
+});
+
+it('doctor ping says why a BIG-IP could not be read', () => {
+  const diagnosis = { ...diagnoseSite({ bigip: failed('Wrong password.') }), pings: new Map() };
+  const pods = resolvePingDestinations(['10.244.11.2'], diagnosis.site);
+  expect(reportBigipsWithoutPings(diagnosis)[0]?.message).toContain('Wrong password.');
+  expect(createNoPingSentError(diagnosis, pods).message).toBe('Wrong password.');
+});
+
+it("doctor ping names --bip for a pod on Docker's default network", () => {
+  expect(() => resolvePingDestinations(['172.17.0.2'], buildSite())).toThrow(
+    expect.objectContaining({ fix: expect.stringContaining('--bip') }),
+  );
 });
 
 it('a support bundle gives the same results, without the comments of the rules', () => {
