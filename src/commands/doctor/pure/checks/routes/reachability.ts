@@ -38,6 +38,7 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { findByFamily, sameSubnet } from '../../../../../util/net/address.ts';
 import { capitalizeSentence, truncatedList } from '../../../../../util/wording.ts';
+import { explainMisreadAnnotations } from '../../causes/misread-annotations.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
@@ -386,6 +387,9 @@ function suggestCisStart(
     return { advice: describeContestedPartition(contestedPartition) };
 
   const tunnelPath = tunnel?.path ?? '';
+  const misreading = explainMisreadAnnotations(tunnelPath, context);
+  if (misreading !== null) return { advice: misreading };
+
   const hasCisWritten =
     fdb.length > 0 || arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
   const startAdvice = hasCisWritten ? null : recommendCisStart(tunnelPath, context);
