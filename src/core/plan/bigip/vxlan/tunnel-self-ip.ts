@@ -18,6 +18,7 @@ import {
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { suggestSelfIpEdit } from '../../../site/snippets.ts';
 import { findUsableTunnelSelfIp } from '../../../site/tunnel-self-ip.ts';
+import { findAutomapSuccessor } from '../../../traffic/routing/floating-addresses.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from '../desired.ts';
 import {
   buildCreateStep,
@@ -86,7 +87,7 @@ export function checkSelfIps(
     ...undeclaredSelfIps.map((selfIp) =>
       selfIp === workingSelfIp && !isRecreated
         ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
-        : reportUndeclaredSelfIp(selfIp, isRecreated),
+        : reportUndeclaredSelfIp(selfIp, device, isRecreated),
     ),
   ];
 }
@@ -136,12 +137,27 @@ function reportDifferentSelfIp(
   return liveWarning('self-ip-undeclared', workingSelfIp.path, message, fix);
 }
 
-function reportUndeclaredSelfIp(selfIp: Named<SelfIp>, isTunnelRecreated: boolean): Finding {
+function reportUndeclaredSelfIp(
+  selfIp: Named<SelfIp>,
+  { selfIps }: DeviceState,
+  isTunnelRecreated: boolean,
+): Finding {
   const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is not in the site file.`;
+  const successor = findAutomapSuccessor(selfIp, selfIps);
+  const snatRisk =
+    successor &&
+    `Without this self IP, SNAT automap would use ${stripRouteDomainAndMask(successor.address)} on ${successor.vlan}, and replies from pods might not arrive.`;
   if (isTunnelRecreated) {
-    const fix = 'Delete the self IP first, because it will not be recreated with the tunnel.';
+    const fix = snatRisk
+      ? `First give the virtual servers a SNAT pool in each unit's own subnet. ${snatRisk} Then delete the self IP, because it will not be recreated with the tunnel.`
+      : 'Delete the self IP first, because it will not be recreated with the tunnel.';
     return liveError('self-ip-undeclared', selfIp.path, message, fix);
   }
+  if (snatRisk) {
+    const fix = `Keep the self IP until the virtual servers have a SNAT pool in each unit's own subnet. ${snatRisk}`;
+    return liveWarning('self-ip-undeclared', selfIp.path, message, fix);
+  }
+
   const fix = 'If nothing else needs the self IP, run these commands on the BIG-IP:';
   const steps = buildDeleteSteps('self-ip', [selfIp]);
   return {

@@ -197,6 +197,55 @@ describe('the plan for a VXLAN tunnel', () => {
   });
 });
 
+describe('an undeclared floating self IP on the tunnel', () => {
+  const floating = { allowService: 'none', trafficGroup: '/Common/traffic-group-1' };
+  const onTunnel = {
+    ...floating,
+    path: '/Common/snat',
+    address: '10.244.100.5/16',
+    vlan: DESIRED.tunnel.path,
+  };
+  const onNodeVlan = {
+    ...floating,
+    path: '/Common/nodes',
+    address: '10.1.10.5/24',
+    vlan: '/Common/internal',
+  };
+  function findBeside(other: typeof onNodeVlan, desired = DESIRED) {
+    const selfIps = [...IN_SYNC_DEVICE.selfIps, other, onTunnel];
+    return planVtep(desired, { ...IN_SYNC_DEVICE, selfIps }).findings.find(
+      ({ object }) => object === onTunnel.path,
+    );
+  }
+
+  it('gets no delete command if another floating self IP would take its place', () => {
+    const finding = findBeside(onNodeVlan);
+    expect(finding).toMatchObject({
+      severity: 'warning',
+      fix: expect.stringContaining('10.1.10.5'),
+    });
+    expect(finding?.byHand).toBeUndefined();
+  });
+
+  it.each([
+    ['does not float', { trafficGroup: '/Common/traffic-group-local-only' }],
+    ['is in another traffic group', { trafficGroup: '/Common/traffic-group-2' }],
+    ['is in another route domain', { address: '10.1.10.5%2/24' }],
+    ['is an IPv6 address', { address: 'fd00::5/64' }],
+  ])('keeps its delete command if the other self IP %s', (_, parts) => {
+    expect(findBeside({ ...onNodeVlan, ...parts })?.byHand).toHaveLength(1);
+  });
+
+  it('still keeps the tunnel from being recreated, and needs a SNAT pool first', () => {
+    expect(
+      findBeside(onNodeVlan, { ...DESIRED, tunnel: { ...DESIRED.tunnel, key: 2 } }),
+    ).toMatchObject({
+      severity: 'error',
+      fix: expect.stringMatching(/^First .*SNAT pool.*Then delete/),
+    });
+  });
+});
+
 describe('the removal of a tunnel', () => {
   it('deletes everything that apply created, even after an interrupted apply', () => {
     fc.assert(
