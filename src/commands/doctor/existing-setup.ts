@@ -179,17 +179,18 @@ function validateGeneratedSite({ draft }: ExistingSetup, folder: string): SiteWi
 
 function describeHowSiteWasDerived(
   { bigip = [] }: DiagnosisFlags,
-  { initFlags: { name, withoutCis } }: ExistingSetup,
+  { initFlags: { bigip: checkedBigips, name, withoutCis } }: ExistingSetup,
   unroutable: CliError | null,
 ): Derivation {
-  const bigipFlags = bigip.map((value) => formatShellOption('bigip', value)).join(' ');
+  const formatFlags = (values: readonly string[]) =>
+    values.map((value) => formatShellOption('bigip', value)).join(' ');
   const initFlags = [
-    bigipFlags,
+    formatFlags(checkedBigips),
     ...(name === undefined ? [] : [formatShellOption('name', name)]),
     ...(withoutCis ? ['--without-cis'] : []),
   ].join(' ');
   return {
-    bigipFlags,
+    bigipFlags: formatFlags(bigip),
     initFlags,
     ...(unroutable && {
       unroutable: { message: unroutable.message, fix: unroutable.fix?.toString() },

@@ -5,6 +5,7 @@ import type { NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { advise, citeCommand } from '../../../../core/model/advice.ts';
 import { type DeviceState, listCisArpEntries } from '../../../../core/model/bigip/device-state.ts';
 import { CliError, EXIT } from '../../../../core/model/errors.ts';
+import { hasFloatingTunnel } from '../../../../core/traffic/routing/floating-addresses.ts';
 import { findRouteSite } from '../../../../core/traffic/site-objects.ts';
 import {
   type Answers,
@@ -19,7 +20,11 @@ import {
   type ExistingConnection,
 } from '../../../init/pure/existing/existing-path.ts';
 import { listAllLeases } from '../../../init/pure/node-addresses.ts';
-import { formatFlagForQuestion, type InitOptions } from '../../../init/pure/options.ts';
+import {
+  convertFlagsToAnswers,
+  formatFlagForQuestion,
+  type InitOptions,
+} from '../../../init/pure/options.ts';
 import { findNextSiteQuestion } from '../../../init/pure/questions/questions.ts';
 import { validateAnswer, validateChoice } from '../../../init/pure/questions/validate-answer.ts';
 import { parseDraftNetworkConfig, type SiteDraft } from '../../../init/pure/site-draft.ts';
@@ -38,12 +43,18 @@ interface InspectedBigip extends Pick<ExistingConnection, 'routes'> {
   readonly values: readonly (readonly [id: string, value: string])[];
   readonly hasTunnelRoutes?: boolean;
   readonly hasCisEntries?: boolean;
+  /** The local address of the cluster's tunnel. Absent unless that address floats. */
+  readonly floatingAddress?: string | undefined;
 }
 
 export interface ExistingSetup {
   readonly draft: SiteDraft;
-  /** The values of `--name` and `--without-cis` with which `init` would write a site file that matches the existing setup. */
-  readonly initFlags: { readonly name: string | undefined; readonly withoutCis: boolean };
+  /** The values of `--bigip`, `--name` and `--without-cis` with which `init` would write a site file that matches the existing setup. */
+  readonly initFlags: {
+    readonly bigip: readonly string[];
+    readonly name: string | undefined;
+    readonly withoutCis: boolean;
+  };
 }
 
 /**
@@ -75,6 +86,16 @@ export function deriveSiteFromLiveState(
   const bigips = (flags.bigip ?? []).map((_, index) =>
     inspectBigip(index, devicesByUrl, config, facts),
   );
+  const idleIndex = findUnitWithoutOwnTunnel(bigips, devicesByUrl);
+  if (idleIndex >= 0) {
+    const otherFlags = { ...flags, bigip: (flags.bigip ?? []).toSpliced(idleIndex, 1) };
+    return deriveSiteFromLiveState(
+      replaceBigipAnswers(facts, otherFlags),
+      devicesByUrl,
+      otherFlags,
+    );
+  }
+
   const presets = new Map(bigips.flatMap(({ values }) => values));
   const bigipsByUrl = new Map(
     bigips.flatMap(({ url, discovered }) => (discovered ? [[url, discovered]] : [])),
@@ -100,8 +121,32 @@ export function deriveSiteFromLiveState(
   });
   return {
     draft: { ...draft, network: networkDraft.network, bigips: entries },
-    initFlags: { name, withoutCis },
+    initFlags: { bigip: flags.bigip ?? [], name, withoutCis },
   };
+}
+
+/**
+ * Returns the index of a unit that is not active, and shares its floating tunnel address with an HA peer in the list, or -1. Such a pair
+ * has one lease, so it is one BIG-IP of the site.
+ */
+function findUnitWithoutOwnTunnel(
+  bigips: readonly InspectedBigip[],
+  devicesByUrl: ReadonlyMap<string, DeviceState>,
+): number {
+  return bigips.findLastIndex(({ url, floatingAddress }) => {
+    const device = devicesByUrl.get(url);
+    if (!floatingAddress || !device || device.failoverState === 'active') return false;
+    const isPeer = (other: InspectedBigip) =>
+      device.peers.some(({ hostname }) => hostname === devicesByUrl.get(other.url)?.hostname);
+    return bigips.some(
+      (other) => other.url !== url && other.floatingAddress === floatingAddress && isPeer(other),
+    );
+  });
+}
+
+function replaceBigipAnswers(facts: InitFacts, flags: InitOptions): InitFacts {
+  const siteAnswers = [...facts.flagAnswers].filter(([id]) => !id.startsWith('bigips.'));
+  return { ...facts, flagAnswers: new Map([...convertFlagsToAnswers(flags), ...siteAnswers]) };
 }
 
 function inspectBigip(
@@ -126,6 +171,8 @@ function inspectBigip(
   const details = extractDeviceDetails(device, (tunnel) =>
     tunnel === path.tunnel ? getTunnelObjectNames(tunnel) : null,
   );
+  const tunnel = path.mode === 'vxlan' ? (path.tunnel ?? null) : null;
+  const isFloating = hasFloatingTunnel({ tunnel, selfIps: device.selfIps });
   return {
     url,
     discovered: { fingerprint: null, ...details },
@@ -136,6 +183,7 @@ function inspectBigip(
     routes: path.routes,
     hasTunnelRoutes: path.mode === 'vxlan' && path.routes.length > 0,
     hasCisEntries: listCisArpEntries(device).length > 0,
+    floatingAddress: isFloating ? tunnel?.localAddress : undefined,
   };
 }
 

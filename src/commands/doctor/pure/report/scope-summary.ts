@@ -1,4 +1,5 @@
 import { getObservedDevice } from '../../../../core/model/state.ts';
+import { sharesTunnelWithPeer } from '../checks/bigip/shared-tunnel.ts';
 import type { Diagnosis } from '../diagnose.ts';
 
 /** What a report is about. The JSON output has these fields, so they must not be renamed. */
@@ -16,13 +17,16 @@ export interface ReportScope {
     readonly url: string | null;
     /** The failover state, such as `active` or `standby`. Null if the BIG-IP was not read. */
     readonly failoverState: string | null;
+    /** The hostname of the unit that was read. Present only if `name` stands for an HA pair that shares one tunnel. */
+    readonly checkedUnit?: string;
   }[];
 }
 
 export function describeScope({
   site,
   observed,
-}: Pick<Diagnosis, 'site' | 'observed'>): ReportScope {
+  isSiteDerived,
+}: Pick<Diagnosis, 'site' | 'observed' | 'isSiteDerived'>): ReportScope {
   const { nodes, etcd, kubeContext } = observed;
   return {
     cluster: {
@@ -30,12 +34,14 @@ export function describeScope({
       server: 'at' in nodes ? nodes.at.replace(/^Kubernetes at /, '') : null,
       etcd: 'at' in etcd ? etcd.at : null,
     },
-    bigips: site.bigips.map(({ name, management }) => {
+    bigips: site.bigips.map(({ name, mode, management }) => {
       const device = getObservedDevice(observed, name);
+      const isPair = mode === 'vxlan' && device && sharesTunnelWithPeer(device, { isSiteDerived });
       return {
         name,
         url: management?.url ?? null,
         failoverState: device && (device.failoverState ?? 'active'),
+        ...(isPair && { checkedUnit: device.hostname }),
       };
     }),
   };
@@ -50,7 +56,11 @@ export function formatScopeLines({
   const kubernetes = context && server ? `${context} (${server})` : server;
   const clusterText = [kubernetes, etcd].filter(Boolean).join(', ');
   const bigipText = bigips
-    .map(({ name, failoverState }) => `${name} (${failoverState ?? 'not read'})`)
+    .map(({ name, failoverState, checkedUnit }) =>
+      checkedUnit
+        ? `${name} (HA pair, read from its ${failoverState} unit ${checkedUnit})`
+        : `${name} (${failoverState ?? 'not read'})`,
+    )
     .join(', ');
   const lines = [
     ['Cluster', clusterText],

@@ -41,6 +41,7 @@ import {
   reportUnsavedConfig,
 } from './drift.ts';
 import { reportPlanFindings } from './plan-findings.ts';
+import { reportUncheckedFailover } from './shared-tunnel.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
 import { describeSourceAddresses } from './source-addresses.ts';
 import { checkTunnelEndpoints } from './tunnel-endpoints.ts';
@@ -74,6 +75,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
 
   const { device, plan, isTunnelVerified } = analysis;
   const { tunnel } = device;
+  reportUncheckedFailover(name, device, context);
   const needsReplacement =
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {

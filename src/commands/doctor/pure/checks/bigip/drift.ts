@@ -26,6 +26,7 @@ import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_ALL_PATHS, BREAKS_LATER, failureOf } from '../../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
+import { sharesTunnelWithPeer } from './shared-tunnel.ts';
 
 /** Maps each kind of BIG-IP object to the check that reports its drift. Null means `bigip-tunnel` in VXLAN mode, and otherwise `bigip-routes`. */
 export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | null>> = {
@@ -56,7 +57,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
       'trafficGroup' in (change.after ?? {}) &&
       change.action === 'update'
     )
-      return 'at-risk';
+      return sharesTunnelWithPeer(device, context) ? 'harmless' : 'at-risk';
     return isTunnelVerified ? 'harmless' : 'lost';
   };
 

@@ -18,6 +18,7 @@ import {
   type PathAnalysis,
 } from '../../paths/path-analysis.ts';
 import { listPathNodes } from '../../paths/pod-paths.ts';
+import { omitFailoverFindings } from './shared-tunnel.ts';
 
 /** A finding with the severity that `doctor` gives it. */
 interface EvaluatedFinding extends Finding {
@@ -54,7 +55,9 @@ export function reportPlanFindings(
     return { ...finding, impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }] };
   };
 
-  for (const finding of mergeCisTakeoverWarnings(plan.findings, device)) {
+  const findings =
+    bigip.mode === 'vxlan' ? omitFailoverFindings(plan.findings, device, context) : plan.findings;
+  for (const finding of mergeCisTakeoverWarnings(findings, device)) {
     const { rule } = finding;
     const { topic, bigipCheck } = getRuleTraits(rule);
     const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';

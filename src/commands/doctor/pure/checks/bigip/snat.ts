@@ -14,7 +14,6 @@ import {
 } from '../../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import {
-  isFloating,
   type Named,
   type PoolMember,
   type SelfIp,
@@ -30,13 +29,15 @@ import {
 import { resolveDeviceNames, scopeToSite } from '../../../../../core/site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { PoolUsage } from '../../../../../core/traffic/pools/pool-usage.ts';
-import { formatAddress, subnetRange } from '../../../../../util/net/address.ts';
+import { listAutomapCandidates } from '../../../../../core/traffic/routing/floating-addresses.ts';
+import { formatAddress, formatSubnet, subnetRange } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_LATER, failureOf, type Impact } from '../../findings.ts';
 import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
+import { sharesTunnelWithPeer } from './shared-tunnel.ts';
 
 /** A floating self IP at which replies from pods do not arrive, and the virtual servers that use it for SNAT. */
 interface UnusableSnatAddress {
@@ -67,19 +68,15 @@ export function selectVirtualServersOfMembers<V extends Named<Pick<VirtualServer
   return virtuals.filter(({ path }) => paths.has(path));
 }
 
-/** Finds a floating self IP that SNAT automap would select although `isUsable` rejects it. */
+/** Finds a floating self IP that SNAT automap may select although `isUsable` rejects it. */
 function findUnusableSnatAddress(
   virtuals: readonly Named<VirtualServer>[],
-  { selfIps }: DeviceState,
+  selfIps: readonly Named<SelfIp>[],
+  egressVlan: string,
   isUsable: (selfIp: SelfIp) => boolean,
 ): UnusableSnatAddress | null {
-  const floatingSelfIps = selfIps.filter(isFloating);
-  const findUnusableSelfIp = (virtual: VirtualServer) => {
-    const candidates = floatingSelfIps.filter(
-      ({ trafficGroup }) => trafficGroup === virtual.trafficGroup,
-    );
-    return candidates.some(isUsable) ? undefined : candidates[0];
-  };
+  const findUnusableSelfIp = ({ trafficGroup }: VirtualServer) =>
+    listAutomapCandidates(selfIps, trafficGroup, egressVlan).find((selfIp) => !isUsable(selfIp));
 
   const affected = virtuals.filter((virtual) => findUnusableSelfIp(virtual) !== undefined);
   const selfIp = affected[0] && findUnusableSelfIp(affected[0]);
@@ -95,7 +92,12 @@ export function checkStaticRouteSnat(
 ): void {
   const scopedDevice = scopeToSite(device, site, bigipName);
   const virtuals = listPodVirtualServers(scopedDevice, site);
-  const unusable = findUnusableSnatAddress(virtuals, scopedDevice, ({ vlan }) => vlan === nodeVlan);
+  const unusable = findUnusableSnatAddress(
+    virtuals,
+    scopedDevice.selfIps,
+    nodeVlan,
+    ({ vlan }) => vlan === nodeVlan,
+  );
   if (unusable === null) return;
 
   const { line, advice } = suggestFloatingSelfIp(device, nodeVlan, unusable.selfIp.trafficGroup);
@@ -116,8 +118,9 @@ export function checkStaticRouteSnat(
 export function checkTunnelSnat(
   bigip: TunnelBigIp,
   device: DeviceState,
-  { site, observed, report }: Pick<CheckContext, 'site' | 'observed' | 'report'>,
+  context: Pick<CheckContext, 'site' | 'observed' | 'report' | 'isSiteDerived'>,
 ): void {
+  const { site, observed, report } = context;
   const { tunnel, peers } = device;
   if (tunnel === null) return;
 
@@ -129,16 +132,32 @@ export function checkTunnelSnat(
   const virtualsUsingAutomap = listPodVirtualServers(scopedDevice, site).filter(
     ({ rules }) => !(hasValidSnatPool && rules.includes(SNAT_RULE)),
   );
-  // In an HA pair no floating self IP is usable. After a failover, nodes would keep sending its traffic to the former active device.
-  const isUsable = ({ vlan }: SelfIp) => peers.length === 0 && vlan === tunnel.path;
-  const unusable = findUnusableSnatAddress(virtualsUsingAutomap, scopedDevice, isUsable);
+  const ipv4SelfIps = scopedDevice.selfIps.filter(({ address }) => !address.includes(':'));
+  const findUnusable = (isUsable: (selfIp: SelfIp) => boolean) =>
+    findUnusableSnatAddress(virtualsUsingAutomap, ipv4SelfIps, tunnel.path, isUsable);
+
+  const isShared = sharesTunnelWithPeer(device, context);
+  const lost = findUnusable((selfIp) => {
+    if (selfIp.vlan !== tunnel.path) return false;
+    if (isShared) return areInBigipSubnet([stripRouteDomainAndMask(selfIp.address)], bigip);
+    return peers.length === 0 || !isRoutedToStandby(selfIp, bigip, device);
+  });
+  // With a tunnel for each unit, no floating self IP survives a failover, because nodes keep sending its traffic to the same unit.
+  const unusable = peers.length > 0 && !isShared ? findUnusable(() => false) : lost;
   if (unusable === null) return;
 
-  const isLostNow =
-    unusable.selfIp.vlan !== tunnel.path || isRoutedToStandby(unusable.selfIp, bigip, device);
+  const failure = {
+    ...describeSnatFailure(bigip.name, lost ?? unusable, tunnel.path, lost ? 'lost' : 'at-risk'),
+    impact: lost ? breaksClientsOf(lost.virtuals, scopedDevice, site) : BREAKS_LATER,
+  };
+  if (isShared) {
+    const advice = `Give the virtual servers a SNAT pool in ${formatSubnet(bigip.ipv4.subnet)}, the subnet that both units share.`;
+    report.problem('bigip-self-ip', { ...failure, advice });
+    return;
+  }
+
   report.problem('bigip-self-ip', {
-    ...describeSnatFailure(bigip.name, unusable, tunnel.path, isLostNow ? 'lost' : 'at-risk'),
-    impact: isLostNow ? breaksClientsOf(unusable.virtuals, scopedDevice, site) : BREAKS_LATER,
+    ...failure,
     remediation: createNonDisruptiveFix(
       ...buildSnatPoolCommands(bigip, site, observed),
       ...buildIruleCommands(device, unusable.virtuals),

@@ -189,6 +189,37 @@ it.each([
   },
 );
 
+const onTunnel = (address: string) => ({
+  ...floating('/Common/fl-tunnel'),
+  path: `/Common/${address}`,
+  address,
+});
+const IN_ACTIVE_SUBNET = onTunnel('10.244.100.5/16');
+
+it.each([
+  ['one on the node VLAN', INSIDE, 'later'],
+  ['an IPv6 one on the tunnel', onTunnel('fd00::5/64'), 'later'],
+  ["one in the standby unit's subnet", onTunnel('10.244.101.5/16'), 'lost'],
+  [
+    "another traffic group's one on the node VLAN",
+    floating('/Common/internal', OTHER_GROUP),
+    'lost',
+  ],
+])(
+  'beside a floating self IP on the tunnel, %s has the same effect in any order',
+  (_, other, effect) => {
+    const selfIps = [...device().selfIps, IN_ACTIVE_SUBNET, other];
+    const automap = [virtual(), { ...virtual(OTHER_GROUP), path: '/k8s/other' }];
+    const [listed, reversed] = [
+      { selfIps, automap },
+      { selfIps: selfIps.toReversed(), automap: automap.toReversed() },
+    ].map((parts) => listFailures(pair({ ...parts, failoverState: 'active' }))[0]);
+
+    expect([listed?.effect, reversed?.effect]).toEqual([effect, effect]);
+    expect(reversed?.message).toBe(listed?.message);
+  },
+);
+
 it('does not blame a SNAT address for pool members that are down', () => {
   const members = device().members.map((member) => ({ ...member, monitored: 'down' as const }));
   const selfIps = [...device().selfIps, OUTSIDE];

@@ -1,0 +1,45 @@
+// The units of an HA pair can share one tunnel, whose local address floats. A site file cannot describe that design, so `doctor --bigip`
+// checks one unit, and judges nothing that concerns a failover.
+
+import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
+import type { Finding } from '../../../../../core/model/finding.ts';
+import { hasFloatingTunnel } from '../../../../../core/traffic/routing/floating-addresses.ts';
+import type { CheckContext } from '../../check-context.ts';
+
+export function sharesTunnelWithPeer(
+  device: DeviceState,
+  { isSiteDerived }: Pick<CheckContext, 'isSiteDerived'>,
+): boolean {
+  return isSiteDerived === true && device.peers.length > 0 && hasFloatingTunnel(device);
+}
+
+/** For a shared tunnel, omits the planner's findings that assume one tunnel for each unit. */
+export function omitFailoverFindings(
+  findings: readonly Finding[],
+  device: DeviceState,
+  context: CheckContext,
+): readonly Finding[] {
+  if (!sharesTunnelWithPeer(device, context)) return findings;
+  return findings.filter(
+    ({ rule }) => rule !== 'peer-missing' && rule !== 'configsync-carries-tunnels',
+  );
+}
+
+export function reportUncheckedFailover(
+  name: string,
+  device: DeviceState,
+  context: CheckContext,
+): void {
+  if (!sharesTunnelWithPeer(device, context)) return;
+
+  const { hostname, failoverState, tunnel } = device;
+  context.report.warn('bigip-tunnel', {
+    rule: 'peer-missing',
+    message: `The HA pair shares the floating tunnel address ${tunnel?.localAddress}, so doctor checked only ${hostname} (${failoverState ?? 'state unknown'}). Such a pair's failover is not checked.`,
+    subjects: [name],
+    advice:
+      failoverState === 'standby'
+        ? 'Only the active unit can use the tunnel. Pass that unit with --bigip.'
+        : 'Test a failover in a maintenance window. The nodes know only one tunnel MAC for both units.',
+  });
+}
