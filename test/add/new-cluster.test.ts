@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { runCliFast } from '../support/cli/built-cli.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { DOWN, ENTER, runWithPrompts } from '../support/cli/prompts.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
@@ -7,7 +7,7 @@ import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
-import { BIGIP_FLAGS, CONFIG_KEY, leaseKey, NODE_LEASES } from './keys.ts';
+import { BIGIP_FLAGS, CONFIG_KEY, leaseKey, NODE_LEASES, WIDE_CONFIG } from './keys.ts';
 
 describe('add --network on an empty etcd', skipWithoutV2Store(), () => {
   const etcd = useEtcd({ v2: true });
@@ -37,6 +37,51 @@ describe('add --network on an empty etcd', skipWithoutV2Store(), () => {
 
   it('does not guess the store without a terminal', async () => {
     expect(await runCliFast(buildArgs('--yes'))).toEndWith(1, { stderr: ['--etcd-api v3'] });
+  });
+
+  it('does not ask for --network again', async () => {
+    expect((await runCliFast(buildArgs('--yes'))).stderr).not.toContain('--network');
+  });
+
+  describe('if --network is missing', () => {
+    const NEW_NETWORK_FLAGS = '--network 10.244.0.0/16 --etcd-api v3';
+    const buildArgsWithoutNetwork = (...args: string[]) => [
+      ...['add', '10.244.100.0/24', ...BIGIP_FLAGS],
+      ...['--endpoints', etcd.endpoints.join(','), ...args],
+    ];
+
+    it.each(['table', 'json'])('names both flags, and keeps its doubts: %s', async (output) => {
+      const args = buildArgsWithoutNetwork('--yes', '-o', output);
+      const result = await runCliFast(args);
+
+      expect(result).toEndWith(1, {
+        stderr: [NEW_NETWORK_FLAGS, '--etcd-api v2', 'check --prefix', 'restore BACKUP'],
+      });
+      expect(result.stderr).not.toContain('site file');
+      expect(await runCliFast([...args, ...NEW_NETWORK_FLAGS.split(' ')])).toEndWith(0);
+    });
+
+    it('asks no question in a terminal', async () => {
+      const { code, screen } = await runWithPromptsInProcess(
+        buildArgsWithoutNetwork(),
+        temporaryFolder(),
+      );
+
+      expect(code).toBe(1);
+      expect(screen).toContain(NEW_NETWORK_FLAGS);
+      expect(screen).not.toContain('?');
+    });
+
+    it('names the prefix of an existing network first', async () => {
+      await clients.v3.put('/other/config', WIDE_CONFIG);
+      onTestFinished(async () => {
+        await clients.v3.remove('/other/config');
+      });
+
+      expect(await runCliFast(buildArgsWithoutNetwork())).toEndWith(1, {
+        stderr: /--prefix \/other\n.*--network /s,
+      });
+    });
   });
 
   it.each(['v2', 'v3'])(

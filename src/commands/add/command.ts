@@ -22,6 +22,12 @@ import { isEtcdUsedByNodes } from './pure/lease-store.ts';
 import { cleanRequest, requireCompleteRequest } from './pure/request.ts';
 import { createSiteFileError } from './pure/site-file-error.ts';
 
+const NETWORK_AND_STORE_FIX = [
+  'To start a new network, pass its CIDR and the store, as in:',
+  '  --network 10.244.0.0/16 --etcd-api v3',
+  'For flannel up to v0.17, use --etcd-api v2 instead.',
+].join('\n');
+
 export const addCommand = defineCommand({
   usage: 'add [subnet]',
   describe: COMMAND_DESCRIPTIONS.add,
@@ -116,6 +122,7 @@ export const addCommand = defineCommand({
     if (!canPrompt(runtime)) requireCompleteRequest(given);
 
     const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
+      newNetworkFix: given.network === undefined ? NETWORK_AND_STORE_FIX : undefined,
       readOtherStore: () => true,
       searchNetworks: ({ snapshot, leases }) =>
         snapshot.config === null || !isEtcdUsedByNodes(leases, [], given),

@@ -32,6 +32,8 @@ export interface StoreChoiceOptions {
   readonly isInspectOnly?: boolean | undefined;
   /** The store that `auto` takes if neither has flannel's keys. */
   readonly apiIfEmpty?: StoreApi | undefined;
+  /** Says how to start a new network if `auto` finds both stores empty. The default names only `--etcd-api` and `etcd.api`. */
+  readonly newNetworkFix?: string | undefined;
 }
 
 /**
@@ -52,7 +54,8 @@ export async function openStore(
   if (second === undefined) return first;
 
   const choice =
-    guessStore([first, second], options) ?? (await selectStoreWithKeys(first, second, connection));
+    guessStore([first, second], options) ??
+    (await selectStoreWithKeys(first, second, connection, options));
   for (const opened of [first, second]) {
     if (opened !== choice) opened.store.close();
   }
@@ -216,11 +219,14 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
 
 const SELECT_STORE_FIX =
   'Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.';
+const NEW_NETWORK_FIX =
+  'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
 
 async function selectStoreWithKeys(
   v2Store: OpenStore,
   v3Store: OpenStore,
   { prefix, defaultEndpointHint }: EtcdConnection,
+  { newNetworkFix = NEW_NETWORK_FIX }: StoreChoiceOptions,
 ): Promise<OpenStore | Error> {
   const versionHint = 'flannel uses the v2 store up to v0.17, and the v3 store since v0.18.';
   const [hasV2Keys, hasV3Keys] = [
@@ -243,8 +249,6 @@ async function selectStoreWithKeys(
     defaultEndpointHint === undefined
       ? ''
       : advise` To use an endpoint other than the default, ${defaultEndpointHint}.`;
-  const newNetworkFix =
-    'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
   const prefixFix = suggestPrefixes(await findNetworkConfigs([v2Store.store, v3Store.store]));
   const fix =
     prefixFix === null
