@@ -1,3 +1,4 @@
+import { type DecodedSnapshot, hasFlannelKeys } from '../../core/flannel/snapshot.ts';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { openNodesAsLeaseSource, openNodesForAnnotations } from '../../engine/connect/nodes.ts';
@@ -77,7 +78,7 @@ export const listLeasesCommand = defineCommand({
 
     const loaded = await loadSiteForListing(flags, runtime);
     const readOptions = {
-      readOtherStore: () => false,
+      readOtherStore: ({ snapshot }: DecodedSnapshot) => !flags.watch && !hasFlannelKeys(snapshot),
       readTtls: flags.ttl === true || flags.output === 'wide',
     };
     const leaseProvider =

@@ -1,6 +1,13 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { advise, citeCommand, ifSiteFile, renderAdviceIn } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  ifSiteFile,
+  onOwnLine,
+  renderAdviceIn,
+} from '../../../core/model/advice.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { routedBigips, type Site } from '../../../core/site/site.ts';
@@ -47,6 +54,8 @@ export async function printLeaseList(
   const leases = await addStaticRouteStates(rows, observed, site);
   for (const warning of explainUnknownRoutes(observed))
     writeLine(stderr, escapeUnprintable(warning));
+  const otherStoreWarning = suggestOtherStore(observed);
+  if (otherStoreWarning !== null) writeAdvice(stderr, otherStoreWarning, runtime);
 
   if (output === 'json' || output === 'yaml') {
     await writeDocument(stdout, output, renderAdviceIn(leaseListToJson(leases), formatAdvice));
@@ -72,12 +81,25 @@ export async function printLeaseList(
   };
   writeLine(stdout, formatLeaseList(leases, tableOptions, style));
 
+  const isEtcdEmpty =
+    etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && otherStoreWarning === null;
   // The advice is printed only on a terminal, because scripts count the lines of the output.
-  if (etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && style.width !== null) {
+  if (isEtcdEmpty && style.width !== null) {
     const start = citeCommand(site === null ? 'add' : 'apply');
     const advice = advise`\n${LEASES_IN_KUBERNETES_HINT}To start a new network, run ${start}. If the network exists already, check --prefix.\n${RESTORE_EMPTY_ETCD}`;
     writeAdvice(stdout, advice, runtime);
   }
+}
+
+/** Names etcd's other store (v2 or v3) if it has flannel's keys. `list` reads that store only if the selected one has none. */
+function suggestOtherStore({ etcd }: ObservedState): Advice | null {
+  if (etcd.state !== 'read') return null;
+  const { keys, other } = etcd.value;
+  if (other === null || !hasFlannelKeys(other.snapshot)) return null;
+
+  const { api } = other.snapshot;
+  const list = { ...citeCommand('list'), overrides: { etcdApi: api } };
+  return advise`warning: etcd's ${keys.snapshot.api} store is selected, but only its ${api} store has flannel's keys under this prefix. To list the leases there, run:${onOwnLine(list)}`;
 }
 
 /** Adds the next hop and state of each lease's static route. The planner is imported only if the site has such routes, because it slows down startup. */
