@@ -39,6 +39,7 @@ export function validateCommandLine({
   if (words === 'apply') rejectFlagsOfAdd(options);
   if (words === 'validate') rejectEndpointsFlag(options);
   if (words === 'add') rejectSubnetFlag(options);
+  if (words === 'add') rejectSelfIpFlag(options);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -99,6 +100,14 @@ function rejectSubnetFlag({ subnet }: Readonly<Record<string, unknown>>): void {
   );
 }
 
+function rejectSelfIpFlag({ selfIp }: Readonly<Record<string, unknown>>): void {
+  if (selfIp === undefined) return;
+  throw usageError(
+    'Unknown option --self-ip.',
+    "Did you mean --public-ip? That is the BIG-IP's self IP on the nodes' network, not the tunnel's self IP.\nFor the tunnel's self IP, which is in the pod network, use --bigip-self-ip.",
+  );
+}
+
 function validateOptions(
   flags: Readonly<Record<string, unknown>>,
   knownOptions: OptionTable,
@@ -142,6 +151,16 @@ export function requireOptionValue(flag: string, value: unknown, helpHint: strin
   throw usageError(`Option ${flag} requires a value${detail}.`, helpHint);
 }
 
+/** Maps flanneld's options, which users copy from its settings, to their flannel-bigip equivalents. */
+const OPTION_SYNONYMS: Readonly<Record<string, string>> = {
+  'etcd-endpoints': 'endpoints',
+  'etcd-prefix': 'prefix',
+  'etcd-cafile': 'cacert',
+  'etcd-certfile': 'cert',
+  'etcd-keyfile': 'key',
+  'etcd-username': 'user',
+};
+
 function createUnknownOptionError(
   flag: string,
   givenFlags: Readonly<Record<string, unknown>>,
@@ -158,7 +177,10 @@ function createUnknownOptionError(
     );
   }
 
-  const suggestion = findClosestWord(flag.replace(/^-+/, ''), Object.keys(knownOptions));
+  const name = flag.replace(/^-+/, '');
+  const synonym = ownValue(OPTION_SYNONYMS, name);
+  const suggestion =
+    synonym && synonym in knownOptions ? synonym : findClosestWord(name, Object.keys(knownOptions));
   return usageError(
     `Unknown option ${flag}.`,
     suggestion ? `Did you mean --${suggestion}?` : helpHint,
@@ -222,6 +244,7 @@ const COMMAND_SYNONYMS: Readonly<Record<string, string>> = {
   ls: 'list',
   leases: 'list',
   delete: 'remove',
+  rm: 'remove',
   rollback: 'restore',
   undo: 'restore',
   wizard: 'add (for a lease in etcd) or init (for a site file)',

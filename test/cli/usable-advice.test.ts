@@ -31,6 +31,7 @@ const ETCD_COMMANDS = [
   'init --from-live --yes',
   'list',
   'remove 10.244.23.0/24 --yes',
+  'remove 10.244.23.5 10.244.100.10 --yes',
   'remove --only nodes --kubeconfig kubeconfig --yes',
   'backup new.json',
   'restore backup.json --yes',

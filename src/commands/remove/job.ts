@@ -25,7 +25,14 @@ import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob, type RunOptions } from '../../engine/run.ts';
 import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { formatSubnet, parseAddress, sameAddress } from '../../util/net/address.ts';
+import {
+  addressToString,
+  containsAddress,
+  findByFamily,
+  formatSubnet,
+  parseAddress,
+  sameAddress,
+} from '../../util/net/address.ts';
 import {
   explainNothingToRemove,
   printEmptyFolderNote,
@@ -123,11 +130,15 @@ function rejectMissingTargets(
 
   const message = `No lease was found for ${missing.join(', ')}. Nothing was changed.`;
   const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  const suggestions = missing.flatMap((target) => suggestLeasesWithPublicIP(target, leases));
+  const suggestions = missing.flatMap((target) => {
+    const byPublicIP = suggestLeasesWithPublicIP(target, leases);
+    return byPublicIP.length > 0 ? byPublicIP : suggestLeasesContainingAddress(target, leases);
+  });
   if (suggestions.length > 0) throw new CliError(message, { fix: joinAdvice(suggestions, '\n') });
 
   const address = findBigipAddressInBackups([first], flags, runtime);
-  const nodeNote = first.includes('/')
+  const isAddressOrKey = first.includes('/') || parseAddress(first) !== null;
+  const nodeNote = isAddressOrKey
     ? ''
     : " A node's name selects no lease. If you meant a node, pass the subnet that `list` shows beside its name, with --force and --confirm.";
   throw new CliError(message, {
@@ -154,4 +165,27 @@ function suggestLeasesWithPublicIP(target: string, leases: readonly StoredLease[
       const noun = isNodeLease(lease) ? "a node's lease" : 'a lease';
       return advise`${target} is the public IP of ${noun}. To remove that lease, run:${onOwnLine(command)}`;
     });
+}
+
+/**
+ * Names each lease whose subnet contains the target. A node's lease gets no command, because the address of a pod, or a typo, is no
+ * reason to disconnect that node.
+ */
+function suggestLeasesContainingAddress(target: string, leases: readonly StoredLease[]): Advice[] {
+  const address = parseAddress(target);
+  if (address === null) return [];
+
+  return leases.flatMap((lease) => {
+    const subnet = findByFamily(address.family, lease.subnets);
+    if (!subnet || !containsAddress(subnet, address.value)) return [];
+
+    const [publicIP] = leasePublicIPs(lease);
+    const leaseLabel = publicIP
+      ? `the lease with the public IP ${addressToString(publicIP)}`
+      : 'a lease';
+    const nextStep = isNodeLease(lease)
+      ? advise`That lease has a TTL, so it probably belongs to a node. Run ${citeCommand('list')} to see all leases.`
+      : advise`If you mean to remove that lease, run:${onOwnLine(citeCommand('remove', formatSubnet(subnet)))}`;
+    return advise`${target} is in ${formatSubnet(subnet)}, the subnet of ${leaseLabel}. ${nextStep}`;
+  });
 }

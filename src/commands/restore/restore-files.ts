@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
+import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, ignoreCliError, usageError } from '../../core/model/errors.ts';
 import { splitBackupsByKind } from '../../core/plan/rollback/request.ts';
@@ -12,6 +12,7 @@ import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import type { RestoreRequest } from './job.ts';
 
 const RUN_ID = /^[0-9a-f]{8}$/;
+const START_OF_RUN_ID = /^[0-9a-f]{1,7}$/;
 
 /** Users guess that these words select the newest run. That run may be another cluster's, so the error only points to the list of runs. */
 const WORDS_FOR_NEWEST_RUN = ['last', 'latest'];
@@ -28,12 +29,19 @@ export async function readBackupsToRestore(
 ): Promise<Pick<RestoreRequest, 'runs' | 'etcdBackups' | 'objects'>> {
   const folders = listSearchedFolders(backupDir, runtime);
   const files = names.map((name) => locateBackupFile(name, folders, runtime));
-  const runIds = files.filter(
-    (name) => RUN_ID.test(name) && !existsSync(path.resolve(runtime.cwd, name)),
-  );
+  const namesWithoutFile = files.filter((name) => !existsSync(path.resolve(runtime.cwd, name)));
+  const runIds = namesWithoutFile.filter((name) => RUN_ID.test(name));
   if (runIds.length === files.length) {
     const runs = readRunHistory(runIds, folders, backupDir && path.resolve(runtime.cwd, backupDir));
     return { ...splitBackupsByKind(runs.backups), runs };
+  }
+
+  for (const name of namesWithoutFile) {
+    const fix = suggestWholeRunId(name, folders, backupDir);
+    if (fix === null) continue;
+    // The status is the same as for any other missing file.
+    const exit = runIds.length > 0 ? EXIT.usage : EXIT.invalid;
+    throw new CliError(`${name} is neither a file nor the whole ID of a run.`, { exit, fix });
   }
   if (runIds.length > 0) {
     throw usageError(
@@ -42,9 +50,7 @@ export async function readBackupsToRestore(
     );
   }
 
-  const guess = files.find(
-    (name) => WORDS_FOR_NEWEST_RUN.includes(name) && !existsSync(path.resolve(runtime.cwd, name)),
-  );
+  const guess = namesWithoutFile.find((name) => WORDS_FOR_NEWEST_RUN.includes(name));
   if (guess !== undefined) throw createNewestRunError(guess, backupDir);
 
   const backups: Backup[] = [];
@@ -60,8 +66,32 @@ export async function readBackupsToRestore(
   return { ...selected, runs: null };
 }
 
+/** Names the only run whose ID starts with `start`, or says that there are several. Returns null if there is none. */
+function suggestWholeRunId(
+  start: string,
+  folders: readonly string[],
+  backupDir: string | undefined,
+): Advice | null {
+  if (!START_OF_RUN_ID.test(start)) return null;
+  const backups = folders
+    .flatMap(listBackupsIfReadable)
+    .flatMap(({ backup }) => (backup?.origin?.run?.startsWith(start) ? backup : []));
+  const [first] = backups;
+  if (!first?.origin) return null;
+
+  const runCount = new Set(backups.map(({ origin }) => origin?.run)).size;
+  if (runCount === 1)
+    return `Did you mean the run ${first.origin.run} (${first.origin.command}, ${first.createdAt})?`;
+  const list = citeCommand('backup list', ...formatFolderFlags(backupDir));
+  return advise`The IDs of ${runCount} runs start with ${start}. Find the right one with ${list}.`;
+}
+
+function formatFolderFlags(backupDir: string | undefined): string[] {
+  return backupDir === undefined ? [] : [formatShellOption('backup-dir', backupDir)];
+}
+
 function createNewestRunError(word: string, backupDir: string | undefined): CliError {
-  const folderFlags = backupDir === undefined ? [] : [formatShellOption('backup-dir', backupDir)];
+  const folderFlags = formatFolderFlags(backupDir);
   const list = citeCommand('backup list', ...folderFlags);
   const restore = citeCommand('restore', 'RUN', ...folderFlags);
   return new CliError(`${word} does not exist.`, {
@@ -81,18 +111,20 @@ function locateBackupFile(file: string, folders: readonly string[], { cwd }: Run
   return folders.map((folder) => path.join(folder, file)).find(existsSync) ?? file;
 }
 
+function listBackupsIfReadable(folder: string): readonly StoredBackup[] {
+  try {
+    return listBackups(folder);
+  } catch (error) {
+    return ignoreCliError(error) ?? [];
+  }
+}
+
 /** Lists the backups in the folders, oldest first. A file that was copied to both counts once. Only the first folder must be readable. */
 function listBackupsInFolders([
   firstFolder = '',
   ...otherFolders
 ]: readonly string[]): StoredBackup[] {
-  const otherBackups = otherFolders.flatMap((folder) => {
-    try {
-      return listBackups(folder);
-    } catch (error) {
-      return ignoreCliError(error) ?? [];
-    }
-  });
+  const otherBackups = otherFolders.flatMap(listBackupsIfReadable);
   const backupsByName = new Map(
     [...otherBackups, ...listBackups(firstFolder)].map((stored) => [
       path.basename(stored.file),
