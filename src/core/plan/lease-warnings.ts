@@ -14,6 +14,7 @@ import { type Finding, liveWarning } from '../model/finding.ts';
 import { getRuleTraits } from '../model/rule-traits.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import { formatBigipName } from './bigip-name.ts';
 
 /** Lists the warnings that the confirmation prompt repeats. */
 export function listPromptWarnings(findings: readonly Finding[]): string[] {
@@ -62,8 +63,8 @@ export function checkUnverifiedMacChanges(
     if (macChange === undefined || getObservedDevice(observed, bigip.name)?.mac) return [];
 
     const { name } = bigip;
-    const message = `${name} may no longer reach any pod. Its lease changes from the MAC ${macChange.current} to ${macChange.desired}, which was not verified on the BIG-IP.`;
-    const fix = `Before you continue, check that ${macChange.desired} is the MAC of the tunnel on ${name}.`;
+    const message = `${formatBigipName(name, 'The')} may no longer reach any pod. Its lease changes from the MAC ${macChange.current} to ${macChange.desired}, which was not verified on the BIG-IP.`;
+    const fix = `Before you continue, check that ${macChange.desired} is the MAC of the tunnel on ${formatBigipName(name)}.`;
     return {
       ...liveWarning('vtep-mac-unverified', change.object, message, fix),
       place: change.place,

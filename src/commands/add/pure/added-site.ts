@@ -10,7 +10,13 @@ import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { PLACEHOLDER_BIGIP_NAME } from '../../../core/plan/bigip-name.ts';
+import {
+  MAC_FROM_DEVICE,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../../../core/site/site.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
@@ -70,13 +76,17 @@ export function getIpv4Range({ network }: Site): AllocationRange {
 }
 
 function readBigip(request: AddRequest, subnet: string, network: FlannelDocument): TunnelBigIp {
-  const { name = 'BIG-IP', publicIP, vtepMAC, selfIP } = request;
+  const { name = PLACEHOLDER_BIGIP_NAME, publicIP, vtepMAC, selfIP } = request;
+  if (vtepMAC === MAC_FROM_DEVICE) {
+    throw new CliError('--vtep-mac must be a MAC address, because add does not read the BIG-IP.', {
+      exit: EXIT.invalid,
+    });
+  }
+
   const entry = { name, subnet, publicIP, vtepMAC, ...(selfIP && { selfIP: stripMask(selfIP) }) };
   const [bigip] = vxlanBigips(readDraft(buildDraft(network, [entry])).site);
-  if (bigip?.ipv4.vtepMAC) return bigip;
-  throw new CliError('--vtep-mac must be a MAC address, because add does not read the BIG-IP.', {
-    exit: EXIT.invalid,
-  });
+  if (bigip === undefined) throw new Error('A valid draft of add has a BIG-IP in VXLAN mode.');
+  return bigip;
 }
 
 /** The network that the BIG-IP joins. Its range already has the ends that the user requested. */

@@ -50,6 +50,7 @@ import {
   type TunnelBigIp,
   vxlanBigips,
 } from '../../site/site.ts';
+import { formatBigipName } from '../bigip-name.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-reservations.ts';
 import type { ApplyOptions } from '../options.ts';
@@ -366,7 +367,7 @@ function checkReservationVnis(
     if (lease === undefined || changedKeys.has(lease.object)) return [];
     const vni = getLeaseVni(lease);
     return isWrongLeaseVni(vni, site.network.config)
-      ? reportWrongVni(bigip.name, lease.object, vni)
+      ? reportWrongVni(formatBigipName(bigip.name), lease.object, vni)
       : [];
   });
 }
