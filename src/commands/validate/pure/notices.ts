@@ -28,6 +28,16 @@ export function checkValidateArguments(
   bigipSubnets: readonly Subnet[],
   ignoredRules: readonly RuleId[],
 ): FileFinding[] {
+  if (files.length === 0) {
+    const { message, fix } = explainUncheckedFiles(unchecked) ?? {
+      message: `No site file or flannel network config was found (${pluralize(skipped, 'file')} skipped).`,
+      fix: 'Check the directory path.',
+    };
+    return [fileError('no-files', '', message, fix)];
+  }
+  // A file that could not be read or identified has an error of its own, and may be the one that the flags are meant for.
+  if (files.some(({ kind }) => kind === null)) return [];
+
   const configFiles = files.filter(({ kind }) => kind === 'network-config' || kind === 'manifest');
   const unusedRules = ignoredRules.filter(
     (rule) => !configFiles.some((file) => hasIgnoredFinding(file, rule)),
@@ -42,13 +52,6 @@ export function checkValidateArguments(
       '--bigip-subnet has no effect, because none of the files is a flannel network config.';
     const fix = 'Remove --bigip-subnet. A site file already lists the subnets of its BIG-IPs.';
     notices.push(fileWarning('unused-option', '', message, fix));
-  }
-  if (files.length === 0) {
-    const { message, fix } = explainUncheckedFiles(unchecked) ?? {
-      message: `No site file or flannel network config was found (${pluralize(skipped, 'file')} skipped).`,
-      fix: 'Check the directory path.',
-    };
-    notices.push(fileError('no-files', '', message, fix));
   }
   return notices;
 }
