@@ -79,6 +79,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'key-case': ORDINARY,
   'key-unread': ORDINARY,
   'flannel-rejects': MANDATORY,
+  'curl-request': ORDINARY,
   'network-missing': MANDATORY,
   'host-bits': ORDINARY,
   'ipv6-unread': ORDINARY,

@@ -28,6 +28,7 @@ import {
   type UncheckedPart,
 } from './omitted-checks.ts';
 import { NON_NETWORK_CONFIG_KEY, type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
+import { checkCurlRequest } from './script-requests.ts';
 import { createWholeTextExcerpt } from './source-map.ts';
 
 export type { LintOptions, LocatedFinding } from './lint.ts';
@@ -78,7 +79,7 @@ export function checkDocument(
   options: LintOptions = {},
 ): CheckedDocument {
   const source = parseJsonOrYaml(text, fileName);
-  const configs = findEmbeddedConfigs(
+  const { configs, curlRequests } = findEmbeddedConfigs(
     createWholeTextExcerpt(text),
     fileName,
     source,
@@ -103,18 +104,28 @@ export function checkDocument(
   const ignoredInComments = comments
     .filter((config) => config !== example)
     .flatMap((config) => lintEmbeddedConfig(config, options).ignored);
+
+  const requestWarnings = curlRequests.flatMap(checkCurlRequest);
+  const isIgnored = ({ rule }: FileFinding) => options.ignore?.includes(rule);
+  const ignoredRequests = requestWarnings
+    .filter(isIgnored)
+    .map((finding) => ({ finding, reason: '--ignore' }));
+  const findings = [
+    ...result.findings,
+    ...requestWarnings.filter((finding) => !isIgnored(finding)),
+  ];
   return {
     ...result,
-    ignored: [...result.ignored, ...ignoredInComments],
+    ignored: [...result.ignored, ...ignoredInComments, ...ignoredRequests],
     lines: new LineIndex(text),
-    findings: result.findings.toSorted(compareFindings),
+    findings: findings.toSorted(compareFindings),
   };
 }
 
 /** Returns the syntax tree of a site file, for editing its text. Returns null for any other file. */
 export function findSiteRoot(text: string, fileName: string): SourceNode | null {
   const source = parseJsonOrYaml(text, fileName);
-  const [config] = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source);
+  const [config] = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source).configs;
   if (config?.kind !== 'site' || !config.isWholeDocument) return null;
   return config.parsed.ok ? config.parsed.root : null;
 }

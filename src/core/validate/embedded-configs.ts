@@ -28,6 +28,7 @@ import { isManifest, refersToFlannelConfigMap, usesKubeSubnetManager } from './m
 import { type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
 import { findConfigTexts, type ScriptReader, UNREAD_SCRIPT } from './script-configs.ts';
 import { listBigipLeaseSubnets } from './script-leases.ts';
+import type { CurlRequest } from './shell/curl-request.ts';
 import type { EtcdWrite } from './shell/etcd-writes.ts';
 import { chainExcerptMappings, createScalarExcerpt, type Excerpt } from './source-map.ts';
 
@@ -88,15 +89,16 @@ export const VARIABLES_FILE_NAME = /\.(tf|tfvars|pkr|pkrvars)\.json$/i;
 const FILE_PATH_KEYS = ['path', 'dest', 'filename'];
 const FILE_CONTENT_KEYS = ['content', 'contents', 'value'];
 
-/** Finds every site and flannel network config in a parsed file. */
+/** Finds every site and flannel network config in a parsed file, and the curl requests of its scripts. */
 export function findEmbeddedConfigs(
   source: Excerpt,
   fileName: string,
   parsed: ParsedSource,
   readScript: ScriptReader = () => UNREAD_SCRIPT,
-): EmbeddedConfig[] {
+): { readonly configs: EmbeddedConfig[]; readonly curlRequests: CurlRequest[] } {
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
   const writes: EtcdWrite[] = [];
+  const curlRequests: CurlRequest[] = [];
   const configs = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
@@ -108,6 +110,7 @@ export function findEmbeddedConfigs(
     readScript: (script) => {
       const reading = readScript(script);
       for (const write of reading.writes) writes.push(write);
+      for (const request of reading.curlRequests) curlRequests.push(request);
       return reading;
     },
   });
@@ -119,12 +122,13 @@ export function findEmbeddedConfigs(
   );
   const soleWrite =
     jsonConfigs.length === 1 && configWrites.length === 1 ? configWrites[0] : undefined;
-  return configs.map((config) => {
+  const configsWithLeases = configs.map((config) => {
     const write = soleWrite ?? configWrites.find(({ value }) => value === config.excerpt);
     return write
       ? { ...config, leaseSubnets: listBigipLeaseSubnets(writes, write.prefix) }
       : config;
   });
+  return { configs: configsWithLeases, curlRequests };
 }
 
 function findConfigsInDocuments(

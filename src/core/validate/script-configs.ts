@@ -19,6 +19,7 @@ export type ScriptReader = (script: Excerpt) => ScriptReading;
 
 export const UNREAD_SCRIPT: ScriptReading = {
   writes: [],
+  curlRequests: [],
   hereDocs: [],
   unparsed: null,
   isAltered: () => false,
@@ -42,7 +43,7 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
-const FLANNEL_PREFIX = /network|flannel/i;
+export const FLANNEL_PREFIX = /network|flannel/i;
 
 /** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
 const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;

@@ -187,6 +187,14 @@ flannel-rejects:
         "Backend": { "Type": "vxlan" }
       }
 
+curl-request:
+  - isReported: true
+    command: |
+      echo 'curl http://127.0.0.1:2379/v2/keys/coreos.com/network/config -d "value={\"Network\":\"10.244.0.0/16\"}"' | flannel-bigip validate -
+  - isReported: false
+    command: |
+      echo 'curl -X PUT http://127.0.0.1:2379/v2/keys/coreos.com/network/config -d "value={\"Network\":\"10.244.0.0/16\"}"' | flannel-bigip validate -
+
 network-missing:
   - isReported: true
     networkConfig: |

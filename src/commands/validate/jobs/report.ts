@@ -34,10 +34,10 @@ export async function reportValidation(
 ): Promise<ExitCode> {
   if (options.verbose) printFileList(checked, runtime);
 
-  // The warning about SubnetMin, SubnetMax or SubnetLen in a ConfigMap is not made an error, because earlier releases accepted
-  // such a ConfigMap with `--strict`.
+  // The warnings about a curl request, and about SubnetMin, SubnetMax or SubnetLen in a ConfigMap, are not made errors, because
+  // earlier releases accepted such files with `--strict`.
   const applyStrictMode = <F extends FileFinding>(finding: F): F =>
-    options.strict && !isUnusedAllocationKeyWarning(finding)
+    options.strict && finding.rule !== 'curl-request' && !isUnusedAllocationKeyWarning(finding)
       ? { ...finding, severity: 'error' }
       : finding;
   const validation = {

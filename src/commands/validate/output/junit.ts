@@ -33,9 +33,13 @@ const NETWORK_CONFIG_RULES: readonly RuleId[] = [
   'bigip-subnet-length',
 ];
 
+const appliesOutsideScripts = (rule: RuleId): boolean => rule !== 'curl-request';
+
 const RULES_BY_DOCUMENT_KIND: Record<DocumentKind, readonly RuleId[]> = {
-  site: FILE_RULES.filter((rule) => getRuleTraits(rule).topic !== 'command-line'),
-  'network-config': NETWORK_CONFIG_RULES,
+  site: FILE_RULES.filter(
+    (rule) => getRuleTraits(rule).topic !== 'command-line' && appliesOutsideScripts(rule),
+  ),
+  'network-config': NETWORK_CONFIG_RULES.filter(appliesOutsideScripts),
   manifest: ['no-network-config', 'syntax', 'wrong-type', ...NETWORK_CONFIG_RULES],
 };
 

@@ -4,6 +4,7 @@ import type { Span } from '../../../util/syntax/ast.ts';
 import { type Excerpt, sliceExcerpt } from '../source-map.ts';
 import { createAlterationTest } from './altered-text.ts';
 import { listShellCommands, type ShellCommand } from './commands.ts';
+import { CURL_CUSTOMIZATION, type CurlRequest, readCurlRequest } from './curl-request.ts';
 import { parseScript } from './parse-script.ts';
 import type { ShellWord } from './words.ts';
 
@@ -23,6 +24,8 @@ export interface EtcdWrite {
 /** What the shell parser has found in a script. */
 export interface ScriptReading {
   readonly writes: readonly EtcdWrite[];
+  /** The requests of the curl commands whose arguments are all understood. */
+  readonly curlRequests: readonly CurlRequest[];
   /** The here-documents, with their variables expanded. */
   readonly hereDocs: readonly ShellWord[];
   /** The start of the text that the parser gave up on, or null. */
@@ -44,14 +47,22 @@ export function readScript(file: Excerpt): ScriptReading {
   const script = parseScript(file);
   const { commands, hereDocs } = listShellCommands(script);
   const writes = joinBrokenLines(commands).flatMap((command) => {
-    const isOnlyPrinted = /^(?:echo|printf)$/.test(command.words[0]?.text ?? '');
-    const write = isOnlyPrinted ? null : (readEtcdctlWrite(command) ?? readCurlWrite(command));
+    const write = isOnlyPrinted(command)
+      ? null
+      : (readEtcdctlWrite(command) ?? readCurlWrite(command));
     if (write === null) return [];
     return command.mayEvaluate ? { ...write, value: undefined } : write;
   });
+  const curlRequests = (CURL_CUSTOMIZATION.test(file.text) ? [] : commands)
+    .filter((command) => !isOnlyPrinted(command) && !command.mayEvaluate)
+    .flatMap(({ words }) => readCurlRequest(words) ?? []);
   const unparsed =
     script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
-  return { writes, hereDocs, unparsed, isAltered: createAlterationTest(script) };
+  return { writes, curlRequests, hereDocs, unparsed, isAltered: createAlterationTest(script) };
+}
+
+function isOnlyPrinted({ words }: ShellCommand): boolean {
+  return /^(?:echo|printf)$/.test(words[0]?.text ?? '');
 }
 
 /** Joins an etcdctl command with the line that was meant to continue it, so that the write is recognized, and can be reported. */

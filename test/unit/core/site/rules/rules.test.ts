@@ -32,13 +32,14 @@ describe('the base documents of the rule cases', () => {
 });
 
 describe('every file rule', () => {
-  it('has a test case, unless the text of a single file cannot trigger it', () => {
+  it('has a test case, unless the text of a site file or network config cannot trigger it', () => {
     const covered = new Set<string>(RULE_CASES.map(({ rule }) => rule));
     expect(FILE_RULES.filter((rule) => !covered.has(rule))).toEqual([
       'unreadable-file',
       'no-files',
       'no-network-config',
       'key-unread',
+      'curl-request',
       'unused-option',
     ]);
   });

@@ -1,0 +1,62 @@
+// etcd's v2 API sets a key only to the form field `value` of a PUT. It also accepts a POST, and a PUT without that field, so a
+// script can succeed without storing its network config.
+
+import { type FileFinding, fileWarning } from '../model/finding.ts';
+import { mentionsNetworkConfigKeys } from './detect.ts';
+import { FLANNEL_PREFIX } from './script-configs.ts';
+import type { CurlRequest } from './shell/curl-request.ts';
+
+const CONFIG_URL = /\/v2\/keys(?<prefix>\/[^?]{0,500})\/config(?:\?(?<query>.*))?$/;
+
+/** Matches a parameter of a write that cannot carry the config. */
+const OTHER_PARAMETER = /^(?:ttl|prevExist|prevIndex|prevValue)=/;
+
+const MISTAKES = {
+  post: {
+    message:
+      'curl sends the network config as a POST, so etcd creates a folder named config, or rejects the request if that key has a value.',
+    fix: 'Use -X PUT. If etcd has already created the folder, delete it first.',
+  },
+  missingField: {
+    message: 'curl sends the network config without value=, so etcd gets an empty value.',
+    fix: `Put value= before the JSON: -d value='{"Network": ...}'.`,
+  },
+  contentType: {
+    message:
+      'curl sends the network config as application/json. etcd reads the value only from a form, so it gets an empty value.',
+    fix: 'Remove the Content-Type header.',
+  },
+};
+
+/** Warns about a request that sends a network config to etcd's v2 API, and is certain not to store it. */
+export function checkCurlRequest(request: CurlRequest): FileFinding[] {
+  const { program, method, headers } = request;
+  const field = findConfigField(request);
+  if (field === null || !['PUT', 'POST'].includes(method)) return [];
+
+  const contentType = headers.find((header) => /^content-type:/i.test(header));
+  const mistakes = [
+    ...(method === 'POST' ? [MISTAKES.post] : []),
+    ...(field.startsWith('value') ? [] : [MISTAKES.missingField]),
+    ...(contentType?.includes('application/json') ? [MISTAKES.contentType] : []),
+  ];
+  const [firstMistake] = mistakes;
+  if (firstMistake === undefined) return [];
+
+  const fixes = mistakes.map(({ fix }) => fix).join(' ');
+  const span = program.span({ start: 0, end: program.text.length });
+  return [{ ...fileWarning('curl-request', '', firstMistake.message, fixes), span }];
+}
+
+/** Returns the field of the body that has flannel's config. Returns null if there is none, or if another parameter may have it too. */
+function findConfigField({ url, data }: CurlRequest): string | null {
+  const { prefix, query = '' } = CONFIG_URL.exec(url)?.groups ?? {};
+  const listCandidates = (form: string) =>
+    form.split('&').filter((field) => field !== '' && !OTHER_PARAMETER.test(field));
+  const [field = '', ...otherFields] = data.flatMap(listCandidates);
+  if (prefix === undefined || otherFields.length + listCandidates(query).length > 0) return null;
+
+  const isValueOrJson = /^(?:value[=@]|\s*\{\s*")/.test(field);
+  const isForFlannel = FLANNEL_PREFIX.test(prefix) || mentionsNetworkConfigKeys(field);
+  return isValueOrJson && isForFlannel ? field : null;
+}
