@@ -7,6 +7,8 @@ import type { DropRule } from '../../../../../core/model/host.ts';
 import type { ForwardingTable } from '../../../../../core/model/iptables.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { hasAnsweredMonitor } from '../../../../../core/traffic/member-state.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../../../util/net/address.ts';
 import { type FirstPacket, listPossibleOutcomes } from '../../causes/iptables-outcomes.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
@@ -85,10 +87,14 @@ function doesBigipReachLocalPod(
     ...Object.keys(answers).filter((ip) => doPingsCount && answers[ip]),
     ...activeMembers,
   ]);
-  return (
-    respondingIPs.some(isLocalPod) ||
-    [...trafficByBigip.values()].some((traffic) => traffic.hasRespondingPodOn(lease?.name ?? ''))
-  );
+  const nodeName = lease?.name ?? '';
+  const hasMonitorReply = (traffic: Traffic) =>
+    doPingsCount
+      ? traffic.hasRespondingPodOn(nodeName)
+      : traffic.nodes
+          .get(nodeName)
+          ?.members.some((member) => hasAnsweredMonitor(member) && member.monitorKind !== 'icmp');
+  return respondingIPs.some(isLocalPod) || [...trafficByBigip.values()].some(hasMonitorReply);
 }
 
 function hasDroppedTestPackets(

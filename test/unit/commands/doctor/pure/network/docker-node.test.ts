@@ -240,6 +240,16 @@ describe("Docker's policy DROP in FORWARD", () => {
     );
   });
 
+  it('is a warning if the monitors only ping, and the rules forward only pings', () => {
+    const members = device().members.map((member) => ({
+      ...member,
+      hasIcmpMonitor: true as const,
+    }));
+    const state = withRules({ filter: ['-A FORWARD -p icmp -j ACCEPT'] });
+    expect(checkFilter(state, { bigip: read(device({ members })) })?.status).toBe('warn');
+    expect(checkFilter(state, { bigip: read(device()) })?.status).toBe('pass');
+  });
+
   it('is no warning if a monitor reaches a local pod', () => {
     expect(checkFilter(withRules({}), { bigip: read(device()) })?.status).toBe('pass');
   });
