@@ -21,6 +21,7 @@ const EXEMPTIONS = {
   'Choose a different selfIP': 'on another VLAN, whose traffic the model does not see',
   'Delete the self IP first, because it will not be recreated':
     'only with --replace, which interrupts everything',
+  'First give the virtual servers a SNAT pool': 'only with --replace, which interrupts everything',
   'A route without a gateway cannot be adopted': 'the model cannot trace a pool or blackhole route',
   'If there is no such site, delete the route': 'a route to pods of another cluster, or to none',
   '... Another cluster may own the route': 'a route to pods of another cluster, or to none',

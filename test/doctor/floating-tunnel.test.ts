@@ -59,12 +59,12 @@ describe.each([
     return unit;
   }
 
-  async function startPair(activeUnit: number, trafficGroup = FLOATING) {
+  async function startPair(activeUnit: number, trafficGroup = FLOATING, leaseMac?: string) {
     const units = [
       await startUnit(1, activeUnit === 1, trafficGroup),
       await startUnit(2, activeUnit === 2, trafficGroup),
     ];
-    const mac = units[activeUnit - 1]?.macOf('/Common/fl-tunnel') ?? MAC;
+    const mac = leaseMac ?? units[activeUnit - 1]?.macOf('/Common/fl-tunnel') ?? MAC;
     if (store === 'etcd')
       return new ExistingSetup(units, undefined, bigipStoreJson({ '10.244.100.0': mac }));
 
@@ -111,6 +111,35 @@ describe.each([
         fix: [],
         advice: expect.stringContaining('SNAT pool in 10.244.100.0/24'),
       },
+    ]);
+  });
+
+  it("does not take the tunnel's floating self IP for the unit's own, even if it is listed first", async () => {
+    const setup = await startPair(1);
+    for (const unit of setup.devices) {
+      const ownSelfIp = unit.list('net/self').find(({ name }) => name === 'overlay');
+      unit.drop('net/self/~Common~overlay');
+      unit.put('net/self', {
+        name: 'z',
+        address: ownSelfIp?.['address'],
+        vlan: '/Common/fl-tunnel',
+      });
+    }
+    const oneUnit = new ExistingSetup(
+      setup.devices.slice(0, 1),
+      setup.clusterFlags,
+      setup.readFile('store.json'),
+    );
+
+    expect(await oneUnit.run(['init', '--yes', ...oneUnit.flags])).toEndWith(0);
+    const { stdout } = await oneUnit.run(['diff', '-o', 'json', ...oneUnit.clusterFlags]);
+    expect(JSON.parse(stdout).changes).toEqual([]);
+  });
+
+  it('gets no fix with apply, because a site file cannot describe the pair', async () => {
+    const setup = await startPair(2, FLOATING, '00:50:56:00:00:01');
+    expect((await setup.diagnose()).failures).toMatchObject([
+      { fix: [], advice: expect.stringContaining('Correct this manually') },
     ]);
   });
 

@@ -1,7 +1,7 @@
 import { parseAddress, type Subnet, subnetRange } from '../../util/net/address.ts';
 import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
-import { isFloating, type Named, type SelfIp } from '../model/bigip/objects.ts';
+import type { Named, SelfIp } from '../model/bigip/objects.ts';
 
 /**
  * Finds a self IP on a BIG-IP's tunnel that the site file would accept as `selfIP`: an address in the BIG-IP's subnet, other than
@@ -12,9 +12,8 @@ export function findUsableTunnelSelfIp(
   subnet: Subnet,
 ): Named<SelfIp> | undefined {
   const { first, last } = subnetRange(subnet);
-  const usableSelfIps = listTunnelSelfIps(device).filter((selfIp) => {
+  return listTunnelSelfIps(device).find((selfIp) => {
     const address = parseAddress(stripRouteDomainAndMask(selfIp.address));
     return address?.family === subnet.family && address.value > first && address.value < last;
   });
-  return usableSelfIps.find((selfIp) => !isFloating(selfIp)) ?? usableSelfIps[0];
 }

@@ -1,9 +1,9 @@
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import {
-  isFloating,
   type Named,
   type SelfIp,
+  sortFloatingLast,
   type Tunnel,
 } from '../../../core/model/bigip/objects.ts';
 import { deriveNamesFromTunnel } from '../../../core/plan/bigip/desired.ts';
@@ -29,7 +29,7 @@ export function extractDeviceDetails(
   const tunnels = device.tunnel ? [device.tunnel, ...otherTunnels] : otherTunnels;
   const tunnelPaths = tunnels.map((tunnel) => tunnel.path);
   // Floating self IPs are sorted last, because both devices of an HA pair share them.
-  const selfIps = device.selfIps.toSorted((a, b) => Number(isFloating(a)) - Number(isFloating(b)));
+  const selfIps = sortFloatingLast(device.selfIps);
   const underlaySelfIps = selfIps.filter(({ vlan }) => !tunnelPaths.includes(vlan));
   return {
     device,

@@ -18,6 +18,7 @@ import type {
   VirtualServer,
   VxlanProfile,
 } from './objects.ts';
+import { sortFloatingLast } from './objects.ts';
 import type { OptionalPart, PartitionAccess, UnreadPart } from './restricted-access.ts';
 
 /** Another BIG-IP in the same device group. */
@@ -152,9 +153,11 @@ export function listAllVirtualServers({
   return [...automap, ...otherVirtuals];
 }
 
-/** Lists the self IPs that are on the site's VXLAN tunnel. */
+/** Lists the self IPs that are on the site's VXLAN tunnel. Floating ones come last, so that none is taken for the unit's own. */
 export function listTunnelSelfIps({ tunnel, selfIps }: DeviceState): readonly Named<SelfIp>[] {
-  return tunnel === null ? [] : selfIps.filter(({ vlan }) => vlan === tunnel.path);
+  return tunnel === null
+    ? []
+    : sortFloatingLast(selfIps.filter(({ vlan }) => vlan === tunnel.path));
 }
 
 /** Returns whether CIS maintains a static ARP entry. The names of its entries start with `k8s`. */

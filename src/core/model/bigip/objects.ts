@@ -232,6 +232,10 @@ export function sortFloatingFirst<T extends SelfIp>(selfIps: readonly T[]): read
   return selfIps.toSorted((a, b) => Number(isFloating(b)) - Number(isFloating(a)));
 }
 
+export function sortFloatingLast<T extends SelfIp>(selfIps: readonly T[]): readonly T[] {
+  return selfIps.toSorted((a, b) => Number(isFloating(a)) - Number(isFloating(b)));
+}
+
 /** Merges two lists of FDB records and sorts them by MAC. If a MAC is in both, the first list wins. */
 export function mergeFdbRecords(
   first: readonly FdbRecord[],

@@ -11,6 +11,7 @@ import {
 } from '../../../../core/model/advice.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Check, Observations } from '../check.ts';
+import { sharesTunnelWithPeer } from '../checks/bigip/shared-tunnel.ts';
 import { type Diagnosis, diagnose, mapDiagnosisAdvice } from '../diagnose.ts';
 import type { Extent } from '../diagnosis-basis.ts';
 import { inferMissingVxlanSettings } from './assumed-vxlan.ts';
@@ -31,7 +32,12 @@ export function diagnoseDerivedSite(
   const diagnosis = diagnose(observations, { extent, isSelected });
 
   const init = citeCommand('init', derivation.initFlags, ...initFlags);
-  const checks = diagnosis.checks.map((check) => startFixWithInit(check, init));
+  const hasSharedTunnel = [...diagnosis.trafficByBigip.values()].some(
+    ({ bigip, device }) => bigip.mode === 'vxlan' && sharesTunnelWithPeer(device, observations),
+  );
+  const checks = diagnosis.checks
+    .map((check) => (hasSharedTunnel ? replaceApplyWithManualFix(check) : check))
+    .map((check) => startFixWithInit(check, init));
   const nextStep = chooseNextStep(diagnosis, derivation, {
     init,
     hasVxlanFlags: initFlags.length > 0,
@@ -49,6 +55,15 @@ function addBigipFlags(command: AdvisedCommand, { bigipFlags }: Derivation): Adv
   if (!command.name.startsWith('doctor')) return command;
   const otherArgs = command.args.filter((arg) => arg !== '--bigip URL');
   return { ...command, args: [...otherArgs, bigipFlags] };
+}
+
+/** `apply` assumes one tunnel for each unit, and could make the self IP of a shared tunnel non-floating. */
+function replaceApplyWithManualFix(check: Check<Advice>): Check<Advice> {
+  const commands = check.remediation?.commands.flatMap(listCommands) ?? [];
+  if (!commands.some(({ name }) => name === 'apply')) return check;
+  const advice =
+    'Correct this manually, because a site file cannot describe an HA pair that shares one tunnel.';
+  return { ...check, remediation: undefined, advice };
 }
 
 /** Puts `init` before a fix that needs a site file. It replaces `validate --fix`, because `init` writes a valid file. */

@@ -33,13 +33,15 @@ export function reportUncheckedFailover(
   if (!sharesTunnelWithPeer(device, context)) return;
 
   const { hostname, failoverState, tunnel } = device;
+  const standbyNote =
+    failoverState === 'standby'
+      ? ' A standby unit cannot use the tunnel, so its monitors and pings prove nothing. Pass the active unit with --bigip.'
+      : '';
   context.report.warn('bigip-tunnel', {
     rule: 'peer-missing',
-    message: `The HA pair shares the floating tunnel address ${tunnel?.localAddress}, so doctor checked only ${hostname} (${failoverState ?? 'state unknown'}). Such a pair's failover is not checked.`,
+    message: `The HA pair shares the floating tunnel address ${tunnel?.localAddress}, so doctor checked only ${hostname} (${failoverState ?? 'state unknown'}). Such a pair's failover is not checked.${standbyNote}`,
     subjects: [name],
     advice:
-      failoverState === 'standby'
-        ? 'Only the active unit can use the tunnel. Pass that unit with --bigip.'
-        : 'Test a failover in a maintenance window. The nodes know only one tunnel MAC for both units.',
+      'Test a failover in a maintenance window. The nodes know only one tunnel MAC for both units.',
   });
 }
