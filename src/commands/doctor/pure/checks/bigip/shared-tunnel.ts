@@ -1,5 +1,5 @@
 // The units of an HA pair can share one tunnel, whose local address floats. A site file cannot describe that design, so `doctor --bigip`
-// checks one unit, and judges nothing that concerns a failover.
+// checks one unit, and evaluates nothing that concerns a failover.
 
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
