@@ -228,7 +228,20 @@ async function recordBigipAndNodeFiles() {
   await runCli(2, 'doctor -f all.yaml', credentials);
   await runCli(0, 'doctor bundle bundle.tar.gz -f all.yaml', credentials);
   saveSample('bundle.tar.gz');
+  await recordDockerNode();
   await Promise.all([device.stop(), cluster.stop()]);
+}
+
+/** Records a support bundle of a node whose firewall accepts only the connections that Docker's containers start. */
+async function recordDockerNode() {
+  const runShell = (script) => execFileSync('sh', ['-ec', script]);
+  runShell(`ip link add docker0 up type bridge
+    ip addr add 10.244.23.1/24 dev docker0
+    iptables -P FORWARD DROP
+    iptables -A FORWARD -i docker0 ! -o docker0 -j ACCEPT`);
+  await runCli(0, 'doctor bundle docker-node.tar.gz -f all.yaml');
+  saveSample('docker-node.tar.gz');
+  runShell('ip link del docker0; nft flush ruleset');
 }
 
 /** Records the site files that `init` writes for static routes, with leases in Kubernetes and in etcd. */

@@ -322,6 +322,17 @@ it.each(listReleasesWith('endpoints.tar.gz'))(
   },
 );
 
+it.each(listReleasesWith('docker-node.tar.gz'))(
+  "a support bundle of version %s still has the rules of a node's firewall",
+  async (release) => {
+    const args = ['doctor', '--from', 'docker-node.tar.gz', '-o', 'json'];
+    const { stdout } = await runCliFast(args, { cwd: copyReleasedFiles(release) });
+    expect(JSON.parse(stdout).checks).toContainEqual(
+      expect.objectContaining({ status: 'warn', found: 'iptables: -P FORWARD DROP' }),
+    );
+  },
+);
+
 // Backups of earlier releases have no hostname.
 it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
   "a BIG-IP's backup of version %s is rejected on the HA peer",
