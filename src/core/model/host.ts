@@ -186,6 +186,11 @@ export interface HostState {
   readonly forwardingTables?: readonly ForwardingTable[];
   /** The flanneld process. `unseen` means that the host's processes could not be listed, or are not visible, as in a container. */
   readonly flanneld: FlanneldProcess | 'stopped' | 'unseen';
+  /**
+   * The running systemd units that any stop of flanneld also stops. Absent if no test was requested, if systemd could not be asked, and in
+   * support bundles up to 0.13.0.
+   */
+  readonly unitsBoundToFlanneld?: readonly string[];
   readonly subnetEnv: { readonly path: string; readonly text: string | null };
   /** The IP of a pod on this node. Null if no pod was found. */
   readonly pod: string | null;

@@ -56,16 +56,40 @@ describeBoots("doctor's fix for the VXLAN device", () => {
       await expectFixToRestoreNode(site, node, fault);
 
       await node.sh('mv /root/docker.service /etc/systemd/system');
-      await setDependencies(node, 'Requires', 'Requires');
-      await expectFixToRestoreNode(site, node, fault);
-
-      for (const unit of ['kubelet', 'docker']) {
-        await node.sh(`systemctl stop ${unit}`);
+      for (const dependencyOfDocker of ['Requires', 'BindsTo']) {
+        await setDependencies(node, dependencyOfDocker, 'Requires');
         await expectFixToRestoreNode(site, node, fault);
+
+        for (const unit of ['kubelet', 'docker']) {
+          await node.sh(`systemctl stop ${unit}`);
+          await expectFixToRestoreNode(site, node, fault);
+        }
       }
 
       await setDependencies(node, 'PartOf', 'BindsTo');
       await expectFixToRestoreNode(site, node, fault);
     },
   );
+
+  it('starts a bound unit with an escaped name, but no stopped unit of a bound target', async ({
+    site,
+  }) => {
+    const node = await site.addNode(151, (guest) =>
+      guest.writeFile('/etc/flanneld-release', 'v0.28.9'),
+    );
+    const binding = '[Unit]\nBindsTo=flanneld.service\nAfter=flanneld.service';
+    const agent = "'agent@pod\\x2dnetwork.service'";
+    await node.writeFile(
+      '/etc/systemd/system/agent@.service',
+      `${binding}\n[Service]\nExecStart=/bin/sleep infinity`,
+    );
+    await node.writeFile('/etc/systemd/system/pods.target', `${binding}\nWants=docker.service`);
+    await node.sh(
+      `systemctl daemon-reload; systemctl start ${agent} pods.target; systemctl stop docker`,
+    );
+
+    await expectFixToRestoreNode(site, node, CHANGE_LOCAL_ADDRESS);
+
+    expect(await node.run(`systemctl is-active ${agent}`)).toEndWith(0);
+  });
 });

@@ -74,13 +74,26 @@ export function createFlanneldRestartFix(
 }
 
 /**
- * Creates a fix that runs the commands while the local flanneld is stopped. It ends with a restart, so that a Docker that requires
- * flanneld reads its subnet again.
+ * Creates a fix that runs the commands while the local flanneld is stopped. It then uses a restart instead of a start, so that a Docker
+ * that requires flanneld reads its subnet again.
+ *
+ * @param boundUnits the running units that stop with flanneld, or undefined if they are unknown
  */
-export function createFlanneldStopFix(commands: readonly FixCommand[]): Remediation {
+export function createFlanneldStopFix(
+  commands: readonly FixCommand[],
+  boundUnits: readonly string[] | undefined,
+): Remediation {
+  const fix = createFlanneldRestartFix([{ verb: 'stop' }, ...commands]);
+  if (boundUnits === undefined) {
+    const interrupts = `${FLANNELD_RESTART_IMPACT} If Docker has BindsTo=flanneld.service, you must start Docker and the kubelet again afterwards.`;
+    return { ...fix, interrupts };
+  }
+  if (boundUnits.length === 0) return fix;
+
   return {
-    ...createFlanneldRestartFix([{ verb: 'stop' }, ...commands]),
-    interrupts: `${FLANNELD_RESTART_IMPACT} If Docker has BindsTo=flanneld.service, you must start Docker and the kubelet again afterwards.`,
+    ...fix,
+    commands: [...fix.commands, `systemctl start ${boundUnits.map(quoteShellWord).join(' ')}`],
+    interrupts: `Stopping flanneld also stops these units until the last command starts them: ${boundUnits.join(', ')}. If Docker depends on flanneld, this node's pods may restart.`,
   };
 }
 

@@ -149,7 +149,7 @@ function suggestRecreatingDevice(node: HostNode): Remediation {
     );
   }
   return needsFlanneldStop(host)
-    ? createFlanneldStopFix(commands)
+    ? createFlanneldStopFix(commands, host.unitsBoundToFlanneld)
     : createFlanneldRestartFix(commands);
 }
 

@@ -11,12 +11,12 @@ function running(release: string | null): FlanneldProcess {
   return { since: '2026-01-01T00:00:00.000Z', release, complaint: null };
 }
 
-function findFix(flanneld: HostState['flanneld']) {
+function findFix(flanneld: HostState['flanneld'], state: Partial<HostState> = {}) {
   const links = host().links.map((link) => ({
     ...link,
     vxlan: link.vxlan && { ...link.vxlan, port: 4789 },
   }));
-  const { checks } = diagnoseSite({ host: read(host({ links, flanneld })) });
+  const { checks } = diagnoseSite({ host: read(host({ links, flanneld, ...state })) });
   return checks.find(({ id }) => id === 'linux-device')?.remediation;
 }
 
@@ -41,6 +41,27 @@ describe('the fix for a device with wrong settings', () => {
       ],
       interrupts: expect.stringMatching(/Docker restarts too.*BindsTo=/),
     });
+  });
+
+  it('starts the units that stop with flanneld, and names them in the impact', () => {
+    const unitsBoundToFlanneld = ['docker.service', 'kubelet.service'];
+    const fix = findFix(running(null), { unitsBoundToFlanneld });
+
+    expect(fix?.commands.slice(-2)).toEqual([
+      'systemctl restart flanneld',
+      'systemctl start docker.service kubelet.service',
+    ]);
+    expect(fix?.interrupts).toContain('docker.service, kubelet.service');
+  });
+
+  it.each([
+    ['no running unit is bound to flanneld', null, []],
+    ['flanneld needs no stop', 'v0.27.3', ['docker.service']],
+  ])('starts no other unit if %s', (_, release, unitsBoundToFlanneld) => {
+    const fix = findFix(running(release), { unitsBoundToFlanneld });
+
+    expect(fix?.commands.at(-1)).toBe('systemctl restart flanneld');
+    expect(fix?.interrupts).toMatch(/Docker restarts too\.$/);
   });
 
   it.each(['v0.20.0', 'v0.28.9', null])('deletes the pod of flanneld %s last', (release) => {
