@@ -25,6 +25,9 @@ describe('a request that does not store the config is a warning, also with --str
     [`curl -XPUT ${KEY} --data-urlencode ${CONFIG}`, 'without value='],
     [`curl -XPUT --cacert "$CA" "$ETCD/v2/keys/plant/config" -d ${CONFIG}`, 'without value='],
     [`${PUT} ${JSON_HEADER}`, 'only from a form'],
+    [`curl -XPUT ${KEY} -d config=${CONFIG}`, 'without value='],
+    [`curl -XPUT ${KEY} -d Value=${CONFIG}`, 'without value='],
+    [`curl -XPUT ${KEY} -d values=${CONFIG}`, 'without value='],
     [POST, 'as a POST'],
     [`${PUT} -X POST`, 'as a POST'],
   ])('%s', async (script, cause) => {
@@ -44,6 +47,8 @@ describe('a request that works, or whose effect is not certain, gets no warning'
     `${PUT} -H 'Content-Type: application/x-www-form-urlencoded' ${JSON_HEADER}`,
     `curl -XPUT ${KEY} --data-urlencode value=${CONFIG}`,
     `curl -XPUT ${KEY} -d 'prevExist=false&value='${CONFIG}`,
+    `${PUT} -d prevValue=${CONFIG}`,
+    `curl -XPUT ${KEY} -d "$FIELD"=${CONFIG}`,
     `curl -XPUT ${KEY} -F value=${CONFIG}`,
     `${WITHOUT_FIELD} --data-urlencode value@config.json`,
     `${WITHOUT_FIELD} -d "$FIELDS"`,

@@ -11,6 +11,11 @@ const CONFIG_URL = /\/v2\/keys(?<prefix>\/[^?]{0,500})\/config(?:\?(?<query>.*))
 /** Matches a parameter of a write that cannot carry the config. */
 const OTHER_PARAMETER = /^(?:ttl|prevExist|prevIndex|prevValue)=/;
 
+const VALUE_FIELD = /^value[=@]/;
+
+/** Matches a JSON object, with or without the name of a field before it. */
+const JSON_FIELD = /^(?:\w+=)?\s*\{\s*"/;
+
 const MISTAKES = {
   post: {
     message:
@@ -19,7 +24,7 @@ const MISTAKES = {
   },
   missingField: {
     message: 'curl sends the network config without value=, so etcd gets an empty value.',
-    fix: `Put value= before the JSON: -d value='{"Network": ...}'.`,
+    fix: `Send the JSON in the field named value: -d value='{"Network": ...}'.`,
   },
   contentType: {
     message:
@@ -37,7 +42,7 @@ export function checkCurlRequest(request: CurlRequest): FileFinding[] {
   const contentType = headers.find((header) => /^content-type:/i.test(header));
   const mistakes = [
     ...(method === 'POST' ? [MISTAKES.post] : []),
-    ...(field.startsWith('value') ? [] : [MISTAKES.missingField]),
+    ...(VALUE_FIELD.test(field) ? [] : [MISTAKES.missingField]),
     ...(contentType?.includes('application/json') ? [MISTAKES.contentType] : []),
   ];
   const [firstMistake] = mistakes;
@@ -56,7 +61,7 @@ function findConfigField({ url, data }: CurlRequest): string | null {
   const [field = '', ...otherFields] = data.flatMap(listCandidates);
   if (prefix === undefined || otherFields.length + listCandidates(query).length > 0) return null;
 
-  const isValueOrJson = /^(?:value[=@]|\s*\{\s*")/.test(field);
+  const isValueOrJson = VALUE_FIELD.test(field) || JSON_FIELD.test(field);
   const isForFlannel = FLANNEL_PREFIX.test(prefix) || mentionsNetworkConfigKeys(field);
   return isValueOrJson && isForFlannel ? field : null;
 }
