@@ -144,9 +144,7 @@ function reportUndeclaredSelfIp(
 ): Finding {
   const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is not in the site file.`;
   const successor = findAutomapSuccessor(selfIp, selfIps);
-  const snatRisk =
-    successor &&
-    `Without this self IP, SNAT automap would use ${stripRouteDomainAndMask(successor.address)} on ${successor.vlan}, and replies from pods might not arrive.`;
+  const snatRisk = successor && describeSnatRisk(selfIp, successor);
   if (isTunnelRecreated) {
     const fix = snatRisk
       ? `First give the virtual servers a SNAT pool in each unit's own subnet. ${snatRisk} Then delete the self IP, because it will not be recreated with the tunnel.`
@@ -154,7 +152,7 @@ function reportUndeclaredSelfIp(
     return liveError('self-ip-undeclared', selfIp.path, message, fix);
   }
   if (snatRisk) {
-    const fix = `Keep the self IP until the virtual servers have a SNAT pool in each unit's own subnet. ${snatRisk}`;
+    const fix = `${snatRisk} Give the virtual servers a SNAT pool in each unit's own subnet, so that they do not depend on this self IP.`;
     return liveWarning('self-ip-undeclared', selfIp.path, message, fix);
   }
 
@@ -164,4 +162,11 @@ function reportUndeclaredSelfIp(
     ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),
     byHand: toManualSteps(steps),
   };
+}
+
+function describeSnatRisk(selfIp: SelfIp, successor: SelfIp): string {
+  const address = stripRouteDomainAndMask(successor.address);
+  if (successor.vlan === selfIp.vlan)
+    return `SNAT automap may use this self IP or ${address}. Replies from pods reach only an address in the active unit's subnet.`;
+  return `Without this self IP, SNAT automap would use ${address} on ${successor.vlan}, and replies from pods might not arrive.`;
 }

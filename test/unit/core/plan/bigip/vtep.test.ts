@@ -227,6 +227,12 @@ describe('an undeclared floating self IP on the tunnel', () => {
     expect(finding?.byHand).toBeUndefined();
   });
 
+  it('is not called necessary if the tunnel has another one, which may be the one that works', () => {
+    const finding = findBeside({ ...onTunnel, path: '/Common/other', address: '10.244.101.5/16' });
+    expect(finding?.fix).toMatch(/^SNAT automap may use this self IP or 10\.244\.101\.5\./);
+    expect(finding?.byHand).toBeUndefined();
+  });
+
   it.each([
     ['does not float', { trafficGroup: '/Common/traffic-group-local-only' }],
     ['is in another traffic group', { trafficGroup: '/Common/traffic-group-2' }],
