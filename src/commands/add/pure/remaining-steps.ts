@@ -86,6 +86,6 @@ function listTunnelTests({ bigip }: AddedSite, plan: Plan): Advice[] {
   return [
     // The restart of CIS must stay on the last screen, which leaves no room for another command.
     needsCisRestart(plan) ? `${PING_IN_TMSH}.` : PING_FROM_BIGIP,
-    advise`If that pod does not reply, ping the tunnel's self IP as root on its node:${onOwnLine(ping)}`,
+    advise`If that ping or a request to the Service fails, ping the tunnel's self IP as root on the pod's node:${onOwnLine(ping)}`,
   ];
 }
