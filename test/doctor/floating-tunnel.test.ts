@@ -93,6 +93,26 @@ describe.each([
     },
   );
 
+  it('names the checked unit in JSON', async () => {
+    const setup = await startPair(2);
+    expect((await setup.doctor(['-o', 'json'])).stdout).toContain('"checkedUnit": "adc2"');
+  });
+
+  it('gets no prediction of a failover from its standby unit alone', async () => {
+    const setup = await startPair(2);
+    const standby = new ExistingSetup(
+      setup.devices.slice(0, 1),
+      setup.clusterFlags,
+      setup.readFile('store.json'),
+    );
+
+    const result = await standby.doctor();
+    expect(result).toEndWith(2, {
+      stdout: ['Pass the active unit', 'effect on a failover is unknown'],
+    });
+    expect(result.stdout).not.toContain('would lose traffic');
+  });
+
   it('fails for a fault of the active unit', async () => {
     const setup = await startPair(2);
     for (const unit of setup.devices) {

@@ -8,6 +8,7 @@ import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { type Check, type CheckId, findFirstFailure } from '../check.ts';
+import { sharesTunnelWithPeer } from '../checks/bigip/shared-tunnel.ts';
 import { listBigipsWithoutPools } from '../cluster-identity.ts';
 import {
   describeLostMembers,
@@ -292,18 +293,27 @@ export function describeApplications(
 export function describeRisk(
   { id, effect, subjects }: Check<unknown>,
   isVerified: boolean,
-  { trafficByBigip, isSiteDerived }: VerdictInput,
+  input: VerdictInput,
 ): string[] {
+  const { trafficByBigip } = input;
   if (effect === undefined)
     return isVerified ? [`Some checks did not run, because ${id} failed.`] : [];
 
   const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
   const isOnStandby =
     subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
-  const mayHaveActiveUnit = hasActiveUnit || (isSiteDerived && trafficByBigip.size === 0);
+  const mayHaveActiveUnit = hasActiveUnit || trafficByBigip.size === 0;
   if (mayHaveActiveUnit && !isOnStandby && !isVerified && effect === 'broken')
     return [`Traffic may be lost, because ${id} failed.`];
   if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
+
+  const isTunnelShared = [...trafficByBigip.values()].some(
+    ({ bigip, device }) => subjects.includes(bigip.name) && sharesTunnelWithPeer(device, input),
+  );
+  if (isTunnelShared)
+    return [
+      `${id} failed, but the effect on a failover is unknown, because a standby unit cannot use a shared tunnel.`,
+    ];
   const risk = `failover to ${truncatedList(subjects)} would lose traffic, because ${id} failed there.`;
   return [hasActiveUnit && isVerified ? `Clients are served now, but a ${risk}` : `A ${risk}`];
 }
