@@ -24,6 +24,8 @@ it.each([
   ['masqueradedAndDropped', false],
   ['dropped', false],
   ['repaired', true],
+  ['reset', false],
+  ['repairedReset', true],
   ['brokenTunnel', false],
 ] as const)("the guide's first test agrees with a TCP connection: %s", (name, canConnect) => {
   expect(results[name].canConnect).toBe(canConnect);
@@ -69,6 +71,10 @@ it('the ping from the BIG-IP reports the observed drop only once', () => {
   expect(results.dropped.fromBigip).toEndWith(2, {
     stdout: ['1 failure, 0 warnings', FORWARDING_FIX],
   });
+});
+
+it("a successful ping to another node's pod still warns about this node's FORWARD", () => {
+  expect(results.toOtherNode).toEndWith(0, { stdout: ['0 failures, 1 warning', FORWARDING_FIX] });
 });
 
 it('both pings succeed, but warn, if the firewall forwards nothing else', () => {

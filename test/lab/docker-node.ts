@@ -20,6 +20,7 @@ import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
 
 const MASQUERADING = dockerMasquerading('10.244.10.0/24');
 const FIREWALLD_FORWARDING = ['-A FORWARD -p icmp -j ACCEPT', '-A FORWARD -j REJECT'];
+const TCP_RESET = ['-A FORWARD -p tcp -j REJECT --reject-with tcp-reset', '-A FORWARD -j REJECT'];
 const DEFAULT_RULES = { nat: [MASQUERADING], filter: FLANNELD_FORWARDING };
 
 export async function followGuideOnDockerNode(lab: EtcdLab) {
@@ -43,9 +44,10 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
     filter: [...FIREWALLD_FORWARDING, ...FLANNELD_FORWARDING],
   });
   const dropped = await testWithRules({});
-  for (const command of dropped.fromNode?.stdout.match(/(?<=^ +)iptables -.*/gm) ?? [])
-    await lab.runRemediation(command);
-  const repaired = await testTunnel(lab);
+  const [toOtherNode] = await followSection(lab, 'Test the tunnel', '10.244.20.2');
+  const repaired = await testAfterFix(lab, dropped.fromNode);
+  const reset = await testWithRules({ filter: TCP_RESET });
+  const repairedReset = await testAfterFix(lab, reset.fromNode);
 
   await lab.blockVxlanOnUnderlay();
   const brokenTunnel = await testWithRules(DEFAULT_RULES);
@@ -56,7 +58,10 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
     masqueradedAndDropped,
     onlyPings,
     dropped,
+    toOtherNode,
     repaired,
+    reset,
+    repairedReset,
     brokenTunnel,
   };
 }
@@ -73,6 +78,12 @@ async function loadRules({ node }: EtcdLab, { nat = [], filter = [] }: DockerRul
   await runInNamespaceOrThrow(node.spec.name, `iptables-restore -c <<'END'\n${text}END`);
 }
 
+async function testAfterFix(lab: EtcdLab, report: ShellResult | undefined) {
+  for (const command of report?.stdout.match(/(?<=^ +)iptables -.*/gm) ?? [])
+    await lab.runRemediation(command);
+  return testTunnel(lab);
+}
+
 async function testTunnel(lab: EtcdLab) {
   const canConnect = await canBigipConnect(lab.node);
   const address = lab.node.podIP;
@@ -84,12 +95,16 @@ async function testTunnel(lab: EtcdLab) {
 }
 
 /** Runs the commands of a section of the guide on the node, with the lab's addresses and without a site file. */
-async function followSection(lab: EtcdLab, title: string): Promise<ShellResult[]> {
+async function followSection(
+  lab: EtcdLab,
+  title: string,
+  podIP = lab.node.podIP,
+): Promise<ShellResult[]> {
   const labValues: Record<string, string> = {
     add: 'add --yes',
     '00:0c:29:2e:db:2e': lab.tunnelMac,
     '/etc/kubernetes/admin.conf': lab.cluster.kubeconfig('admin'),
-    '10.244.23.7': lab.node.podIP,
+    '10.244.23.7': podIP,
     'https://10.1.1.245': `${lab.device.url},fingerprint=${lab.device.fingerprint}`,
   };
   const commands = readPage('docs/guides/flannel-etcd.md')

@@ -72,7 +72,7 @@ export async function pingDestinations(
     pinged,
     checks: [
       ...causes,
-      ...listDockerObstacles(diagnosis),
+      ...listDockerObstacles(diagnosis, causes),
       ...replyResults,
       ...unsent,
       ...(includesPod ? reportBigipsWithoutPings(diagnosis) : []),

@@ -23,8 +23,8 @@ export interface FirstPacket {
   /** Absent in POSTROUTING, where no rule can test it. */
   readonly inInterface?: string;
   readonly outInterface: string;
-  /** If false, the packet may have any protocol except ICMP. */
-  readonly isPing: boolean;
+  /** `not-icmp` stands for a connection with any other protocol. */
+  readonly protocol: 'icmp' | 'tcp' | 'not-icmp';
 }
 
 /** A rule or chain policy that may decide what happens to a packet. */
@@ -46,6 +46,8 @@ interface Walk extends Pick<ForwardingTable, 'rulesByChain'> {
 
 const FINAL_TARGETS = ['ACCEPT', 'DROP', 'REJECT', 'MASQUERADE', 'SNAT'];
 const CONTINUING_TARGETS = ['', 'LOG', 'NFLOG', 'MARK', 'CONNMARK', 'TCPMSS'];
+
+const PROTOCOL_BY_NUMBER: Readonly<Record<string, string>> = { 1: 'icmp', 6: 'tcp' };
 
 /** These chains of kube-proxy test a mark that it sets only on packets to a Service. */
 const KUBE_PROXY_CHAINS = ['KUBE-FORWARD', 'KUBE-POSTROUTING'];
@@ -136,9 +138,10 @@ function matchInterface(pattern: string, name: string | undefined): MatchResult 
   return pattern.endsWith('+') ? name.startsWith(pattern.slice(0, -1)) : name === pattern;
 }
 
-function matchProtocol(protocol: string, { isPing }: FirstPacket): MatchResult {
-  if (protocol === 'icmp' || protocol === '1') return isPing;
-  return isPing ? false : null;
+function matchProtocol(value: string, { protocol }: FirstPacket): MatchResult {
+  const name = ownValue(PROTOCOL_BY_NUMBER, value) ?? value;
+  if (protocol !== 'not-icmp') return name === protocol;
+  return name === 'icmp' ? false : null;
 }
 
 function matchStates(states: readonly string[]): MatchResult {

@@ -7,6 +7,7 @@ import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { BigIp } from '../../../../core/site/site.ts';
 import { type Check, type CheckId, isSkippedWithoutCause } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
+import { findRuleBlockingPods } from '../checks/host/docker-forwarding.ts';
 import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -52,14 +53,27 @@ export function findCausesOfLoss(
   return [...new Set([...generalCauses, ...tracedCauses])];
 }
 
-/** Selects the results about Docker's firewall and bridge. Either can keep clients from this node's pods, whatever its pings show. */
-export function listDockerObstacles({ checks, localNode }: Diagnosis): readonly Check[] {
+/**
+ * Selects the results about Docker's firewall and bridge. Either can keep clients from this node's pods, whatever its pings show.
+ *
+ * @param causes the failures that explain lost pings. If the firewall has dropped only other packets, its failure becomes a warning.
+ */
+export function listDockerObstacles(
+  diagnosis: Diagnosis,
+  causes: readonly Check[],
+): readonly Check[] {
+  const { checks, localNode } = diagnosis;
   if (!localNode || !findLink(localNode.host, DOCKER_BRIDGE)) return [];
-  return checks.filter(
-    (check) =>
-      (check.id === 'linux-packet-filter' && check.status === 'warn') ||
-      (check.id === 'linux-bridge' && isSkippedWithoutCause(check)),
-  );
+
+  const arePodsBlocked = findRuleBlockingPods(localNode, diagnosis) !== undefined;
+  return checks.flatMap((check): Check[] => {
+    const { id, status } = check;
+    if (id === 'linux-bridge') return isSkippedWithoutCause(check) ? [check] : [];
+    if (id !== 'linux-packet-filter' || causes.includes(check)) return [];
+    if (status === 'fail' && arePodsBlocked)
+      return [{ ...check, status: 'warn', effect: undefined }];
+    return status === 'warn' ? [check] : [];
+  });
 }
 
 /**

@@ -8,7 +8,6 @@ import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assume
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
-import { explainMasqueradedPings } from '../../causes/masquerading.ts';
 import {
   checkStrictRpFilter,
   type DropCause,
@@ -18,6 +17,7 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../../causes/packet-drops.ts';
+import { explainPingsFromDevice } from '../../causes/pings-from-device.ts';
 import { listBigipSilenceCauses } from '../../causes/silent-bigip.ts';
 import { describeTunnelBypass, TUNNEL_BYPASS_ADVICE } from '../../causes/tunnel-bypass.ts';
 import { hasNoPacketLoss, listSectionCheckIds } from '../../check.ts';
@@ -63,8 +63,8 @@ interface Destination {
   readonly assumedPortNote: string | null;
   /** The reasons for which the BIG-IP itself may not reply, each with its fix. Empty for a pod. */
   readonly silenceCauses: readonly Advice[];
-  /** Explains that the pings may be lost only because the node masquerades them. It is null if that cannot be the cause. */
-  readonly masqueradeCause: Advice | null;
+  /** Explains that the pings may be lost only because they have the flannel device's address. It is null if that cannot be the cause. */
+  readonly sourceAddressCause: Advice | null;
   /** Sentences that say how the pings bypass the BIG-IP's tunnel. It is null if they do not, or if the destination is a pod. */
   readonly bypassNote: string | null;
 }
@@ -72,7 +72,7 @@ interface Destination {
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(
   node: HostNode,
-  { site, observed, leases, trafficByBigip, report }: CheckContextWithLeases,
+  { site, observed, leases, pings, trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   const { host } = node;
   const bigips = vxlanBigips(site);
@@ -86,8 +86,8 @@ export function checkHostPings(
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
       const device = getObservedDevice(observed, name);
-      const masqueradeCause = isSilenceUnexplained(trace, name, node)
-        ? explainMasqueradedPings(bigip, device, trace, node)
+      const sourceAddressCause = isSilenceUnexplained(trace, name, node)
+        ? explainPingsFromDevice(bigip, trace, node, { observed, pings })
         : null;
       const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, site);
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
@@ -96,7 +96,7 @@ export function checkHostPings(
         monitorsLocalPods,
         assumedPortNote,
         silenceCauses,
-        masqueradeCause,
+        sourceAddressCause,
         bypassNote,
       };
       reportPingResult(trace, destination, node, report);
@@ -116,7 +116,7 @@ export function checkHostPings(
 
   if (bigips.length === 0 && !host.isRoot) report.skip('linux-packet-filter', REQUIRES_ROOT);
   checkStrictRpFilter(node, report);
-  const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
+  const hasSentPackets = host.traces?.some((trace) => trace.pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
 }
@@ -141,7 +141,7 @@ function checkPodPings(
         monitorsLocalPods: false,
         assumedPortNote: null,
         silenceCauses: [],
-        masqueradeCause: null,
+        sourceAddressCause: null,
         bypassNote: null,
       };
       reportPingResult(trace, destination, node, report);
@@ -224,7 +224,7 @@ function reportLossOutsideTunnel(
 
 function reportPacketLoss(
   trace: PacketTrace,
-  { name, monitorsLocalPods, assumedPortNote, silenceCauses, masqueradeCause }: Destination,
+  { name, monitorsLocalPods, assumedPortNote, silenceCauses, sourceAddressCause }: Destination,
   path: string,
   node: HostNode,
   report: Report,
@@ -251,7 +251,7 @@ function reportPacketLoss(
       message: `Pings ${path} get no reply. The result is inconclusive, because the health monitors of ${name} do reach pods on this node.`,
       subjects: [name],
       advice:
-        masqueradeCause ??
+        sourceAddressCause ??
         'A self IP with allow-service none may not reply to pings. To test the tunnel without pings, send a request from a pod to a virtual server, or check the counters with `tmsh show net tunnels tunnel`.',
     });
     return;
@@ -261,7 +261,7 @@ function reportPacketLoss(
     ? `Large pings (${largePing?.size} bytes) ${path} are lost, but small pings succeed. A link on the path has a smaller MTU.`
     : `Pings ${path} are lost. ${localLoss ?? 'The pings leave this host, but no reply arrives.'}`;
   const generalAdvice = suggestFixForUnexplainedLoss(trace, areOnlyLargeLost, node);
-  const causes = masqueradeCause ? [masqueradeCause, ...silenceCauses] : silenceCauses;
+  const causes = sourceAddressCause ? [sourceAddressCause, ...silenceCauses] : silenceCauses;
   const isBigipSilent = causes.length > 0 && smallPing?.received === 0 && haveLeftHost(trace);
   const causeAdvice = isBigipSilent
     ? joinAdvice(
@@ -273,7 +273,7 @@ function reportPacketLoss(
     isLostRemotely && assumedPortNote
       ? advise`${assumedPortNote}\nIf the port is correct, look for another cause. ${causeAdvice}`
       : causeAdvice;
-  const impact: Impact = masqueradeCause
+  const impact: Impact = sourceAddressCause
     ? MAY_BREAK_ALL_PATHS
     : [{ what: 'paths', nodes: 'local' }, ...MAY_BREAK_ALL_PATHS];
   report.problem('packets', { message, subjects: [name], advice, impact, causedBy: otherCauses });

@@ -2,7 +2,6 @@
 // pod's pings then succeed while clients cannot connect, so this check evaluates the rules themselves.
 
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
-import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { DropRule } from '../../../../../core/model/host.ts';
 import type { ForwardingTable } from '../../../../../core/model/iptables.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
@@ -11,50 +10,66 @@ import { hasAnsweredMonitor } from '../../../../../core/traffic/member-state.ts'
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../../../util/net/address.ts';
 import { type FirstPacket, listPossibleOutcomes } from '../../causes/iptables-outcomes.ts';
+import { isLocalPod } from '../../causes/local-pod.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
 import { DOCKER_BRIDGE, listPodBridges } from './pod-bridge.ts';
 
+type ForwardingContext = Pick<CheckContext, 'site' | 'trafficByBigip' | 'pings'>;
+
 /** Warns if no iptables rule could accept a new connection from the tunnel to a pod on Docker's bridge. */
 export function checkDockerForwarding(node: HostNode, context: CheckContext): void {
-  const { host, config, deviceName, lease } = node;
-  const subnet = ipv4Subnet(lease);
-  const tunnelBigips = vxlanBigips(context.site);
-  const hasOnlyStaticRoutes = tunnelBigips.length === 0 && context.site.bigips.length > 0;
-  if (!subnet || !config.ipv4 || hasOnlyStaticRoutes) return;
-
-  const bridges = listPodBridges(host, subnet);
-  const arePodsOnDockerBridge = bridges.length === 1 && bridges[0]?.name === DOCKER_BRIDGE;
-  if (!arePodsOnDockerBridge) return;
-
-  const source = config.ipv4.network;
-  const flow = {
-    source,
-    destination: subnet,
-    inInterface: deviceName,
-    outInterface: DOCKER_BRIDGE,
-  };
-  const findDrop = (packet: FirstPacket) =>
-    host.forwardingTables?.flatMap((table) => findCertainDrop(table, packet) ?? [])[0];
-  const drop = findDrop({ ...flow, isPing: false });
-  if (drop === undefined) return;
-
-  // firewalld and ufw forward pings, but no connections. A reply contradicts only rules that would drop the ping too.
-  const doPingsCount = findDrop({ ...flow, isPing: true }) !== undefined;
-  if (doesBigipReachLocalPod(node, doPingsCount, context)) return;
+  const { config, deviceName } = node;
+  const drop = findRuleBlockingPods(node, context);
+  if (drop === undefined || !config.ipv4) return;
 
   const culprit =
     drop.number === null ? 'The DROP policy of FORWARD' : `Rule ${drop.number} of ${drop.chain}`;
   context.report.warn('linux-packet-filter', {
     ...explainForwardDrop({ droppedBy: [drop], nftChains: [] }, node),
-    message: `${culprit} blocks new connections from ${formatSubnet(source)} through ${deviceName} to the pods on ${DOCKER_BRIDGE}, and no earlier iptables rule accepts them. A BIG-IP's tunnel needs those connections, even if pings succeed.`,
+    message: `${culprit} blocks new connections from ${formatSubnet(config.ipv4.network)} through ${deviceName} to the pods on ${DOCKER_BRIDGE}, and no earlier iptables rule accepts them. A BIG-IP's tunnel needs those connections, even if pings succeed.`,
     found: `${drop.tool}: ${drop.rule}`,
-    subjects: tunnelBigips.map(({ name }) => name),
+    subjects: vxlanBigips(context.site).map(({ name }) => name),
     supersededBy: hasDroppedTestPackets(drop, node, context)
       ? [failureOf(['linux-packet-filter'])]
       : [],
   });
+}
+
+/** Finds the rule or policy that keeps a BIG-IP from connecting to the pods on Docker's bridge. */
+export function findRuleBlockingPods(
+  node: HostNode,
+  context: ForwardingContext,
+): DropRule | undefined {
+  const { host, config, deviceName, lease } = node;
+  const { site } = context;
+  const subnet = ipv4Subnet(lease);
+  const hasOnlyStaticRoutes = vxlanBigips(site).length === 0 && site.bigips.length > 0;
+  if (!subnet || !config.ipv4 || hasOnlyStaticRoutes) return undefined;
+
+  const bridges = listPodBridges(host, subnet);
+  const arePodsOnDockerBridge = bridges.length === 1 && bridges[0]?.name === DOCKER_BRIDGE;
+  if (!arePodsOnDockerBridge) return undefined;
+
+  const flow = {
+    source: config.ipv4.network,
+    destination: subnet,
+    inInterface: deviceName,
+    outInterface: DOCKER_BRIDGE,
+  };
+  const findDrop = (protocol: FirstPacket['protocol']) =>
+    host.forwardingTables?.flatMap(
+      (table) => findCertainDrop(table, { ...flow, protocol }) ?? [],
+    )[0];
+  if (findDrop('not-icmp') === undefined) return undefined;
+
+  // firewalld and ufw forward pings, but no connections. A reply contradicts only rules that would drop the ping too.
+  const doPingsCount = findDrop('icmp') !== undefined;
+  if (doesBigipReachLocalPod(node, doPingsCount, context)) return undefined;
+
+  // Some firewalls reject TCP before all other protocols, and the fix must precede that rule.
+  return findDrop('tcp');
 }
 
 /** Returns the last rule or policy that a packet can reach in FORWARD, if the policy is DROP and nothing can accept the packet. */
@@ -72,29 +87,26 @@ function findCertainDrop(table: ForwardingTable, packet: FirstPacket): DropRule 
   return { tool: table.tool, table: 'filter', chain, number, rule, packets: 0 };
 }
 
-/** A reply from one of the node's own addresses does not count, because packets to those are not forwarded. */
 function doesBigipReachLocalPod(
-  { host, lease }: HostNode,
+  node: HostNode,
   doPingsCount: boolean,
-  { trafficByBigip, pings }: CheckContext,
+  { trafficByBigip, pings }: ForwardingContext,
 ): boolean {
-  const hostAddresses = host.links.flatMap(({ addresses }) =>
-    addresses.map(({ address }) => address),
-  );
-  const isLocalPod = (ip: string) =>
-    isAddressInSubnet(ip, ipv4Subnet(lease)) && !hostAddresses.includes(ip);
   const respondingIPs = [...pings.values()].flatMap(({ answers, activeMembers = [] }) => [
     ...Object.keys(answers).filter((ip) => doPingsCount && answers[ip]),
     ...activeMembers,
   ]);
-  const nodeName = lease?.name ?? '';
+  const nodeName = node.lease?.name ?? '';
   const hasMonitorReply = (traffic: Traffic) =>
     doPingsCount
       ? traffic.hasRespondingPodOn(nodeName)
       : traffic.nodes
           .get(nodeName)
           ?.members.some((member) => hasAnsweredMonitor(member) && member.monitorKind !== 'icmp');
-  return respondingIPs.some(isLocalPod) || [...trafficByBigip.values()].some(hasMonitorReply);
+  return (
+    respondingIPs.some((ip) => isLocalPod(ip, node)) ||
+    [...trafficByBigip.values()].some(hasMonitorReply)
+  );
 }
 
 function hasDroppedTestPackets(

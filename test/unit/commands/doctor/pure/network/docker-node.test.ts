@@ -142,6 +142,25 @@ describe("a pod's lost pings", () => {
     );
   });
 
+  it('may mean that traffic is lost now, and not only later', () => {
+    expect(JSON.stringify(diagnoseNode(withNat([MASQUERADING])).verdict)).toContain(
+      'Traffic may be lost, because packets failed.',
+    );
+  });
+
+  it.each([
+    [{ '10.244.11.2': true }, 'did reply to a ping from bigip-1'],
+    [{ '10.244.11.2': false }, 'look for another cause'],
+    [{ '10.244.11.2': false, '10.244.11.3': true }, 'did reply to a ping from bigip-1'],
+    [{ '10.244.11.0': false, '10.244.12.2': true }, 'Ping a pool member from the BIG-IP'],
+  ])("are compared with the BIG-IP's own pings to local pods: %j", (answers, conclusion) => {
+    const parts = { bigip: read(device({ members: [] })), pings: { answers } };
+    expect(findCheck('packets', withNat([MASQUERADING]), parts)).toMatchObject({
+      status: 'fail',
+      advice: expect.stringContaining(conclusion),
+    });
+  });
+
   it('stay a warning while the monitors are up, which names the masquerading', () => {
     expect(findCheck('packets', withNat([MASQUERADING]), { bigip: read(device()) })).toMatchObject({
       status: 'warn',
@@ -155,6 +174,25 @@ describe("a pod's lost pings", () => {
     expect(idsOf(diagnosis.checks, 'fail')).toEqual(['packets']);
     expect(diagnosis.verdict.traffic).not.toBe('lost');
     expect(buildTopology(diagnosis).nodes[0]?.state).toBe('verified');
+  });
+});
+
+describe("the flannel device's lost pings, if ps is unreadable,", () => {
+  const fromDevice = { from: '10.244.11.0', isPod: false, received: 0 };
+  const pings = trace().pings.map((ping) => ({ ...ping, ...fromDevice }));
+  const state = { ...withLostPings({ pings }), pod: null, podSearchFailedIn: 'ps' } as const;
+
+  it('fail, but name ps first and show no lost traffic', () => {
+    expect(findCheck('packets', state)).toMatchObject({
+      status: 'fail',
+      effect: 'broken',
+      advice: expect.stringMatching(/^Possible causes:\n- .*`ps` failed.*proves nothing/),
+    });
+  });
+
+  it('show lost traffic if the BIG-IP should reply to the device', () => {
+    const site = buildSite({ bigips: [{ ...BIGIP, cis: false }] });
+    expect(findCheck('packets', state, { site })?.effect).toBe('lost');
   });
 });
 
@@ -199,6 +237,17 @@ describe("Docker's policy DROP in FORWARD", () => {
   });
 
   it.each([
+    ['precedes a rule that rejects all of TCP', '-p tcp -j REJECT --reject-with tcp-reset', 6],
+    ['leaves one blocked port blocked', '-p tcp -m tcp --dport 22 -j REJECT', 7],
+  ])('gets a fix that %s', (_, rule, position) => {
+    const filter = [`-A FORWARD ${rule}`, '-A FORWARD -j REJECT'];
+    expect(checkFilter(withRules({ filter }))?.remediation?.commands).toEqual([
+      `iptables -I FORWARD ${position} -s 10.244.0.0/16 -d 10.244.0.0/16 -j ACCEPT`,
+    ]);
+  });
+
+  it.each([
+    ['a rule for UDP', ['-A FORWARD -p udp -j ACCEPT']],
     ["flanneld's rules", FLANNELD_FORWARDING],
     ['FLANNEL-FWD', ['-A FORWARD -j FLANNEL-FWD', '-A FLANNEL-FWD -s 10.244.0.0/16 -j ACCEPT']],
     ['a rule for all', ['-A FORWARD -j ACCEPT']],
