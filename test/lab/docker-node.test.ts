@@ -74,7 +74,16 @@ it('the ping from the BIG-IP reports the observed drop only once', () => {
 });
 
 it("a successful ping to another node's pod still warns about this node's FORWARD", () => {
-  expect(results.toOtherNode).toEndWith(0, { stdout: ['0 failures, 1 warning', FORWARDING_FIX] });
+  expect(results.toOtherNode).toEndWith(0, {
+    stdout: ['0 failures, 1 warning', 'even if pings succeed', FORWARDING_FIX],
+  });
+});
+
+it('both pings give the same fix if one rule rejects TCP, and a later one rejects pings', () => {
+  for (const result of [results.reset.fromBigip, results.reset.fromNode]) {
+    const positions = new Set(result?.stdout.match(/iptables -I FORWARD \d+/g));
+    expect([...positions]).toEqual(['iptables -I FORWARD 7']);
+  }
 });
 
 it('both pings succeed, but warn, if the firewall forwards nothing else', () => {

@@ -7,7 +7,7 @@ import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { BigIp } from '../../../../core/site/site.ts';
 import { type Check, type CheckId, isSkippedWithoutCause } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
-import { findRuleBlockingPods } from '../checks/host/docker-forwarding.ts';
+import { describeBlockedPods, findRuleBlockingPods } from '../checks/host/docker-forwarding.ts';
 import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -65,15 +65,18 @@ export function listDockerObstacles(
   const { checks, localNode } = diagnosis;
   if (!localNode || !findLink(localNode.host, DOCKER_BRIDGE)) return [];
 
-  const arePodsBlocked = findRuleBlockingPods(localNode, diagnosis) !== undefined;
-  return checks.flatMap((check): Check[] => {
-    const { id, status } = check;
-    if (id === 'linux-bridge') return isSkippedWithoutCause(check) ? [check] : [];
-    if (id !== 'linux-packet-filter' || causes.includes(check)) return [];
-    if (status === 'fail' && arePodsBlocked)
-      return [{ ...check, status: 'warn', effect: undefined }];
-    return status === 'warn' ? [check] : [];
-  });
+  const bridgeNotes = checks.filter(
+    (check) => check.id === 'linux-bridge' && isSkippedWithoutCause(check),
+  );
+  const firewallResults = checks.filter(({ id }) => id === 'linux-packet-filter');
+  const warnings = firewallResults.filter(({ status }) => status === 'warn');
+  const failure = firewallResults.find(({ status }) => status === 'fail');
+  const isReported = warnings.length > 0 || firewallResults.some((check) => causes.includes(check));
+  const blockingRule = findRuleBlockingPods(localNode, diagnosis);
+  if (isReported || !failure || !blockingRule) return [...bridgeNotes, ...warnings];
+
+  const message = describeBlockedPods(blockingRule, localNode);
+  return [...bridgeNotes, { ...failure, status: 'warn', effect: undefined, message }];
 }
 
 /**

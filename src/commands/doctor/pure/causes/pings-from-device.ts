@@ -22,7 +22,7 @@ export function explainPingsFromDevice(
   bigip: TunnelBigIp,
   trace: PacketTrace,
   node: HostNode,
-  { observed, pings }: Pick<CheckContext, 'observed' | 'pings'>,
+  { observed, pings, trafficByBigip }: CheckContext,
 ): Advice | null {
   const { name } = bigip;
   const address = node.device?.addresses[0]?.address;
@@ -33,14 +33,16 @@ export function explainPingsFromDevice(
   if (hasPodRoutes(bigip) || hasArpEntry || reason === null) return null;
 
   const cause = `${reason} The pings leave with the address of ${node.deviceName} (${address ?? 'none'}), for which CIS writes no ARP entry. Their loss therefore proves nothing about clients`;
-  const localAnswers = Object.entries(pings.get(name)?.answers ?? {})
-    .filter(([ip]) => isLocalPod(ip, node))
-    .map(([, hasReplied]) => hasReplied);
-  if (localAnswers.length === 0)
-    return advise`${cause}, and a broken tunnel looks the same. ${PING_FROM_BIGIP}`;
-  if (localAnswers.includes(true))
+  const answers = pings.get(name)?.answers ?? {};
+  const pingedPods = Object.keys(answers).filter((ip) => isLocalPod(ip, node));
+  if (pingedPods.some((ip) => answers[ip]))
     return `${cause}. A pod on this node did reply to a ping from ${name}, which is the direction that clients use.`;
-  return `${cause}. However, no pod on this node replied to a ping from ${name} either, so look for another cause.`;
+
+  const [silentPod] = pingedPods;
+  const monitorsLocalPods = trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '');
+  if (silentPod === undefined || monitorsLocalPods)
+    return advise`${cause}, and a broken tunnel looks the same. ${PING_FROM_BIGIP}`;
+  return `${cause}. However, a ping from ${name} to ${silentPod} on this node was lost too. If that address is a running pool member, look for another cause.`;
 }
 
 /** Returns null unless the node certainly masquerades the pings, or its pods could not be listed. */

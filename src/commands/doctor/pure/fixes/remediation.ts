@@ -93,7 +93,7 @@ export function createFlanneldStopFix(
   return {
     ...fix,
     commands: [...fix.commands, `systemctl start ${boundUnits.map(quoteShellWord).join(' ')}`],
-    interrupts: `Stopping flanneld also stops these units until the last command starts them: ${boundUnits.join(', ')}. If Docker depends on flanneld, this node's pods may restart.`,
+    interrupts: `Stopping flanneld also stops these units until the last command starts them: ${boundUnits.join(', ')}. A restart of Docker may restart this node's pods.`,
   };
 }
 

@@ -147,7 +147,7 @@ function reportUndeclaredSelfIp(
   const snatRisk = successor && describeSnatRisk(selfIp, successor);
   if (isTunnelRecreated) {
     const fix = snatRisk
-      ? `First give the virtual servers a SNAT pool in each unit's own subnet. ${snatRisk} Then delete the self IP, because it will not be recreated with the tunnel.`
+      ? `First give the virtual servers a SNAT pool in each unit's own subnet. ${snatRisk} Then delete the self IP ${selfIp.path}, because it will not be recreated with the tunnel.`
       : 'Delete the self IP first, because it will not be recreated with the tunnel.';
     return liveError('self-ip-undeclared', selfIp.path, message, fix);
   }

@@ -70,10 +70,8 @@ interface Destination {
 }
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
-export function checkHostPings(
-  node: HostNode,
-  { site, observed, leases, pings, trafficByBigip, report }: CheckContextWithLeases,
-): void {
+export function checkHostPings(node: HostNode, context: CheckContextWithLeases): void {
+  const { site, observed, leases, trafficByBigip, report } = context;
   const { host } = node;
   const bigips = vxlanBigips(site);
   const assumedPortNote = describeAssumedPort(site, observed);
@@ -87,7 +85,7 @@ export function checkHostPings(
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
       const device = getObservedDevice(observed, name);
       const sourceAddressCause = isSilenceUnexplained(trace, name, node)
-        ? explainPingsFromDevice(bigip, trace, node, { observed, pings })
+        ? explainPingsFromDevice(bigip, trace, node, context)
         : null;
       const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, site);
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
@@ -116,7 +114,7 @@ export function checkHostPings(
 
   if (bigips.length === 0 && !host.isRoot) report.skip('linux-packet-filter', REQUIRES_ROOT);
   checkStrictRpFilter(node, report);
-  const hasSentPackets = host.traces?.some((trace) => trace.pings.some(({ sent }) => sent > 0));
+  const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
 }

@@ -21,6 +21,7 @@ import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import type { ProbeTarget } from '../../paths/probe-targets.ts';
 import { selectProbeTargets } from '../../paths/probe-targets.ts';
+import { moveFixBeforeBlockingRule } from '../host/docker-forwarding.ts';
 
 /** Empty ping results for the status page of `watch`, which never sends pings. */
 const NO_PINGS: BigipPingResults = {
@@ -33,8 +34,9 @@ const NO_PINGS: BigipPingResults = {
 export function checkInboundPacketFilter(
   { bigip: { name: bigipName }, device, nodes }: Traffic,
   node: HostNode,
-  { site, pings, report }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { site, pings, report } = context;
   const localNodes = node.lease ? [node.lease.name] : [];
   if (localNodes.some((name) => nodes.get(name)?.evidence.proof)) {
     report.pass(
@@ -52,7 +54,7 @@ export function checkInboundPacketFilter(
   const selfIPs = device.selfIps
     .filter(({ vlan }) => vlans.includes(vlan))
     .map(({ address }) => stripRouteDomainAndMask(address));
-  const cause = explainForwardDrop(drops, node, selfIPs);
+  const cause = explainForwardDrop(moveFixBeforeBlockingRule(drops, node, context), node, selfIPs);
   const supersededBy = [
     failureOf(['linux-packet-filter']),
     // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.

@@ -2,7 +2,7 @@
 // pod's pings then succeed while clients cannot connect, so this check evaluates the rules themselves.
 
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
-import type { DropRule } from '../../../../../core/model/host.ts';
+import type { DropRule, PacketDrops } from '../../../../../core/model/host.ts';
 import type { ForwardingTable } from '../../../../../core/model/iptables.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
@@ -20,21 +20,49 @@ type ForwardingContext = Pick<CheckContext, 'site' | 'trafficByBigip' | 'pings'>
 
 /** Warns if no iptables rule could accept a new connection from the tunnel to a pod on Docker's bridge. */
 export function checkDockerForwarding(node: HostNode, context: CheckContext): void {
-  const { config, deviceName } = node;
   const drop = findRuleBlockingPods(node, context);
-  if (drop === undefined || !config.ipv4) return;
+  if (drop === undefined) return;
 
-  const culprit =
-    drop.number === null ? 'The DROP policy of FORWARD' : `Rule ${drop.number} of ${drop.chain}`;
   context.report.warn('linux-packet-filter', {
     ...explainForwardDrop({ droppedBy: [drop], nftChains: [] }, node),
-    message: `${culprit} blocks new connections from ${formatSubnet(config.ipv4.network)} through ${deviceName} to the pods on ${DOCKER_BRIDGE}, and no earlier iptables rule accepts them. A BIG-IP's tunnel needs those connections, even if pings succeed.`,
+    message: describeBlockedPods(drop, node),
     found: `${drop.tool}: ${drop.rule}`,
     subjects: vxlanBigips(context.site).map(({ name }) => name),
     supersededBy: hasDroppedTestPackets(drop, node, context)
       ? [failureOf(['linux-packet-filter'])]
       : [],
   });
+}
+
+export function describeBlockedPods(
+  { chain, number }: DropRule,
+  { config, deviceName }: HostNode,
+): string {
+  const culprit = number === null ? 'The DROP policy of FORWARD' : `Rule ${number} of ${chain}`;
+  const network = config.ipv4 ? formatSubnet(config.ipv4.network) : "flannel's network";
+  return `${culprit} blocks new connections from ${network} through ${deviceName} to the pods on ${DOCKER_BRIDGE}, and no earlier iptables rule accepts them. A BIG-IP's tunnel needs those connections, even if pings succeed.`;
+}
+
+/** Moves the fix for dropped pings before an earlier rule of FORWARD that blocks TCP. Otherwise, the fix would restore only pings. */
+export function moveFixBeforeBlockingRule(
+  drops: PacketDrops,
+  node: HostNode,
+  context: ForwardingContext,
+): PacketDrops {
+  const blocking = findRuleBlockingPods(node, context);
+  if (blocking?.chain !== 'FORWARD' || drops.droppedBy === null) return drops;
+
+  const droppedBy = drops.droppedBy.map((rule) =>
+    isLaterInChain(rule, blocking) ? { ...rule, entries: [blocking] } : rule,
+  );
+  return { ...drops, droppedBy };
+}
+
+/** A policy has no number, and follows all rules. */
+function isLaterInChain(rule: DropRule, other: DropRule): boolean {
+  const isSameChain =
+    rule.tool === other.tool && rule.table === other.table && rule.chain === other.chain;
+  return isSameChain && (rule.number ?? Infinity) > (other.number ?? Infinity);
 }
 
 /** Finds the rule or policy that keeps a BIG-IP from connecting to the pods on Docker's bridge. */

@@ -150,7 +150,7 @@ describe("a pod's lost pings", () => {
 
   it.each([
     [{ '10.244.11.2': true }, 'did reply to a ping from bigip-1'],
-    [{ '10.244.11.2': false }, 'look for another cause'],
+    [{ '10.244.11.2': false }, '10.244.11.2 on this node was lost too. If'],
     [{ '10.244.11.2': false, '10.244.11.3': true }, 'did reply to a ping from bigip-1'],
     [{ '10.244.11.0': false, '10.244.12.2': true }, 'Ping a pool member from the BIG-IP'],
   ])("are compared with the BIG-IP's own pings to local pods: %j", (answers, conclusion) => {
@@ -159,6 +159,13 @@ describe("a pod's lost pings", () => {
       status: 'fail',
       advice: expect.stringContaining(conclusion),
     });
+  });
+
+  it('need no other cause if a stale member is silent while the monitors are up', () => {
+    const parts = { bigip: read(device()), pings: { answers: { '10.244.11.77': false } } };
+    expect(findCheck('packets', withNat([MASQUERADING]), parts)?.advice).toContain(
+      'Ping a pool member',
+    );
   });
 
   it('stay a warning while the monitors are up, which names the masquerading', () => {
