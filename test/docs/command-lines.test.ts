@@ -37,6 +37,7 @@ const OTHER_PROGRAM_WORDS = [
   '--node-ip',
   '--node-label-selector',
   '--optimize-for-size',
+  '--permanent',
   '--pool-member-type',
   '--publish-service',
   '--reuse-values',
@@ -44,6 +45,7 @@ const OTHER_PROGRAM_WORDS = [
   '--static-routing-mode',
   '--use-openssl-ca',
   '--use-system-ca',
+  '--zone',
 ];
 
 /** A command and those behind its word. */

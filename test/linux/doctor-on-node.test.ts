@@ -55,7 +55,7 @@ describe('doctor --only host without a site file', () => {
 
     expect(await host.run('node', 'repair', '--yes')).toEndWith(0);
     expect(await checkHost()).toEndWith(0, {
-      stdout: ['This host is node 10.1.10.151', 'Requires a site file'],
+      stdout: ['This host is node 10.1.10.151', 'UDP port are untested', 'doctor ping SELF-IP'],
     });
     expect(await checkHost('-o', 'html')).toEndWith(0, { stdout: ['linux-route'] });
   });

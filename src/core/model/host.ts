@@ -152,6 +152,8 @@ export interface PacketTrace extends PacketDrops {
   /** The route that the kernel selects, from any routing table. A string explains why there is no route. */
   readonly route: (KernelRoute & { readonly table: string | null }) | string;
   readonly pings: readonly PingResult[];
+  /** The address that answered a pod's ping with "Packet filtered". Absent without that answer, and in support bundles up to 0.13.1. */
+  readonly filteredBy?: string;
   /** The increase of the packet counters during the test. */
   readonly moved: PacketCounters;
   /** The result of probing the BIG-IP's VTEP address. Null if no packet was lost. */
@@ -202,6 +204,10 @@ export interface HostState {
 
 export function findLink({ links }: Pick<HostState, 'links'>, name: string): Link | undefined {
   return links.find((link) => link.name === name);
+}
+
+export function hasHostAddress({ links }: Pick<HostState, 'links'>, ip: string): boolean {
+  return links.some(({ addresses }) => addresses.some(({ address }) => address === ip));
 }
 
 /** Signals that this host has a flannel device, so it is a node, but its state could not be read. */

@@ -153,7 +153,7 @@ async function choosePod(
   if (firstPod === undefined || otherPods.length === 0 || publicIP === null) return firstPod;
 
   const getsReply = async (pod: Sender) =>
-    (await ping(selfIP, DEFAULT_PING_BYTES, pod, 1)).received > 0;
+    (await ping(selfIP, DEFAULT_PING_BYTES, pod, 1)).result.received > 0;
   if (await getsReply(firstPod)) return firstPod;
   const replies = await Promise.all(otherPods.map(getsReply));
   return otherPods.find((_, index) => replies[index]) ?? firstPod;
@@ -198,10 +198,11 @@ async function traceTarget(
   const countersBefore = await readPacketCounters(flannelDevice.name);
   let countersAfter = countersBefore;
   let pings: readonly PingResult[] = [];
+  let filteredBy: string | undefined;
   let hasLoss = false;
 
   const pingAndDetectLoss = async () => {
-    pings = await Promise.all(
+    const outcomes = await Promise.all(
       senders.flatMap((sender, index) => {
         // Only the first sender, which is the pod if there is one, tests the MTU.
         const maxSize = Math.min(sender.mtu, flannelDevice.mtu);
@@ -209,6 +210,11 @@ async function traceTarget(
         return sizes.map((size) => ping(selfIP, size, sender, count));
       }),
     );
+    pings = outcomes.map(({ result }) => result);
+    // Linux limits the rate of ICMP errors, so an answer counts for any size and attempt.
+    filteredBy ??= outcomes.find(
+      (outcome) => outcome.result.isPod && outcome.filteredBy,
+    )?.filteredBy;
     countersAfter = await readPacketCounters(flannelDevice.name);
     return pings.some(({ sent, received }) => sent === 0 || received < sent);
   };
@@ -221,7 +227,8 @@ async function traceTarget(
 
   const underlay = hasLoss && publicIP ? await probeUnderlay(publicIP, port, clock) : null;
   const counterChanges = subtractCounters(countersAfter, countersBefore);
-  return { to: selfIP, route, pings, moved: counterChanges, ...drops, underlay };
+  const answer = filteredBy === undefined ? {} : { filteredBy };
+  return { to: selfIP, route, pings, ...answer, moved: counterChanges, ...drops, underlay };
 }
 
 /** Pings with fragmentation prohibited, so that MTU problems show up as loss. */
@@ -230,7 +237,7 @@ async function ping(
   size: number,
   { address, nsenterPrefix }: Sender,
   count: number,
-): Promise<PingResult> {
+): Promise<{ result: PingResult; filteredBy: string | undefined }> {
   // Only root may use an interval below 0.2 seconds.
   const interval = process.getuid?.() === 0 ? '0.01' : '0.2';
   const options = `-n -M do -c ${count} -i ${interval} -W ${PING_TIMEOUT_SECONDS} -s ${size - PING_HEADER_BYTES}`;
@@ -240,7 +247,7 @@ async function ping(
   const output = `${stdout}\n${stderr}`;
   const counts = /(\d+) packets transmitted, (\d+) (?:packets )?received/.exec(output);
   const meanRoundTrip = / = [\d.]+\/([\d.]+)\//.exec(output)?.[1];
-  return {
+  const result = {
     from: address,
     isPod: nsenterPrefix.length > 0,
     size,
@@ -249,6 +256,7 @@ async function ping(
     said: PING_ERROR.exec(output)?.[0] ?? null,
     ...(meanRoundTrip === undefined ? {} : { mean: Number(meanRoundTrip) }),
   };
+  return { result, filteredBy: /^From ([\d.]+).* Packet filtered/m.exec(output)?.[1] };
 }
 
 async function readPacketCounters(device: string): Promise<Required<PacketCounters>> {

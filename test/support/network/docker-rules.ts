@@ -49,7 +49,10 @@ export interface DockerRules {
 export function renderDockerRules({ nat = [], filter = [], policy = 'DROP' }: DockerRules): string {
   return [
     renderTable('nat', { POSTROUTING: 'ACCEPT' }, nat),
-    renderTable('filter', { FORWARD: policy, DOCKER: '-' }, [...DOCKER_FORWARDING, ...filter]),
+    renderTable('filter', { INPUT: 'ACCEPT', FORWARD: policy, DOCKER: '-' }, [
+      ...DOCKER_FORWARDING,
+      ...filter,
+    ]),
   ].join('');
 }
 

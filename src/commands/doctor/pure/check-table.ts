@@ -3,6 +3,7 @@
 
 import { CNI_DRIVERS } from '../../../core/cni/registry.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { type BigIp, routedBigips, vxlanBigips } from '../../../core/site/site.ts';
 import { pluralize } from '../../../util/wording.ts';
@@ -47,6 +48,8 @@ import { checkNodePodSubnets, reportUncheckedNodes } from './checks/routes/pod-s
 import type { DiagnosisBasis } from './diagnosis-basis.ts';
 
 type Context = DiagnosisBasis & CheckContext;
+
+const PACKETS_NOT_SENT = advise`This node's firewall and the tunnel's UDP port are untested, because no self IP of a BIG-IP is known. To test them without a site file, run ${citeCommand('doctor ping', 'SELF-IP')}`;
 
 /** Lists the steps of a diagnosis in the order in which they run. */
 export function listCheckSteps(context: Context): readonly CheckStep[] {
@@ -151,8 +154,7 @@ function listHostPingSteps(inputs: CheckInputs, context: Context): CheckStep[] {
     defineStep({
       when: context.extent.kind === 'host' && context.site.bigips.length === 0,
       needs: configSource,
-      run: () =>
-        context.report.skip('packets', 'Requires a site file to know which self IPs to ping'),
+      run: () => context.report.skip('packets', { message: PACKETS_NOT_SENT }),
     }),
   ];
 }

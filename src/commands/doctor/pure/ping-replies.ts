@@ -7,8 +7,6 @@ import { type Check, hasNoPacketLoss } from './check.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { isFailedPing, type SentPing } from './ping.ts';
 
-const UNTESTED_DIRECTION = `Clients connect from the BIG-IP to a pod, which these pings have not tested. For that, run \`${TMSH_PING_COMMAND}\` on the BIG-IP.`;
-
 /** Says what the replies of a BIG-IP to this node's pings show. Returns no result if a ping failed. */
 export function interpretBigipReplies(
   name: string,
@@ -28,17 +26,23 @@ export function interpretBigipReplies(
     ? 'a pod on this node'
     : "this node's flannel device";
   const success = `${name} replies through the tunnel to pings from ${sender}.`;
+  const untested = describeUntestedDirection(diagnosis);
   const lostPing = pings.find((ping) => !hasNoPacketLoss(ping));
   if (lostPing === undefined)
-    return [{ ...result, status: 'pass', message: `${success} ${UNTESTED_DIRECTION}` }];
+    return [{ ...result, status: 'pass', message: `${success} ${untested}` }];
 
   const { from: address } = lostPing;
   if (hasArpEntry(name, address, diagnosis)) {
     const message = `${name} replies to the pod, but pings from this node's flannel device (${address}) are lost, although the BIG-IP should have an ARP entry for that address.`;
     return [{ ...result, status: 'warn', message }];
   }
-  const message = `${success} The flannel device (${address}) needs no reply, because CIS writes ARP entries only for pods. ${UNTESTED_DIRECTION}`;
+  const message = `${success} The flannel device (${address}) needs no reply, because CIS writes ARP entries only for pods. ${untested}`;
   return [{ ...result, status: 'pass', message }];
+}
+
+/** A drop in nftables cannot be seen, so a node that has one looks like a healthy node. */
+function describeUntestedDirection({ localNode }: Diagnosis): string {
+  return `Clients connect from the BIG-IP to a pod, which these pings have not tested. For that, run \`${TMSH_PING_COMMAND}\` on the BIG-IP. If that ping or a request fails, note that this node's firewall must forward new connections from ${localNode?.deviceName} to the pods.`;
 }
 
 /** Names the BIG-IPs that could not ping a pod, so that the pings of this node are not mistaken for theirs. */

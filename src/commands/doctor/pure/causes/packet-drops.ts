@@ -31,6 +31,8 @@ const ALLOW_BIGIP_ADVICE =
   'Allow traffic from the BIG-IP in the configuration that created the drop rule, such as a NetworkPolicy.';
 const PERSIST_RULE_ADVICE =
   'Also add the rule to the persistent firewall configuration, so that it survives a reboot.';
+const TRUSTED_ZONE_IMPACT =
+  "No traffic is interrupted, but pods and BIG-IPs can then reach all of this node's ports.";
 
 /** Detects that packets to a pod or BIG-IP bypass flanneld's route, because an `ip rule` or another route takes precedence. */
 export function explainWrongRoute(
@@ -133,7 +135,9 @@ export function explainForwardDrop(
               `nft insert rule ${quoteChainName(name)} ip saddr ${from} ip daddr ${to} accept`,
           ),
     );
-  return describeNftablesDrop(chains, commands, ALLOW_BIGIP_ADVICE);
+  const cause = describeNftablesDrop(chains, commands, ALLOW_BIGIP_ADVICE);
+  if (cause === null || !chains.some(({ name }) => isFirewalldChain(name))) return cause;
+  return { ...cause, remediation: { commands, interrupts: TRUSTED_ZONE_IMPACT } };
 }
 
 /**
@@ -223,7 +227,9 @@ function describeIptablesDrop(
   const isDroppedOnInput =
     !isOnlyForwardingBroken &&
     rules.some((rule) => listBuiltInChainPositions(rule).some(({ chain }) => chain === 'INPUT'));
-  const adviceWithoutCommands = isDroppedOnInput ? suggestCalicoPolicy(node) : ALLOW_BIGIP_ADVICE;
+  const adviceWithoutCommands = isDroppedOnInput
+    ? suggestCalicoPolicy(node)
+    : adviseOnDropInOtherChain(rules, node, bigipAddresses);
   return {
     id: 'linux-packet-filter',
     message: 'iptables drops packets between pods and BIG-IPs.',
@@ -234,6 +240,21 @@ function describeIptablesDrop(
       ? { remediation: createNonDisruptiveFix(...new Set(commands)), advice: PERSIST_RULE_ADVICE }
       : { advice: adviceWithoutCommands }),
   };
+}
+
+/** Docker rewrites its own chains, and keeps DOCKER-USER for an administrator's rules. */
+function adviseOnDropInOtherChain(
+  rules: readonly DropRule[],
+  node: HostNode,
+  bigipAddresses: readonly string[],
+): string {
+  const dockerRule = rules.find(({ chain }) => chain === 'DOCKER');
+  if (dockerRule === undefined) return ALLOW_BIGIP_ADVICE;
+
+  const commands = listRequiredFlows(node, bigipAddresses).map(
+    ([from, to]) => `\n  ${dockerRule.tool} -I DOCKER-USER -s ${from} -d ${to} -j ACCEPT`,
+  );
+  return `Docker 28 and later drop connections to unpublished ports. Accept the pods' traffic in Docker's chain DOCKER-USER. The new rule precedes all other rules in that chain:${commands.join('')}\n${PERSIST_RULE_ADVICE}`;
 }
 
 /** Lists the rules in built-in iptables chains, such as FORWARD, that lead to the dropping rule. That may be the dropping rule itself. */

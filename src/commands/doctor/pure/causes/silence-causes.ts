@@ -146,7 +146,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
     fitsSite: usesTunnel,
     explains: isPodCutOff,
     hint: ({ traffic }) =>
-      `Allow UDP port ${effectiveVxlanPort(traffic.cluster.site.network.config)} between the BIG-IP and the nodes, in both directions.`,
+      `Allow UDP port ${effectiveVxlanPort(traffic.cluster.site.network.config)} between the BIG-IP and the nodes, in both directions, also in each node's own firewall.`,
   },
   {
     title: 'A network policy blocks the BIG-IP',

@@ -1,13 +1,18 @@
-import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
-import { describeUnreadOutput, type PacketTrace } from '../../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
+import {
+  describeLocalLoss,
+  haveLeftHost,
+  type LocatedTrace,
+  locateForwardingLoss,
+  suggestFixForUnexplainedLoss,
+} from '../../causes/loss-location.ts';
 import {
   checkStrictRpFilter,
   type DropCause,
@@ -77,12 +82,13 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
   const assumedPortNote = describeAssumedPort(site, observed);
   for (const bigip of bigips) {
     const { name, ipv4 } = bigip;
-    const trace = host.traces?.find(
+    const observedTrace = host.traces?.find(
       ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
     );
-    if (trace !== undefined) {
+    if (observedTrace !== undefined) {
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
+      const trace = locateForwardingLoss(observedTrace, node, monitorsLocalPods);
       const device = getObservedDevice(observed, name);
       const sourceAddressCause = isSilenceUnexplained(trace, name, node)
         ? explainPingsFromDevice(bigip, trace, node, context)
@@ -142,7 +148,7 @@ function checkPodPings(
         sourceAddressCause: null,
         bypassNote: null,
       };
-      reportPingResult(trace, destination, node, report);
+      reportPingResult(locateForwardingLoss(trace, node, false), destination, node, report);
     } else {
       const message = `${address} is not a pod IP, because it is outside every node's pod subnet.`;
       report.problem('packets', { message, subjects: [address], impact: BREAKS_CHECKS });
@@ -151,7 +157,7 @@ function checkPodPings(
 }
 
 function reportPingResult(
-  trace: PacketTrace,
+  trace: LocatedTrace,
   destination: Destination,
   node: HostNode,
   report: Report,
@@ -197,14 +203,14 @@ function reportPingResult(
 
 /** Neither the tunnel's MAC and port nor the counters of the flannel device can explain the loss of pings that bypass the tunnel. */
 function reportLossOutsideTunnel(
-  trace: PacketTrace,
+  trace: LocatedTrace,
   { name, monitorsLocalPods, bypassNote }: Destination,
   path: string,
   node: HostNode,
   report: Report,
 ): void {
   const subjects = [name];
-  const forwardDrop = isOnlyForwardingBroken(trace) ? explainForwardDrop(trace, node) : null;
+  const forwardDrop = trace.isForwardingBroken ? explainForwardDrop(trace, node) : null;
   if (forwardDrop)
     report.problem(forwardDrop.id, { subjects, ...forwardDrop, impact: MAY_BREAK_LOCAL_NODE });
 
@@ -221,7 +227,7 @@ function reportLossOutsideTunnel(
 }
 
 function reportPacketLoss(
-  trace: PacketTrace,
+  trace: LocatedTrace,
   { name, monitorsLocalPods, assumedPortNote, silenceCauses, sourceAddressCause }: Destination,
   path: string,
   node: HostNode,
@@ -278,7 +284,7 @@ function reportPacketLoss(
 }
 
 /** Returns whether all of the first sender's pings left through the tunnel without a reply, and no drop or closed port was observed. */
-function isSilenceUnexplained(trace: PacketTrace, name: string, node: HostNode): boolean {
+function isSilenceUnexplained(trace: LocatedTrace, name: string, node: HostNode): boolean {
   const { pings, droppedBy, underlay } = trace;
   if (pings[0]?.received !== 0 || !haveLeftHost(trace) || droppedBy?.length) return false;
   if (underlay && (underlay.udp !== 'silent' || underlay.ping === 'unreachable')) return false;
@@ -291,7 +297,7 @@ function isSilenceUnexplained(trace: PacketTrace, name: string, node: HostNode):
 }
 
 /** Reports each route, packet filter or underlay problem that explains a lost ping. */
-function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, report: Report): void {
+function reportDropCauses(trace: LocatedTrace, name: string, node: HostNode, report: Report): void {
   // If the destination is a BIG-IP, only failures that concern it can be the cause. Failures never name a pod, so for a pod all of them are
   // considered.
   const subject = name === trace.to ? undefined : name;
@@ -311,7 +317,7 @@ function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, repo
 
   reportCause(explainWrongRoute(trace, node), missingKernelEntries);
   // Without a rule that counted the packets, the firewall is suspected only if the kernel has the entries to send them.
-  const isForwardingBroken = isOnlyForwardingBroken(trace);
+  const { isForwardingBroken } = trace;
   const certainDrop = explainLocalDrop(trace, node, false, isForwardingBroken);
   if (certainDrop) reportCause(certainDrop);
   else reportCause(explainLocalDrop(trace, node, true, isForwardingBroken), missingKernelEntries);
@@ -330,55 +336,8 @@ function reportDropCauses(trace: PacketTrace, name: string, node: HostNode, repo
   checkUnderlay(trace, name, node, report);
 }
 
-/** Suggests what to investigate when no check explains the packet loss. */
-function suggestFixForUnexplainedLoss(
-  { droppedBy }: PacketTrace,
-  areOnlyLargeLost: boolean,
-  { host, config }: HostNode,
-): string {
-  if (areOnlyLargeLost) {
-    return 'Raise the MTU of that link, or lower the MTU of the nodes and pods. VXLAN adds 50 bytes to each packet.';
-  }
-  if (droppedBy === null) {
-    return host.isRoot
-      ? `Check this host's firewall manually. ${describeUnreadOutput('iptables-save -c')}.`
-      : "Run this command as root to check whether this host's firewall drops the packets.";
-  }
-
-  const port = effectiveVxlanPort(config);
-  const firewallAdvice = `Check that firewalls and security groups on the path allow UDP port ${port} in both directions.`;
-  // VMware NSX has used both 8472 and 4789 as its default VXLAN port.
-  if (port !== 8472 && port !== 4789) return firewallAdvice;
-  return `${firewallAdvice} On ESXi, VMware NSX may intercept this port. In that case, set a different port in flannel's Backend.Port and on the BIG-IP's tunnel.`;
-}
-
-/** Returns whether a ping from the node itself succeeded after the ping from a pod failed. The loss is then between the pod and the flannel device. */
-function isOnlyForwardingBroken({ pings: [, , pingFromNode] }: PacketTrace): boolean {
-  return pingFromNode !== undefined && hasNoPacketLoss(pingFromNode);
-}
-
-function haveLeftHost(trace: PacketTrace): boolean {
-  return !isOnlyForwardingBroken(trace) && trace.moved.unsent < (trace.pings[0]?.sent ?? 0);
-}
-
-/** Describes in a sentence where the local host loses pings. Returns null if they leave the host and no reply arrives. */
-function describeLocalLoss(trace: PacketTrace): string | null {
-  if (isOnlyForwardingBroken(trace)) {
-    return 'The pings are dropped on this host, between the pod bridge and the flannel device.';
-  }
-
-  if (!haveLeftHost(trace)) return 'The pings do not leave this host.';
-
-  // The counters include all other traffic of this node.
-  const { moved: counters, pings } = trace;
-  const arrived = Math.max(counters.received, counters.filtered ?? 0);
-  return arrived >= (pings[0]?.sent ?? 0)
-    ? 'The pings leave this host. Other packets arrived meanwhile, which are either unrelated traffic or replies that this host drops.'
-    : null;
-}
-
 function checkUnderlay(
-  { underlay }: PacketTrace,
+  { underlay }: LocatedTrace,
   name: string,
   { config, device }: HostNode,
   report: Report,

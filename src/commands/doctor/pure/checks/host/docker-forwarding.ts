@@ -1,5 +1,5 @@
-// Docker sets the policy of FORWARD to DROP, and accepts only the connections that its containers start. Unless flanneld adds rules, a
-// pod's pings then succeed while clients cannot connect, so this check evaluates the rules themselves.
+// Docker accepts only the connections that its containers start. If the policy of FORWARD or a final REJECT blocks all others, a pod's
+// pings succeed while clients cannot connect, so this check evaluates the rules themselves.
 
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import type { DropRule, PacketDrops } from '../../../../../core/model/host.ts';
@@ -100,9 +100,9 @@ export function findRuleBlockingPods(
   return findDrop('tcp');
 }
 
-/** Returns the last rule or policy that a packet can reach in FORWARD, if the policy is DROP and nothing can accept the packet. */
+/** Returns the last rule or policy that a packet can reach in FORWARD, if nothing can accept the packet. */
 function findCertainDrop(table: ForwardingTable, packet: FirstPacket): DropRule | null {
-  if (table.builtInChain !== 'FORWARD' || table.policy !== 'DROP') return null;
+  if (table.builtInChain !== 'FORWARD') return null;
 
   const outcomes = listPossibleOutcomes(table, packet);
   const lastOutcome = outcomes.at(-1);
