@@ -29,6 +29,7 @@ export function createKubectlSelection(
     getTarget: () => ({
       ...fromSite,
       ...fromFlag,
+      ...(usage === 'annotate' && { hasNodeCredentials: true }),
       context: flags.context ?? loadedContext ?? fromSite.context,
     }),
     useSite({ kubeconfig, context }, folder) {

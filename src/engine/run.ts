@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Advice, renderAdviceIn } from '../core/model/advice.ts';
+import { type Advice, advise, renderAdviceIn } from '../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -32,7 +32,7 @@ import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
 import { reportDeclined } from '../io/output/terminal/ask.ts';
 import { detectAdviceStyle } from '../io/output/terminal/style.ts';
-import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
+import { writeAdvice, writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../util/printable.ts';
 import { pluralize } from '../util/wording.ts';
 import {
@@ -362,6 +362,9 @@ class JobRun {
     if (hasWritten) this.printSummary(result, changeCount, writeError, error === null);
     await this.printRollback(result, hasWritten);
     if (writeError === null && error === null) report.outcome = 'applied';
+
+    const advice = job.adviseOnWrites?.(report);
+    if (advice) writeAdvice(runtime.stderr, advise`\n${advice}`, runtime);
     return finishRun(writeError ?? error);
   }
 

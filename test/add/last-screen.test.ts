@@ -29,6 +29,8 @@ const getLastScreen = (text: string) =>
     .slice(-24)
     .join('\n');
 
+const unwrap = (text: string) => text.replace(/\s+/g, ' ');
+
 function annotatedNode(number: number, mac = getNodeMac(number)): NodeObject {
   const annotations = {
     'flannel.alpha.coreos.com/backend-data': `{"VtepMAC":"${mac}"}`,
@@ -69,10 +71,10 @@ describe('the remaining steps', () => {
   const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, ...PINGS, PIN_MACS, CREATE_SITE_FILE];
 
   const listSteps = (text: string) => [...text.matchAll(STEP_PATTERN)].map(([, start]) => start);
-  async function add(nodes: readonly NodeObject[], bigipLease: string) {
+  async function add(nodes: readonly NodeObject[], bigipLease?: string) {
     const args = await startCluster(nodes, bigipLease);
     const result = await runCliFast([...args, '--confirm', ETCD_PREFIX], TERMINAL);
-    expect(result).toEndWith(0);
+    expect(result).toEndWith(0, { stderr: '' });
     return result.stdout;
   }
 
@@ -100,9 +102,35 @@ describe('the remaining steps', () => {
     expect(listSteps(stdout).slice(-FIRST_STEPS.length)).toEqual(FIRST_STEPS);
   });
 
-  it('restart CIS if one node has rebooted and another has joined', async () => {
-    const screen = getLastScreen(await add([rebooted, nodeObject(12)], LEASE_VALUE));
+  it.each([
+    ['one node has rebooted and another has joined', LEASE_VALUE],
+    ['the BIG-IP is new too', undefined],
+  ])('restart CIS on the last screen if %s', async (_, lease) => {
+    const screen = getLastScreen(await add([rebooted, nodeObject(12)], lease));
     expect(listSteps(screen)).toContain(RESTART_CIS);
+    expect(unwrap(screen)).toMatch(/annotate every Node.*interrupts traffic.*rollout restart/);
+  });
+
+  it('restart a running CIS after first annotations, in four rows of the last screen', async () => {
+    const screen = getLastScreen(await add([nodeObject(11), nodeObject(12)]));
+    const [step = ''] = /^\d\. Start F5.*(\n .*)*/m.exec(screen) ?? [];
+    expect(unwrap(step)).toMatch(/If CIS already runs, restart it.*annotate every.*interrupts/);
+    expect(step.split('\n')).toHaveLength(4);
+    expect(step).not.toContain('kubectl');
+  });
+
+  it.each([
+    ['add is repeated', LEASE_VALUE],
+    ['the Nodes were annotated for another BIG-IP', undefined],
+  ])('do not restart CIS if %s', async (_, lease) => {
+    const output = await add([annotatedNode(11)], lease);
+    expect(listSteps(output)).toContain(START_CIS);
+    expect(output).not.toContain('restart it');
+  });
+
+  it('are replaced by advice on standard error in a JSON run that annotates', async () => {
+    const args = [...(await startCluster([nodeObject(11)])), '--yes', '-o', 'json'];
+    expect(await runCliFast(args)).toEndWith(0, { stderr: ['restart CIS'] });
   });
 });
 

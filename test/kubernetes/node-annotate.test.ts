@@ -30,7 +30,7 @@ describe('node annotate', () => {
     ['of this host', 'annotator', [], localNodeName, 23],
     ["of the kubelet's certificate", 'system:node:node-22', [], 'node-22', 22],
   ])('annotates the Node %s, and reads no other Node', async (_, user, args, name, n) => {
-    expect(await annotate(user, ...args)).toEndWith(0, { stderr: '' });
+    expect(await annotate(user, ...args)).toEndWith(0, { stderr: [`on ${name}, restart CIS`] });
     expect(cluster.verbs()).toEqual([`get ${name}`, `patch ${name}`, `get ${name}`]);
     expect(cluster.annotations()[name]).toEqual(expectedNodeAnnotations(n));
   });

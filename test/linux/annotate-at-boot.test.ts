@@ -185,7 +185,8 @@ describe('node annotate --wait behind NAT', () => {
   ])("takes the only lease with the device's MAC if its IP is %s", async (_, parts, env) => {
     const { annotate, readAnnotations } = await startNode({ ...situation, ...parts });
 
-    expect(await annotate(undefined, env)).toEndWith(0, { stderr: '' });
+    const stderr = 'annotations' in parts ? '' : /^\nContainer Ingress Services/;
+    expect(await annotate(undefined, env)).toEndWith(0, { stderr });
     expect(readAnnotations()).toEqual(buildFlannelAnnotations(NAT_IP, MAC));
   });
 

@@ -5,6 +5,7 @@ import { CliError, EmptyEtcdError, type ExitCode } from '../../core/model/errors
 import type { Finding } from '../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import { skipsPrompt } from '../../engine/ask-approval.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
@@ -126,6 +127,10 @@ function createAddJob(
     },
     listPlanNotes: () => latest.notes ?? [],
     listRemainingSteps: () => latest.remainingSteps ?? [],
+    adviseOnWrites(report) {
+      const hasPrintedSteps = report.outcome === 'applied' && options.output === 'table';
+      return hasPrintedSteps ? null : adviseOnNewAnnotations(report, null);
+    },
     describeConclusion: () =>
       latest.conclusion && !options.dryRun ? runtime.formatAdvice(latest.conclusion) : null,
   };

@@ -7,6 +7,7 @@ import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-m
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -77,6 +78,7 @@ function createApplyJob(
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     checkAfterWriting: checkLateLeases,
+    adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);

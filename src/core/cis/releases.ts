@@ -13,6 +13,8 @@ function parseCisVersion(text: string): Version | null {
 interface CisBehavior {
   /** CIS finds the MAC in `backend-data` by splitting at quotes instead of parsing JSON (up to 1.14.0, and 2.0.0 to 2.2.1). */
   readonly parsesMacByQuotes: boolean;
+  /** CIS can change the MAC of an existing ARP entry (1.14.1, 1.14.2, and since 2.3.0). */
+  readonly modifiesArpEntries: boolean;
   /** CIS ignores Nodes that have a NoExecute taint (1.9.1 to 2.14.0). */
   readonly ignoresTaintedNodes: boolean;
   /** CIS ignores Nodes that are not Ready (since 2.15.0). */
@@ -42,6 +44,7 @@ export function getCisBehavior(version: string | null): CisBehavior | null {
   };
   return {
     parsesMacByQuotes: isBefore(1, 14, 1) || (release[0] === 2 && isBefore(2, 2, 2)),
+    modifiesArpEntries: release[0] === 1 ? !isBefore(1, 14, 1) : !isBefore(2, 3, 0),
     ignoresTaintedNodes: !isBefore(1, 9, 1) && isBefore(2, 15, 0),
     ignoresUnreadyNodes: !isBefore(2, 15, 0),
     waitsForTunnel: !isBefore(2, 13, 1),

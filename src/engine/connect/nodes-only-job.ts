@@ -1,4 +1,5 @@
 import { planAnnotationsWithoutSite } from '../../core/plan/nodes/annotations.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
@@ -29,6 +30,7 @@ export async function prepareNodesOnlyJob(
       summaryVerb: 'Applied',
       noChangesMessage: 'The annotations of the Nodes that have a lease in etcd are up to date.',
       plan: planAnnotationsWithoutSite,
+      adviseOnWrites: (report) => adviseOnNewAnnotations(report, null),
     },
   };
 }

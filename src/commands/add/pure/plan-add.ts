@@ -66,6 +66,7 @@ export function planAdd(
 
   const { leases } = etcd.keys;
   const progress = {
+    nodes,
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
   };

@@ -1,9 +1,15 @@
-import { CIS_START_WARNING, RESTART_CIS_HINT } from '../../../core/cis/advice.ts';
+import { describeRestartPrice, explainHowToRestart } from '../../../core/cis/restart.ts';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
-import { addsFirstAnnotations, type Change, type Plan } from '../../../core/model/change.ts';
+import { addsFirstAnnotations, type Plan } from '../../../core/model/change.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
+import {
+  assessCisRestart,
+  listNodesMadeUsable,
+  warnsAboutStaleArpEntries,
+} from '../../../core/plan/nodes/cis-restart.ts';
 import { PING_FROM_BIGIP, PING_IN_TMSH } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
@@ -15,11 +21,14 @@ const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${R
 const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
 const ANNOTATE_AND_START_CIS =
   'For F5 Container Ingress Services (CIS), run this command again with --kubeconfig to annotate the Nodes. Then start CIS, and publish a Service.';
-const RESTART_CIS = `Restart F5 Container Ingress Services (CIS), which still has a node's old MAC. ${CIS_START_WARNING} ${RESTART_CIS_HINT}`;
+const RESTART_CIS =
+  "Restart F5 Container Ingress Services (CIS), which still has a node's old MAC.";
 const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
 const CREATE_SITE_FILE = advise`To use diff and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
 
 interface ClusterProgress {
+  /** The Nodes before the plan is applied. Empty if they were not read. */
+  readonly nodes: readonly KubeNode[];
   readonly hasNodeLeases: boolean;
   /** True if Nodes have flannel's annotations once the plan is applied. False if the Nodes were not read. */
   readonly hasAnnotatedNodes: boolean;
@@ -32,39 +41,62 @@ interface ClusterProgress {
 export function listRemainingSteps(
   addedSite: AddedSite,
   plan: Plan,
-  { hasNodeLeases, hasAnnotatedNodes }: ClusterProgress,
+  progress: ClusterProgress,
 ): Advice[] {
-  const isFirstSetup = !hasNodeLeases || plan.changes.some(isFirstWrite);
-  const repairSteps = isFirstSetup ? [] : listRepairSteps(addedSite, plan);
+  const { hasNodeLeases, hasAnnotatedNodes } = progress;
+  const cisStep = chooseCisStep(addedSite, plan, progress);
+  const isFirstSetup = !hasNodeLeases || startsSetup(plan);
+  const repairSteps = isFirstSetup ? [] : listRepairSteps(addedSite, plan, cisStep);
   if (repairSteps.length > 0) return repairSteps;
 
-  const startCis = hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS;
   return [
     ...(hasNodeLeases ? [] : [START_FLANNELD]),
     describeTunnelCheck(addedSite),
-    needsCisRestart(plan) ? RESTART_CIS : startCis,
+    cisStep.text,
     ...listTunnelTests(addedSite, plan),
     ...(hasAnnotatedNodes ? [PIN_MACS] : []),
-    CREATE_SITE_FILE,
+    // The restart of CIS must stay on the last screen.
+    ...(warnsAboutStaleArpEntries(plan) ? [] : [CREATE_SITE_FILE]),
   ];
 }
 
-function listRepairSteps(addedSite: AddedSite, plan: Plan): Advice[] {
+interface CisStep {
+  readonly text: string;
+  /** True if a CIS that already runs needs the step too. */
+  readonly isRestart: boolean;
+}
+
+function chooseCisStep(
+  { site }: AddedSite,
+  plan: Plan,
+  { nodes, hasAnnotatedNodes }: ClusterProgress,
+): CisStep {
+  const restart = assessCisRestart(nodes, plan.changes, site);
+  if (warnsAboutStaleArpEntries(plan))
+    return { text: `${RESTART_CIS} ${explainHowToRestart(restart)}`, isRestart: true };
+
+  if (listNodesMadeUsable(nodes, plan.changes, site).length > 0) {
+    const text = `${START_CIS} If CIS already runs, restart it. ${describeRestartPrice(restart)}`;
+    return { text, isRestart: true };
+  }
+  return { text: hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS, isRestart: false };
+}
+
+function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): Advice[] {
   const isLeaseChanged = plan.changes.some(({ kind }) => kind === 'lease');
   return [
     ...(isLeaseChanged ? [describeTunnelCheck(addedSite)] : []),
-    ...(needsCisRestart(plan) ? [RESTART_CIS] : []),
+    ...(cisStep.isRestart ? [cisStep.text] : []),
     ...(isLeaseChanged ? listTunnelTests(addedSite, plan) : []),
     ...(plan.changes.some(replacesNodeMac) ? [PIN_MACS] : []),
   ];
 }
 
-function isFirstWrite(change: Change): boolean {
-  return (change.kind === 'lease' && change.action === 'create') || addsFirstAnnotations(change);
-}
-
-function needsCisRestart({ findings }: Plan): boolean {
-  return findings.some(({ rule }) => rule === 'stale-arp-entry');
+/** If one Node gets a new MAC, the first annotations of another belong to a node that has joined an existing setup. */
+function startsSetup(plan: Plan): boolean {
+  const { changes } = plan;
+  if (changes.some(({ kind, action }) => kind === 'lease' && action === 'create')) return true;
+  return changes.some(addsFirstAnnotations) && !warnsAboutStaleArpEntries(plan);
 }
 
 function describeTunnelCheck({ site, bigip }: AddedSite): string {
@@ -85,7 +117,7 @@ function listTunnelTests({ bigip }: AddedSite, plan: Plan): Advice[] {
   };
   return [
     // The restart of CIS must stay on the last screen, which leaves no room for another command.
-    needsCisRestart(plan) ? `${PING_IN_TMSH}.` : PING_FROM_BIGIP,
-    advise`If that ping or a request to the Service fails, ping the tunnel's self IP as root on the pod's node:${onOwnLine(ping)}`,
+    warnsAboutStaleArpEntries(plan) ? `${PING_IN_TMSH}.` : PING_FROM_BIGIP,
+    advise`If that ping or a client's request fails, run as root on the pod's node:${onOwnLine(ping)}`,
   ];
 }

@@ -100,6 +100,9 @@ export async function diagnoseLive(
   const needsWebRoutes = trace
     ? parseWebTarget(trace.target) !== null
     : flags.archive !== undefined;
+  const requestedPodIPs = pingOptions.targets
+    ?.filter(({ publicIP }) => publicIP === null)
+    .map(({ selfIP }) => selfIP);
 
   const observe = async (providers: ProviderSet): Promise<Observations> => {
     const state = await addServicesAndSlices(providers, await providers.read(), checksCis);
@@ -121,10 +124,11 @@ export async function diagnoseLive(
       : undefined;
 
     const readings = { site, observed, cisDeployments, cisResources, ignoredNames: flags.ignore };
-    const pingOutcome = await pingPodsFromBigips(providers, readings, pingOptions.targets, trace);
+    const pingOutcome = await pingPodsFromBigips(providers, readings, requestedPodIPs, trace);
     return {
       ...readings,
       ...pingOutcome,
+      requestedPodIPs,
       findings,
       cisVersion,
       kubectlTarget: runtime.kubectl?.getTarget(),

@@ -8,7 +8,6 @@ import type { Traffic } from '../../../core/traffic/traffic.ts';
 import type { ProviderSet } from '../../../engine/providers.ts';
 import type { BigipProvider } from '../../../providers/bigip/provider.ts';
 import { measureFilterDrops } from '../../../providers/host/packet-filter.ts';
-import type { TraceTarget } from '../../../providers/host/trace.ts';
 import { parseAddress } from '../../../util/net/address.ts';
 import { withoutFullStop } from '../../../util/wording.ts';
 import type { Observations } from '../pure/check.ts';
@@ -50,7 +49,7 @@ interface BigipProbe {
 /**
  * Makes every BIG-IP ping a sample of pods, in parallel, and returns the results by BIG-IP name, with the models that chose the pods.
  *
- * @param requestedTargets destinations that the user named; the pods among them are always pinged
+ * @param requestedPodIPs the pods that the user has named, which are always pinged
  * @param trace the arguments of `doctor trace`, whose pools' counters are always read
  */
 export async function pingPodsFromBigips(
@@ -59,7 +58,7 @@ export async function pingPodsFromBigips(
     Observations,
     'site' | 'observed' | 'cisDeployments' | 'cisResources' | 'ignoredNames'
   >,
-  requestedTargets: readonly TraceTarget[] = [],
+  requestedPodIPs: readonly string[] = [],
   trace: TraceQuery | null = null,
 ): Promise<{ pings: Map<string, BigipPingResults>; trafficBeforePings: SiteTraffic }> {
   const { bigips, host } = providers.access;
@@ -69,9 +68,6 @@ export async function pingPodsFromBigips(
     { ...observations, site },
     getLeasesForReachability(observed, site),
   );
-  const requestedPodIPs = requestedTargets
-    .filter(({ publicIP }) => publicIP === null)
-    .map(({ selfIP }) => selfIP);
   const tracedPools = trace
     ? listTargetPools(trace, [...trafficByBigip.values()], observations)
     : [];

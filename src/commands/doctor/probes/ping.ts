@@ -1,5 +1,6 @@
 import type { PacketTrace } from '../../../core/model/host.ts';
 import { unwrapReadResult } from '../../../core/model/state.ts';
+import { hasPodRoutes } from '../../../core/site/site.ts';
 import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress } from '../output/ping.ts';
@@ -42,6 +43,8 @@ export async function pingDestinations(
   const selectors = context.site.cni === 'flannel' ? ['host'] : [];
   const includesPod = targets.some(({ publicIP }) => publicIP === null);
   if (includesPod) selectors.push('bigip');
+  // This check reads the Nodes if there is a kubeconfig. The fix for a missing ARP entry depends on them.
+  if (includesPod && !context.site.bigips.every(hasPodRoutes)) selectors.push('bigip-arp');
   const only = selectors.join(',') || 'host';
 
   // A pod is also pinged from the BIG-IPs, which works from any host. The host checks therefore run only if this host turns out to be a node.

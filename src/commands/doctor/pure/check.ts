@@ -225,6 +225,8 @@ export interface Observations extends KnownCis {
   readonly kubectlTarget?: KubectlTarget | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
+  /** The pod IPs that the user has passed to `doctor ping`. */
+  readonly requestedPodIPs?: readonly string[] | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
   /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */

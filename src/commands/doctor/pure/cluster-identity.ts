@@ -47,7 +47,7 @@ export function listBigipsWithoutPools({
 /** Returns whether a BIG-IP is set up for most of the cluster's nodes. A few nodes of another cluster could match by coincidence. */
 function matchesCluster(traffic: Traffic): boolean {
   const { bigip, device, cluster, paths } = traffic;
-  // CIS writes no FDB record before it exposes a Service, so the BIG-IP's own lease stands in for the paths.
+  // Some releases of CIS write no FDB record before a Service is published, so the BIG-IP's own lease stands in for the paths.
   const hasJoinedOverlay =
     device.tunnel !== null && cluster.allLeases.some((lease) => isBigipLease(lease, bigip));
   const gatewayByRoute = new Map(device.routes.map(({ path, gateway }) => [path, gateway]));

@@ -1,4 +1,5 @@
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { adviseOnNewAnnotations } from '../../../core/plan/nodes/cis-restart.ts';
 import { type LocalVtep, planLocalNodeAnnotations } from '../../../core/plan/nodes/local-node.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
@@ -61,6 +62,7 @@ function buildJob(site: Site | null, vtep: LocalVtep | null): Job {
     describeNoChanges: (_, { findings }) =>
       findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
     plan: (observed) => planLocalNodeAnnotations(observed, site, vtep),
+    adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
   };
 }
 

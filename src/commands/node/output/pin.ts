@@ -1,3 +1,4 @@
+import { describeRestartPrice, UNKNOWN_CIS } from '../../../core/cis/restart.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import type { FamilyName, PinStep, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
 import { DEFAULT_STATE_FOLDER } from '../../../core/plan/host/systemd-units.ts';
@@ -11,6 +12,8 @@ export interface PinResult {
   readonly family: FamilyName;
   readonly step: Exclude<PinStep, { do: 'wait' }>;
 }
+
+const CIS_RESTART_PRICE = describeRestartPrice(UNKNOWN_CIS);
 
 /** What must follow a change of the MAC of an existing device. */
 const NEW_MAC_STEPS =
@@ -28,7 +31,7 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
     case 'remember':
       return `${name}: ${isDryRun ? 'Would pin' : 'Pinned'} the current settings (${describeDevice(step.device)}).`;
     case 'set-mac':
-      return `${name}: ${isDryRun ? 'Would change' : 'Changed'} the MAC address from ${step.from} to ${step.device.mac}. ${NEW_MAC_STEPS}`;
+      return `${name}: ${isDryRun ? 'Would change' : 'Changed'} the MAC address from ${step.from} to ${step.device.mac}. ${NEW_MAC_STEPS} ${CIS_RESTART_PRICE}`;
     case 'create': {
       const moveNote =
         step.movedFrom === null
@@ -52,7 +55,7 @@ export interface MacMismatch {
 
 /** Formats the warning of `node service status`. It suggests `--adopt`, which interrupts no traffic, and is safe on a clone. */
 export function formatMacMismatch({ name, mac, savedMac, stateFolder }: MacMismatch): Advice {
-  return advise`warning: ${name} has MAC ${mac}, but the pinned MAC is ${savedMac}. flanneld may have replaced the device, and CIS may need a restart to learn the new MAC.
+  return advise`warning: ${name} has MAC ${mac}, but the pinned MAC is ${savedMac}. flanneld may have replaced the device, and CIS may need a restart to learn the new MAC. ${CIS_RESTART_PRICE}
 To keep the current MAC and settings at the next boot, run:${citePinCommand(stateFolder, '--adopt')}`;
 }
 
@@ -73,7 +76,7 @@ export function explainReplacedMacs(results: readonly PinResult[], stateFolder: 
         ? citePinCommand(stateFolder, '--force', '--mac', replacedMac)
         : advise`\n  ip link set dev ${name} address ${replacedMac}${citePinCommand(stateFolder, '--adopt')}`;
     return advise`${name} gets a new MAC address, because the pinned MAC ${replacedMac} belongs to ${movedFrom ?? ''}. This host may be a clone of the node with that address, and would otherwise receive that node's traffic.
-CIS may need a restart to learn the new MAC.
+CIS may need a restart to learn the new MAC. ${CIS_RESTART_PRICE}
 If this host is not a clone, you can get the old MAC back. Run:${restoreCommands}\n${NEW_MAC_STEPS}`;
   });
 }

@@ -19,6 +19,7 @@ import type {
   VxlanProfile,
 } from './objects.ts';
 import { sortFloatingLast } from './objects.ts';
+import { isOlderRelease } from './release.ts';
 import type { OptionalPart, PartitionAccess, UnreadPart } from './restricted-access.ts';
 
 /** Another BIG-IP in the same device group. */
@@ -163,6 +164,11 @@ export function listTunnelSelfIps({ tunnel, selfIps }: DeviceState): readonly Na
 /** Returns whether CIS maintains a static ARP entry. The names of its entries start with `k8s`. */
 export function isCisArpEntry({ path }: Named<ArpEntry>): boolean {
   return getObjectName(path).startsWith('k8s');
+}
+
+/** Returns false if an empty list of ARP entries proves nothing. BIG-IP 13.1 lists none although they exist, and 14.1 lists them. */
+export function listsArpEntries({ version, arp }: DeviceState): boolean {
+  return arp.length > 0 || !isOlderRelease(version, 14, 1);
 }
 
 export function listCisArpEntries(device: DeviceState): readonly Named<ArpEntry>[] {

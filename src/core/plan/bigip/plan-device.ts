@@ -1,4 +1,5 @@
 import { CIS_START_WARNING } from '../../cis/advice.ts';
+import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
 import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
@@ -269,6 +270,6 @@ function explainWhyPruningIsUnsafe(
   const message = `${warning.message} Pruning them would make ${nodes} unreachable, because the BIG-IP is missing ${describeMissingObject(example)}.`;
   if (bigip.mode !== 'vxlan' || !bigip.cis) return { ...warning, message };
 
-  const fix = advise`Restart CIS with --flannel-name, so that it writes the missing FDB records and ARP entries. ${CIS_START_WARNING} Then run ${citeCommand('apply', '--prune')}.`;
+  const fix = advise`Restart CIS with --flannel-name, so that it writes the missing FDB records and ARP entries. ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING} Afterwards, run ${citeCommand('apply', '--prune')}.`;
   return { ...warning, message, fix };
 }

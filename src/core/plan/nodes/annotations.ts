@@ -4,7 +4,7 @@
  */
 
 import { truncatedList } from '../../../util/wording.ts';
-import { CIS_START_WARNING, RESTART_CIS_HINT } from '../../cis/advice.ts';
+import { type CisRestart, explainHowToRestart, mayKeepStaleEntries } from '../../cis/restart.ts';
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,
@@ -23,6 +23,7 @@ import {
   citeNodeCommand,
   ifSiteFile,
   joinAdvice,
+  nameCommand,
   onOwnLine,
 } from '../../model/advice.ts';
 import {
@@ -36,6 +37,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
+import { assessCisRestart } from './cis-restart.ts';
 import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
 
@@ -69,14 +71,20 @@ export function planAnnotations(
   const isConfigMissing = etcd.state === 'read' && etcd.value.keys.snapshot.config === null;
   return planMatchedAnnotations(
     matched,
+    nodes.value,
     site,
     isConfigMissing ? findings.map(deferToMissingConfig) : findings,
   );
 }
 
-/** Plans the annotations of Nodes whose leases are known. */
+/**
+ * Plans the annotations of Nodes whose leases are known.
+ *
+ * @param nodes all Nodes that were read, including those without a lease
+ */
 export function planMatchedAnnotations(
   matched: readonly MatchedNode[],
+  nodes: readonly KubeNode[],
   site: Site | null,
   matchFindings: readonly Finding[] = [],
 ): Plan {
@@ -91,10 +99,13 @@ export function planMatchedAnnotations(
   // Stale ARP entries of CIS need no warning if every BIG-IP has routes to the pods, because traffic then does not use them.
   const bigips = site ? vxlanBigips(site) : [];
   const usesCisArpEntries = bigips.length === 0 || !bigips.every(hasPodRoutes);
-  return buildNodesPlan(
-    outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes)),
-    [...matchFindings, ...(usesCisArpEntries ? checkStaleArpEntries(outdatedNodes) : [])],
-  );
+  const namesWithNewMac = usesCisArpEntries ? listReadyNodesWithNewMac(outdatedNodes) : [];
+  const nodeChanges = outdatedNodes.map(({ node, changes }) => buildNodeChange(node, changes));
+  if (namesWithNewMac.length === 0) return buildNodesPlan(nodeChanges, matchFindings);
+
+  const restart = assessCisRestart(nodes, nodeChanges, site);
+  const warning = createStaleArpEntryWarning(namesWithNewMac, restart);
+  return buildNodesPlan(nodeChanges, [...matchFindings, warning]);
 }
 
 function deferToMissingConfig(finding: Finding): Finding {
@@ -226,21 +237,24 @@ export function replacesNodeMac(change: Change): boolean {
   return oldMac !== null && oldMac !== newMac;
 }
 
-/** Warns if the MAC of a running node changes, because CIS recomputes its ARP entries only when pods start or stop. */
-function checkStaleArpEntries(
+function listReadyNodesWithNewMac(
   outdatedNodes: readonly { readonly node: KubeNode; readonly mac: string }[],
-): Finding[] {
-  const names = outdatedNodes
+): string[] {
+  return outdatedNodes
     .filter(({ node, mac }) => {
       const currentMac = parseVtepMacAsJson(node.annotations[BACKEND_DATA] ?? '');
       return node.isReady !== false && currentMac && currentMac !== mac;
     })
     .map(({ node }) => node.name)
     .sort();
-  if (names.length === 0) return [];
+}
 
+/** CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`). */
+function createStaleArpEntryWarning(names: readonly string[], restart: CisRestart): Finding {
   const message = `The VTEP MAC of ${truncatedList(names, 5)} changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.`;
-  const fix = advise`Restart CIS after this change. ${CIS_START_WARNING} ${RESTART_CIS_HINT}\nEach reboot gives a node a new MAC. To prevent that, run as root on each node:${PIN_MAC_COMMANDS}`;
-  // CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`).
-  return [liveWarning('stale-arp-entry', names[0], message, fix)];
+  const check = mayKeepStaleEntries(restart)
+    ? `If that does not help, run ${nameCommand('doctor ping', 'POD-IP', '--bigip URL')}. `
+    : '';
+  const fix = advise`Restart CIS after this change. ${explainHowToRestart(restart)}\n${check}To keep the MAC across reboots, run as root on each node:${PIN_MAC_COMMANDS}`;
+  return liveWarning('stale-arp-entry', names[0], message, fix);
 }

@@ -61,7 +61,7 @@ export function planLocalNodeAnnotations(
     // Any lease counts, even an unusable one, because it may belong to the original of a clone.
     const hasNoLease = createLeaseLookupByNode(leases, site?.kubernetes.nodes)(node).length === 0;
     if (isNodeBehindNat(node, vtep) || (hasNoLease && isNodeOnHost(node, vtep))) {
-      return planMatchedAnnotations([{ node, lease: vtep.lease }], site);
+      return planMatchedAnnotations([{ node, lease: vtep.lease }], nodes, site);
     }
   }
   throw new CliError(missingLease.message, { fix: missingLease.fix });

@@ -4,6 +4,7 @@ import { groupBy } from '../../../util/group-by.ts';
 import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { buildLocalMac, isAssignableMac } from '../../../util/net/mac.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
 import {
   BACKEND_DATA,
   diffFlannelAnnotations,
@@ -58,6 +59,9 @@ export interface NodeMatchOptions {
   /** The Nodes that the site file ignores. Their leases are not reported as leases without a Node. */
   readonly ignoredNodes: readonly KubeNode[];
 }
+
+export const IGNORE_NODE_ADVICE =
+  'If the node is not meant to run flanneld, add one of its labels to kubernetes.ignoreNodes in a site file.';
 
 /** Pairs each Node with its lease, and reports the Nodes and leases that have no unique match. */
 export function matchNodesToLeases(
@@ -143,8 +147,7 @@ function reportUnmatchedNode(
   if (unusableLease) return reportUnusableLease(node, unusableLease);
   if (leases.length === 0) {
     const message = `Node ${node} has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.`;
-    const fix =
-      'Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes.';
+    const fix = `Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. ${IGNORE_NODE_ADVICE}`;
     // CIS 1.4 to 2.20 needs annotations on every Node that runs a pool member (`vxlanMgr.go`).
     return liveError('node-without-lease', node, message, fix);
   }
@@ -225,7 +228,7 @@ function suggestNewMacs(group: DuplicateGroup): Advice {
       const pin = citeNodeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(clone.lease));
       return advise`${onOwnLine(pin)}  # on ${clone.node.name}${restartOn(clone)}`;
     });
-  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS.`;
+  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */

@@ -1,14 +1,10 @@
 import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
+import { isMacMisreadByOldCis } from '../../../../core/cis/node-annotations.ts';
 import { getCisBehavior } from '../../../../core/cis/releases.ts';
-import {
-  BACKEND_DATA,
-  parseVtepMacAsJson,
-  parseVtepMacByQuotes,
-} from '../../../../core/flannel/annotations.ts';
+import { describeRestartPrice } from '../../../../core/cis/restart.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand } from '../../../../core/model/advice.ts';
-import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 import { getKnownNodes } from '../../../../core/model/state.ts';
 import { truncatedList } from '../../../../util/wording.ts';
@@ -20,6 +16,7 @@ import type { CheckContext } from '../check-context.ts';
  */
 export function explainMisreadAnnotations(
   tunnelPath: string,
+  unannotatedNodes: readonly string[],
   { site, observed, cisVersion, cisDeployments }: CheckContext,
 ): Advice | null {
   const deployments = listCisDeploymentsUsingTunnel(tunnelPath, listReadItems(cisDeployments));
@@ -28,7 +25,7 @@ export function explainMisreadAnnotations(
   if (!version || !versions.every((other) => getCisBehavior(other)?.parsesMacByQuotes)) return null;
 
   const names = getKnownNodes(observed.nodes)
-    .filter(isMacMisread)
+    .filter(isMacMisreadByOldCis)
     .map(({ name }) => name);
   if (names.length === 0) return null;
 
@@ -36,11 +33,6 @@ export function explainMisreadAnnotations(
   const alternative = storesSubnetsInKubernetes(site)
     ? ''
     : advise` Alternatively, run ${citeCommand('apply', '--only nodes')} to rewrite the annotations, and then restart CIS.`;
-  return advise`The Deployment runs CIS ${version}, which misreads the VTEP MAC if the VNI comes first in flannel's annotation, as on ${truncatedList(names)}. A restart alone does not help. Upgrade CIS to 2.2.2 or later.${alternative}\n${CIS_START_WARNING}`;
-}
-
-function isMacMisread({ annotations }: KubeNode): boolean {
-  const backendData = annotations[BACKEND_DATA] ?? '';
-  const mac = parseVtepMacAsJson(backendData);
-  return mac !== null && parseVtepMacByQuotes(backendData) !== mac;
+  const price = describeRestartPrice({ cisVersion: version, unannotatedNodes });
+  return advise`The Deployment runs CIS ${version}, which misreads the VTEP MAC if the VNI comes first in flannel's annotation, as on ${truncatedList(names)}. A restart alone does not help. Upgrade CIS to 2.2.2 or later.${alternative}\n${price} ${CIS_START_WARNING}`;
 }

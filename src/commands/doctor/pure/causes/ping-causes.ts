@@ -5,6 +5,7 @@ import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
 import { findLink } from '../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { BigIp } from '../../../../core/site/site.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, type CheckId, isSkippedWithoutCause } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
 import { describeBlockedPods, findRuleBlockingPods } from '../checks/host/docker-forwarding.ts';
@@ -12,12 +13,13 @@ import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
 import type { PingDestination } from '../ping.ts';
+import { findArpEntryFault, suspectUnlistedArpEntry } from './pod-arp-entry.ts';
 
 /** These checks test end to end whether packets arrive. */
 const CONNECTIVITY_CHECKS: readonly CheckId[] = ['packets', 'bigip-to-pods'];
 
 /**
- * Returns the failed checks that explain why packets were lost.
+ * Returns the failed checks that explain why packets were lost, and warnings about the causes that could not be checked.
  *
  * @param endpoints the names of the senders and destinations of the pings that lost packets
  */
@@ -26,11 +28,20 @@ export function findCausesOfLoss(
   endpoints: ReadonlySet<string>,
   diagnosis: Diagnosis,
 ): readonly Check[] {
-  const { site, pings, checks } = diagnosis;
-  const tracedCauses = site.bigips.flatMap((bigip) =>
+  const { pings, checks, trafficByBigip } = diagnosis;
+  const lostPings = [...trafficByBigip].flatMap(([name, traffic]) =>
     destinations
-      .filter(({ selfIP }) => pings.get(bigip.name)?.answers[selfIP] === false)
-      .flatMap(({ selfIP }) => explainLostPing(bigip, selfIP, diagnosis) ?? []),
+      .filter(({ selfIP }) => pings.get(name)?.answers[selfIP] === false)
+      .map(({ selfIP: podIP }) => ({ podIP, traffic })),
+  );
+  const tracedCauses = lostPings.flatMap(
+    ({ podIP, traffic }) =>
+      explainByArpEntry(podIP, traffic, diagnosis) ??
+      explainLostPing(traffic.bigip, podIP, diagnosis) ??
+      [],
+  );
+  const possibleCauses = lostPings.flatMap(
+    ({ podIP, traffic }) => suspectUnlistedArpEntry(podIP, traffic) ?? [],
   );
   const isReplaced = ({ id, subjects }: Check) =>
     tracedCauses.some(
@@ -50,7 +61,7 @@ export function findCausesOfLoss(
     .filter(({ id, status }) => status === 'fail' && causeIds.has(id))
     .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))
     .filter((check) => !isReplaced(check));
-  return [...new Set([...generalCauses, ...tracedCauses])];
+  return [...new Set([...generalCauses, ...tracedCauses, ...possibleCauses])];
 }
 
 /**
@@ -77,6 +88,33 @@ export function listDockerObstacles(
 
   const message = describeBlockedPods(blockingRule, localNode);
   return [...bridgeNotes, { ...failure, status: 'warn', effect: undefined, message }];
+}
+
+/** Explains a BIG-IP's lost ping with the pod's missing or stale ARP entry. Returns null if that is not known to be the cause. */
+function explainByArpEntry(
+  podIP: string,
+  traffic: Traffic,
+  { observed, checks }: Diagnosis,
+): Check | null {
+  const fault = findArpEntryFault(podIP, traffic, observed);
+  if (fault === null) return null;
+
+  const { name } = traffic.bigip;
+  const failure = { id: 'bigip-arp', status: 'fail', subjects: [name] } as const;
+  if (!fault.mayBeMember)
+    return {
+      ...failure,
+      message: fault.message,
+      advice: 'To test the tunnel, ping a pool member.',
+    };
+
+  const result = checks.find(
+    ({ id, subjects }) => id === 'bigip-arp' && subjects.includes(name) && subjects.includes(podIP),
+  );
+  const rootCause = checks.find(({ id, status }) => id === result?.because && status === 'fail');
+  const { remediation, advice } = rootCause ?? result ?? {};
+  const message = rootCause ? `${fault.message} ${rootCause.message}` : fault.message;
+  return { ...failure, message, remediation, advice };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import { effectiveVxlanPort } from '../../../../core/flannel/compare-config.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
@@ -12,8 +13,7 @@ import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import { addressToString } from '../../../../util/net/address.ts';
 
-const PUBLISH_ADVICE =
-  'Container Ingress Services (CIS) writes FDB records for annotated Nodes, and ARP entries only for pool members. Start CIS, publish a Service, and repeat the test as root on a node that runs one of its pods. To see the entries, run `tmsh show net fdb` and `tmsh list net arp`.';
+const PUBLISH_ADVICE = `Container Ingress Services (CIS) writes FDB records for annotated Nodes, and ARP entries only for pool members. Start CIS, publish a Service, and repeat the test as root on a node that runs one of its pods. To see the entries, run \`tmsh show net fdb\` and \`tmsh list net arp\`. If CIS published the pod before its Node was annotated, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 
 /**
  * Lists the reasons for which a BIG-IP may not reply to pings from this node, each with its fix. The node cannot tell them apart.
@@ -56,6 +56,6 @@ function describeOutdatedNodeMac({ device }: HostNode, site: Site): Advice[] {
   const repair = citeCommand('apply', '--only nodes', '--kubeconfig FILE');
   const command = { ...repair, overrides: { kubeconfig: undefined } };
   return [
-    advise`The BIG-IP has this node's MAC from before a reboot. If the pod's ARP entry is not ${device.mac}, run this with access to etcd, and then restart CIS:${onOwnLine(command)}`,
+    advise`The BIG-IP has this node's MAC from before a reboot. If the pod's ARP entry is not ${device.mac}, run this with access to etcd, and then restart CIS with the same precautions:${onOwnLine(command)}`,
   ];
 }

@@ -2,6 +2,7 @@
 
 import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
+import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
@@ -36,5 +37,8 @@ export function recommendRestart(instances: readonly CisDeployment[]): string {
       `deployment/${cis.name}`,
     ),
   );
-  return `To make CIS read all resources and pods again, restart it:${commands.join('')}`;
+  const advice = `To make CIS read all resources and pods again, restart it:${commands.join('')}`;
+  const cisWithTunnel = instances.find(({ tunnel }) => tunnel !== null);
+  if (cisWithTunnel === undefined) return advice;
+  return `${advice}\n${describeRestartPrice({ ...UNKNOWN_CIS, cisVersion: cisWithTunnel.version })}`;
 }

@@ -184,6 +184,7 @@ export interface Parts {
   readonly pings?: Partial<BigipPingResults>;
   /** Addresses of nodes and their pods that do not answer the BIG-IP's pings. */
   readonly silent?: readonly string[];
+  readonly requestedPodIPs?: readonly string[];
 }
 
 /** A running CIS, and a resource that it has published. */
@@ -247,6 +248,7 @@ export function diagnoseSite(parts: Parts = {}) {
     cisVersion,
     cisDeployments: createReading(parts.cisDeployments ?? []),
     cisResources: parts.cisResources,
+    requestedPodIPs: parts.requestedPodIPs,
     observed: {
       ...NO_OPTIONAL_READINGS,
       etcd:

@@ -1,5 +1,4 @@
 import { DEFAULT_VXLAN_PORT } from '../../../../../core/flannel/backends.ts';
-import { getLeaseVtepMac, type Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
 import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import {
@@ -22,7 +21,6 @@ import {
 } from '../../../../../core/site/site.ts';
 import { listTunnelRoutes } from '../../../../../core/traffic/site-objects.ts';
 import { subnetContains } from '../../../../../util/net/address.ts';
-import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
@@ -45,6 +43,7 @@ import { reportUncheckedFailover } from './shared-tunnel.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
 import { describeSourceAddresses } from './source-addresses.ts';
 import { checkTunnelEndpoints } from './tunnel-endpoints.ts';
+import { reportFdbRecordsWithoutLease } from './unknown-fdb-records.ts';
 
 const TUNNEL_CHECKS = ['bigip-tunnel', 'bigip-self-ip', 'bigip-fdb', 'bigip-arp'] as const;
 const TUNNEL_WITH_ROUTES_CHECKS = [...TUNNEL_CHECKS, 'bigip-routes'] as const;
@@ -112,7 +111,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
     reportRouteArpAndFdbDrift(analysis, context);
     reportStaleArpEntries(analysis, context);
     checkCisTunnelFlag(bigip, analysis, context);
-    reportFdbRecordsWithoutLease(name, device, leases, report);
+    reportFdbRecordsWithoutLease(analysis, { ...context, leases });
   }
   checkTunnelSnat(bigip, omitForeignPools(analysis), context);
   passRemainingTunnelChecks(bigip, tunnel.path, analysis, context);
@@ -211,26 +210,6 @@ function describeFdbRecordOwner({ owner, doesCisWriteFdbAndArp }: PathAnalysis):
       ? 'flannel-bigip maintains the records'
       : 'The records are maintained manually';
   return 'CIS maintains the records';
-}
-
-/** Warns about FDB records whose MAC is in no lease. They remain after a node is removed or gets a new MAC. */
-function reportFdbRecordsWithoutLease(
-  name: string,
-  { fdb }: DeviceState,
-  leases: readonly Lease[],
-  report: Report,
-): void {
-  const leaseMacs = new Set(leases.map(getLeaseVtepMac));
-  const unknown = fdb.filter(({ mac, description }) => description === null && !leaseMacs.has(mac));
-  if (unknown.length === 0) return;
-
-  const records = unknown.map(({ mac, endpoint }) => `${mac} (${endpoint})`);
-  report.warn('bigip-fdb', {
-    message: `${name} has FDB records whose MAC is not in any flannel lease: ${truncatedList(records)}.`,
-    subjects: [name],
-    supersededBy: [failureOf(['bigip-fdb'], name)],
-    advice: 'Ignore this warning if those nodes were permanently removed.',
-  });
 }
 
 function reportMissingTunnel(name: string, plan: Plan, report: Report): void {

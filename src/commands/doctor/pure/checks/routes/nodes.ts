@@ -15,6 +15,10 @@ import type { KubeNode } from '../../../../../core/model/kube-node.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import {
+  createLeaseLookupByNode,
+  IGNORE_NODE_ADVICE,
+} from '../../../../../core/plan/nodes/match-nodes.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
@@ -78,13 +82,23 @@ export function checkNodesAgainstEtcd(
   report.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
   if (needsAnnotations) {
     checkAnnotations(plan, unmatched, cisVersion, report);
-    checkNodesIgnoredByCis(nodes, context);
+    checkNodesIgnoredByCis(omitIgnoredNodesWithoutLease(nodes, context), context);
   } else if (hasTunnel) {
     report.skipNotApplicable(
       ['nodes-annotations', 'nodes-cis'],
       'Not needed, because no BIG-IP uses CIS for its tunnel',
     );
   }
+}
+
+/** An ignored Node without a lease has no pods that need an FDB record. */
+function omitIgnoredNodesWithoutLease(
+  nodes: readonly KubeNode[],
+  { site, leases }: CheckContext,
+): readonly KubeNode[] {
+  const managedNodes = new Set(filterManagedNodes(nodes, site));
+  const findLeases = createLeaseLookupByNode(leases ?? [], site.kubernetes.nodes);
+  return nodes.filter((node) => managedNodes.has(node) || findLeases(node).length > 0);
 }
 
 function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
@@ -153,16 +167,13 @@ function suggestLeaseRecovery(nodeName: string, { api, config }: Snapshot): Part
       advice: 'First restore the network config in etcd. A restarted flanneld would wait for it.',
     };
   if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
-  const advice = advise`Compare /run/flannel/subnet.env on ${nodeName} with the output of ${citeCommand('list')}. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}.`;
+  const advice = advise`Compare /run/flannel/subnet.env on ${nodeName} with the output of ${citeCommand('list')}. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}. ${IGNORE_NODE_ADVICE}`;
   return { advice };
 }
 
 function createMissingLeaseError({ name }: KubeNode): Finding {
   const message = `${name} has no flannel lease, so its pods are reachable only through leftover routes. A lease expires after flanneld has been stopped for a day.`;
-  const fix = ifSiteFile(
-    'If the node does not run flannel, add one of its labels to kubernetes.ignoreNodes in the site file.',
-  );
-  return liveError('node-without-lease', name, message, fix);
+  return liveError('node-without-lease', name, message, ifSiteFile(IGNORE_NODE_ADVICE));
 }
 
 function checkAnnotations(
@@ -192,7 +203,7 @@ function checkAnnotations(
       expected: example.after?.[BACKEND_DATA] ?? example.after?.[PUBLIC_IP] ?? undefined,
       found: example.before?.[BACKEND_DATA] ?? example.before?.[PUBLIC_IP] ?? 'no such annotation',
       advice:
-        'Make sure that every Node is annotated. CIS writes no ARP entries at all while any Node is missing its annotations.',
+        'CIS writes no ARP entries for any node while a Node with a pool member is missing its annotations.',
       ...fix,
       impact: MAY_BREAK_ALL_PATHS,
     });

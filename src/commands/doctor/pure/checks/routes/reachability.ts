@@ -1,31 +1,16 @@
 /** Reports the nodes that a BIG-IP does not reach. The suggested fix depends on who maintains the routes. */
 
-import {
-  CIS_START_WARNING,
-  recommendCisRestart,
-  recommendCisStart,
-} from '../../../../../core/cis/advice.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
-import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import {
-  type Advice,
-  advise,
-  citeCommand,
-  ifSiteFile,
-  joinAdvice,
-} from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import { parseBigipSubnet } from '../../../../../core/model/bigip/addresses.ts';
-import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
-import { getObjectName } from '../../../../../core/model/bigip/full-paths.ts';
+import { listsArpEntries } from '../../../../../core/model/bigip/device-state.ts';
 import type { DeviceChange } from '../../../../../core/model/change.ts';
 import {
   describeLostPodEntries,
   describeMissingObject,
 } from '../../../../../core/plan/bigip/path-wording.ts';
-import type { BigIp } from '../../../../../core/site/site.ts';
-import { canRunWatch, selectsCluster } from '../../../../../core/site/site.ts';
-import { suggestSiteEdit } from '../../../../../core/site/snippets.ts';
+import { canRunWatch } from '../../../../../core/site/site.ts';
 import type { SubnetPath } from '../../../../../core/traffic/paths/paths.ts';
 import { isInMaintenance } from '../../../../../core/traffic/paths/paths.ts';
 import {
@@ -38,7 +23,7 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { findByFamily, sameSubnet } from '../../../../../util/net/address.ts';
 import { capitalizeSentence, truncatedList } from '../../../../../util/wording.ts';
-import { explainMisreadAnnotations } from '../../causes/misread-annotations.ts';
+import { findArpEntryFault } from '../../causes/pod-arp-entry.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
@@ -52,7 +37,8 @@ import {
   packetLossOn,
   type Report,
 } from '../../findings.ts';
-import { describeContestedPartition, findContestedPartitionOnSite } from '../../fixes/cis-start.ts';
+import { suggestCisFix } from '../../fixes/cis-entries.ts';
+import { listUnannotatedNodesWithMembers } from '../../fixes/cis-restart.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { offerRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
@@ -79,7 +65,7 @@ const MISSING_OBJECT_NAMES: Readonly<Record<string, string>> = {
 
 /**
  * A failure of these checks explains missing FDB records and ARP entries. CIS derives both from the Nodes, and writes no ARP entry while
- * any Node is missing its annotations.
+ * a Node with a pool member is missing its annotations.
  */
 const MISSING_ENTRY_CAUSES = [
   'linux-node',
@@ -98,7 +84,7 @@ export function checkNodeReachability(
   explainedPaths: ReadonlySet<SubnetPath>,
   context: CheckContextWithLeases,
 ): void {
-  const { bigip, paths, missingPaths, restoredByApply } = analysis;
+  const { bigip, paths, missingPaths, restoredByApply, traffic } = analysis;
   const { site, leases, report } = context;
   const { name } = bigip;
 
@@ -125,14 +111,36 @@ export function checkNodeReachability(
       } else {
         report.problem(id, {
           ...details,
-          causedBy: listCausesOfMissingTunnelObjects(bigip, isRestored),
+          causedBy: listCausesOfMissingTunnelObjects(id, traffic, isRestored),
         });
       }
     }
   }
-  reportNodesInMaintenance(analysis.traffic, report);
+  reportArpEntriesOfRequestedPods(traffic, context);
+  reportNodesInMaintenance(traffic, report);
   reportReachablePodsWithoutFdbOrArp(analysis, context);
   reportRoutesThroughOtherNode(analysis, context);
+}
+
+/**
+ * Reports the missing or stale ARP entry of each pod that the user has named, and that did not reply. The paths cover only the pods that
+ * are known to need an entry. The pod's address is among the result's subjects.
+ */
+function reportArpEntriesOfRequestedPods(traffic: Traffic, context: CheckContextWithLeases): void {
+  const { requestedPodIPs = [], observed, report } = context;
+  for (const podIP of requestedPodIPs) {
+    const isLost = traffic.options.pings?.answers[podIP] === false;
+    const fault = isLost ? findArpEntryFault(podIP, traffic, observed) : null;
+    if (!fault?.mayBeMember) continue;
+
+    report.problem('bigip-arp', {
+      message: fault.message,
+      subjects: [traffic.bigip.name, podIP],
+      impact: [{ what: 'missing-paths', nodes: [fault.path.node] }],
+      causedBy: listCausesOfMissingTunnelObjects('bigip-arp', traffic, false),
+      ...suggestCisFix('bigip-arp', traffic, context),
+    });
+  }
 }
 
 function reportNodesInMaintenance({ bigip, nodes }: Traffic, report: Report): void {
@@ -168,15 +176,28 @@ function selectCheckForPath({ missing }: SubnetPath): CheckId {
 
 /** Lists the failures that would explain missing FDB records, ARP entries or routes of a tunnel. In static-routes mode there are none. */
 function listCausesOfMissingTunnelObjects(
-  { name, mode }: BigIp,
+  id: CheckId,
+  traffic: Traffic,
   isRestoredByApply: boolean,
 ): Cause[] {
+  const { name, mode } = traffic.bigip;
   if (mode !== 'vxlan') return [];
   const tunnelFailure = packetLossOn(name, [], ['bigip-tunnel', 'bigip-self-ip']);
   if (isRestoredByApply) return [tunnelFailure];
 
+  // A Node without a lease, such as a master without flanneld, does not keep CIS from writing the ARP entries of other nodes' pods.
+  const mayLeaseMatter = id !== 'bigip-arp' || !areAllMembersOnAnnotatedNodes(traffic);
+  const nodeCauses = MISSING_ENTRY_CAUSES.filter(
+    (cause) => cause !== 'nodes-lease' || mayLeaseMatter,
+  );
   // `etcd-config` explains missing FDB records or ARP entries only if its failure loses packets now. A too wide allocation range does not.
-  return [packetLossOn(name, [], ['etcd-config']), failureOf(MISSING_ENTRY_CAUSES), tunnelFailure];
+  return [packetLossOn(name, [], ['etcd-config']), failureOf(nodeCauses), tunnelFailure];
+}
+
+function areAllMembersOnAnnotatedNodes(traffic: Traffic): boolean {
+  const { cluster, clusterMembers } = traffic;
+  const areNodesKnown = clusterMembers.every(({ node }) => node !== null && cluster.hasNode(node));
+  return areNodesKnown && listUnannotatedNodesWithMembers(traffic).length === 0;
 }
 
 function describeUnreachablePods(
@@ -201,8 +222,13 @@ function describeUnreachablePods(
   const explanation = tunnel
     ? `. It sends their packets into the tunnel ${tunnel}, and gets no replies`
     : `, because ${describeFault(lostPaths, analysis.traffic)}`;
+  const mayEntriesExist =
+    lostPaths[0]?.missing?.target === 'arp-entry' && !listsArpEntries(analysis.device);
+  const doubt = mayEntriesExist
+    ? ' BIG-IP 13.1 and earlier list no ARP entries, so they may exist.'
+    : '';
   return {
-    message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}${explanation}.`,
+    message: `${bigipName} cannot reach ${scope} ${formatPathDestinations(lostPaths)}${explanation}.${doubt}`,
     subjects: [bigipName],
     impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }],
   };
@@ -249,7 +275,7 @@ function suggestFixForUnreachablePods(
   analysis: PathAnalysis,
   context: CheckContextWithLeases,
 ): Partial<CheckDetails> {
-  const { bigip, device, plan, owner } = analysis;
+  const { bigip, plan, owner } = analysis;
   // Without a site file, the CNI plugin's tunnel is the design. Static routes are an alternative only if the tunnel carries nothing.
   if (context.isSiteDerived && findCniTunnel(lostPaths, analysis.traffic)) {
     if (analysis.paths.some(({ carriesPackets }) => carriesPackets))
@@ -284,7 +310,7 @@ function suggestFixForUnreachablePods(
   const leftoverWarning = plan.findings.find(({ rule }) => rule === 'other-mode-left');
   return leftoverWarning
     ? { advice: leftoverWarning.fix }
-    : suggestCisFix(id, bigip, device, context);
+    : suggestCisFix(id, analysis.traffic, context);
 }
 
 /** Returns the `expected` value of a check: the route that `apply` would create for the first of the paths. */
@@ -330,71 +356,4 @@ function describeMissingAddressFamily(bigipName: string, nodes: readonly Lease[]
       `Give the BIG-IP an ${family} self IP in the node network.`,
     ),
   };
-}
-
-/**
- * Returns true if flannel uses etcd and flannel-bigip has no access to Kubernetes. It can then
- * neither verify nor update flannel's annotations on the Nodes.
- */
-function areAnnotationsUnmanaged({ site, observed }: CheckContextWithLeases): boolean {
-  const hasKubeconfig = selectsCluster(site.kubernetes);
-  return !storesSubnetsInKubernetes(site) && !hasKubeconfig && observed.nodes.state !== 'read';
-}
-
-function suggestPodRoutes(bigipName: string, { site, isSiteDerived }: CheckContext): Advice {
-  if (isSiteDerived || !canRunWatch(site)) return '';
-  return advise`To avoid per-pod ARP entries, set podRoutes: true for ${bigipName} in the site file and run ${citeCommand('watch')}.`;
-}
-
-/** Suggests how to make CIS write missing FDB records or ARP entries. The result is empty if CIS does not manage the tunnel. */
-function suggestCisFix(
-  id: CheckId,
-  bigip: BigIp,
-  device: DeviceState,
-  context: CheckContextWithLeases,
-): Pick<CheckDetails, 'remediation' | 'advice'> {
-  if (bigip.mode !== 'vxlan' || !bigip.cis) return {};
-
-  const { name } = bigip;
-  const isNewTunnel = device.fdb.length === 0;
-  const takeover = ifSiteFile(
-    advise` If you do not use CIS, let flannel-bigip create them. ${suggestSiteEdit({ cis: false }, name)} Then run ${citeCommand('apply')}.`,
-  );
-  const alternative = isNewTunnel
-    ? advise`CIS creates FDB records only after it is running for this BIG-IP and exposes a Service.${takeover}`
-    : suggestPodRoutes(name, context);
-
-  const isWrittenByCis = id === 'bigip-fdb' || id === 'bigip-arp';
-  if (isWrittenByCis && areAnnotationsUnmanaged(context)) {
-    const nextStep = ifSiteFile(
-      advise`The annotations are not managed because the site file has no kubeconfig. Set kubernetes.kubeconfig in the site file, then run ${citeCommand('apply')}.`,
-      'To check them, run doctor again with --kubeconfig.',
-    );
-    const advice = advise`CIS writes FDB records and ARP entries from the flannel annotations of the Nodes, which were not read. ${nextStep}`;
-    return { advice: isNewTunnel ? advise`${advice}\n${alternative}` : advice };
-  }
-
-  const { remediation, advice } = suggestCisStart(device, context);
-  return { remediation, advice: joinAdvice([advice || [], alternative || []].flat(), '\n') };
-}
-
-function suggestCisStart(
-  { tunnel, fdb, arp }: DeviceState,
-  context: CheckContext,
-): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const contestedPartition = findContestedPartitionOnSite(context);
-  if (contestedPartition !== null)
-    return { advice: describeContestedPartition(contestedPartition) };
-
-  const tunnelPath = tunnel?.path ?? '';
-  const misreading = explainMisreadAnnotations(tunnelPath, context);
-  if (misreading !== null) return { advice: misreading };
-
-  const hasCisWritten =
-    fdb.length > 0 || arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
-  const startAdvice = hasCisWritten ? null : recommendCisStart(tunnelPath, context);
-  if (startAdvice !== null) return { advice: `${startAdvice}\n${CIS_START_WARNING}` };
-
-  const { remediation, advice } = recommendCisRestart(tunnelPath, context);
-  return { remediation, advice: [advice, CIS_START_WARNING].filter(Boolean).join('\n') };
 }

@@ -4,6 +4,7 @@ import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/address
 import { scopeToRouteDomain } from '../../../../../core/model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import { isReached } from '../../../../../core/traffic/routing/reachability.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
@@ -26,21 +27,27 @@ export function reportStaleArpEntries(analysis: PathAnalysis, { report }: CheckC
   }
 
   const descriptions = harmfulEntries.map(
-    ({ address, mac, nodeMac }) => `${address} (${mac} instead of ${nodeMac})`,
+    ({ address, entry, nodeMac }) => `${address} (${entry.macAddress} instead of ${nodeMac})`,
   );
   const message = `${name} has ARP entries without the current VTEP MAC of their node: ${truncatedList(descriptions)}.`;
   report.warn('bigip-arp', { message, subjects: [name], isDefault: true });
 }
 
-function listStaleArpEntries({ bigip, device, paths }: PathAnalysis) {
+export function listStaleArpEntries({
+  bigip,
+  device,
+  paths,
+}: Pick<Traffic, 'bigip' | 'device' | 'paths'>) {
   const findPath = createSubnetLookup(paths, ({ subnet }) => subnet);
   const { arp } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
-  return arp.flatMap(({ ipAddress, macAddress: mac }) => {
-    const address = stripRouteDomainAndMask(ipAddress);
+  return arp.flatMap((entry) => {
+    const address = stripRouteDomainAndMask(entry.ipAddress);
     const path = findPath(address);
     if (path === undefined || !isReadableLeaseValue(path.lease.value)) return [];
     const { vtepMAC, vtepMACv6 } = path.lease.value;
     const nodeMac = path.subnet.family === 6 ? vtepMACv6 : vtepMAC;
-    return nodeMac === null || nodeMac === mac ? [] : { address, mac, nodeMac, path };
+    return nodeMac === null || nodeMac === entry.macAddress
+      ? []
+      : { address, entry, nodeMac, path };
   });
 }

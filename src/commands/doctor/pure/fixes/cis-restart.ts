@@ -1,0 +1,82 @@
+/** Builds the fix that restarts Container Ingress Services (CIS), so that it computes a tunnel's FDB records and ARP entries again. */
+
+import { CIS_START_WARNING, FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
+import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
+import { isAnnotatedForCis } from '../../../../core/cis/node-annotations.ts';
+import {
+  adviseAnnotatingFirst,
+  type CisRestart,
+  describeRestartOutage,
+  explainHowToRestart,
+  mayKeepStaleEntries,
+} from '../../../../core/cis/restart.ts';
+import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
+import { getKnownNodes } from '../../../../core/model/state.ts';
+import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import type { CheckContext } from '../check-context.ts';
+import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
+import type { CheckDetails } from '../findings.ts';
+
+/** The fix has commands only if the Deployment is known, and if no Node is known to need its annotations first. */
+export function suggestCisRestart(
+  traffic: Traffic,
+  { cisVersion, cisDeployments }: CheckContext,
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const tunnel = traffic.device.tunnel?.path ?? '';
+  const allDeployments = listReadItems(cisDeployments);
+  const deployments = listCisDeploymentsUsingTunnel(tunnel, allDeployments);
+  if (allDeployments.length > 0 && deployments.length === 0) {
+    return {
+      advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel)}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}\n${CIS_START_WARNING}`,
+    };
+  }
+
+  const restart: CisRestart = {
+    cisVersion: cisVersion ?? deployments[0]?.version ?? null,
+    unannotatedNodes: listUnannotatedNodesWithMembers(traffic),
+  };
+  const deletion = mayKeepStaleEntries(restart) ? adviseDeletingStaleEntries(traffic) : null;
+  const lastSteps = deletion === null ? '' : `\n${deletion}`;
+  if (deployments.length === 0 || restart.unannotatedNodes.length > 0)
+    return { advice: `Restart CIS. ${explainHowToRestart(restart)}${lastSteps}` };
+
+  const commands = deployments.map(
+    ({ namespace = 'kube-system', name }) =>
+      `kubectl -n ${quoteShellWord(namespace)} rollout restart deployment/${quoteShellWord(name)}`,
+  );
+  return {
+    remediation: { commands, interrupts: describeRestartOutage(restart) ?? 'nothing' },
+    advice: `${adviseAnnotatingFirst(restart)} ${CIS_START_WARNING}${lastSteps}`,
+  };
+}
+
+/**
+ * Returns null if CIS owns no stale entry. The deletions are never among a fix's commands, because they must wait for the new pod of CIS.
+ * The old pod would restore the old MAC.
+ */
+function adviseDeletingStaleEntries(traffic: Traffic): string | null {
+  const commands = listStaleArpEntries(traffic)
+    .filter(({ entry }) => isCisArpEntry(entry))
+    .map(({ entry }) => `\n  tmsh delete net arp ${quoteShellWord(entry.path)}`);
+  if (commands.length === 0) return null;
+  return `CIS up to 1.14.0, and 2.0.0 to 2.2.3, may keep an old MAC in spite of a restart, so do not repeat the restart. Once the new CIS pod runs, delete those of these entries that are still stale, and CIS recreates them:${commands.join('')}`;
+}
+
+/** Lists the names of the Nodes that keep CIS from writing any ARP entry, because they have a pool member but no annotations. */
+export function listUnannotatedNodesWithMembers({ cluster, clusterMembers }: Traffic): string[] {
+  const nodesWithMembers = new Set(
+    clusterMembers
+      .filter(({ kind }) => kind === 'pod')
+      .flatMap(({ node, address }) => [
+        node,
+        cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)),
+      ]),
+  );
+  return getKnownNodes(cluster.state.nodes)
+    .filter((node) => !isAnnotatedForCis(node))
+    .map(({ name }) => name)
+    .filter((name) => cluster.listNodeAliases(name).some((alias) => nodesWithMembers.has(alias)));
+}

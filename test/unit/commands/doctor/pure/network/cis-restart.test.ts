@@ -1,0 +1,224 @@
+import { describe, expect, it } from 'vitest';
+import { findCausesOfLoss } from '../../../../../../src/commands/doctor/pure/causes/ping-causes.ts';
+import { resolvePingDestinations } from '../../../../../../src/commands/doctor/pure/ping.ts';
+import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import { BIGIP, buildSite, buildSnapshot } from '../../../../snapshots.ts';
+import {
+  device,
+  diagnoseSite,
+  healthySlices,
+  idsOf,
+  kubeNode,
+  LEASES,
+  macOf,
+  NOT_READ,
+  PARTS_WITH_CIS,
+  type Parts,
+  read,
+} from '../observations.ts';
+
+const POD = '10.244.11.2';
+const RESTART = 'kubectl -n kube-system rollout restart deployment/cis';
+const DELETION = `tmsh delete net arp /Common/k8s-${POD}`;
+
+const OTHER_ENTRIES = device().arp.filter(({ ipAddress }) => ipAddress !== POD);
+const STALE_ENTRY = {
+  path: `/Common/k8s-${POD}`,
+  ipAddress: POD,
+  macAddress: macOf(99),
+  description: null,
+};
+const OTHER_MEMBERS = device().members.filter(({ address }) => address !== POD);
+const DOWN_MEMBER = { pool: '/k8s/web', address: POD, monitored: 'down' } as const;
+const MASTER = kubeNode(9, { name: 'master', annotations: {}, labels: { role: 'master' } });
+
+/** `POD` is a member that is down, and has no ARP entry unless `state` adds one. */
+function diagnoseSilentPod(state: Partial<DeviceState> = {}, parts: Parts = {}) {
+  const members = [DOWN_MEMBER, ...OTHER_MEMBERS];
+  return diagnoseSite({
+    host: NOT_READ,
+    bigip: read(device({ arp: OTHER_ENTRIES, members, ...state })),
+    cisDeployments: PARTS_WITH_CIS.cisDeployments,
+    pings: { answers: { [POD]: false, '10.244.12.2': true } },
+    ...parts,
+  });
+}
+
+describe('the restart for a stale ARP entry', () => {
+  const findFix = (version: string | null, entry = STALE_ENTRY) => {
+    const cisDeployments = PARTS_WITH_CIS.cisDeployments.map((cis) => ({ ...cis, version }));
+    const { checks } = diagnoseSilentPod(
+      { arp: [entry, ...OTHER_ENTRIES] },
+      { cisVersion: null, cisDeployments, serviceSlices: healthySlices() },
+    );
+    return checks.find(({ id, status }) => id === 'bigip-arp' && status === 'fail');
+  };
+
+  it.each(['1.9.0', '1.14.0', '2.0.0', '2.2.3', null])(
+    'is followed by the deletion of only that entry with CIS %s, which is no command of the fix',
+    (version) => {
+      const fix = findFix(version);
+      expect(fix?.remediation?.commands).toEqual([RESTART]);
+      expect(fix?.advice).toContain('Once the new CIS pod runs');
+      expect(fix?.advice?.match(/tmsh delete.*/g)).toEqual([DELETION]);
+    },
+  );
+
+  it.each(['1.14.1', '2.3.0', '2.16.1'])('is enough with CIS %s', (version) => {
+    expect(findFix(version)?.advice).not.toContain('delete net arp');
+  });
+
+  it('is not followed by the deletion of an entry that CIS does not own', () => {
+    const manualEntry = { ...STALE_ENTRY, path: '/Common/web-pod' };
+    expect(findFix('1.14.0', manualEntry)?.advice).not.toContain('delete net arp');
+  });
+
+  it.each([
+    ['2.7.0', expect.stringContaining('interrupts traffic')],
+    [null, expect.stringContaining('interrupts traffic')],
+    ['2.7.1', 'nothing'],
+  ])('states its price with CIS %s', (version, interrupts) => {
+    expect(findFix(version)).toMatchObject({
+      remediation: { interrupts },
+      advice: expect.stringContaining('annotate every Node that has a published pod'),
+    });
+  });
+
+  it('is no command to paste while an ignored Node with a pool member has no annotations', () => {
+    const { checks } = diagnoseSilentPod(
+      { arp: [STALE_ENTRY, ...OTHER_ENTRIES] },
+      {
+        site: buildSite({ kubernetes: { ignoreNodes: 'role=edge' } }),
+        nodes: read([kubeNode(11), kubeNode(12, { annotations: {}, labels: { role: 'edge' } })]),
+      },
+    );
+    const fix = checks.find(({ id }) => id === 'bigip-arp');
+    expect(fix?.remediation).toBeUndefined();
+    expect(fix?.advice).toMatch(/Not annotated: node-12\..*rollout restart/s);
+  });
+});
+
+describe("the cause of a BIG-IP's lost ping to a pod", () => {
+  function listCauses(state: Partial<DeviceState> = {}, parts: Parts = {}) {
+    const diagnosis = diagnoseSilentPod(state, { requestedPodIPs: [POD], ...parts });
+    const destinations = resolvePingDestinations([POD], diagnosis.site);
+    return findCausesOfLoss(destinations, new Set([POD, 'bigip-1']), diagnosis);
+  }
+
+  it.each([
+    ['is missing', {}, 'missing an ARP entry'],
+    [
+      'is missing, and the member has no monitor',
+      { members: [{ ...DOWN_MEMBER, monitored: null }] },
+      'missing an ARP entry',
+    ],
+    ['is stale', { arp: [STALE_ENTRY, ...OTHER_ENTRIES] }, `the entry has ${macOf(99)}`],
+  ])('is its ARP entry if that %s', (_, state, cause) => {
+    expect(listCauses(state as Partial<DeviceState>)).toMatchObject([
+      {
+        id: 'bigip-arp',
+        status: 'fail',
+        subjects: ['bigip-1'],
+        message: expect.stringContaining(cause),
+        remediation: { commands: [RESTART] },
+      },
+    ]);
+  });
+
+  it('has the fix that a full diagnosis gives', () => {
+    const parts = { serviceSlices: healthySlices() };
+    const { remediation, advice } =
+      diagnoseSilentPod({}, parts).checks.find(({ status }) => status === 'fail') ?? {};
+    expect(listCauses({}, parts)).toMatchObject([{ remediation, advice }]);
+  });
+
+  it('gets no restart while another Node with a pool member has no annotations', () => {
+    const nodes = read([kubeNode(11), kubeNode(12, { annotations: {} })]);
+    expect(listCauses({}, { nodes })).toMatchObject([
+      {
+        message: expect.stringMatching(/missing an ARP entry.*annotations on node-12/),
+        remediation: { commands: ['flannel-bigip apply'] },
+      },
+    ]);
+  });
+
+  it('gets the restart beside a master that has neither flanneld nor a pool member', () => {
+    const nodes = read([kubeNode(11), kubeNode(12), MASTER]);
+    expect(listCauses({}, { nodes })).toMatchObject([{ remediation: { commands: [RESTART] } }]);
+  });
+
+  it('gets no restart if the address is in no pool', () => {
+    const causes = listCauses({ members: OTHER_MEMBERS });
+    expect(causes).toMatchObject([{ message: expect.stringContaining('is in no pool') }]);
+    expect(JSON.stringify(causes)).not.toMatch(/restart/i);
+  });
+
+  it('does not call the address no member if the account sees only some partitions', () => {
+    const partitionAccess = { partitions: ['Common', 'k8s'], isLimited: true };
+    const [cause] = listCauses({ members: OTHER_MEMBERS, partitionAccess });
+    expect(cause?.message).toContain('Not all pools were read');
+  });
+
+  it('is only possibly the ARP entry if the BIG-IP lists none', () => {
+    const causes = listCauses({ version: '13.1.1', arp: [] });
+    expect(causes).toMatchObject([
+      { id: 'bigip-to-pods', advice: expect.stringContaining('firewall') },
+      { id: 'bigip-arp', status: 'warn', message: expect.stringContaining('One possible cause') },
+    ]);
+  });
+
+  it('says that the entry of a ready pod may exist although the BIG-IP lists none', () => {
+    const [cause] = listCauses({ version: '13.1.1', arp: [] }, { serviceSlices: healthySlices() });
+    expect(cause?.message).toContain('they may exist');
+  });
+
+  const nextHop = '10.244.100.211';
+  const routed = {
+    routes: [{ path: '/Common/r', network: '10.244.11.0/24', gateway: nextHop, description: null }],
+    arp: [{ ...STALE_ENTRY, path: '/Common/n', ipAddress: nextHop, macAddress: macOf(11) }],
+  };
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['the entry is correct', { arp: device().arp }, {}],
+    [
+      'the subnet has a route',
+      routed,
+      { site: buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] }) },
+    ],
+  ])('is not an ARP entry if %s', (_, state, parts) => {
+    const causes = listCauses(state, parts);
+    expect(idsOf(causes, 'fail')).toEqual(['bigip-to-pods']);
+    expect(JSON.stringify(causes)).not.toContain('ARP');
+  });
+});
+
+describe('a master without flanneld', () => {
+  const madeUpRecord = { mac: '0a:0a:0a:01:0a:09', endpoint: '10.1.10.9', description: null };
+  const diagnoseMaster = (parts: Parts, master = MASTER, record = madeUpRecord) =>
+    diagnoseSite({
+      nodes: read([kubeNode(11), kubeNode(12), master]),
+      bigip: read(device({ fdb: [...device().fdb, record] })),
+      ...parts,
+    }).checks.filter(({ status }) => ['fail', 'warn'].includes(status));
+  const site = buildSite({ kubernetes: { ignoreNodes: 'role=master' } });
+
+  it.each(['v2', 'v3'] as const)('gets advice that names ignoreNodes, with etcd %s', (api) => {
+    const advice = expect.stringContaining('kubernetes.ignoreNodes');
+    expect(diagnoseMaster({ keys: buildSnapshot({ api, leases: LEASES }) })).toMatchObject([
+      { id: 'nodes-lease', status: 'fail', advice },
+      { id: 'bigip-fdb', status: 'warn', advice },
+    ]);
+  });
+
+  it.each([
+    ['Ready', MASTER],
+    ['not Ready', { ...MASTER, isReady: false }],
+    ['tainted', { ...MASTER, noExecute: ['dedicated'] }],
+  ])('causes no failure or warning once it is ignored, if it is %s', (_, master) => {
+    expect(diagnoseMaster({ site, cisVersion: null }, master)).toEqual([]);
+  });
+
+  it('does not hide the record of a removed node', () => {
+    const record = { ...madeUpRecord, mac: '0a:0a:0a:01:0a:08', endpoint: '10.1.10.8' };
+    expect(diagnoseMaster({ site }, MASTER, record)).toMatchObject([{ id: 'bigip-fdb' }]);
+  });
+});
