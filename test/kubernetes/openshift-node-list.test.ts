@@ -48,7 +48,7 @@ it.each([
 ])('%s', async (_, isBigipRead, status) => {
   const bigip = await startDevice();
   const management = isBigipRead ? `, management: { url: "${bigip.url}", ca: "${bigip.ca}" }` : '';
-  const items = [LINUX_NODE, { ...cisDeployment(), kind: 'Deployment' }];
+  const items = [LINUX_NODE, { ...cisDeployment([]), kind: 'Deployment' }];
   const site = new BigIpSite([bigip], {
     'nodes.json': JSON.stringify({ kind: 'List', items }),
     'flannel-bigip.yaml': `${siteFileHeader('site-b')}cni: ovn-kubernetes

@@ -4,11 +4,12 @@ import type { ApiServer } from '../support/kubernetes/api-server.ts';
 
 const BACKEND_DATA = 'flannel.alpha.coreos.com/backend-data';
 const PUBLIC_IP = 'flannel.alpha.coreos.com/public-ip';
-const FDB_RECORDS = 'net/fdb/tunnel/~Common~fl-tunnel/records';
+const TUNNEL = 'fl-tunnel';
+const FDB_RECORDS = `net/fdb/tunnel/~Common~${TUNNEL}/records`;
 
 /** Builds a CIS Deployment with the given container arguments. */
-export function cisDeployment(...args: string[]): V1Deployment {
-  const containers = [{ name: 'cis', image: 'f5networks/k8s-bigip-ctlr:2.16.1', args }];
+export function cisDeployment(args: string[], version = '2.16.1'): V1Deployment {
+  const containers = [{ name: 'cis', image: `f5networks/k8s-bigip-ctlr:${version}`, args }];
   const template = { spec: { containers } };
   return {
     metadata: { namespace: 'kube-system', name: 'k8s-bigip-ctlr-deployment' },
@@ -18,59 +19,56 @@ export function cisDeployment(...args: string[]): V1Deployment {
 }
 
 /** A pod that CIS exposes. */
-interface Pod {
+export interface PublishedPod {
   readonly ip: string;
   readonly node: string;
 }
 
 /**
- * Simulates the part of Container Ingress Services (CIS) that maintains the BIG-IP's tunnel.
+ * Simulates the part of Container Ingress Services (CIS) that maintains the BIG-IP's tunnel, as observed with 1.14.0 and 2.1.1, and as the
+ * source of 2.16.1 has it.
  *
- * FDB records follow the Nodes. The real CIS recomputes ARP entries when pods are added or removed;
- * the simulator does so on restart.
+ * FDB records follow the Nodes. ARP entries are computed only when CIS starts, or when the published pods change. CIS's driver then keeps
+ * writing that result to the BIG-IP, whatever happens to the annotations.
  */
 export class LabCis {
   version = '2.16.1';
   /** True if CIS has stopped reconciling. Only a restart clears this state. */
   isHung = false;
+  /** True if the driver of an old CIS connects only after the first computation, so that a restart does not recreate all entries. */
+  hasSlowLogin = false;
+  pods: readonly PublishedPod[] = [];
+  /** The latest result. Null if no computation has succeeded since the start. */
+  #macByPodIP: ReadonlyMap<string, string> | null = null;
 
   constructor(
     readonly device: BigIpSimulator,
     readonly cluster: ApiServer,
-    readonly pods: readonly Pod[],
   ) {}
 
-  /** Makes the FDB records match the Nodes' annotations, reverting changes by other clients. */
-  settle(): void {
-    if (this.isHung) return;
-    const desiredRecords = this.listNodes().map(({ ip, annotations }) => {
-      const endpoint = annotations[PUBLIC_IP] ?? ip;
-      return { name: this.readVtepMac(annotations) ?? placeholderMac(ip), endpoint };
-    });
-    if (this.device.list('net/tunnels/tunnel').every(({ name }) => name !== 'fl-tunnel')) return;
+  /** Replaces the published pods. */
+  publish(pods: readonly PublishedPod[]): void {
+    this.pods = pods;
+    if (!this.isHung) this.computeArpEntries();
+    this.settle();
+  }
 
-    const currentRecords = this.device
-      .list(FDB_RECORDS)
-      .map(({ name, endpoint }) => ({ name, endpoint }));
-    if (JSON.stringify(currentRecords) === JSON.stringify(desiredRecords)) return;
-    for (const { name } of currentRecords) this.device.drop(`${FDB_RECORDS}/${name}`);
-    for (const record of desiredRecords) this.device.put(FDB_RECORDS, record);
+  /** Writes the FDB records and the computed ARP entries, reverting changes by other clients. */
+  settle(): void {
+    const hasTunnel = this.device.list('net/tunnels/tunnel').some(({ name }) => name === TUNNEL);
+    const waitsForArpEntries = !this.isOld && this.#macByPodIP === null;
+    if (this.isHung || !hasTunnel || waitsForArpEntries) return;
+
+    this.writeFdbRecords();
+    this.writeArpEntries(this.#macByPodIP ?? new Map());
   }
 
   restart(): void {
     this.isHung = false;
+    this.#macByPodIP = null;
+    if (!this.hasSlowLogin) this.settle();
+    if (this.pods.length > 0) this.computeArpEntries();
     this.settle();
-
-    const nodes = new Map(this.listNodes().map((node) => [node.name, node]));
-    const arpEntries = this.pods.map(({ ip, node }) => {
-      return { ip, mac: this.readVtepMac(nodes.get(node)?.annotations ?? {}) };
-    });
-    // CIS aborts the whole batch if one entry has no MAC.
-    if (arpEntries.some(({ mac }) => mac === null)) return;
-    for (const { ip, mac } of arpEntries) {
-      const name = `k8s-${ip}`;
-      this.device.put('net/arp', { name, partition: 'Common', ipAddress: ip, macAddress: mac });
-    }
   }
 
   /** Uninstalls CIS, together with its FDB records and ARP entries. */
@@ -78,7 +76,54 @@ export class LabCis {
     this.isHung = true;
     for (const { name } of this.device.list(FDB_RECORDS))
       this.device.drop(`${FDB_RECORDS}/${name}`);
-    for (const { ip } of this.pods) this.device.drop(`net/arp/~Common~k8s-${ip}`);
+    this.writeArpEntries(new Map());
+  }
+
+  /** CIS 1.14.0, 2.0 and 2.1 cannot modify an ARP entry, and write to the BIG-IP before they have computed any. */
+  private get isOld(): boolean {
+    return /^1\.14\.0|^2\.[01]\./.test(this.version);
+  }
+
+  private computeArpEntries(): void {
+    const annotationsByNode = new Map(
+      this.listNodes().map((node) => [node.name, node.annotations]),
+    );
+    const macByPodIP = new Map<string, string>();
+    for (const { ip, node } of this.pods) {
+      const annotations = annotationsByNode.get(node) ?? {};
+      const mac = this.readVtepMac(annotations);
+      // One pod on a Node without annotations aborts the computation for all pods.
+      if (mac === null || annotations[PUBLIC_IP] === undefined) return;
+      macByPodIP.set(ip, mac);
+    }
+    this.#macByPodIP = macByPodIP;
+  }
+
+  private writeFdbRecords(): void {
+    const desiredRecords = this.listNodes().map(({ ip, annotations }) => {
+      const endpoint = annotations[PUBLIC_IP] ?? ip;
+      return { name: this.readVtepMac(annotations) ?? placeholderMac(ip), endpoint };
+    });
+    const currentRecords = this.device
+      .list(FDB_RECORDS)
+      .map(({ name, endpoint }) => ({ name, endpoint }));
+    if (JSON.stringify(currentRecords) === JSON.stringify(desiredRecords)) return;
+
+    for (const { name } of currentRecords) this.device.drop(`${FDB_RECORDS}/${name}`);
+    for (const record of desiredRecords) this.device.put(FDB_RECORDS, record);
+  }
+
+  private writeArpEntries(macByPodIP: ReadonlyMap<string, string>): void {
+    const entries = this.device.list('net/arp').filter(({ name }) => `${name}`.startsWith('k8s'));
+    for (const { name, ipAddress } of entries) {
+      if (!macByPodIP.has(`${ipAddress}`)) this.device.drop(`net/arp/~Common~${name}`);
+    }
+    for (const [ipAddress, macAddress] of macByPodIP) {
+      const entry = entries.find((candidate) => candidate['ipAddress'] === ipAddress);
+      if (entry && (this.isOld || entry['macAddress'] === macAddress)) continue;
+      const name = `k8s-${ipAddress}`;
+      this.device.put('net/arp', { name, partition: 'Common', ipAddress, macAddress });
+    }
   }
 
   private listNodes() {
@@ -99,7 +144,7 @@ export class LabCis {
   private readVtepMac(annotations: Readonly<Record<string, string>>): string | null {
     const backendData = annotations[BACKEND_DATA];
     if (backendData === undefined) return null;
-    if (/^1\.14\.0|^2\.[01]\./.test(this.version)) return backendData.split('"')[3] ?? null;
+    if (this.isOld) return backendData.split('"')[3] ?? null;
     const { VtepMAC } = JSON.parse(backendData) as { VtepMAC?: string };
     return VtepMAC ?? null;
   }

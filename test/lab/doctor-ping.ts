@@ -39,7 +39,7 @@ export async function pingInEachState(lab: EtcdLab, pingWithoutSiteFile: Ping) {
 
 /** Pings a BIG-IP that replies only to the addresses for which it has an ARP entry. */
 async function pingWithoutAutoLastHop(lab: EtcdLab, ping: Ping) {
-  const { node, device } = lab;
+  const { node, cis } = lab;
   await lab.vtep.setAutoLastHop(false);
   const withoutAutoLastHop = await ping();
   const asJson = await ping('-o json');
@@ -59,19 +59,13 @@ async function pingWithoutAutoLastHop(lab: EtcdLab, ping: Ping) {
   const { name, ip } = node.newPod ?? { name: '', ip: '' };
   const podProcess = spawn('ip', ['netns', 'exec', name, 'sh', '-c', 'echo; exec sleep infinity']);
   await once(podProcess.stdout, 'data');
-  device.drop(`net/arp/~Common~k8s-${node.podIP}`);
-  device.put('net/arp', {
-    name: `k8s-${ip}`,
-    partition: 'Common',
-    ipAddress: ip,
-    macAddress: node.mac,
-  });
+  const { pods } = cis;
+  cis.publish(pods.map((pod) => (pod.ip === node.podIP ? { ...pod, ip } : pod)));
   const withOtherPoolMember = await ping();
 
   podProcess.kill();
   node.newPod = null;
-  device.drop(`net/arp/~Common~k8s-${ip}`);
-  lab.cis.restart();
+  cis.publish(pods);
   await lab.vtep.setAutoLastHop(true);
   return { withoutAutoLastHop, asJson, withSiteFile, withPodRoutes, withOtherPoolMember };
 }

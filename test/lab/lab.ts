@@ -4,7 +4,7 @@ import { type ApiServer, startApiServer } from '../support/kubernetes/api-server
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
 import { LabBase } from './base.ts';
-import { cisDeployment, LabCis } from './cis.ts';
+import { cisDeployment, LabCis, type PublishedPod } from './cis.ts';
 import { LabEtcd } from './etcd.ts';
 import { type LabInfrastructure, startLabInfrastructure } from './infrastructure.ts';
 import type { LabNodeSpec } from './machine.ts';
@@ -61,22 +61,11 @@ export class EtcdLab extends LabBase {
     const cluster = await startApiServer(
       NODE_SPECS.map(({ name }) => nodeObject(Number(name.slice(5)))),
     );
-    const pods = NODE_SPECS.map(({ name, subnet }) => ({
-      node: name,
-      ip: subnet.replace(/0$/, '2'),
-    }));
-    // The Service behind the BIG-IP's pool, with which `doctor` compares the pool members.
-    const slice = sliceOf('web', Object.fromEntries(pods.map(({ ip, node }) => [ip, node])));
-    const endpoints = slice.endpoints.map((endpoint) => ({
-      ...endpoint,
-      conditions: { ready: true },
-    }));
-    cluster.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [{ ...slice, endpoints }]);
     const lab = new EtcdLab(
       infrastructure,
       etcd,
       cluster,
-      new LabCis(infrastructure.device, cluster, pods),
+      new LabCis(infrastructure.device, cluster),
     );
 
     await etcd.waitUntilReady();
@@ -114,13 +103,26 @@ export class EtcdLab extends LabBase {
     for (const { spec, mac } of nodes) this.annotate(spec.name, mac, spec.publicIP);
 
     const cisArguments = ['--flannel-name=fl-tunnel', '--pool-member-type=cluster'];
-    this.cluster.deployments.splice(0, Infinity, cisDeployment(...cisArguments));
+    this.cluster.deployments.splice(0, Infinity, cisDeployment(cisArguments));
     cis.version = '2.16.1';
+    cis.hasSlowLogin = false;
+    this.publish(nodes.map(({ podIP, spec }) => ({ ip: podIP, node: spec.name })));
     cis.restart();
 
     await runInNamespaceOrThrow(BIGIP_NAMESPACE, 'iptables -t raw -F PREROUTING');
     await vtep.settle();
     this.writeSite();
+  }
+
+  /** Sets the pods of the Service that CIS publishes, with which `doctor` compares the pool members. */
+  publish(pods: readonly PublishedPod[]): void {
+    const slice = sliceOf('web', Object.fromEntries(pods.map(({ ip, node }) => [ip, node])));
+    const endpoints = slice.endpoints.map((endpoint) => ({
+      ...endpoint,
+      conditions: { ready: true },
+    }));
+    this.cluster.lists.set('/apis/discovery.k8s.io/v1/endpointslices', [{ ...slice, endpoints }]);
+    this.cis.publish(pods);
   }
 
   /** Sets flannel's annotations on a Node. If `mac` is null, removes all annotations instead. */

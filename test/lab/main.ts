@@ -5,10 +5,12 @@ import { parseArgs } from 'node:util';
 import '../support/network/fast-key-exchange.ts';
 import { addAndRollBack } from './add.ts';
 import type { Flows, LabBase } from './base.ts';
+import { runCisHistories } from './cis-histories.ts';
 import { followGuideOnDockerNode } from './docker-node.ts';
 import { ETCD_EVENTS, type LabEvent, observeEvent } from './events.ts';
 import type { LabFault } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
+import { testStockFirewalls } from './firewalls.ts';
 import { KUBERNETES_EVENTS, TUNNEL_EVENTS } from './kubernetes/events.ts';
 import { KubernetesLab } from './kubernetes/lab.ts';
 import { EtcdLab } from './lab.ts';
@@ -53,6 +55,8 @@ Builds a site in network namespaces and runs doctor on it. Requires root.
   --outages        Stop forwarding on one node and then on both, and print what watch reports as JSON
   --add STORE      Run add, doctor ping and the rollback on etcd's v2 or v3 store, with client certificates, and print JSON
   --docker         Follow the guide on a node with Docker's firewall and CentOS 7's programs, and print JSON
+  --cis VERSION    Run add, start CIS 1.14.0 or 2.16.1 and publish a Service in every order, and print JSON
+  --firewalls      Run doctor ping behind stock firewalls, follow its advice or the manual's, and print JSON
   --list           List the faults and events`;
 
 const options = readOptions();
@@ -70,6 +74,8 @@ function readOptions() {
         outages: { type: 'boolean' },
         add: { type: 'string' },
         docker: { type: 'boolean' },
+        cis: { type: 'string' },
+        firewalls: { type: 'boolean' },
         list: { type: 'boolean' },
         help: { type: 'boolean' },
         shell: { type: 'string', multiple: true, default: [] },
@@ -99,7 +105,7 @@ function requireProgram(name: string): string {
 
 function startLab(): Promise<LabBase> {
   if (options.add) return EtcdLab.start(options.root, null, parseEtcdApi(options.add));
-  if (options.docker) return EtcdLab.start(options.root, null);
+  if (options.docker || options.cis || options.firewalls) return EtcdLab.start(options.root, null);
 
   const flanneld = `flanneld-${options.release ?? 'v0.28'}`;
   const realFlanneld =
@@ -293,6 +299,10 @@ try {
   if (options.add && lab instanceof EtcdLab) console.log(JSON.stringify(await addAndRollBack(lab)));
   else if (options.docker && lab instanceof EtcdLab)
     console.log(JSON.stringify(await followGuideOnDockerNode(lab)));
+  else if (options.cis && lab instanceof EtcdLab)
+    console.log(JSON.stringify(await runCisHistories(lab, options.cis)));
+  else if (options.firewalls && lab instanceof EtcdLab)
+    console.log(JSON.stringify(await testStockFirewalls(lab)));
   else if (options.outages) await showOutages(lab);
   else if (options.all)
     await (hasEvents || !(lab instanceof EtcdLab) ? showAllEvents(lab) : showAllFaults(lab));

@@ -130,14 +130,12 @@ export const BIGIP_FAULTS: readonly LabFault[] = [
     what: 'the BIG-IP has an ARP entry of a pod with the MAC from before a reboot',
     check: 'bigip-arp',
     breaks: ['bigIpToPod'],
-    inject: changeAndSettle(({ device, node }) =>
-      device.put('net/arp', {
-        name: `k8s-${node.podIP}`,
-        partition: 'Common',
-        ipAddress: node.podIP,
-        macAddress: UNKNOWN_MAC,
-      }),
-    ),
+    inject: changeAndSettle((lab) => {
+      const { name, publicIP, mac } = lab.node.spec;
+      lab.annotate(name, UNKNOWN_MAC, publicIP);
+      lab.cis.restart();
+      lab.annotate(name, mac, publicIP);
+    }),
   },
   {
     name: 'self-ip-missing',
@@ -191,7 +189,7 @@ export const BIGIP_FAULTS: readonly LabFault[] = [
     async inject(lab) {
       await lab.switchToMode('static-routes');
       const args = ['--bigip-partition=k8s', '--agent', 'cccl', '--pool-member-type=cluster'];
-      lab.cluster.deployments.push(cisDeployment(...args));
+      lab.cluster.deployments.push(cisDeployment(args));
     },
   },
 ];
