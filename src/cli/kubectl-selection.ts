@@ -7,7 +7,7 @@ import { splitKubeconfigPaths } from '../providers/kubernetes/credentials/kubeco
 /** Creates the `Runtime.kubectl` of a run. Flags override the site file, as they do when the run connects to the cluster. */
 export function createKubectlSelection(
   { usage }: Command,
-  flags: { readonly kubeconfig?: string; readonly context?: string },
+  flags: { readonly kubeconfig?: string; readonly context?: string; readonly node?: unknown },
   { cwd, env }: Runtime,
 ): KubectlSelection {
   // A support bundle is read on other machines, where the path means nothing.
@@ -23,13 +23,16 @@ export function createKubectlSelection(
   const isSinglePath = resolvedFlag.kubeconfig === path.resolve(cwd, flags.kubeconfig ?? '');
   const fromFlag = isSinglePath ? { kubeconfig: flags.kubeconfig } : resolvedFlag;
 
+  // The unit that runs `node annotate` passes neither flag, and its kubeconfig may have a token, which does not show whose it is.
+  let hasNodeCredentials =
+    usage === 'annotate' && flags.node === undefined && flags.context === undefined;
   let fromSite: KubectlTarget = {};
   let loadedContext: string | undefined;
   return {
     getTarget: () => ({
       ...fromSite,
       ...fromFlag,
-      ...(usage === 'annotate' && { hasNodeCredentials: true }),
+      hasNodeCredentials,
       context: flags.context ?? loadedContext ?? fromSite.context,
     }),
     useSite({ kubeconfig, context }, folder) {
@@ -40,6 +43,9 @@ export function createKubectlSelection(
     useContext(context) {
       // Without its kubeconfig, a name such as `default` could select another cluster.
       if (fromFlag.kubeconfig !== undefined) loadedContext = context;
+    },
+    useNodeCredentials() {
+      hasNodeCredentials = true;
     },
   };
 }

@@ -39,6 +39,7 @@ export function createAdviceFormatter(
   const readsBundle = usage !== 'migrate' && flags['from'] !== undefined;
   const isAvailable = (prerequisite: Prerequisite) => {
     if (prerequisite === 'full report') return true;
+    if (prerequisite === 'cluster access') return !kubectl.getTarget().hasNodeCredentials;
     if (prerequisite === 'site file')
       return readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null;
     return options[prerequisite.slice('--'.length)]?.describe !== undefined;

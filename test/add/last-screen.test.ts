@@ -111,6 +111,14 @@ describe('the remaining steps', () => {
     expect(unwrap(screen)).toMatch(/annotate every Node.*interrupts traffic.*rollout restart/);
   });
 
+  it('restart CIS on the last screen beside a master without flanneld', async () => {
+    const args = await startCluster([rebooted, nodeObject(12), nodeObject(99)]);
+    await client.remove(leaseKey(13));
+    const { stdout } = await runCliFast([...args, '--confirm', ETCD_PREFIX], TERMINAL);
+    expect(listSteps(getLastScreen(stdout))).toContain(RESTART_CIS);
+    expect(getLastScreen(stdout)).not.toContain('node-99');
+  });
+
   it('restart a running CIS after first annotations, in four rows of the last screen', async () => {
     const screen = getLastScreen(await add([nodeObject(11), nodeObject(12)]));
     const [step = ''] = /^\d\. Start F5.*(\n .*)*/m.exec(screen) ?? [];

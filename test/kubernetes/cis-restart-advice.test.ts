@@ -120,11 +120,21 @@ it.each([
     const onNode = await (await start([node])).runAs('system:node:node-22', ANNOTATE);
     const output = `${onNode.stdout}${onNode.stderr}`;
     expect(output).toMatch(/administrator.*\n +kubectl get deployments.*\n +kubectl -n NAMESPACE/);
-    expect(output).not.toContain('kubectl --');
+    expect(output).not.toMatch(/kubectl --|doctor ping .*--kubeconfig (?!ADMIN)/);
 
-    const byAdministrator = await (await start([node])).runAs('annotator', APPLY);
-    expect(`${byAdministrator.stdout}${byAdministrator.stderr}`).toMatch(
-      /kubectl --kubeconfig \S+ -n NAMESPACE rollout restart/,
+    const env = { NODE_NAME: 'node-22' };
+    const withToken = await (await start([node])).runAs(
+      'annotator',
+      ['node', 'annotate', '--yes'],
+      { env },
     );
+    expect(`${withToken.stdout}${withToken.stderr}`).toMatch(/\n +kubectl -n NAMESPACE/);
+
+    for (const args of [APPLY, ANNOTATE]) {
+      const byAdministrator = await (await start([node])).runAs('admin', args);
+      expect(`${byAdministrator.stdout}${byAdministrator.stderr}`).toMatch(
+        /kubectl --kubeconfig \S+ -n NAMESPACE rollout restart/,
+      );
+    }
   },
 );

@@ -131,11 +131,16 @@ class History {
     for (const [, entry = ''] of output.matchAll(/tmsh delete net arp (\S+)/g))
       device.drop(`net/arp/${entry.replaceAll('/', '~')}`);
     await this.settle();
-    if (!output.includes('doctor ping POD-IP')) return;
+    const [test] = /flannel-bigip doctor ping POD-IP .*/.exec(output) ?? [];
+    if (test === undefined) return;
 
     const unreachableNames = await this.listUnreachableNodes();
     const node = this.#nodes.find(({ spec }) => unreachableNames.includes(spec.name));
-    if (node) await this.follow(await this.pingFromBigip(node.podIP));
+    if (node === undefined) return;
+    const url = `${device.url},fingerprint=${device.fingerprint}`;
+    await this.follow(
+      await this.runAsTyped(test.replace('POD-IP', node.podIP).replace('URL', url)),
+    );
   }
 
   /** Tries a TCP connection to the pod on each node, and gives the pool members the state that a monitor would. */
@@ -177,10 +182,14 @@ class History {
   }
 
   /** Runs a command without a site file, and returns all that it prints. */
-  private async run(args: string): Promise<string> {
+  private run(args: string): Promise<string> {
     const { lab } = this;
     const flags = `--endpoints ${lab.etcd.url} --kubeconfig ${lab.cluster.kubeconfig('admin')} ${REQUEST_TIMEOUT_FLAG}`;
-    const { stdout, stderr } = await lab.runOnNode(lab.node, `flannel-bigip ${args} ${flags}`);
+    return this.runAsTyped(`flannel-bigip ${args} ${flags}`);
+  }
+
+  private async runAsTyped(command: string): Promise<string> {
+    const { stdout, stderr } = await this.lab.runOnNode(this.lab.node, command);
     await this.settle();
     return `${stdout}${stderr}`;
   }

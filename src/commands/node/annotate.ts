@@ -90,6 +90,7 @@ export function openLocalNode(flags: LocalNodeFlags, runtime: Runtime): Kubernet
       ? null
       : path.resolve(runtime.cwd, flags.kubeconfig ?? KUBELET_KUBECONFIG),
     context: flags.context,
+    onKubeletCertificate: runtime.kubectl?.useNodeCredentials,
     ...createCredentialPluginContext(runtime, parseTimeout(flags.timeout)),
     names: flags.node ?? [runtime.env['NODE_NAME'] ?? ''].filter(Boolean),
   });

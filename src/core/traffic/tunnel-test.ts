@@ -4,7 +4,7 @@ import { advise, citeCommand, ifSiteFile, onOwnLine } from '../model/advice.ts';
 
 export const TMSH_PING_COMMAND = 'tmsh run util ping -c 3 POD-IP';
 
-const DOCTOR_PING_LINE = ifSiteFile(
+export const DOCTOR_PING_LINE = ifSiteFile(
   onOwnLine(citeCommand('doctor ping', 'POD-IP')),
   onOwnLine(citeCommand('doctor ping', 'POD-IP', '--bigip URL')),
 );

@@ -17,6 +17,8 @@ export interface KubectlSelection {
   useSite(declared: KubectlTarget, folder: string): void;
   /** Records the context of the kubeconfig in `--kubeconfig`, which may have another name than the context in the site file. */
   useContext(context: string): void;
+  /** Records that the kubeconfig has a kubelet's certificate. */
+  useNodeCredentials(): void;
 }
 
 /** The process's environment, streams, signals and clock. Commands use them through this interface, so that tests can replace them. */

@@ -1,4 +1,8 @@
-import { describeRestartPrice, explainHowToRestart } from '../../../core/cis/restart.ts';
+import {
+  describeRestartPrice,
+  explainHowToRestart,
+  UNKNOWN_CIS,
+} from '../../../core/cis/restart.ts';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
@@ -6,7 +10,6 @@ import { addsFirstAnnotations, type Plan } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import {
-  assessCisRestart,
   listNodesMadeUsable,
   warnsAboutStaleArpEntries,
 } from '../../../core/plan/nodes/cis-restart.ts';
@@ -71,12 +74,12 @@ function chooseCisStep(
   plan: Plan,
   { nodes, hasAnnotatedNodes }: ClusterProgress,
 ): CisStep {
-  const restart = assessCisRestart(nodes, plan.changes, site);
+  // Only a Node without a lease stays unannotated. The plan's warning names it, and the last screen has no room to repeat that.
   if (warnsAboutStaleArpEntries(plan))
-    return { text: `${RESTART_CIS} ${explainHowToRestart(restart)}`, isRestart: true };
+    return { text: `${RESTART_CIS} ${explainHowToRestart(UNKNOWN_CIS)}`, isRestart: true };
 
   if (listNodesMadeUsable(nodes, plan.changes, site).length > 0) {
-    const text = `${START_CIS} If CIS already runs, restart it. ${describeRestartPrice(restart)}`;
+    const text = `${START_CIS} If CIS already runs, restart it. ${describeRestartPrice(UNKNOWN_CIS)}`;
     return { text, isRestart: true };
   }
   return { text: hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS, isRestart: false };

@@ -21,9 +21,9 @@ import {
   advise,
   citeCommand,
   citeNodeCommand,
+  ifAvailable,
   ifSiteFile,
   joinAdvice,
-  nameCommand,
   onOwnLine,
 } from '../../model/advice.ts';
 import {
@@ -37,6 +37,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
+import { DOCTOR_PING_LINE } from '../../traffic/tunnel-test.ts';
 import { assessCisRestart } from './cis-restart.ts';
 import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
 import { checkForKubeSubnetManager, planNoChanges } from './subnet-manager.ts';
@@ -249,11 +250,16 @@ function listReadyNodesWithNewMac(
     .sort();
 }
 
+const PING_AS_ADMINISTRATOR = onOwnLine({
+  ...citeCommand('doctor ping', 'POD-IP', '--bigip URL', '--kubeconfig ADMIN-KUBECONFIG'),
+  overrides: { file: undefined, context: undefined },
+});
+
 /** CIS up to 2.20.2 updates its ARP entries only when pool members change (`vxlanMgr.go`). */
 function createStaleArpEntryWarning(names: readonly string[], restart: CisRestart): Finding {
   const message = `The VTEP MAC of ${truncatedList(names, 5)} changes while the Node is Ready. CIS will keep the old MAC in the BIG-IP's ARP entries for the pods on that Node.`;
   const check = mayKeepStaleEntries(restart)
-    ? `If that does not help, run ${nameCommand('doctor ping', 'POD-IP', '--bigip URL')}. `
+    ? advise`If that does not help, run:${ifAvailable('cluster access', DOCTOR_PING_LINE, PING_AS_ADMINISTRATOR)}\n`
     : '';
   const fix = advise`Restart CIS after this change. ${explainHowToRestart(restart)}\n${check}To keep the MAC across reboots, run as root on each node:${PIN_MAC_COMMANDS}`;
   return liveWarning('stale-arp-entry', names[0], message, fix);

@@ -34,20 +34,19 @@ export function findCausesOfLoss(
       .filter(({ selfIP }) => pings.get(name)?.answers[selfIP] === false)
       .map(({ selfIP: podIP }) => ({ podIP, traffic })),
   );
-  const tracedCauses = lostPings.flatMap(
-    ({ podIP, traffic }) =>
+  const tracedCauses = lostPings.flatMap(({ podIP, traffic }) => {
+    const cause =
+      suspectUnlistedArpEntry(podIP, traffic) ??
       explainByArpEntry(podIP, traffic, diagnosis) ??
-      explainLostPing(traffic.bigip, podIP, diagnosis) ??
-      [],
-  );
-  const possibleCauses = lostPings.flatMap(
-    ({ podIP, traffic }) => suspectUnlistedArpEntry(podIP, traffic) ?? [],
-  );
+      explainLostPing(traffic.bigip, podIP, diagnosis);
+    return cause === null ? [] : { cause, bigipName: traffic.bigip.name };
+  });
   const isReplaced = ({ id, subjects }: Check) =>
     tracedCauses.some(
-      (cause) =>
+      ({ cause, bigipName }) =>
+        cause.status === 'fail' &&
         (cause.id === id || id === 'bigip-to-pods') &&
-        subjects.some((name) => cause.subjects.includes(name)),
+        subjects.includes(bigipName),
     );
 
   const concernsEndpoint = ({ subjects }: Check) => subjects.some((name) => endpoints.has(name));
@@ -61,7 +60,7 @@ export function findCausesOfLoss(
     .filter(({ id, status }) => status === 'fail' && causeIds.has(id))
     .filter((check) => check.subjects.length === 0 || concernsEndpoint(check))
     .filter((check) => !isReplaced(check));
-  return [...new Set([...generalCauses, ...tracedCauses, ...possibleCauses])];
+  return [...new Set([...generalCauses, ...tracedCauses.map(({ cause }) => cause)])];
 }
 
 /**
@@ -105,7 +104,7 @@ function explainByArpEntry(
     return {
       ...failure,
       message: fault.message,
-      advice: 'To test the tunnel, ping a pool member.',
+      advice: 'To test the tunnel, ping a pod that CIS has added to a pool.',
     };
 
   const result = checks.find(

@@ -18,7 +18,7 @@ import { formatPathDestinations } from '../paths/pod-paths.ts';
 interface ArpEntryFault {
   readonly path: SubnetPath;
   readonly message: string;
-  /** False if the pod is certainly no pool member, so that CIS would not write its entry after a restart either. */
+  /** False if CIS certainly does not have the pod as a pool member, and would not write its entry after a restart either. */
   readonly mayBeMember: boolean;
 }
 
@@ -33,7 +33,7 @@ export function findArpEntryFault(
   traffic: Traffic,
   observed: ObservedState,
 ): ArpEntryFault | null {
-  const { bigip, device } = traffic;
+  const { bigip, device, cluster } = traffic;
   const path = traffic.findPath(podIP);
   const nodeMac = path && getLeaseVtepMac(path.lease);
   if (!path || !nodeMac || !needsOwnArpEntry(podIP, traffic) || !listsArpEntries(device))
@@ -49,14 +49,21 @@ export function findArpEntryFault(
   const fault = `${bigip.name} cannot reach ${podIP} on ${formatPathDestinations([path])}, because it is missing ${describeMissingObject({ ...path, missing })}.`;
 
   const { members } = scopeToRouteDomain(device, routeDomain);
-  if (members.some(({ address }) => toCanonicalIP(address) === podIP))
-    return { path, message: fault, mayBeMember: true };
-
+  const isMember = members.some(({ address }) => toCanonicalIP(address) === podIP);
   const areAllPoolsRead = arePoolsKnown(bigip.name, observed) && !device.partitionAccess?.isLimited;
-  const membership = areAllPoolsRead
-    ? `${podIP} is in no pool, and CIS writes ARP entries only for pool members.`
-    : 'Not all pools were read. If the pod is no pool member, that is normal, and needs no fix.';
-  return { path, message: `${fault} ${membership}`, mayBeMember: !areAllPoolsRead };
+  if (!isMember && areAllPoolsRead) {
+    const message = `${fault} ${podIP} is in no pool, and CIS writes ARP entries only for pool members.`;
+    return { path, message, mayBeMember: false };
+  }
+  if (cluster.areEndpointsCurrent && !cluster.getEndpoints()?.hasPod(podIP)) {
+    const message = `${fault} ${podIP} is not a pod of any Service, so CIS writes no ARP entry for it.`;
+    return { path, message, mayBeMember: false };
+  }
+
+  const doubt = isMember
+    ? ''
+    : ' Not all pools were read. If the pod is no pool member, that is normal, and needs no fix.';
+  return { path, message: `${fault}${doubt}`, mayBeMember: true };
 }
 
 /** Names the pod's ARP entry as a possible cause of a lost ping, if the BIG-IP does not list its entries. */

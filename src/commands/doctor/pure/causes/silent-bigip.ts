@@ -56,6 +56,6 @@ function describeOutdatedNodeMac({ device }: HostNode, site: Site): Advice[] {
   const repair = citeCommand('apply', '--only nodes', '--kubeconfig FILE');
   const command = { ...repair, overrides: { kubeconfig: undefined } };
   return [
-    advise`The BIG-IP has this node's MAC from before a reboot. If the pod's ARP entry is not ${device.mac}, run this with access to etcd, and then restart CIS with the same precautions:${onOwnLine(command)}`,
+    advise`The BIG-IP has this node's MAC from before a reboot. If the pod's ARP entry is not ${device.mac}, run this with access to etcd, and then restart CIS as described above:${onOwnLine(command)}`,
   ];
 }

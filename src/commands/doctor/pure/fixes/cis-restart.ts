@@ -11,6 +11,7 @@ import {
   mayKeepStaleEntries,
 } from '../../../../core/cis/restart.ts';
 import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
+import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 import { getKnownNodes } from '../../../../core/model/state.ts';
 import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
@@ -62,21 +63,29 @@ function adviseDeletingStaleEntries(traffic: Traffic): string | null {
     .filter(({ entry }) => isCisArpEntry(entry))
     .map(({ entry }) => `\n  tmsh delete net arp ${quoteShellWord(entry.path)}`);
   if (commands.length === 0) return null;
-  return `CIS up to 1.14.0, and 2.0.0 to 2.2.3, may keep an old MAC in spite of a restart, so do not repeat the restart. Once the new CIS pod runs, delete those of these entries that are still stale, and CIS recreates them:${commands.join('')}`;
+  return `CIS up to 1.14.0, and 2.0.0 to 2.2.3, may keep an old MAC after a restart. If you have already restarted CIS, skip the restart. Once the new CIS pod runs, delete each of these entries that is still stale. CIS then recreates it.${commands.join('')}`;
 }
 
 /** Lists the names of the Nodes that keep CIS from writing any ARP entry, because they have a pool member but no annotations. */
-export function listUnannotatedNodesWithMembers({ cluster, clusterMembers }: Traffic): string[] {
-  const nodesWithMembers = new Set(
-    clusterMembers
-      .filter(({ kind }) => kind === 'pod')
-      .flatMap(({ node, address }) => [
-        node,
-        cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)),
-      ]),
-  );
-  return getKnownNodes(cluster.state.nodes)
+export function listUnannotatedNodesWithMembers(traffic: Traffic): string[] {
+  return listNodesWithMembers(traffic)
     .filter((node) => !isAnnotatedForCis(node))
-    .map(({ name }) => name)
-    .filter((name) => cluster.listNodeAliases(name).some((alias) => nodesWithMembers.has(alias)));
+    .map(({ name }) => name);
+}
+
+/** @param assumedNodes the lease names of nodes that count as having a pool member, although none may have been read */
+export function listNodesWithMembers(
+  { cluster, clusterMembers }: Traffic,
+  assumedNodes: readonly string[] = [],
+): KubeNode[] {
+  const memberNodes = clusterMembers
+    .filter(({ kind }) => kind === 'pod')
+    .flatMap(({ node, address }) => [
+      node,
+      cluster.getEndpoints()?.findNodeOfPod(toCanonicalIP(address)),
+    ]);
+  const names = new Set([...memberNodes, ...assumedNodes]);
+  return getKnownNodes(cluster.state.nodes).filter(({ name }) =>
+    cluster.listNodeAliases(name).some((alias) => names.has(alias)),
+  );
 }

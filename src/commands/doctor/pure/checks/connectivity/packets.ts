@@ -1,4 +1,3 @@
-import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
@@ -6,6 +5,7 @@ import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assume
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
+import { describePingLossCause } from '../../causes/causes.ts';
 import {
   describeLocalLoss,
   haveLeftHost,
@@ -34,7 +34,6 @@ import {
   type Impact,
   MAY_BREAK_ALL_PATHS,
   MAY_BREAK_LOCAL_NODE,
-  packetLossOn,
   type Report,
 } from '../../findings.ts';
 
@@ -72,11 +71,13 @@ interface Destination {
   readonly sourceAddressCause: Advice | null;
   /** Sentences that say how the pings bypass the BIG-IP's tunnel. It is null if they do not, or if the destination is a pod. */
   readonly bypassNote: string | null;
+  /** The failures of other checks that would explain a loss. */
+  readonly lossCause: Cause;
 }
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(node: HostNode, context: CheckContextWithLeases): void {
-  const { site, observed, leases, trafficByBigip, report } = context;
+  const { site, observed, trafficByBigip, report } = context;
   const { host } = node;
   const bigips = vxlanBigips(site);
   const assumedPortNote = describeAssumedPort(site, observed);
@@ -102,6 +103,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
         silenceCauses,
         sourceAddressCause,
         bypassNote,
+        lossCause: describePingLossCause(name, [], context),
       };
       reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
@@ -116,7 +118,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
       });
     }
   }
-  checkPodPings(node, leases, bigips, report);
+  checkPodPings(node, bigips, context);
 
   if (bigips.length === 0 && !host.isRoot) report.skip('linux-packet-filter', REQUIRES_ROOT);
   checkStrictRpFilter(node, report);
@@ -128,10 +130,10 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
 /** Evaluates the pings from the local node to pods, which only `doctor ping` sends. */
 function checkPodPings(
   node: HostNode,
-  leases: readonly Lease[],
   bigips: readonly TunnelBigIp[],
-  report: Report,
+  context: CheckContextWithLeases,
 ): void {
+  const { leases, report } = context;
   const selfIPs = bigips.map(({ ipv4: { selfIP } }) => selfIP && addressToString(selfIP));
   for (const trace of node.host.traces ?? []) {
     const { to: address } = trace;
@@ -147,6 +149,7 @@ function checkPodPings(
         silenceCauses: [],
         sourceAddressCause: null,
         bypassNote: null,
+        lossCause: describePingLossCause(address, [], context),
       };
       reportPingResult(locateForwardingLoss(trace, node, false), destination, node, report);
     } else {
@@ -228,16 +231,18 @@ function reportLossOutsideTunnel(
 
 function reportPacketLoss(
   trace: LocatedTrace,
-  { name, monitorsLocalPods, assumedPortNote, silenceCauses, sourceAddressCause }: Destination,
+  destination: Destination,
   path: string,
   node: HostNode,
   report: Report,
 ): void {
+  const { name, monitorsLocalPods, assumedPortNote, silenceCauses, sourceAddressCause } =
+    destination;
   reportDropCauses(trace, name, node, report);
 
   const [smallPing, largePing] = trace.pings;
   const areOnlyLargeLost = smallPing !== undefined && hasNoPacketLoss(smallPing);
-  const otherCauses = [packetLossOn(name)];
+  const otherCauses = [destination.lossCause];
   const inputDrop = areOnlyLargeLost ? null : explainInputDrop(trace, name, node);
   if (inputDrop)
     report.problem(inputDrop.id, {

@@ -10,6 +10,7 @@ import { hasAnyResponse, PROOFS } from '../../../../../core/traffic/paths/eviden
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
+import { describePingLossCause } from '../../causes/causes.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
 import { adviseOnLocatedSilence, adviseOnSilence } from '../../causes/silence-advice.ts';
 import type { Silence } from '../../causes/silence-causes.ts';
@@ -17,7 +18,7 @@ import { describeSilentPod } from '../../causes/silent-targets.ts';
 import { describeDistantEndpoints } from '../../causes/tunnel-faults.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
-import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import type { ProbeTarget } from '../../paths/probe-targets.ts';
 import { selectProbeTargets } from '../../paths/probe-targets.ts';
@@ -58,7 +59,7 @@ export function checkInboundPacketFilter(
   const supersededBy = [
     failureOf(['linux-packet-filter']),
     // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
-    ...(drops.droppedBy?.length ? [] : [packetLossOn(bigipName, localNodes)]),
+    ...(drops.droppedBy?.length ? [] : [describePingLossCause(bigipName, localNodes, context)]),
   ];
   if (cause)
     report.problem(cause.id, {
@@ -90,7 +91,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   const subjects = [bigipName];
   const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: Advice) => {
     const nodes = listNodeNames(unreachable);
-    const causedBy = [packetLossOn(bigipName, nodes)];
+    const causedBy = [describePingLossCause(bigipName, nodes, context)];
     report.problem('bigip-to-pods', {
       message,
       subjects,

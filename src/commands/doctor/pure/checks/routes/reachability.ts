@@ -38,7 +38,7 @@ import {
   type Report,
 } from '../../findings.ts';
 import { suggestCisFix } from '../../fixes/cis-entries.ts';
-import { listUnannotatedNodesWithMembers } from '../../fixes/cis-restart.ts';
+import { listNodesWithMembers } from '../../fixes/cis-restart.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
 import { offerRouteTakeover, suggestOwnerFix } from '../../paths/owner-fixes.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
@@ -111,7 +111,7 @@ export function checkNodeReachability(
       } else {
         report.problem(id, {
           ...details,
-          causedBy: listCausesOfMissingTunnelObjects(id, traffic, isRestored),
+          causedBy: listCausesOfMissingTunnelObjects(id, lostPaths, traffic, isRestored),
         });
       }
     }
@@ -137,7 +137,11 @@ function reportArpEntriesOfRequestedPods(traffic: Traffic, context: CheckContext
       message: fault.message,
       subjects: [traffic.bigip.name, podIP],
       impact: [{ what: 'missing-paths', nodes: [fault.path.node] }],
-      causedBy: listCausesOfMissingTunnelObjects('bigip-arp', traffic, false),
+      causedBy: [
+        ...listCausesOfMissingTunnelObjects('bigip-arp', [fault.path], traffic, false),
+        // A restart of CIS is not safe while the annotations are unknown.
+        failureOf(['nodes-reachable']),
+      ],
       ...suggestCisFix('bigip-arp', traffic, context),
     });
   }
@@ -177,6 +181,7 @@ function selectCheckForPath({ missing }: SubnetPath): CheckId {
 /** Lists the failures that would explain missing FDB records, ARP entries or routes of a tunnel. In static-routes mode there are none. */
 function listCausesOfMissingTunnelObjects(
   id: CheckId,
+  lostPaths: readonly SubnetPath[],
   traffic: Traffic,
   isRestoredByApply: boolean,
 ): Cause[] {
@@ -185,19 +190,28 @@ function listCausesOfMissingTunnelObjects(
   const tunnelFailure = packetLossOn(name, [], ['bigip-tunnel', 'bigip-self-ip']);
   if (isRestoredByApply) return [tunnelFailure];
 
-  // A Node without a lease, such as a master without flanneld, does not keep CIS from writing the ARP entries of other nodes' pods.
-  const mayLeaseMatter = id !== 'bigip-arp' || !areAllMembersOnAnnotatedNodes(traffic);
-  const nodeCauses = MISSING_ENTRY_CAUSES.filter(
-    (cause) => cause !== 'nodes-lease' || mayLeaseMatter,
-  );
+  const nodeCauses =
+    id === 'bigip-arp'
+      ? listNodeFailuresThatStopArp(lostPaths, traffic)
+      : [failureOf(MISSING_ENTRY_CAUSES)];
   // `etcd-config` explains missing FDB records or ARP entries only if its failure loses packets now. A too wide allocation range does not.
-  return [packetLossOn(name, [], ['etcd-config']), failureOf(nodeCauses), tunnelFailure];
+  return [packetLossOn(name, [], ['etcd-config']), ...nodeCauses, tunnelFailure];
 }
 
-function areAllMembersOnAnnotatedNodes(traffic: Traffic): boolean {
-  const { cluster, clusterMembers } = traffic;
+/** A Node without a pool member, such as a master or a new node, does not keep CIS from writing the ARP entries of other nodes' pods. */
+function listNodeFailuresThatStopArp(lostPaths: readonly SubnetPath[], traffic: Traffic): Cause[] {
+  const { bigip, cluster, clusterMembers } = traffic;
   const areNodesKnown = clusterMembers.every(({ node }) => node !== null && cluster.hasNode(node));
-  return areNodesKnown && listUnannotatedNodesWithMembers(traffic).length === 0;
+  if (!areNodesKnown) return [failureOf(MISSING_ENTRY_CAUSES)];
+
+  const nodeNames = listNodesWithMembers(traffic, listPathNodes(lostPaths)).map(({ name }) => name);
+  return [
+    failureOf(['linux-node']),
+    ...[bigip.name, ...nodeNames].map((name) =>
+      failureOf(['nodes-lease', 'nodes-annotations'], name),
+    ),
+    failureOf(['nodes-cis']),
+  ];
 }
 
 function describeUnreachablePods(

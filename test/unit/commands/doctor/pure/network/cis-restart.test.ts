@@ -1,12 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { findCausesOfLoss } from '../../../../../../src/commands/doctor/pure/causes/ping-causes.ts';
 import { resolvePingDestinations } from '../../../../../../src/commands/doctor/pure/ping.ts';
+import { PUBLIC_IP } from '../../../../../../src/core/flannel/annotations.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
-import { BIGIP, buildSite, buildSnapshot } from '../../../../snapshots.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
+import { BIGIP, buildSite, buildSnapshot, node } from '../../../../snapshots.ts';
 import {
   device,
   diagnoseSite,
+  failed,
   healthySlices,
+  host,
   idsOf,
   kubeNode,
   LEASES,
@@ -15,6 +19,7 @@ import {
   PARTS_WITH_CIS,
   type Parts,
   read,
+  trace,
 } from '../observations.ts';
 
 const POD = '10.244.11.2';
@@ -125,6 +130,28 @@ describe("the cause of a BIG-IP's lost ping to a pod", () => {
     ]);
   });
 
+  it('is not the missing ARP entry of another pod on its node', () => {
+    const members = [DOWN_MEMBER, { ...DOWN_MEMBER, address: '10.244.11.3' }, ...OTHER_MEMBERS];
+    const ready = members.map(({ address }) => address);
+    const serviceSlices = createReading([
+      { service: 'shop/web', ports: ['http'], ready, notReady: [] },
+    ]);
+    expect(idsOf(listCauses({ arp: device().arp, members }, { serviceSlices }), 'fail')).toEqual([
+      'bigip-to-pods',
+    ]);
+  });
+
+  it('gets new annotations before a restart if its own Node has an old MAC', () => {
+    const { annotations } = kubeNode(12);
+    const nodes = read([
+      kubeNode(11, { annotations: { ...annotations, [PUBLIC_IP]: '10.1.10.11' } }),
+      kubeNode(12),
+    ]);
+    expect(listCauses({ arp: [STALE_ENTRY, ...OTHER_ENTRIES] }, { nodes })).toMatchObject([
+      { remediation: { commands: ['flannel-bigip apply'] } },
+    ]);
+  });
+
   it('has the fix that a full diagnosis gives', () => {
     const parts = { serviceSlices: healthySlices() };
     const { remediation, advice } =
@@ -159,17 +186,63 @@ describe("the cause of a BIG-IP's lost ping to a pod", () => {
     expect(cause?.message).toContain('Not all pools were read');
   });
 
-  it('is only possibly the ARP entry if the BIG-IP lists none', () => {
-    const causes = listCauses({ version: '13.1.1', arp: [] });
-    expect(causes).toMatchObject([
+  it.each([
+    ['unknown', {}],
+    ['known', { serviceSlices: healthySlices() }],
+  ])('is only possibly the ARP entry if the BIG-IP lists none, and the pods are %s', (_, parts) => {
+    expect(listCauses({ version: '13.1.1', arp: [] }, parts)).toMatchObject([
       { id: 'bigip-to-pods', advice: expect.stringContaining('firewall') },
       { id: 'bigip-arp', status: 'warn', message: expect.stringContaining('One possible cause') },
     ]);
   });
 
-  it('says that the entry of a ready pod may exist although the BIG-IP lists none', () => {
-    const [cause] = listCauses({ version: '13.1.1', arp: [] }, { serviceSlices: healthySlices() });
-    expect(cause?.message).toContain('they may exist');
+  it('gets no restart if the member is no pod of a Service', () => {
+    const ready = OTHER_MEMBERS.map(({ address }) => address);
+    const serviceSlices = createReading([
+      { service: 'shop/web', ports: ['http'], ready, notReady: [] },
+    ]);
+    const causes = listCauses({}, { serviceSlices });
+    expect(causes).toMatchObject([
+      { message: expect.stringContaining('not a pod of any Service') },
+    ]);
+    expect(JSON.stringify(causes)).not.toMatch(/restart/i);
+  });
+
+  it('gets no restart if the Nodes cannot be read', () => {
+    const site = buildSite({ kubernetes: { kubeconfig: 'admin.conf' } });
+    const causes = listCauses({}, { site, nodes: failed('The connection was refused.') });
+    expect(causes).toMatchObject([
+      { message: expect.stringMatching(/missing an ARP entry.*connection was refused/) },
+    ]);
+    expect(JSON.stringify(causes)).not.toMatch(/restart/i);
+  });
+
+  describe('beside a new node that has neither annotations nor a pool member', () => {
+    const parts = {
+      keys: buildSnapshot({ leases: [...LEASES, node(13)] }),
+      nodes: read([kubeNode(11), kubeNode(12), kubeNode(13, { annotations: {} })]),
+    };
+
+    it('gets the restart if the entry is missing', () => {
+      expect(listCauses({}, parts)).toMatchObject([{ remediation: { commands: [RESTART] } }]);
+    });
+
+    it("does not hide the loss of this node's pings to a pod", () => {
+      const to = '10.244.12.2';
+      const pings = trace().pings.map((ping) => ({ ...ping, received: 0 }));
+      const onNode = read(host({ traces: [trace({ to, pings })] }));
+      const diagnosis = diagnoseSite({ ...parts, host: onNode, requestedPodIPs: [to] });
+      const destinations = resolvePingDestinations([to], diagnosis.site);
+      expect(findCausesOfLoss(destinations, new Set([to]), diagnosis)).toMatchObject([
+        { id: 'packets', status: 'fail' },
+      ]);
+    });
+
+    it('may be a firewall if the entry is correct', () => {
+      expect(listCauses({ arp: device().arp }, parts)).toMatchObject([
+        { id: 'bigip-to-pods', advice: expect.stringContaining('firewall') },
+      ]);
+    });
   });
 
   const nextHop = '10.244.100.211';
