@@ -24,7 +24,7 @@ inputs:
     description: Ids of rules to ignore in network configs, one per line.
     default: ''
   strict:
-    description: Treat warnings as errors.
+    description: Treat warnings as errors, except the few that docs/reference/exit-statuses.md lists.
     default: 'false'
   sarif-file:
     description: Path for the SARIF report, relative to the working directory. Leave empty for no report.

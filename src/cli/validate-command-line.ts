@@ -177,14 +177,28 @@ function createUnknownOptionError(
     );
   }
 
-  const name = flag.replace(/^-+/, '');
-  const synonym = ownValue(OPTION_SYNONYMS, name);
-  const suggestion =
-    synonym && synonym in knownOptions ? synonym : findClosestWord(name, Object.keys(knownOptions));
+  const suggestions = suggestOptions(flag.replace(/^-+/, ''), knownOptions);
   return usageError(
     `Unknown option ${flag}.`,
-    suggestion ? `Did you mean --${suggestion}?` : helpHint,
+    suggestions.length > 0
+      ? `Did you mean ${suggestions.map((option) => `--${option}`).join(' or ')}?`
+      : helpHint,
   );
+}
+
+/** Lists the options that an unknown name may stand for, without their dashes. */
+function suggestOptions(name: string, knownOptions: OptionTable): string[] {
+  const synonym = ownValue(OPTION_SYNONYMS, name);
+  if (synonym && synonym in knownOptions) return [synonym];
+  if (knownOptions['output']?.choices?.includes(name)) return [`output ${name}`];
+
+  const options = Object.keys(knownOptions);
+  const optionsWithWord = options.filter(
+    (option) => knownOptions[option]?.describe !== undefined && option.split('-').includes(name),
+  );
+  return optionsWithWord.length > 0
+    ? optionsWithWord
+    : [findClosestWord(name, options) ?? []].flat();
 }
 
 function isAllowedValue(value: unknown, { choices }: Options): boolean {

@@ -56,6 +56,21 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       { columns: 80 },
     );
 
+  it.each([
+    [
+      '10.244.100.10/16',
+      /looks like the tunnel's self IP.* own subnet, such as 10\.244\.100\.0\/24\./,
+    ],
+    ['10.244.100.0/16', /Change it to 10\.244\.100\.0\/24\./],
+    ['10.244.100.10/24', /Change it to 10\.244\.100\.0\/24\./],
+    ['10.1.10.245/16', /has host bits set/],
+  ])('corrects the argument %s, and writes nothing', async (argument, correction) => {
+    const keys = clusterWithNodes([15]);
+    await client.fill(keys);
+    expect(await add(argument, ...BIGIP_FLAGS)).toEndWith(3, { stderr: [correction] });
+    expect(await client.all()).toEqual(keys);
+  });
+
   describe('if nodes have subnets on both sides', () => {
     it('offers --keep-range once, which writes only the lease', async () => {
       await client.fill(NODES_ON_BOTH_SIDES);

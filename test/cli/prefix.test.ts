@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { runBuiltCli } from '../support/cli/built-cli.ts';
+import { runBuiltCli, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import {
   ETCD_FLANNEL_USER,
@@ -62,14 +62,17 @@ describe('a prefix without a leading slash', () => {
     expect(await list()).toEqual({
       code: 1,
       stdout: '',
-      stderr: `error: Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${PREFIX_WITH_HINT}. flannel may keep its leases in Kubernetes (--kube-subnet-mgr), as it does in most clusters. To list those, first create a site file with \`flannel-bigip init\`.\nTo start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --include-nodes --other-cluster --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` before you restart any flanneld.\n`,
+      stderr: `error: etcd has no flannel keys under ${PREFIX_WITH_HINT}, in either its v2 or its v3 store. flannel may keep its leases in Kubernetes (--kube-subnet-mgr), as it does in most clusters. To list those, first create a site file with \`flannel-bigip init\`.\nTo start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --include-nodes --other-cluster --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` before you restart any flanneld.\n`,
     });
   });
 });
 
 describe('a forgotten --prefix, where etcd offers both stores', () => {
   const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
-  const NOTHING_FOUND = ['Cannot choose between', 'If the network exists already, check --prefix.'];
+  const NOTHING_FOUND = [
+    /^error: etcd has no flannel keys under /,
+    'If the network exists already, check --prefix.',
+  ];
   const ADD = ['add', '--public-ip', '10.1.1.4', '--vtep-mac', '00:50:56:00:00:01', '--dry-run'];
 
   const run = (...args: string[]) =>
@@ -139,6 +142,60 @@ describe('a forgotten --prefix, where etcd offers both stores', () => {
     });
   });
 
+  describe.each(['config', 'subnets', 'subnets/'])('and the prefix ends in /%s', (ending) => {
+    const WRONG_PREFIX = ['--prefix', `/plant/${ending}`];
+    const OFFER_TO_WRITE = /new (flannel )?network|--network|restore|flannel-bigip add/;
+    const runInTerminal = (...args: string[]) =>
+      runWithPromptsInProcess(
+        [...args, '--endpoints', etcd.endpoints.join()],
+        temporaryFolder(),
+        [],
+        { columns: 200 },
+      );
+
+    it.each([[ADD], [[...ADD, '--etcd-api', 'v2']], [[...ADD, '--etcd-api', 'v3']], [['list']]])(
+      '%j names the right prefix first, and does not offer to write',
+      async (command) => {
+        await putConfig('v2', '/other');
+        await putConfig('v3', '/other');
+        const result = await run(...command, ...WRONG_PREFIX);
+        expect(result).toEndWith(1);
+        expect(listAdvisedOptions(result)).toEqual(['--prefix /plant', '--prefix /other']);
+        expect(result.stderr).not.toMatch(OFFER_TO_WRITE);
+      },
+    );
+
+    it('names the right prefix only once', async () => {
+      await putConfig('v3', '/plant');
+      expect(listAdvisedOptions(await run('list', ...WRONG_PREFIX))).toEqual(['--prefix /plant']);
+    });
+
+    it.each([
+      [['add', '--network', '10.244.0.0/16'], 1],
+      [['add', '--etcd-api', 'v3'], 1],
+      [['list', '--etcd-api', 'v3'], 0],
+    ])('%j asks nothing in a terminal, and does not offer to write', async (command, status) => {
+      const { code, screen } = await runInTerminal(...command, ...WRONG_PREFIX);
+      expect(code).toBe(status);
+      expect(screen).toMatch(/^ {2}--prefix \/plant$/m);
+      expect(screen).not.toMatch(OFFER_TO_WRITE);
+    });
+
+    it('still uses a network that really has that prefix', async () => {
+      await putConfig('v3', `/plant/${ending.replace('/', '')}`);
+      const result = await run(...ADD, ...WRONG_PREFIX);
+      expect(result).toEndWith(0, { stdout: ['+ subnets/'] });
+      expect(result.stdout + result.stderr).not.toContain('--prefix /plant\n');
+    });
+
+    it('still starts a network there on request, but names the right prefix', async () => {
+      const request = ['--network', '10.244.0.0/16', '--etcd-api', 'v3'];
+      const result = await run(...ADD, ...WRONG_PREFIX, ...request);
+      expect(result).toEndWith(0, { stdout: [/--prefix \/plant$/m] });
+      expect(result.stdout).not.toContain('restore');
+    });
+  });
+
   it('names each prefix once, and at most five', async () => {
     await putConfig('v2', '/a');
     for (const name of 'abcdefg') await putConfig('v3', `/${name}`);
@@ -182,6 +239,34 @@ describe('a forgotten --prefix, where etcd offers both stores', () => {
 
     it('reports no permission error to a user who may read only the given prefix', async () => {
       expect(await listAs(ETCD_FLANNEL_USER)).toEndWith(1, { stderr: NOTHING_FOUND });
+    });
+  });
+});
+
+describe('list without leases', () => {
+  const CONFIG_KEY = `${ETCD_PREFIX}/config`;
+  const listWithConfig = async (value: string, ...args: string[]) => {
+    await createEtcdTestClient(etcd, 'v2').put(CONFIG_KEY, value);
+    return list(...args);
+  };
+
+  it.each([
+    ['', 'is empty'],
+    ['{"Network":', 'is invalid'],
+    ['{"Network":"10.244.0.0"}', 'is invalid'],
+  ])('names the config %j on standard error', async (value, problem) => {
+    const stderr = [`warning: The network config in ${CONFIG_KEY} ${problem}`];
+    expect(await listWithConfig(value)).toEndWith(0, { stdout: [/^No leases found/], stderr });
+    expect(await listWithConfig(value, '-o', 'json')).toEndWith(0, {
+      stdout: [/^\[\]\n$/],
+      stderr,
+    });
+  });
+
+  it('does not mention a valid config, for which no node has started yet', async () => {
+    expect(await listWithConfig('{"Network":"10.244.0.0/16"}')).toMatchObject({
+      code: 0,
+      stderr: '',
     });
   });
 });

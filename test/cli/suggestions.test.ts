@@ -47,6 +47,22 @@ describe('validate', () => {
   });
 });
 
+it.each([
+  ['add --mac 00:50:56:00:00:01', '--vtep-mac'],
+  ['add --ip 10.1.10.245', '--public-ip or --bigip-self-ip'],
+  ['validate --subnet 10.244.100.0/24', '--bigip-subnet'],
+  ['list --json', '--output json'],
+  ['validate --sarif', '--output sarif'],
+  ['list --etcd-prefix /a', '--prefix'],
+  ['list --wacth', '--watch'],
+])('%s suggests %s', async (line, suggestion) => {
+  expect(await run(line)).toEndWith(64, { stderr: [`Did you mean ${suggestion}?`] });
+});
+
+it('suggests no format that the command does not have', async () => {
+  expect(await run('list --sarif')).toEndWith(64, { stderr: ['list --help'] });
+});
+
 describe('remove with an IP address', () => {
   it('changes nothing, and prints a command that removes the lease with that public IP', async () => {
     await store.fill(KEYS);

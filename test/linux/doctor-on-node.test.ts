@@ -147,4 +147,11 @@ describe('doctor ping without a site file', () => {
     host.ip('link', 'del', 'flannel.1');
     expect(await ping('10.244.100.10')).toEndWith(1, { stderr: ['Run this command on a node.'] });
   });
+
+  it('begins with the missing credentials if only a BIG-IP could ping the pod', async () => {
+    host.ip('link', 'del', 'flannel.1');
+    expect(await ping('10.244.23.5', '--bigip', 'https://127.0.0.1:1')).toEndWith(1, {
+      stderr: [/^error: Cannot ping from the BIG-IP, because no BIG-IP credentials are set/],
+    });
+  });
 });

@@ -13,9 +13,10 @@ import { getKubernetesProvider, type ProviderSet } from '../../engine/providers.
 import { executeJob } from '../../engine/run.ts';
 import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
-import { checkEtcdSupportsAdd } from './pure/check-etcd.ts';
+import { checkEtcdSupportsAdd, checkPrefixEnding } from './pure/check-etcd.ts';
 import { checkLeaseStore, isEtcdUsedByNodes, wouldReplaceNodeMac } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
+import { convertRefusalToError } from './pure/refusal.ts';
 import type { PartialAddRequest } from './pure/request.ts';
 import { askEtcdApi, askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
 
@@ -51,6 +52,9 @@ export async function addBigip(
   const etcd = observed.etcd.value;
   const isRefused = leaseStoreFinding?.severity === 'error' || checkEtcdSupportsAdd(etcd) !== null;
   if (isRefused || !canPrompt(runtime)) return execute(given, observed);
+
+  const prefixRefusal = given.network === undefined ? checkPrefixEnding(etcd) : null;
+  if (prefixRefusal) throw convertRefusalToError(prefixRefusal, []);
 
   const request = await askRequiredValues(given, etcd, leaseStoreFinding, runtime);
   if (skipsPrompt(options)) return execute(request);

@@ -33,7 +33,11 @@ export const validateCommand = defineCommand({
       alias: 'r',
       describe: 'Validate all files in the given directories',
     },
-    strict: { type: 'boolean', describe: 'Treat warnings as errors' },
+    strict: {
+      type: 'boolean',
+      describe:
+        'Treat warnings as errors, except the few that docs/reference/exit-statuses.md lists',
+    },
     fix: {
       type: 'boolean',
       describe: 'Apply safe fixes to key capitalization, host bits and the allocation range',

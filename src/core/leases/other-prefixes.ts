@@ -1,4 +1,5 @@
 import { formatShellOption } from '../../util/shell-quote.ts';
+import { configKey } from '../flannel/snapshot.ts';
 import type { NetworkConfigLocation } from '../model/state.ts';
 
 /** Matches a key that flanneld can read as its network config. flanneld removes repeated slashes from its prefix. */
@@ -19,4 +20,23 @@ export function suggestPrefixes(configs: readonly NetworkConfigLocation[]): stri
     .slice(0, MAX_SUGGESTED_PREFIXES)
     .map((prefix) => `  ${formatShellOption('prefix', prefix || '/')}`);
   return [introduction, ...optionLines].join('\n');
+}
+
+/** Matches a prefix that ends with a name that flannel appends itself, as when it was copied from a key. */
+const KEY_AS_PREFIX = /^(?<parent>.*)(?<ending>\/(?:config|subnets))$/s;
+
+/**
+ * Advises the right `--prefix` if one without keys ends in `/config` or `/subnets`. Returns null for any other prefix. No advice to
+ * start or restore a network may follow, because flanneld would not find it.
+ */
+export function suggestParentPrefix(
+  prefix: string,
+  configs: readonly NetworkConfigLocation[],
+): string | null {
+  const { parent, ending } = KEY_AS_PREFIX.exec(prefix)?.groups ?? {};
+  if (parent === undefined) return null;
+
+  const advice = `flannel appends ${ending} to the prefix itself, so pass:\n  ${formatShellOption('prefix', parent || '/')}`;
+  const otherPrefixAdvice = suggestPrefixes(configs.filter(({ key }) => key !== configKey(parent)));
+  return otherPrefixAdvice === null ? advice : `${advice}\n${otherPrefixAdvice}`;
 }

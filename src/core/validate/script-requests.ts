@@ -26,6 +26,11 @@ const MISTAKES = {
     message: 'curl sends the network config without value=, so etcd gets an empty value.',
     fix: `Send the JSON in the field named value: -d value='{"Network": ...}'.`,
   },
+  multipart: {
+    message:
+      'curl sends the network config as a multipart form, so etcd 3.4 stores an empty value.',
+    fix: 'Replace -F with --data-urlencode, as in --data-urlencode value=JSON or --data-urlencode value@FILE.',
+  },
   contentType: {
     message:
       'curl sends the network config as application/json. etcd reads the value only from a form, so it gets an empty value.',
@@ -35,7 +40,7 @@ const MISTAKES = {
 
 /** Warns about a request that sends a network config to etcd's v2 API, and is certain not to store it. */
 export function checkCurlRequest(request: CurlRequest): FileFinding[] {
-  const { program, method, headers } = request;
+  const { program, method, headers, formParts } = request;
   const field = findConfigField(request);
   if (field === null || !['PUT', 'POST'].includes(method)) return [];
 
@@ -43,6 +48,7 @@ export function checkCurlRequest(request: CurlRequest): FileFinding[] {
   const mistakes = [
     ...(method === 'POST' ? [MISTAKES.post] : []),
     ...(VALUE_FIELD.test(field) ? [] : [MISTAKES.missingField]),
+    ...(formParts.length > 0 ? [MISTAKES.multipart] : []),
     ...(contentType?.includes('application/json') ? [MISTAKES.contentType] : []),
   ];
   const [firstMistake] = mistakes;
@@ -54,11 +60,14 @@ export function checkCurlRequest(request: CurlRequest): FileFinding[] {
 }
 
 /** Returns the field of the body that has flannel's config. Returns null if there is none, or if another parameter may have it too. */
-function findConfigField({ url, data }: CurlRequest): string | null {
+function findConfigField({ url, data, formParts }: CurlRequest): string | null {
   const { prefix, query = '' } = CONFIG_URL.exec(url)?.groups ?? {};
-  const listCandidates = (form: string) =>
-    form.split('&').filter((field) => field !== '' && !OTHER_PARAMETER.test(field));
-  const [field = '', ...otherFields] = data.flatMap(listCandidates);
+  const mayHaveConfig = (field: string) => field !== '' && !OTHER_PARAMETER.test(field);
+  const listCandidates = (form: string) => form.split('&').filter(mayHaveConfig);
+  const [field = '', ...otherFields] = [
+    ...data.flatMap(listCandidates),
+    ...formParts.filter(mayHaveConfig),
+  ];
   if (prefix === undefined || otherFields.length + listCandidates(query).length > 0) return null;
 
   const isValueOrJson = VALUE_FIELD.test(field) || JSON_FIELD.test(field);

@@ -11,7 +11,7 @@ import {
   type StoreApi,
 } from '../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
-import { suggestPrefixes } from '../../core/leases/other-prefixes.ts';
+import { suggestParentPrefix, suggestPrefixes } from '../../core/leases/other-prefixes.ts';
 import { advise } from '../../core/model/advice.ts';
 import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
@@ -219,6 +219,7 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
 
 const SELECT_STORE_FIX =
   'Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.';
+const SITE_PREFIX_FIX = 'In a site file, set etcd.prefix.';
 const NEW_NETWORK_FIX =
   'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
 
@@ -249,14 +250,17 @@ async function selectStoreWithKeys(
     defaultEndpointHint === undefined
       ? ''
       : advise` To use an endpoint other than the default, ${defaultEndpointHint}.`;
-  const prefixFix = suggestPrefixes(await findNetworkConfigs([v2Store.store, v3Store.store]));
+  const message = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)}, in either its v2 or its v3 store.`;
+  const configs = await findNetworkConfigs([v2Store.store, v3Store.store]);
+  const parentFix = suggestParentPrefix(prefix, configs);
+  if (parentFix !== null)
+    return new CliError(message, { fix: advise`${parentFix}\n${SITE_PREFIX_FIX}${endpointHint}` });
+
+  const prefixFix = suggestPrefixes(configs);
   const fix =
     prefixFix === null
       ? `${newNetworkFix}\nIf the network exists already, check --prefix.`
-      : `${prefixFix}\nIn a site file, set etcd.prefix.\n${newNetworkFix}`;
+      : `${prefixFix}\n${SITE_PREFIX_FIX}\n${newNetworkFix}`;
   const ErrorClass = prefixFix === null ? EmptyEtcdError : CliError;
-  return new ErrorClass(
-    `Cannot choose between etcd's v2 and v3 stores, because neither contains flannel's keys under ${formatEtcdPrefix(prefix)}.`,
-    { fix: advise`${fix}${endpointHint}\n${RESTORE_EMPTY_ETCD}` },
-  );
+  return new ErrorClass(message, { fix: advise`${fix}${endpointHint}\n${RESTORE_EMPTY_ETCD}` });
 }

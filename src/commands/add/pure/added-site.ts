@@ -23,7 +23,7 @@ import type { FlannelDocument } from '../../init/pure/site-draft.ts';
 import { checkSubnetIsExcluded, getRequestedBounds, proposeBounds } from './allocation-range.ts';
 import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
-import { chooseSubnet, findSelfIpProblem } from './choose-subnet.ts';
+import { chooseSubnet, explainSelfIpAsSubnet, findSelfIpProblem } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
 import type { AddRequest } from './request.ts';
 
@@ -60,6 +60,10 @@ export function draftAddedSite(
   const selfIpProblem = request.selfIP && findSelfIpProblem(request.selfIP, range);
   if (selfIpProblem)
     throw new CliError(`--bigip-self-ip: ${selfIpProblem}`, { exit: EXIT.invalid });
+  const subnetProblem = request.subnet && explainSelfIpAsSubnet(request.subnet, range);
+  if (subnetProblem)
+    throw new CliError(subnetProblem, { exit: EXIT.invalid, fix: 'Nothing was changed.' });
+
   const subnet = request.subnet ?? chooseSubnet(request, range, keys.leases);
   if (typeof subnet !== 'string') return subnet;
 

@@ -3,9 +3,9 @@
 
 import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
-import { configKey, formatEtcdPrefix } from '../../../core/flannel/snapshot.ts';
+import { configKey, formatEtcdPrefix, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
-import { suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
+import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
@@ -61,6 +61,9 @@ export function checkRequestedNetwork(
   const { snapshot, config } = etcd.keys;
   if (!config?.ipv4) {
     if (requestedCidr !== undefined) return null;
+    const prefixRefusal = checkPrefixEnding(etcd);
+    if (prefixRefusal) return prefixRefusal;
+
     const { message, fix: existingNetworkFix } = describeMissingConfig(etcd);
     const fix = `${existingNetworkFix}\nFor a new flannel network, pass its CIDR, as in --network 10.244.0.0/16.`;
     return createRefusal('config-missing', message, addRestoreAdviceForV2(fix, snapshot));
@@ -75,6 +78,15 @@ export function checkRequestedNetwork(
     `--network is ${requestedCidr}, but the network config in etcd has ${formatSubnet(network)}.`,
     'Omit --network to use that network. For another network, check --endpoints and --prefix.',
   );
+}
+
+/** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */
+export function checkPrefixEnding(etcd: ObservedEtcd): Finding | null {
+  const { snapshot } = etcd.keys;
+  const fix = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, etcd.networks);
+  return fix === null
+    ? null
+    : createRefusal('config-missing', describeMissingConfig(etcd).message, fix);
 }
 
 export function describeMissingConfig(etcd: ObservedEtcd): { message: string; fix: string } {

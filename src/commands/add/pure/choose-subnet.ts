@@ -77,6 +77,19 @@ export function findSelfIpProblem(selfIP: string, { network }: AllocationRange):
   return `With the mask /${address.length}, the self IP gives the BIG-IP no route to the pods. Change it on the BIG-IP to /${network.length}. If the BIG-IP has other routes to the pods, omit the mask here.`;
 }
 
+/** Explains an argument such as 10.244.100.10/16: a host address with a mask that is wider than a subnet. Returns null for any other text. */
+export function explainSelfIpAsSubnet(
+  text: string,
+  { network, subnetLen }: AllocationRange,
+): string | null {
+  const address = parseSubnet(text);
+  if (address?.family !== 4 || address.length >= subnetLen) return null;
+
+  const subnet = clearHostBits({ ...address, length: subnetLen });
+  if (subnet.base === address.base || !containsAddress(network, address.base)) return null;
+  return `${text} looks like the tunnel's self IP. add needs the BIG-IP's own subnet, such as ${formatSubnet(subnet)}.`;
+}
+
 /** Follows `suggestWorkingSubnet` if the tunnel may already have a self IP. */
 export const NEW_SELF_IP_ADVICE = 'The tunnel then needs a self IP in that subnet.';
 

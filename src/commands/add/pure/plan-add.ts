@@ -12,7 +12,7 @@ import { planApply } from '../../../core/plan/apply.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { draftAddedSite } from './added-site.ts';
-import { checkEtcdSupportsAdd, suggestOtherPrefixes } from './check-etcd.ts';
+import { checkEtcdSupportsAdd, checkPrefixEnding, suggestOtherPrefixes } from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
@@ -124,6 +124,9 @@ function adaptNewNetworkWarning(
   etcd: ObservedEtcd,
   isNewCluster: boolean,
 ): Finding {
+  const prefixFix = checkPrefixEnding(etcd)?.fix;
+  if (prefixFix) return { ...finding, fix: prefixFix };
+
   const prefixAdvice =
     suggestOtherPrefixes(etcd) ??
     'If you meant to use an existing network, check --prefix and --endpoints.';

@@ -156,6 +156,16 @@ export function createNoPingSentError(
     });
   }
 
+  const skippedBigip = site.bigips
+    .filter(({ management }) => management !== null)
+    .map(({ name }) => bigips.get(name))
+    .find((result) => result?.state === 'skipped');
+  if (includesPod && skippedBigip) {
+    return new CliError(`Cannot ping from the BIG-IP, because ${skippedBigip.why}.`, {
+      fix: 'Set them, or run this command on a node. This host has no flannel device from which to ping.',
+    });
+  }
+
   const credentialsHint = includesPod
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';

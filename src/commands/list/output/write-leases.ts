@@ -1,10 +1,13 @@
+import { describeConfigLimit } from '../../../core/flannel/exceeded-limits.ts';
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
+import { suggestParentPrefix } from '../../../core/leases/other-prefixes.ts';
 import {
   type Advice,
   advise,
   citeCommand,
   ifSiteFile,
+  nameCommand,
   onOwnLine,
   renderAdviceIn,
 } from '../../../core/model/advice.ts';
@@ -54,8 +57,8 @@ export async function printLeaseList(
   const leases = await addStaticRouteStates(rows, observed, site);
   for (const warning of explainUnknownRoutes(observed))
     writeLine(stderr, escapeUnprintable(warning));
-  const otherStoreWarning = suggestOtherStore(observed);
-  if (otherStoreWarning !== null) writeAdvice(stderr, otherStoreWarning, runtime);
+  const emptyListWarning = suggestOtherStore(observed) ?? explainMissingLeases(etcdKeys);
+  if (emptyListWarning !== null) writeAdvice(stderr, emptyListWarning, runtime);
 
   if (output === 'json' || output === 'yaml') {
     await writeDocument(stdout, output, renderAdviceIn(leaseListToJson(leases), formatAdvice));
@@ -82,7 +85,7 @@ export async function printLeaseList(
   writeLine(stdout, formatLeaseList(leases, tableOptions, style));
 
   const isEtcdEmpty =
-    etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && otherStoreWarning === null;
+    etcdKeys !== null && !hasFlannelKeys(etcdKeys.snapshot) && emptyListWarning === null;
   // The advice is printed only on a terminal, because scripts count the lines of the output.
   if (isEtcdEmpty && style.width !== null) {
     const start = citeCommand(site === null ? 'add' : 'apply');
@@ -100,6 +103,24 @@ function suggestOtherStore({ etcd }: ObservedState): Advice | null {
   const { api } = other.snapshot;
   const list = { ...citeCommand('list'), overrides: { etcdApi: api } };
   return advise`warning: etcd's ${keys.snapshot.api} store is selected, but only its ${api} store has flannel's keys under this prefix. To list the leases there, run:${onOwnLine(list)}`;
+}
+
+/** Names the prefix or the network config if either explains why etcd has no leases. */
+function explainMissingLeases(etcdKeys: DecodedSnapshot | null): Advice | null {
+  if (etcdKeys === null || etcdKeys.leases.length > 0) return null;
+  const { snapshot, config } = etcdKeys;
+  if (snapshot.config === null) {
+    const prefixAdvice = suggestParentPrefix(snapshot.prefix, []);
+    return prefixAdvice && `warning: The prefix is probably wrong. ${prefixAdvice}`;
+  }
+  if (config !== null) return null;
+
+  const key = escapeUnprintable(snapshot.config.key);
+  const limit = describeConfigLimit(snapshot);
+  if (limit !== null) return `warning: ${key} was not checked. ${limit}`;
+  if (snapshot.config.value.trim() === '')
+    return `warning: The network config in ${key} is empty, so flanneld cannot start.`;
+  return `warning: The network config in ${key} is invalid, so flanneld cannot start. To see why, pipe its value to ${nameCommand('validate', '-')}.`;
 }
 
 /** Adds the next hop and state of each lease's static route. The planner is imported only if the site has such routes, because it slows down startup. */

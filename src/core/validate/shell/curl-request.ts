@@ -10,6 +10,8 @@ export interface CurlRequest {
   readonly headers: readonly string[];
   /** The values of `-d` and its variants. */
   readonly data: readonly string[];
+  /** The values of `-F` and its variants, which curl sends as a multipart form. */
+  readonly formParts: readonly string[];
 }
 
 interface CurlOption {
@@ -30,6 +32,7 @@ const OPTIONS = {
   method: /^(?:-X|--request)$/,
   header: /^(?:-H|--header)$/,
   data: /^(?:-d|--data(?:-ascii|-binary|-raw|-urlencode)?)$/,
+  form: /^(?:-F|--form(?:-string)?)$/,
   neutral:
     /^(?:-[Eumow]|--(?:cacert|cert|key|user|max-time|connect-timeout|retry|retry-delay|noproxy|output|write-out))$/,
 };
@@ -52,8 +55,13 @@ export function readCurlRequest(words: readonly ShellWord[]): CurlRequest | null
   if (url === undefined || otherUrls.length > 0 || !options.every(isKnown)) return null;
 
   const data = listValues(OPTIONS.data);
-  const method = listValues(OPTIONS.method).at(-1) ?? (data.length > 0 ? 'POST' : 'GET');
-  return { program, method, url, headers: listValues(OPTIONS.header), data };
+  const formParts = listValues(OPTIONS.form);
+  // curl rejects this combination, and sends nothing.
+  if (data.length > 0 && formParts.length > 0) return null;
+
+  const hasBody = data.length + formParts.length > 0;
+  const method = listValues(OPTIONS.method).at(-1) ?? (hasBody ? 'POST' : 'GET');
+  return { program, method, url, headers: listValues(OPTIONS.header), data, formParts };
 }
 
 /** Pairs each option with its value, and drops the neutral flags. Any other argument becomes the value of `--url`. */
