@@ -8,6 +8,11 @@ import { credentialsFor } from '../demo/terminal.mjs';
 import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import { root } from '../lib/root.mjs';
 
+// The simulators write their certificates to TMPDIR once, and use them for every example.
+const tempFolder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-examples-'));
+process.env.TMPDIR = tempFolder;
+process.on('exit', () => rmSync(tempFolder, { recursive: true, force: true }));
+
 const { loadAs3Tenants, putPool, startApiServer, startBigIp } = await importTypeScript(
   'test/support/simulators.ts',
   'test/support/bigip/as3.ts',

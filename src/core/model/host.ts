@@ -189,8 +189,8 @@ export interface HostState {
   /** The flanneld process. `unseen` means that the host's processes could not be listed, or are not visible, as in a container. */
   readonly flanneld: FlanneldProcess | 'stopped' | 'unseen';
   /**
-   * The running systemd units that any stop of flanneld also stops. Absent if no test was requested, if systemd could not be asked, and in
-   * support bundles up to 0.13.0.
+   * The running systemd units that any stop of flanneld also stops. Absent if the flannel device needs no fix, if systemd could not be
+   * asked, and in support bundles up to 0.13.0.
    */
   readonly unitsBoundToFlanneld?: readonly string[];
   readonly subnetEnv: { readonly path: string; readonly text: string | null };

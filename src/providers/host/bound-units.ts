@@ -1,9 +1,8 @@
 /** A unit with `BindsTo=flanneld.service` stops whenever flanneld does, whatever the job mode, and stops the units that depend on it. */
 
 import type { UnitProperties } from '../../core/plan/host/unit-results.ts';
+import { DEFAULT_FLANNELD_UNIT } from '../../io/files/flanneld-environment.ts';
 import { isSystemdHost, readUnitProperties } from './systemd.ts';
-
-const FLANNELD_UNIT = 'flanneld.service';
 
 /** These properties list the units to which systemd propagates a stop. `ConsistsOf` is the inverse of `PartOf`. */
 const DEPENDENTS = ['BoundBy', 'RequiredBy', 'RequisiteOf', 'ConsistsOf', 'PropagatesStopTo'];
@@ -13,14 +12,14 @@ const RUNNING_STATES = ['active', 'activating', 'reloading'];
 /** Lists the running units that any stop of flanneld also stops. Returns null if systemd cannot be asked. */
 export async function readUnitsBoundToFlanneld(): Promise<string[] | null> {
   if (!isSystemdHost()) return null;
-  const flanneld = await readUnit(FLANNELD_UNIT);
+  const flanneld = await readUnit(DEFAULT_FLANNELD_UNIT);
   if (flanneld === null) return null;
 
   const runningNames: string[] = [];
   const boundNames = new Set(listRelatedUnits(flanneld, ['BoundBy']));
   // The loop also visits the names that it adds to the set.
   for (const name of boundNames) {
-    if (name === FLANNELD_UNIT) continue;
+    if (name === DEFAULT_FLANNELD_UNIT) continue;
     const unit = await readUnit(name);
     if (unit === null) return null;
 

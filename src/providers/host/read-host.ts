@@ -3,7 +3,6 @@ import { hostname, release } from 'node:os';
 import { CliError } from '../../core/model/errors.ts';
 import { type HostState, UnreadableNodeError } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
-import { readUnitsBoundToFlanneld } from './bound-units.ts';
 import { readKernelState } from './kernel-state.ts';
 import { readForwardingTables } from './packet-filter.ts';
 import { readProcesses } from './processes.ts';
@@ -42,7 +41,6 @@ async function readHostState(
   const vxlanDevices = new Set(links.filter(({ vxlan }) => vxlan).map(({ name }) => name));
   const subnetFile = subnetFileOverride ?? processes.subnetFile;
   const forwardingTables = trace && vxlanDevices.size > 0 ? await readForwardingTables() : null;
-  const unitsBoundToFlanneld = trace ? await readUnitsBoundToFlanneld() : null;
 
   return {
     hostname: hostname(),
@@ -61,7 +59,6 @@ async function readHostState(
     ...(forwardingTables ? { forwardingTables } : {}),
     subnetEnv: { path: subnetFile, text: await readFileOrNull(subnetFile) },
     flanneld: processes.flanneld,
-    ...(unitsBoundToFlanneld ? { unitsBoundToFlanneld } : {}),
     ...(trace === undefined
       ? { pod: null, traces: null }
       : await traceTargets(trace, kernel, processes.otherNamespacePids, clock)),

@@ -75,7 +75,7 @@ export async function pingDestinations(
     pinged,
     checks: [
       ...causes,
-      ...listDockerObstacles(diagnosis, causes),
+      ...listDockerObstacles(diagnosis),
       ...replyResults,
       ...unsent,
       ...(includesPod ? reportBigipsWithoutPings(diagnosis) : []),

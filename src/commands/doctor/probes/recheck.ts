@@ -1,5 +1,7 @@
 import type { Advice } from '../../../core/model/advice.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderSet } from '../../../engine/providers.ts';
+import { readUnitsBoundToFlanneld } from '../../../providers/host/bound-units.ts';
 import { isHealthy, type Observations } from '../pure/check.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { readNeededCisLogs } from './cis.ts';
@@ -14,7 +16,7 @@ interface DiagnosisSteps {
   readonly mayReadCisLogs: boolean;
 }
 
-/** Observes and checks until no check fails or the time is up. The logs of CIS and the NetworkPolicies are read only for the final result. */
+/** Observes and checks until no check fails or the time is up. What only the advice needs, such as the logs of CIS, is read for the final result. */
 export async function diagnoseUntilHealthy(
   providers: ProviderSet,
   { observe, runChecks, timeLimitMs, mayReadCisLogs }: DiagnosisSteps,
@@ -27,11 +29,24 @@ export async function diagnoseUntilHealthy(
     if (isHealthy(diagnosis.checks) || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
       const cisLogs = mayReadCisLogs ? await readNeededCisLogs(providers, diagnosis) : null;
       const ingressPolicies = await readNeededIngressPolicies(providers, diagnosis);
-      if (cisLogs === null && ingressPolicies.state !== 'read') return diagnosis;
+      const host = await addNeededBoundUnits(diagnosis);
+      if (cisLogs === null && ingressPolicies.state !== 'read' && host === null) return diagnosis;
 
-      const observed = { ...observations.observed, ingressPolicies };
+      const observed = { ...observations.observed, ingressPolicies, ...(host && { host }) };
       return runChecks({ ...observations, observed, ...(cisLogs && { cisLogs }) });
     }
     await clock.sleep(RECHECK_INTERVAL_MS);
   }
+}
+
+/** Only the fix for the flannel device stops flanneld. Returns null if that fix is not needed, or if systemd cannot be asked. */
+async function addNeededBoundUnits({
+  checks,
+  observed: { host },
+}: Diagnosis<Advice>): Promise<ObservedState['host'] | null> {
+  const hasDeviceFix = checks.some(({ id, remediation }) => id === 'linux-device' && remediation);
+  if (host.state !== 'read' || !hasDeviceFix) return null;
+
+  const unitsBoundToFlanneld = await readUnitsBoundToFlanneld();
+  return unitsBoundToFlanneld && { ...host, value: { ...host.value, unitsBoundToFlanneld } };
 }

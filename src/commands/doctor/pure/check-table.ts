@@ -30,13 +30,13 @@ import { checkSiteFile } from './checks/configuration/site-file.ts';
 import { checkHostPings } from './checks/connectivity/packets.ts';
 import { checkPoolMembers } from './checks/connectivity/pool-members.ts';
 import { checkPoolHealth } from './checks/connectivity/pools.ts';
-import { checkBigipToPods, checkInboundPacketFilter } from './checks/connectivity/probe-results.ts';
+import { checkBigipToPods } from './checks/connectivity/probe-results.ts';
 import { checkStandbyHasPools } from './checks/connectivity/standby-pools.ts';
 import { checkEtcd, checkNodeBackends } from './checks/etcd/etcd.ts';
 import { checkRangeExcludesLeasedBigips, reportLeasedBigips } from './checks/etcd/leased-bigips.ts';
-import { checkDockerForwarding } from './checks/host/docker-forwarding.ts';
 import { checkHost } from './checks/host/host.ts';
 import { checkKernelEntries } from './checks/host/host-entries.ts';
+import { checkForwardingToPods } from './checks/host/pod-forwarding.ts';
 import { checkVxlanDevice } from './checks/host/vxlan-device.ts';
 import { checkReturnPath } from './checks/return-path/return-path.ts';
 import { checkBigipNodes } from './checks/routes/bigip-nodes.ts';
@@ -70,7 +70,7 @@ export function listCheckSteps(context: Context): readonly CheckStep[] {
     case 'pools':
       return [nodeSteps, bigipSteps, cisSteps, poolSteps].flat();
     case 'host':
-      return [hostSteps, pingSteps].flat();
+      return [hostSteps, pingSteps, defineForwardingStep(inputs, context)].flat();
     case 'cis':
       return cisSteps;
   }
@@ -136,7 +136,6 @@ function listHostSteps(inputs: CheckInputs, context: Context): CheckStep[] {
         checkHost(localNode, { ...context, leases });
         checkVxlanDevice(localNode, context.report);
         checkKernelEntries(localNode, { ...context, leases });
-        checkDockerForwarding(localNode, context);
       },
     }),
   ];
@@ -295,8 +294,17 @@ function listCisSteps(inputs: CheckInputs, context: Context): CheckStep[] {
   ];
 }
 
-function listPoolSteps({ leases, pods }: CheckInputs, context: Context): CheckStep[] {
-  const { site, localNode, trafficByBigip } = context;
+function defineForwardingStep(inputs: CheckInputs, context: Context): CheckStep {
+  const { leases, localNode } = inputs;
+  return defineStep({
+    needs: { ...selectConfigSource(inputs, context), leases, localNode },
+    run: ({ localNode }) => checkForwardingToPods(localNode, context),
+  });
+}
+
+function listPoolSteps(inputs: CheckInputs, context: Context): CheckStep[] {
+  const { leases, pods } = inputs;
+  const { site, trafficByBigip } = context;
   return [
     defineStep({
       when: CNI_DRIVERS[site.cni].needsReturnPath === true,
@@ -304,14 +312,12 @@ function listPoolSteps({ leases, pods }: CheckInputs, context: Context): CheckSt
       skips: ['bigip-way-back'],
       run: () => checkReturnPath(context),
     }),
+    defineForwardingStep(inputs, context),
     ...[...trafficByBigip].flatMap(([name, traffic]) => [
       defineStep({
         needs: { leases: requireLeases(context.leases, name) },
         skips: ['bigip-to-pods'],
-        run() {
-          if (localNode) checkInboundPacketFilter(traffic, localNode, context);
-          checkBigipToPods(traffic, context);
-        },
+        run: () => checkBigipToPods(traffic, context),
       }),
       defineStep({
         run() {

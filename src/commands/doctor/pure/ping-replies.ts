@@ -1,4 +1,4 @@
-import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
+import { hasArpEntry } from '../../../core/model/bigip/device-state.ts';
 import type { PacketTrace } from '../../../core/model/host.ts';
 import { getObservedDevice } from '../../../core/model/state.ts';
 import { hasPodRoutes } from '../../../core/site/site.ts';
@@ -32,7 +32,7 @@ export function interpretBigipReplies(
     return [{ ...result, status: 'pass', message: `${success} ${untested}` }];
 
   const { from: address } = lostPing;
-  if (hasArpEntry(name, address, diagnosis)) {
+  if (knowsAddress(name, address, diagnosis)) {
     const message = `${name} replies to the pod, but pings from this node's flannel device (${address}) are lost, although the BIG-IP should have an ARP entry for that address.`;
     return [{ ...result, status: 'warn', message }];
   }
@@ -65,9 +65,8 @@ function hasUsedTunnel({ route, pings, moved }: PacketTrace, { localNode }: Diag
 }
 
 /** If the BIG-IP was not read, the site file decides: a route to a node's pods comes with an ARP entry for the node's flannel device. */
-function hasArpEntry(bigipName: string, address: string, { site, observed }: Diagnosis): boolean {
+function knowsAddress(bigipName: string, address: string, { site, observed }: Diagnosis): boolean {
   const device = getObservedDevice(observed, bigipName);
-  if (device !== null)
-    return device.arp.some(({ ipAddress }) => stripRouteDomain(ipAddress) === address);
+  if (device !== null) return hasArpEntry(device, address);
   return site.bigips.some((bigip) => bigip.name === bigipName && hasPodRoutes(bigip));
 }

@@ -1,5 +1,5 @@
 import type { Advice } from '../advice.ts';
-import { parseRouteDomain } from './addresses.ts';
+import { parseRouteDomain, stripRouteDomain } from './addresses.ts';
 import { getObjectName } from './full-paths.ts';
 import type {
   ArpEntry,
@@ -195,3 +195,8 @@ export function scopeToRouteDomain(device: DeviceState, routeDomain: number): De
 
 /** Takes the place of an HA peer's hostname if tmsh output shows that a peer exists, but not which device it is. */
 export const UNIDENTIFIED_PEER = 'another BIG-IP';
+
+/** Returns whether the BIG-IP has an ARP entry for an address, in any route domain. */
+export function hasArpEntry({ arp }: DeviceState, address: string | undefined): boolean {
+  return arp.some(({ ipAddress }) => stripRouteDomain(ipAddress) === address);
+}

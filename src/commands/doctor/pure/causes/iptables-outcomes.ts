@@ -23,7 +23,7 @@ export interface FirstPacket {
   /** Absent in POSTROUTING, where no rule can test it. */
   readonly inInterface?: string;
   readonly outInterface: string;
-  /** `not-icmp` stands for a connection with any other protocol. */
+  /** `not-icmp` stands for any protocol except ICMP, including TCP. */
   readonly protocol: 'icmp' | 'tcp' | 'not-icmp';
 }
 

@@ -8,7 +8,6 @@ import type { BigIp } from '../../../../core/site/site.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { type Check, type CheckId, isSkippedWithoutCause } from '../check.ts';
 import { CHECK_ID_BY_RESOURCE_KIND } from '../checks/bigip/drift.ts';
-import { describeBlockedPods, findRuleBlockingPods } from '../checks/host/docker-forwarding.ts';
 import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import { describeFault } from '../checks/routes/reachability.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -63,30 +62,17 @@ export function findCausesOfLoss(
   return [...new Set([...generalCauses, ...tracedCauses.map(({ cause }) => cause)])];
 }
 
-/**
- * Selects the results about Docker's firewall and bridge. Either can keep clients from this node's pods, whatever its pings show.
- *
- * @param causes the failures that explain lost pings. If the firewall has dropped only other packets, its failure becomes a warning.
- */
-export function listDockerObstacles(
-  diagnosis: Diagnosis,
-  causes: readonly Check[],
-): readonly Check[] {
-  const { checks, localNode } = diagnosis;
+/** Selects the results about Docker's firewall and bridge. Either can keep clients from this node's pods, whatever its pings show. */
+export function listDockerObstacles({ checks, localNode }: Diagnosis): readonly Check[] {
   if (!localNode || !findLink(localNode.host, DOCKER_BRIDGE)) return [];
 
   const bridgeNotes = checks.filter(
     (check) => check.id === 'linux-bridge' && isSkippedWithoutCause(check),
   );
-  const firewallResults = checks.filter(({ id }) => id === 'linux-packet-filter');
-  const warnings = firewallResults.filter(({ status }) => status === 'warn');
-  const failure = firewallResults.find(({ status }) => status === 'fail');
-  const isReported = warnings.length > 0 || firewallResults.some((check) => causes.includes(check));
-  const blockingRule = findRuleBlockingPods(localNode, diagnosis);
-  if (isReported || !failure || !blockingRule) return [...bridgeNotes, ...warnings];
-
-  const message = describeBlockedPods(blockingRule, localNode);
-  return [...bridgeNotes, { ...failure, status: 'warn', effect: undefined, message }];
+  const warnings = checks.filter(
+    ({ id, status }) => id === 'linux-packet-filter' && status === 'warn',
+  );
+  return [...bridgeNotes, ...warnings];
 }
 
 /** Explains a BIG-IP's lost ping with the pod's missing or stale ARP entry. Returns null if that is not known to be the cause. */

@@ -3,7 +3,7 @@
 // connections keep their source.
 
 import { type Advice, advise } from '../../../../core/model/advice.ts';
-import { stripRouteDomain } from '../../../../core/model/bigip/addresses.ts';
+import { hasArpEntry } from '../../../../core/model/bigip/device-state.ts';
 import { describeUnreadOutput, type PacketTrace } from '../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
@@ -22,15 +22,15 @@ export function explainPingsFromDevice(
   bigip: TunnelBigIp,
   trace: PacketTrace,
   node: HostNode,
-  { observed, pings, trafficByBigip }: CheckContext,
+  monitorsLocalPods: boolean,
+  { observed, pings }: CheckContext,
 ): Advice | null {
   const { name } = bigip;
   const address = node.device?.addresses[0]?.address;
-  const hasArpEntry = getObservedDevice(observed, name)?.arp.some(
-    ({ ipAddress }) => stripRouteDomain(ipAddress) === address,
-  );
+  const device = getObservedDevice(observed, name);
+  const isAddressKnown = device !== null && hasArpEntry(device, address);
   const reason = explainSourceAddress(trace, node);
-  if (hasPodRoutes(bigip) || hasArpEntry || reason === null) return null;
+  if (hasPodRoutes(bigip) || isAddressKnown || reason === null) return null;
 
   const cause = `${reason} The pings leave with the address of ${node.deviceName} (${address ?? 'none'}), for which CIS writes no ARP entry. Their loss therefore proves nothing about clients`;
   const answers = pings.get(name)?.answers ?? {};
@@ -39,7 +39,6 @@ export function explainPingsFromDevice(
     return `${cause}. A pod on this node did reply to a ping from ${name}, which is the direction that clients use.`;
 
   const [silentPod] = pingedPods;
-  const monitorsLocalPods = trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '');
   if (silentPod === undefined || monitorsLocalPods)
     return advise`${cause}, and a broken tunnel looks the same. ${PING_FROM_BIGIP}`;
   return `${cause}. However, a ping from ${name} to ${silentPod} on this node was lost too. If that address is a running pool member, look for another cause.`;

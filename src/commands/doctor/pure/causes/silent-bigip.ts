@@ -2,8 +2,7 @@ import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.
 import { effectiveVxlanPort } from '../../../../core/flannel/compare-config.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
-import { stripRouteDomain } from '../../../../core/model/bigip/addresses.ts';
-import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
+import { type DeviceState, hasArpEntry } from '../../../../core/model/bigip/device-state.ts';
 import {
   describeUnreadOutput,
   type HostState,
@@ -31,12 +30,7 @@ export function listBigipSilenceCauses(
   const missingEntries = ping?.isPod
     ? `The BIG-IP has no entries for this pod yet. ${PUBLISH_ADVICE}`
     : `The BIG-IP has no entries for ${deviceName}, which sent the pings because ${explainMissingPod(node.host)}. ${PUBLISH_ADVICE}`;
-  if (device !== null) {
-    const hasArpEntry = device.arp.some(
-      ({ ipAddress }) => stripRouteDomain(ipAddress) === ping?.from,
-    );
-    return cis && !hasArpEntry ? [missingEntries] : [];
-  }
+  if (device !== null) return cis && !hasArpEntry(device, ping?.from) ? [missingEntries] : [];
 
   const mac = ipv4.vtepMAC === null ? '' : ` (${ipv4.vtepMAC})`;
   const wrongTunnel = `The lease has a wrong MAC, or the tunnel is misconfigured. Compare the lease's MAC${mac} with \`tmsh show net tunnels tunnel all-properties\`. The tunnel needs the local address ${addressToString(ipv4.publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)} and the self IP ${selfIP}.`;

@@ -92,7 +92,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
       const trace = locateForwardingLoss(observedTrace, node, monitorsLocalPods);
       const device = getObservedDevice(observed, name);
       const sourceAddressCause = isSilenceUnexplained(trace, name, node)
-        ? explainPingsFromDevice(bigip, trace, node, context)
+        ? explainPingsFromDevice(bigip, trace, node, monitorsLocalPods, context)
         : null;
       const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, site);
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);

@@ -1,28 +1,23 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
 import type { BigipPingResults, ObservedState } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
-import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
-import { routedBigips, type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import { type Site, vxlanBigips } from '../../../../../core/site/site.ts';
 import { hasAnyResponse, PROOFS } from '../../../../../core/traffic/paths/evidence.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import { describePingLossCause } from '../../causes/causes.ts';
-import { explainForwardDrop } from '../../causes/packet-drops.ts';
 import { adviseOnLocatedSilence, adviseOnSilence } from '../../causes/silence-advice.ts';
 import type { Silence } from '../../causes/silence-causes.ts';
 import { describeSilentPod } from '../../causes/silent-targets.ts';
 import { describeDistantEndpoints } from '../../causes/tunnel-faults.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { Report } from '../../findings.ts';
-import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
-import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
+import { failureOf } from '../../findings.ts';
 import type { ProbeTarget } from '../../paths/probe-targets.ts';
 import { selectProbeTargets } from '../../paths/probe-targets.ts';
-import { moveFixBeforeBlockingRule } from '../host/docker-forwarding.ts';
 
 /** Empty ping results for the status page of `watch`, which never sends pings. */
 const NO_PINGS: BigipPingResults = {
@@ -30,45 +25,6 @@ const NO_PINGS: BigipPingResults = {
   drops: null,
   failure: 'watch does not send pings',
 };
-
-/** Checks that the packet filter of the local node accepts new connections from a BIG-IP to pods. */
-export function checkInboundPacketFilter(
-  { bigip: { name: bigipName }, device, nodes }: Traffic,
-  node: HostNode,
-  context: CheckContext,
-): void {
-  const { site, pings, report } = context;
-  const localNodes = node.lease ? [node.lease.name] : [];
-  if (localNodes.some((name) => nodes.get(name)?.evidence.proof)) {
-    report.pass(
-      'linux-packet-filter',
-      'The firewall allows traffic between pods and BIG-IPs',
-      bigipName,
-    );
-  }
-
-  const drops = pings.get(bigipName)?.drops;
-  if (!drops) return;
-
-  const bigip = routedBigips(site).find(({ name }) => name === bigipName);
-  const vlans = bigip ? listNodeFacingVlans(bigip, device, site) : [];
-  const selfIPs = device.selfIps
-    .filter(({ vlan }) => vlans.includes(vlan))
-    .map(({ address }) => stripRouteDomainAndMask(address));
-  const cause = explainForwardDrop(moveFixBeforeBlockingRule(drops, node, context), node, selfIPs);
-  const supersededBy = [
-    failureOf(['linux-packet-filter']),
-    // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
-    ...(drops.droppedBy?.length ? [] : [describePingLossCause(bigipName, localNodes, context)]),
-  ];
-  if (cause)
-    report.problem(cause.id, {
-      ...cause,
-      subjects: [bigipName],
-      impact: MAY_BREAK_LOCAL_NODE,
-      supersededBy,
-    });
-}
 
 /** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
 export function checkBigipToPods(traffic: Traffic, context: CheckContext): void {

@@ -1,9 +1,11 @@
+import { describeRestartPrice, UNKNOWN_CIS } from '../../../../../core/cis/restart.ts';
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
+import { nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
-import { type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import { hasPodRoutes, type Site, vxlanBigips } from '../../../../../core/site/site.ts';
 import {
   formatSubnet,
   parseSubnet,
@@ -92,20 +94,21 @@ function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: R
   });
 }
 
-function checkFlanneld({ host: { flanneld } }: HostNode, site: Site, report: Report): void {
+function checkFlanneld(node: HostNode, site: Site, report: Report): void {
+  const { flanneld } = node.host;
   if (flanneld === 'unseen') {
     report.skip(
       'linux-flanneld',
       "The host's processes are not visible from here, or `ps` cannot list them",
     );
   } else if (flanneld === 'stopped') {
-    reportStoppedFlanneld(site, report);
+    reportStoppedFlanneld(node, site, report);
   } else if (flanneld.complaint !== null) {
     reportFlanneldLogError(flanneld.complaint, report);
   }
 }
 
-function reportStoppedFlanneld(site: Site, report: Report): void {
+function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void {
   if (storesSubnetsInKubernetes(site)) {
     report.warn('linux-flanneld', {
       message:
@@ -118,11 +121,26 @@ function reportStoppedFlanneld(site: Site, report: Report): void {
   report.problem('linux-flanneld', {
     message:
       'flanneld is not running. This node does not renew its lease or learn about new nodes.',
-    remediation: createFlanneldStartupFix({ verb: 'start' }),
+    remediation: {
+      ...createFlanneldStartupFix({ verb: 'start' }),
+      interrupts: describeNewMacImpact(node, site) ?? 'nothing',
+    },
     advice:
       'If Docker and the kubelet have stopped with flanneld, start them too. If flanneld stops again, run `journalctl -u flanneld` to see why.',
     impact: MAY_BREAK_LOCAL_NODE,
   });
+}
+
+/** flanneld keeps the MAC of an existing device, but gives a new device a random one. Returns null if no BIG-IP can be affected. */
+function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): string | null {
+  const bigips = vxlanBigips(site);
+  const hasOnlyStaticRoutes = bigips.length === 0 && site.bigips.length > 0;
+  if (device !== undefined || hasOnlyStaticRoutes) return null;
+
+  const impact = `flanneld creates ${deviceName} again, so its MAC may change unless it is pinned. The BIG-IP then cannot reach this node's pods until you`;
+  if (bigips.length > 0 && bigips.every(hasPodRoutes))
+    return `${impact} run ${nameCommand('apply')}, or until watch updates its entries.`;
+  return `${impact} update the Node's annotations with ${nameCommand('apply', '--only nodes')}, and then restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
 function reportFlanneldLogError(logLine: string, report: Report): void {

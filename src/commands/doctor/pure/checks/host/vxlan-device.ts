@@ -83,7 +83,13 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
     const message = `The MAC of ${name} does not match this node's lease, so the device drops incoming packets.`;
     // The repair must follow, because the kernel flushes a device's ARP entries when its MAC changes.
     const setMacCommand = `ip link set dev ${name} address ${leaseMac} up`;
-    fail(message, leaseMac, device.mac, createFlanneldStartupFix(setMacCommand, REPAIR_COMMAND));
+    problems.push({
+      message,
+      expected: leaseMac,
+      found: device.mac,
+      remediation: createFlanneldStartupFix(setMacCommand, REPAIR_COMMAND),
+      advice: `Do not run these commands if another node also has the address ${node.publicIP}, as on Vagrant. The lease then has that node's MAC. Instead, start flanneld on each node with --iface set to an interface whose address is unique.`,
+    });
   } else if (!isUp) {
     const message = `${name} is down, so the kernel has removed its routes.`;
     fail(

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { FlanneldProcess, HostState } from '../../../../../../src/core/model/host.ts';
+import { BIGIP, buildSite } from '../../../../snapshots.ts';
 import { diagnoseSite, host, macOf, read } from '../observations.ts';
 
 const RECREATE = [
@@ -73,5 +74,49 @@ describe('the fix for a device with wrong settings', () => {
       ],
       interrupts: expect.not.stringContaining('BindsTo='),
     });
+  });
+});
+
+describe('the start of a stopped flanneld', () => {
+  const withoutDevice = host().links.filter(({ vxlan }) => !vxlan);
+  function findStartFix(links: HostState['links'], bigip: object = BIGIP) {
+    const site = buildSite({ bigips: [bigip] });
+    const { checks } = diagnoseSite({ site, host: read(host({ links, flanneld: 'stopped' })) });
+    return checks.find(({ id }) => id === 'linux-flanneld')?.remediation;
+  }
+
+  it('says what a new MAC needs if the device is gone', () => {
+    expect(findStartFix(withoutDevice)).toMatchObject({
+      commands: ['systemctl start flanneld'],
+      interrupts: expect.stringMatching(
+        /MAC may change.*apply --only nodes.*restart CIS.*annotate every Node/,
+      ),
+    });
+  });
+
+  it.each([{ cis: false }, { podRoutes: true }])('needs no restart of CIS with %j', (settings) => {
+    const { interrupts } = findStartFix(withoutDevice, { ...BIGIP, ...settings }) ?? {};
+    expect(interrupts).toMatch(/MAC may change.*`flannel-bigip apply`/);
+    expect(interrupts).not.toContain('CIS');
+  });
+
+  it('interrupts nothing if the device still exists, and so keeps its MAC', () => {
+    expect(findStartFix(host().links)?.interrupts).toBe('nothing');
+  });
+
+  it('interrupts nothing for a BIG-IP with static routes, which needs no MAC', () => {
+    const routed = { name: BIGIP.name, mode: 'static-routes', publicIP: BIGIP.publicIP };
+    expect(findStartFix(withoutDevice, routed)?.interrupts).toBe('nothing');
+  });
+});
+
+it("the fix that copies the lease's MAC warns about another node with the same address", () => {
+  const links = host().links.map((link) => (link.vxlan ? { ...link, mac: macOf(12) } : link));
+  const { checks } = diagnoseSite({ host: read(host({ links })) });
+  expect(checks.find(({ id }) => id === 'linux-device')).toMatchObject({
+    remediation: { commands: [expect.stringContaining(macOf(11)), 'flannel-bigip node repair'] },
+    advice: expect.stringMatching(
+      /^Do not run .* if another node also has the address 10\.1\.10\.11.*--iface/,
+    ),
   });
 });
