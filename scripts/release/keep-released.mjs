@@ -3,6 +3,7 @@
 // Requires root and etcd. The script restarts itself in private namespaces, where it runs
 // flannel-bigip against the BIG-IP simulator and the fake API server of the tests.
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   cpSync,
   existsSync,
@@ -229,12 +230,15 @@ async function recordBigipAndNodeFiles() {
   await runCli(0, 'doctor bundle bundle.tar.gz -f all.yaml', credentials);
   saveSample('bundle.tar.gz');
   await recordDockerNode();
+  await recordFilteredPod();
+  await recordBoundUnits();
   await Promise.all([device.stop(), cluster.stop()]);
 }
 
+const runShell = (script) => execFileSync('sh', ['-ec', script]);
+
 /** Records a support bundle of a node whose firewall accepts only the connections that Docker's containers start. */
 async function recordDockerNode() {
-  const runShell = (script) => execFileSync('sh', ['-ec', script]);
   runShell(`ip link add docker0 up type bridge
     ip addr add 10.244.23.1/24 dev docker0
     iptables -P FORWARD DROP
@@ -242,6 +246,38 @@ async function recordDockerNode() {
   await runCli(0, 'doctor bundle docker-node.tar.gz -f all.yaml');
   saveSample('docker-node.tar.gz');
   runShell('ip link del docker0; nft flush ruleset');
+}
+
+/** Records a support bundle of a node whose firewall answers a pod's pings with "Packet filtered". */
+async function recordFilteredPod() {
+  const pod = spawn('unshare', ['--net', 'sh', '-c', 'echo ready; exec sleep infinity']);
+  await once(pod.stdout, 'data');
+  runShell(`ip link add cni0 up type veth peer name eth0 netns ${pod.pid}
+    ip addr add 10.244.23.1/24 dev cni0
+    nsenter -t ${pod.pid} -n sh -c 'ip link set eth0 up; ip addr add 10.244.23.2/24 dev eth0; ip route add default via 10.244.23.1'
+    echo 1 > /proc/sys/net/ipv4/ip_forward
+    ip route add 10.244.100.0/24 via 10.244.100.0 dev flannel.1 onlink
+    nft 'table inet firewalld { chain filter_FORWARD { type filter hook forward priority 10; reject with icmpx admin-prohibited; }; }'`);
+  await runCli(0, 'doctor bundle filtered-pod.tar.gz -f all.yaml');
+  saveSample('filtered-pod.tar.gz');
+  runShell('ip link del cni0; ip route del 10.244.100.0/24; nft flush ruleset');
+  pod.kill('SIGKILL');
+}
+
+/** Records a support bundle of a node that has lost its flannel device, and whose Docker stops with flanneld. A script replaces systemctl. */
+async function recordBoundUnits() {
+  mkdirSync('bin');
+  const systemctl = `#!/bin/sh
+echo ActiveState=active
+case "$*" in *flanneld.service) echo BoundBy=docker.service ;; esac
+`;
+  writeFileSync('bin/systemctl', systemctl, { mode: 0o755 });
+  runShell('mount -t tmpfs tmpfs /run; mkdir -p /run/systemd/system; ip link del flannel.1');
+  const env = { PATH: `${WORK_FOLDER}/bin:${environment.PATH}` };
+  await runCli(0, 'doctor bundle bound-units.tar.gz --only host -f all.yaml', env);
+  saveSample('bound-units.tar.gz');
+  runShell('umount /run; ip link del eth0');
+  createNodeInterfaces();
 }
 
 /** Records the site files that `init` writes for static routes, with leases in Kubernetes and in etcd. */
@@ -434,8 +470,11 @@ function readNormalized(file) {
   const text = file.endsWith('.tar.gz')
     ? execFileSync('tar', ['-xzOf', file, 'doctor/readings.json'], { encoding: 'utf8' })
     : readFileSync(file, 'utf8');
-  // Mask times, ids and versions, which start with a digit, and random MACs and temporary folder names.
-  return text.replace(/\b\d[\w.:-]*|\b(?:[\da-f]{2}|fe80):[\da-f:]+|-\w{6}(?=\/)/g, '#');
+  // Mask times, ids and versions, which start with a digit, and run ids, random MACs and temporary folder names.
+  return text.replace(
+    /(?<="run": ")\w+|\b\d[\w.:-]*|\b(?:[\da-f]{2}|fe80):[\da-f:]+|-\w{6}(?=\/)/g,
+    '#',
+  );
 }
 
 /**

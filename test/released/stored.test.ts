@@ -333,6 +333,27 @@ it.each(listReleasesWith('docker-node.tar.gz'))(
   },
 );
 
+it.each([
+  ...listReleasesWith('bound-units.tar.gz').map((release) => [
+    release,
+    'bound-units.tar.gz',
+    'systemctl start docker.service',
+  ]),
+  ...listReleasesWith('filtered-pod.tar.gz').map((release) => [
+    release,
+    'filtered-pod.tar.gz',
+    'firewall-cmd --zone=trusted',
+  ]),
+])(
+  'the support bundle of version %s in %s still gets the fix %s',
+  async (release, file = '', command) => {
+    const cwd = copyReleasedFiles(release ?? '');
+    const { stdout } = await runCliFast(['doctor', '--from', file, '-o', 'json'], { cwd });
+    const checks: { fix: string[] | null }[] = JSON.parse(stdout).checks;
+    expect(checks.flatMap(({ fix }) => fix ?? []).join('\n')).toContain(command);
+  },
+);
+
 // Backups of earlier releases have no hostname.
 it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
   "a BIG-IP's backup of version %s is rejected on the HA peer",
