@@ -40,6 +40,7 @@ export function validateCommandLine({
   if (words === 'validate') rejectEndpointsFlag(options);
   if (words === 'add') rejectSubnetFlag(options);
   if (words === 'add') rejectSelfIpFlag(options);
+  if (words === 'add') rejectFileFlag(options);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -105,6 +106,14 @@ function rejectSelfIpFlag({ selfIp }: Readonly<Record<string, unknown>>): void {
   throw usageError(
     'Unknown option --self-ip.',
     "Did you mean --public-ip? That is the BIG-IP's self IP on the nodes' network, not the tunnel's self IP.\nFor the tunnel's self IP, which is in the pod network, use --bigip-self-ip.",
+  );
+}
+
+function rejectFileFlag({ file }: Readonly<Record<string, unknown>>): void {
+  if (file === undefined) return;
+  throw usageError(
+    'Unknown option --file. add takes no site file.',
+    `To apply a site file, run ${nameCommand('apply', '--file FILE')}.`,
   );
 }
 

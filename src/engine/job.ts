@@ -55,7 +55,10 @@ export interface Job {
   listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */
   listRemainingSteps?(): readonly Advice[];
-  /** Returns advice for standard error about the completed writes, or null. It is printed even if the run fails, because no later run repeats it. */
+  /**
+   * Returns advice for standard error about the completed writes, or null. It is printed even if the run fails, because no later run
+   * repeats it.
+   */
   adviseOnWrites?(report: Readonly<RunReport>): Advice | null;
   /** Returns the sentence that ends the text of a successful run, such as what it could not verify, or null. */
   describeConclusion?(plan: Plan): string | null;

@@ -23,7 +23,12 @@ type ProviderRole = 'write' | 'read' | 'look';
 
 /** A provider with its role in this run, or the reason why the provider is skipped. */
 export type ProviderSlot<P> =
-  | { readonly provider: P; readonly role: ProviderRole }
+  | {
+      readonly provider: P;
+      readonly role: ProviderRole;
+      /** True if only advice depends on the provider. A usage error then fails its read, instead of the command. */
+      readonly isOnlyForAdvice?: boolean;
+    }
   | {
       readonly skipped: string;
       readonly provider?: undefined;
@@ -190,7 +195,7 @@ export class ProviderSet {
       if (role === 'look')
         return { state: 'skipped', why: EXCLUDED_PROVIDER.skipped, hasFailed: true };
       // A usage error ends the whole command instead of failing one provider.
-      if (error.exit === EXIT.usage) throw error;
+      if (error.exit === EXIT.usage && !slot.isOnlyForAdvice) throw error;
       return { state: 'failed', at: provider.at, address: provider.address, why: error };
     }
   }

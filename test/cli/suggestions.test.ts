@@ -59,6 +59,12 @@ it.each([
   expect(await run(line)).toEndWith(64, { stderr: [`Did you mean ${suggestion}?`] });
 });
 
+it("does not take the site file of add for etcd's password file", async () => {
+  const result = await run('add --file site.yaml');
+  expect(result).toEndWith(64, { stderr: ['add takes no site file', 'apply --file'] });
+  expect(result.stderr).not.toContain('password');
+});
+
 it('suggests no format that the command does not have', async () => {
   expect(await run('list --sarif')).toEndWith(64, { stderr: ['list --help'] });
 });

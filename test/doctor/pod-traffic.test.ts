@@ -93,3 +93,15 @@ it("doctor ping names the BIG-IP's missing route on a host that is not a node", 
   });
   expect(result.stdout).not.toMatch(/not a (flannel )?node/);
 });
+
+it('doctor ping needs no Nodes if the leases are in etcd, and so tolerates an unknown context', async () => {
+  const pod = '10.244.23.5';
+  api = await startApiServer([nodeObject(151)]);
+  const bigip = await startDevice({ isAnswering: () => true });
+  const site = new BigIpSite([bigip]);
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+
+  const flags = ['--kubeconfig', api.kubeconfig('admin'), '--context', 'unknown'];
+  expect(await site.run(['doctor', 'ping', pod, ...flags])).toEndWith(0);
+  expect(await site.run(['doctor', ...flags])).toEndWith(64);
+});

@@ -39,7 +39,10 @@ export type AdviceFormatter = (advice: Advice) => string;
 /** Marks advice that asks for an edit of the site file. It prints nothing. */
 const SITE_EDIT = Symbol('site edit');
 
-/** What some advice needs: a site file, the unabridged report of `doctor`, more than a node's credentials, or a flag that not every command has. */
+/**
+ * What some advice needs: a site file, the unabridged report of `doctor`, more than a node's credentials, or a flag that not every command
+ * has.
+ */
 export type Prerequisite = 'site file' | 'full report' | 'cluster access' | `--${string}`;
 
 interface ConditionalPart {

@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
+import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
 import type { Advice } from '../../../core/model/advice.ts';
 import { usageError } from '../../../core/model/errors.ts';
@@ -219,7 +220,7 @@ export async function openDoctorProviders(
   const host = openForReading(new HostProvider(context.runtime.clock, traceOptions, subnetFile));
 
   const isNeeded = (providerName: string) => isProviderNeededForChecks(providerName, isSelected);
-  return context.openProviders(flags.only, isNeeded, {
+  const access = await context.openProviders(flags.only, isNeeded, {
     etcd: {
       readOtherStore: () => true,
       searchNetworks: (keys) => areExpectedLeasesMissing(keys, context.site),
@@ -231,4 +232,10 @@ export async function openDoctorProviders(
     pods: 'all',
     isMacOptional: true,
   });
+
+  // With leases in etcd, `doctor ping` can send its pings without the Nodes.
+  const areNodesOnlyForAdvice =
+    pingOptions.targets !== undefined && !storesSubnetsInKubernetes(site);
+  if (!areNodesOnlyForAdvice || 'skipped' in access.nodes) return access;
+  return { ...access, nodes: { ...access.nodes, isOnlyForAdvice: true } };
 }

@@ -16,7 +16,10 @@ interface DiagnosisSteps {
   readonly mayReadCisLogs: boolean;
 }
 
-/** Observes and checks until no check fails or the time is up. What only the advice needs, such as the logs of CIS, is read for the final result. */
+/**
+ * Observes and checks until no check fails or the time is up. What only the advice needs, such as the logs of CIS, is read for the final
+ * result.
+ */
 export async function diagnoseUntilHealthy(
   providers: ProviderSet,
   { observe, runChecks, timeLimitMs, mayReadCisLogs }: DiagnosisSteps,

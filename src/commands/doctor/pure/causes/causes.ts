@@ -1,7 +1,7 @@
 // Finds the failure that explains a finding.
 
-import { CHECKS, type CheckId, getCheckTraits, type Observations } from '../check.ts';
-import { type Cause, type CheckFinding, type Problem, packetLossOn } from '../findings.ts';
+import { CHECKS, type CheckId, getCheckTraits } from '../check.ts';
+import type { Cause, CheckFinding, Problem } from '../findings.ts';
 
 /** A problem that is reported as a failure, and not as a warning or a symptom. */
 export interface Failure {
@@ -18,28 +18,9 @@ const NEVER_CAUSE_PACKET_LOSS: readonly CheckId[] = [
   'bigip-pool-members',
 ];
 
-const PACKET_LOSS_CAUSES = CHECKS.map(({ id }) => id).filter(
+export const PACKET_LOSS_CAUSES = CHECKS.map(({ id }) => id).filter(
   (id) => !NEVER_CAUSE_PACKET_LOSS.includes(id),
 );
-
-/** A failure of these checks may concern only other pods. `doctor ping POD` examines the ARP entry and the Node of its own pod instead. */
-const MAY_CONCERN_OTHER_PODS: readonly CheckId[] = [
-  'nodes-lease',
-  'nodes-annotations',
-  'nodes-cis',
-  'bigip-arp',
-];
-
-/** Describes the failures that would explain lost pings between a BIG-IP and the pods on some nodes. */
-export function describePingLossCause(
-  bigipName: string,
-  nodes: readonly string[],
-  { requestedPodIPs = [] }: Pick<Observations, 'requestedPodIPs'>,
-): Cause {
-  if (requestedPodIPs.length === 0) return packetLossOn(bigipName, nodes);
-  const ids = PACKET_LOSS_CAUSES.filter((id) => !MAY_CONCERN_OTHER_PODS.includes(id));
-  return packetLossOn(bigipName, nodes, ids);
-}
 
 /** Returns the failure that the first applicable cause names. */
 export function findCause(

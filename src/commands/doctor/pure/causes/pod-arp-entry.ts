@@ -66,6 +66,13 @@ export function findArpEntryFault(
   return { path, message: `${fault}${doubt}`, mayBeMember: true };
 }
 
+/** Returns whether the BIG-IP's objects show that it cannot reach a pod. */
+export function isPodCutOff(podIP: string, traffic: Traffic, observed: ObservedState): boolean {
+  return needsOwnArpEntry(podIP, traffic)
+    ? findArpEntryFault(podIP, traffic, observed) !== null
+    : traffic.findPath(podIP)?.reaches === 'none';
+}
+
 /** Names the pod's ARP entry as a possible cause of a lost ping, if the BIG-IP does not list its entries. */
 export function suspectUnlistedArpEntry(podIP: string, traffic: Traffic): Check | null {
   if (!needsOwnArpEntry(podIP, traffic) || listsArpEntries(traffic.device)) return null;

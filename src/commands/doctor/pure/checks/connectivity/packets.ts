@@ -5,7 +5,6 @@ import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assume
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
-import { describePingLossCause } from '../../causes/causes.ts';
 import {
   describeLocalLoss,
   haveLeftHost,
@@ -22,6 +21,7 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../../causes/packet-drops.ts';
+import { describePingLossCause } from '../../causes/ping-loss-cause.ts';
 import { explainPingsFromDevice } from '../../causes/pings-from-device.ts';
 import { listBigipSilenceCauses } from '../../causes/silent-bigip.ts';
 import { describeTunnelBypass, TUNNEL_BYPASS_ADVICE } from '../../causes/tunnel-bypass.ts';

@@ -140,7 +140,8 @@ function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): str
   const impact = `flanneld creates ${deviceName} again, so its MAC may change unless it is pinned. The BIG-IP then cannot reach this node's pods until you`;
   if (bigips.length > 0 && bigips.every(hasPodRoutes))
     return `${impact} run ${nameCommand('apply')}, or until watch updates its entries.`;
-  return `${impact} update the Node's annotations with ${nameCommand('apply', '--only nodes')}, and then restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
+  const annotate = nameCommand('apply', '--only nodes', '--kubeconfig FILE');
+  return `${impact} update the Node's annotations, and then restart CIS. To update them, run ${annotate} with access to etcd. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
 function reportFlanneldLogError(logLine: string, report: Report): void {

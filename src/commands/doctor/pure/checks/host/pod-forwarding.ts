@@ -8,10 +8,9 @@ import { routedBigips, type Site, vxlanBigips } from '../../../../../core/site/s
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../../../util/net/address.ts';
 import { findRuleBlockingPods } from '../../causes/blocking-rule.ts';
-import { describePingLossCause } from '../../causes/causes.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import { DOCKER_BRIDGE } from './pod-bridge.ts';
 
@@ -60,7 +59,7 @@ function reportObservedDrop(
     supersededBy: [
       failureOf(['linux-packet-filter']),
       // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
-      ...(droppedBy.length > 0 ? [] : [describePingLossCause(name, localNodes, context)]),
+      ...(droppedBy.length > 0 ? [] : [packetLossOn(name, localNodes)]),
     ],
   });
 }

@@ -152,6 +152,29 @@ describe("the cause of a BIG-IP's lost ping to a pod", () => {
     ]);
   });
 
+  it.each([
+    ['correct', {}],
+    [
+      'stale too',
+      {
+        nodes: read([
+          kubeNode(11, { annotations: { ...kubeNode(12).annotations, [PUBLIC_IP]: '10.1.10.11' } }),
+          kubeNode(12),
+        ]),
+      },
+    ],
+  ])('is only its stale entry beside a healthy firewalld, if its annotation is %s', (_, parts) => {
+    const nftChains = [{ name: 'inet firewalld filter_FORWARD', hook: 'forward' }] as const;
+    const pings = { answers: { [POD]: false }, drops: { droppedBy: [], nftChains } };
+    const lostPings = trace().pings.map((ping) => ({ ...ping, received: 0 }));
+    const onNode = read(host({ traces: [trace({ pings: lostPings })] }));
+    const causes = listCauses(
+      { arp: [STALE_ENTRY, ...OTHER_ENTRIES] },
+      { ...parts, pings, host: onNode },
+    );
+    expect(idsOf(causes, 'fail')).toEqual(['bigip-arp']);
+  });
+
   it('has the fix that a full diagnosis gives', () => {
     const parts = { serviceSlices: healthySlices() };
     const { remediation, advice } =

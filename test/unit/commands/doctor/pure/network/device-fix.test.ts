@@ -89,7 +89,7 @@ describe('the start of a stopped flanneld', () => {
     expect(findStartFix(withoutDevice)).toMatchObject({
       commands: ['systemctl start flanneld'],
       interrupts: expect.stringMatching(
-        /MAC may change.*apply --only nodes.*restart CIS.*annotate every Node/,
+        /MAC may change.*restart CIS.*apply --only nodes --kubeconfig.*annotate every Node/,
       ),
     });
   });

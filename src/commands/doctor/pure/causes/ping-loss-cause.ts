@@ -1,0 +1,31 @@
+import type { CheckId } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { type Cause, packetLossOn } from '../findings.ts';
+import { PACKET_LOSS_CAUSES } from './causes.ts';
+import { isPodCutOff } from './pod-arp-entry.ts';
+
+/** A failure of these checks may concern only some Nodes or pods. */
+const MAY_CONCERN_OTHER_PODS: readonly CheckId[] = [
+  'nodes-lease',
+  'nodes-annotations',
+  'nodes-cis',
+  'bigip-arp',
+];
+
+/**
+ * Describes the failures that would explain lost pings between a BIG-IP and the pods on some nodes. If the BIG-IPs have all that they
+ * need for the pods that the user has named, a failure about Nodes or ARP entries concerns other pods, and explains nothing.
+ */
+export function describePingLossCause(
+  bigipName: string,
+  nodes: readonly string[],
+  { requestedPodIPs = [], trafficByBigip, observed }: CheckContext,
+): Cause {
+  const isAnyPodCutOff = [...trafficByBigip.values()].some((traffic) =>
+    requestedPodIPs.some((podIP) => isPodCutOff(podIP, traffic, observed)),
+  );
+  if (requestedPodIPs.length === 0 || isAnyPodCutOff) return packetLossOn(bigipName, nodes);
+
+  const ids = PACKET_LOSS_CAUSES.filter((id) => !MAY_CONCERN_OTHER_PODS.includes(id));
+  return packetLossOn(bigipName, nodes, ids);
+}
