@@ -39,7 +39,11 @@ describe('apply of a whole site', () => {
         'etcd',
         'nodes',
       ]);
-      expect(await site.run(['apply', '--yes', ...kubeconfigArgs])).toEndWith(0, { stderr: '' });
+      expect(await site.run(['apply', '--yes', ...kubeconfigArgs])).toEndWith(0, {
+        stderr: [
+          /^\nContainer Ingress Services .* on node-151, node-152, restart CIS.*\n( {2}kubectl .*\n){2}$/,
+        ],
+      });
       expect(readBigipLeaseValue(site)).toBe(VALUE(MAC));
       expect(api.store.get('node-151')?.metadata.annotations).toMatchObject({
         'flannel.alpha.coreos.com/public-ip': '10.1.10.151',
