@@ -15,14 +15,17 @@ const MAY_CONCERN_OTHER_PODS: readonly CheckId[] = [
 /**
  * Describes the failures that would explain lost pings between a BIG-IP and the pods on some nodes. If the BIG-IPs have all that they
  * need for the pods that the user has named, a failure about Nodes or ARP entries concerns other pods, and explains nothing.
+ *
+ * @param alsoPingedIPs other pods whose lost pings are to be explained
  */
 export function describePingLossCause(
   bigipName: string,
   nodes: readonly string[],
   { requestedPodIPs = [], trafficByBigip, observed }: CheckContext,
+  alsoPingedIPs: readonly string[] = [],
 ): Cause {
   const isAnyPodCutOff = [...trafficByBigip.values()].some((traffic) =>
-    requestedPodIPs.some((podIP) => isPodCutOff(podIP, traffic, observed)),
+    [...requestedPodIPs, ...alsoPingedIPs].some((podIP) => isPodCutOff(podIP, traffic, observed)),
   );
   if (requestedPodIPs.length === 0 || isAnyPodCutOff) return packetLossOn(bigipName, nodes);
 

@@ -9,8 +9,9 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../../../util/net/address.ts';
 import { findRuleBlockingPods } from '../../causes/blocking-rule.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
+import { describePingLossCause } from '../../causes/ping-loss-cause.ts';
 import type { CheckContext } from '../../check-context.ts';
-import { failureOf, MAY_BREAK_LOCAL_NODE, packetLossOn } from '../../findings.ts';
+import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import { DOCKER_BRIDGE } from './pod-bridge.ts';
 
@@ -51,6 +52,7 @@ function reportObservedDrop(
   const fix = isBlockedEarlier ? explainRule(blockingRule, node, selfIPs) : cause;
 
   const localNodes = node.lease ? [node.lease.name] : [];
+  const localPodIPs = node.host.pod ? [node.host.pod] : [];
   report.problem(cause.id, {
     ...cause,
     remediation: fix?.remediation,
@@ -59,7 +61,9 @@ function reportObservedDrop(
     supersededBy: [
       failureOf(['linux-packet-filter']),
       // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
-      ...(droppedBy.length > 0 ? [] : [packetLossOn(name, localNodes)]),
+      ...(droppedBy.length > 0
+        ? []
+        : [describePingLossCause(name, localNodes, context, localPodIPs)]),
     ],
   });
 }

@@ -175,6 +175,18 @@ describe("the cause of a BIG-IP's lost ping to a pod", () => {
     expect(idsOf(causes, 'fail')).toEqual(['bigip-arp']);
   });
 
+  it("is not this node's firewalld if another node's pod is silent, and a local pod has a stale entry", () => {
+    const remotePod = '10.244.12.2';
+    const nftChains = [{ name: 'inet firewalld filter_FORWARD', hook: 'forward' }] as const;
+    const pings = {
+      answers: { [POD]: false, [remotePod]: false },
+      drops: { droppedBy: [], nftChains },
+    };
+    const parts = { pings, host: read(host()), requestedPodIPs: [remotePod] };
+    const { checks } = diagnoseSilentPod({ arp: [STALE_ENTRY, ...OTHER_ENTRIES] }, parts);
+    expect(idsOf(checks, 'fail')).not.toContain('linux-packet-filter');
+  });
+
   it('has the fix that a full diagnosis gives', () => {
     const parts = { serviceSlices: healthySlices() };
     const { remediation, advice } =
@@ -259,6 +271,13 @@ describe("the cause of a BIG-IP's lost ping to a pod", () => {
       expect(findCausesOfLoss(destinations, new Set([to]), diagnosis)).toMatchObject([
         { id: 'packets', status: 'fail' },
       ]);
+    });
+
+    it("may be this node's nftables if the entry is correct", () => {
+      const nftChains = [{ name: 'inet filter forward', hook: 'forward' }] as const;
+      const pings = { answers: { [POD]: false }, drops: { droppedBy: [], nftChains } };
+      const causes = listCauses({ arp: device().arp }, { ...parts, pings, host: read(host()) });
+      expect(idsOf(causes, 'fail')).toEqual(['linux-packet-filter']);
     });
 
     it('may be a firewall if the entry is correct', () => {
