@@ -151,7 +151,11 @@ describe('the executable, a BIG-IP and a cluster', () => {
     );
     await api.stop();
 
-    expect(result).toEndWith(0, { stderr: '' });
+    expect(result).toEndWith(0, {
+      stderr: [
+        /^\nContainer Ingress Services .* on node-151, node-152, restart CIS.*\n( {2}kubectl .*\n){2}$/,
+      ],
+    });
     expect(bigip.saves).toBe(1);
     expect([...bigip.tokens]).toEqual([]);
     expect(result.stdout).toContain('\nApplied and verified: 7 changes.\n');
