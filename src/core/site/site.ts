@@ -113,6 +113,11 @@ export function routedBigips({ bigips }: Pick<Site, 'bigips'>): readonly RoutedB
   return bigips.filter((bigip) => bigip.mode === 'static-routes');
 }
 
+/** Returns false for a site without BIG-IPs, because their mode is not known. */
+export function hasOnlyStaticRoutes({ bigips }: Pick<Site, 'bigips'>): boolean {
+  return bigips.length > 0 && bigips.every(({ mode }) => mode === 'static-routes');
+}
+
 /** Lists the underlay self IPs through which a BIG-IP exchanges traffic with the nodes. */
 export function listBigipPublicIPs(bigip: BigIp): readonly Address[] {
   if (bigip.mode === 'static-routes') return bigip.publicIPs;

@@ -6,7 +6,7 @@ import { isVxlan } from '../../../../core/flannel/network-config.ts';
 import type { DropRule } from '../../../../core/model/host.ts';
 import type { ForwardingTable } from '../../../../core/model/iptables.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
-import { vxlanBigips } from '../../../../core/site/site.ts';
+import { hasOnlyStaticRoutes } from '../../../../core/site/site.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../check-context.ts';
@@ -24,8 +24,7 @@ export function findRuleBlockingPods(
   const { host, config, deviceName, lease } = node;
   const { site } = context;
   const subnet = ipv4Subnet(lease);
-  const hasOnlyStaticRoutes = vxlanBigips(site).length === 0 && site.bigips.length > 0;
-  if (!subnet || !config.ipv4 || !isVxlan(config) || hasOnlyStaticRoutes) return undefined;
+  if (!subnet || !config.ipv4 || !isVxlan(config) || hasOnlyStaticRoutes(site)) return undefined;
 
   const bridges = listPodBridges(host, subnet);
   const arePodsOnDockerBridge = bridges.length === 1 && bridges[0]?.name === DOCKER_BRIDGE;

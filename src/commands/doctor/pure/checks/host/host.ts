@@ -5,7 +5,12 @@ import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts'
 import { nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
-import { hasPodRoutes, type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import {
+  hasOnlyStaticRoutes,
+  hasPodRoutes,
+  type Site,
+  vxlanBigips,
+} from '../../../../../core/site/site.ts';
 import {
   formatSubnet,
   parseSubnet,
@@ -133,10 +138,9 @@ function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void
 
 /** flanneld keeps the MAC of an existing device, but gives a new device a random one. Returns null if no BIG-IP can be affected. */
 function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): string | null {
-  const bigips = vxlanBigips(site);
-  const hasOnlyStaticRoutes = bigips.length === 0 && site.bigips.length > 0;
-  if (device !== undefined || hasOnlyStaticRoutes) return null;
+  if (device !== undefined || hasOnlyStaticRoutes(site)) return null;
 
+  const bigips = vxlanBigips(site);
   const impact = `flanneld creates ${deviceName} again, so its MAC may change unless it is pinned. The BIG-IP then cannot reach this node's pods until you`;
   if (bigips.length > 0 && bigips.every(hasPodRoutes))
     return `${impact} run ${nameCommand('apply')}, or until watch updates its entries.`;
