@@ -64,9 +64,24 @@ describe('auto, where etcd offers both stores', () => {
     await createEtcdTestClient(both, 'v3').put('/both/subnets/10.244.1.0-24', CONFIG);
     expect(await problem(both, '/both')).toEqual({
       message:
-        "Both etcd's v2 store and its v3 store contain flannel's keys under /both. flannel uses the v2 store up to v0.17, and the v3 store since v0.18.",
+        "Both etcd's v2 store and its v3 store contain flannel's keys under /both. Neither store has node leases. flannel uses the v2 store up to v0.17, and the v3 store since v0.18.",
       exit: 1,
       fix: 'Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.',
+    });
+  });
+
+  it.each([
+    [['v2'], 'Only the v2 store has node leases.'],
+    [['v3'], 'Only the v3 store has node leases.'],
+    [['v2', 'v3'], 'Both stores have node leases.'],
+  ] as const)("says that the nodes' leases are in %j", async (apisWithNodes, sentence) => {
+    const prefix = `/nodes-in-${apisWithNodes.join('-')}`;
+    for (const api of ['v2', 'v3'] as const)
+      await createEtcdTestClient(both, api).put(`${prefix}/subnets/10.244.100.0-24`, '{}');
+    for (const api of apisWithNodes)
+      await createEtcdTestClient(both, api).put(`${prefix}/subnets/10.244.1.0-24`, '{}', 3600);
+    expect(await problem(both, prefix)).toMatchObject({
+      message: expect.stringContaining(sentence),
     });
   });
 

@@ -223,6 +223,17 @@ const SITE_PREFIX_FIX = 'In a site file, set etcd.prefix.';
 const NEW_NETWORK_FIX =
   'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
 
+/** Says which store the nodes use. flanneld gives a node's lease a TTL, and a BIG-IP's lease has none. */
+function describeStoresWithNodeLeases(stores: readonly OpenStore[]): string {
+  const [first, second] = stores.filter(({ snapshot }) =>
+    snapshot.leases.some(({ expires }) => expires),
+  );
+  if (first === undefined) return 'Neither store has node leases.';
+  return second
+    ? 'Both stores have node leases.'
+    : `Only the ${first.store.api} store has node leases.`;
+}
+
 async function selectStoreWithKeys(
   v2Store: OpenStore,
   v3Store: OpenStore,
@@ -236,7 +247,7 @@ async function selectStoreWithKeys(
   ];
   if (hasV2Keys && hasV3Keys) {
     return new CliError(
-      `Both etcd's v2 store and its v3 store contain flannel's keys under ${prefix}. ${versionHint}`,
+      `Both etcd's v2 store and its v3 store contain flannel's keys under ${prefix}. ${describeStoresWithNodeLeases([v2Store, v3Store])} ${versionHint}`,
       {
         fix: SELECT_STORE_FIX,
       },
