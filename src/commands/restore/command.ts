@@ -96,6 +96,9 @@ async function openRestoreProviders(
     loaded?.site ?? null,
   );
   const byFile = request.runs ? new Set<string>() : providersOfFiles;
+  // The rollback keeps a config that the run created. The other store shows whether the nodes use that config.
+  const hasCreatedConfig =
+    request.runs !== null && request.etcdBackups.some(({ config }) => config === null);
   if (loaded !== null && request.objects.length > 0) {
     requireManagementUrls(providers, loaded.site);
     const isSelected = (providerName: string) => providers.has(providerName);
@@ -103,13 +106,18 @@ async function openRestoreProviders(
     const access = await openSiteProviders(flags, loaded, isSelected, runtime, {
       ...overrides,
       mayRestoreTunnel: true,
+      ...(hasCreatedConfig && { comparesStores: true }),
     });
     return { ...access, selectedByBackupFile: byFile };
   }
 
   const [etcdBackup] = request.etcdBackups;
   const etcdAccess =
-    etcdBackup && (await resolveEtcdAccess(flags, loaded, runtime, { apiIfEmpty: etcdBackup.api }));
+    etcdBackup &&
+    (await resolveEtcdAccess(flags, loaded, runtime, {
+      apiIfEmpty: etcdBackup.api,
+      ...(hasCreatedConfig && { readOtherStore: () => true }),
+    }));
   return {
     ...NO_PROVIDERS,
     ...(etcdAccess && { etcd: openForWriting(new EtcdProvider(etcdAccess)) }),

@@ -52,6 +52,12 @@ export interface KeyStore {
    */
   readTtls?(keys: readonly StoredKey[]): Promise<Map<string, number>>;
   /**
+   * Reads one key under any prefix. If the path ends with a slash, it reads the keys in that folder and its subfolders.
+   *
+   * @throws StoreError
+   */
+  readKeys(path: string): Promise<readonly StoredKey[]>;
+  /**
    * Writes or deletes one key, unless the signal is aborted before the request is sent.
    *
    * @throws StoreError

@@ -138,6 +138,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'stale-fdb-entry': SIDE_EFFECT,
   'flanneld-restart': SIDE_EFFECT,
   'new-network': SIDE_EFFECT,
+  'prefix-among-leases': ORDINARY,
   'config-missing': ORDINARY,
   'other-store-in-use': SIDE_EFFECT,
   'vtep-mac-unverified': { ...ORDINARY, isRepeatedInPrompt: true },

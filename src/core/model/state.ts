@@ -204,6 +204,8 @@ export interface ObservedEtcd {
   readonly networks: readonly NetworkConfigLocation[];
   /** The key of a DaemonSet that runs flanneld with `--kube-subnet-mgr`. Set only if a search was requested, and found one. */
   readonly kubeSubnetManagerKey?: string;
+  /** The prefix of another flannel network, if the selected prefix lies among that network's leases. */
+  readonly enclosingPrefix?: string | undefined;
 }
 
 /** An etcd key that contains a network config. flanneld reads the key only if it ends with `/config`. */

@@ -143,16 +143,23 @@ export class FileStore implements KeyStore {
     });
   }
 
+  async readKeys(keyPath: string): Promise<readonly StoredKey[]> {
+    const isFolder = keyPath.endsWith('/');
+    const keys = await this.loadKeys();
+    return keys.filter(({ key }) => (isFolder ? key.startsWith(keyPath) : key === keyPath));
+  }
+
   async listNetworkConfigKeys(): Promise<readonly string[]> {
-    const content = await this.load();
-    const isStore = 'flannelBigipStore' in content;
-    return findNetworkConfigKeys(
-      isStore ? listUnexpiredKeys(content, this.clock.now()) : content.keys,
-      this.api,
-    );
+    return findNetworkConfigKeys(await this.loadKeys(), this.api);
   }
 
   close(): void {}
+
+  private async loadKeys(): Promise<readonly StoredKey[]> {
+    const content = await this.load();
+    const isStore = 'flannelBigipStore' in content;
+    return isStore ? listUnexpiredKeys(content, this.clock.now()) : content.keys;
+  }
 
   private ensureParentFolder(): void {
     try {

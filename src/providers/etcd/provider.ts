@@ -22,6 +22,7 @@ import type {
 } from '../../core/model/state.ts';
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { EtcdConnection } from './connection.ts';
+import { findEnclosingPrefix } from './enclosing-network.ts';
 import { StoreError, V2UnavailableError } from './errors.ts';
 import {
   type OpenStore,
@@ -141,8 +142,8 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   }
 
   /**
-   * Reads what only some commands need: the etcd store (v2 or v3) that was not selected, the leases' TTLs, and flannel
-   * networks under other prefixes.
+   * Reads what only some commands or prefixes need: the etcd store (v2 or v3) that was not selected, the leases' TTLs, and
+   * flannel networks under other prefixes.
    */
   private async readOptionalState(
     store: KeyStore,
@@ -163,8 +164,15 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       return (await source.store.readTtls?.(expiringLeases)) ?? new Map<string, number>();
     };
     try {
+      const otherKeys = other && decodeSnapshot(other.snapshot);
+      let enclosingPrefix = await findEnclosingPrefix(store, keys);
+      // A migration selects both stores, and its target may still be empty.
+      if (isOtherRequired && other && otherKeys)
+        enclosingPrefix ??= await findEnclosingPrefix(other.store, otherKeys);
+
       return {
-        other: other && decodeSnapshot(other.snapshot),
+        enclosingPrefix,
+        other: otherKeys,
         ttls: await readLeaseTtls({ store, snapshot: keys.snapshot }),
         otherTtls: await readLeaseTtls(other),
         networks: searchNetworks?.(keys)
@@ -186,14 +194,16 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 
   async *follow(signal: AbortSignal): AsyncGenerator<ReadResult<ObservedEtcd>, void> {
     const value = await this.read();
-    let { keys } = value;
+    let { keys, enclosingPrefix } = value;
     let latestResult: ReadResult<ObservedEtcd> = { state: 'read', at: this.at, value };
     yield latestResult;
     for await (const event of watchStore(this.store, value.keys.snapshot, signal)) {
       if (event.kind === 'changed') {
         keys = decodeSnapshot(event.snapshot, keys);
+        enclosingPrefix = await findEnclosingPrefix(this.store, keys).catch(() => enclosingPrefix);
         const origin = event.isContinuation ? ({ isFromEvent: true } as const) : {};
-        latestResult = { state: 'read', at: this.at, value: { ...value, keys }, ...origin };
+        const latestValue = { ...value, keys, enclosingPrefix };
+        latestResult = { state: 'read', at: this.at, value: latestValue, ...origin };
       }
       yield event.kind === 'lost'
         ? { state: 'failed', at: this.at, why: event.error }

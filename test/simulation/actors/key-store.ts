@@ -46,6 +46,10 @@ export class MemoryKeyStore implements KeyStore {
     return { outcome: 'done', revision: String(this.etcd.revision) };
   }
 
+  async readKeys(): Promise<never> {
+    throw new Error('The simulation has no prefix that needs keys outside its network.');
+  }
+
   async listNetworkConfigKeys(): Promise<readonly string[]> {
     return [ETCD_CONFIG_KEY];
   }

@@ -53,6 +53,7 @@ export function runProcess(
       surroundings.onRead();
       return connection.read(previous);
     },
+    readKeys: (path) => connection.readKeys(path),
     listNetworkConfigKeys: () => connection.listNetworkConfigKeys(),
     close: () => undefined,
   };

@@ -9,6 +9,7 @@ import type { CliError } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import { getKnownNodes, type ObservedEtcd, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
+import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { draftAddedSite } from './added-site.ts';
@@ -41,6 +42,10 @@ export function planAdd(
 ): AddPlan {
   if (observed.etcd.state !== 'read') return { plan: EMPTY_PLAN };
   const etcd = observed.etcd.value;
+  // The gate would refuse any plan for this prefix, so other causes and their advice would mislead.
+  const prefixError = checkPrefixAmongLeases(etcd);
+  if (prefixError !== null) return refuse(prefixError, []);
+
   const nodes = getKnownNodes(observed.nodes);
   const leaseStoreFinding = checkLeaseStore(request, observed, daemonSet);
   const warnings = leaseStoreFinding?.severity === 'warning' ? [leaseStoreFinding] : [];
@@ -48,12 +53,7 @@ export function planAdd(
   const refusal =
     leaseStoreFinding?.severity === 'error' ? leaseStoreFinding : checkEtcdSupportsAdd(etcd);
   const draft = refusal ?? draftAddedSite(requireCompleteRequest(request), etcd, nodes);
-  if ('rule' in draft) {
-    return {
-      plan: { ...EMPTY_PLAN, findings: [draft, ...warnings] },
-      refusal: convertRefusalToError(draft, warnings),
-    };
-  }
+  if ('rule' in draft) return refuse(draft, warnings);
 
   const isTarget = (name: string) => name === 'etcd' || name === 'nodes';
   const options = { ...DEFAULT_APPLY_OPTIONS, checksLeaseStore: false };
@@ -75,6 +75,13 @@ export function planAdd(
     notes: draft.notes,
     remainingSteps: listRemainingSteps(draft, applyPlan, progress),
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),
+  };
+}
+
+function refuse(error: Finding, warnings: readonly Finding[]): AddPlan {
+  return {
+    plan: { ...EMPTY_PLAN, findings: [error, ...warnings] },
+    refusal: convertRefusalToError(error, warnings),
   };
 }
 

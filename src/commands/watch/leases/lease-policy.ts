@@ -89,6 +89,7 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
     const leasePlan = { ...plan, changes, findings, risks };
     const decision = decideWrites(leasePlan, observed, { level: 'unattended' });
     const blocker =
+      describeRefusedPrefix(decision) ??
       findNetworkConfigConflict(bigip, keys) ??
       findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
       describeWithheldLease(decision) ??
@@ -195,6 +196,11 @@ function findBlockingError({ changes, findings }: Plan): Blocker | null {
       : leavesPlanIncomplete(finding) || finding.rule === 'tunnel-missing',
   );
   return error === undefined ? null : { objection: error.message };
+}
+
+function describeRefusedPrefix({ plan }: WriteDecision): Blocker | null {
+  const error = plan.findings.find(({ rule }) => rule === 'prefix-among-leases');
+  return error === undefined ? null : { objection: error.message, fix: error.fix };
 }
 
 function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {

@@ -27,6 +27,7 @@ import {
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
 import { addRestoreAdviceForV2, RESTORE_LOST_KEYS } from '../../leases/lost-keys.ts';
+import { suggestParentPrefix } from '../../leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
   checkLeases,
@@ -275,10 +276,12 @@ function checkWidenedRange(
 function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
   if (configChange === undefined || hasFlannelKeys(store.snapshot)) return [];
   const message = `This plan creates a new flannel network, because etcd has no keys under ${formatEtcdPrefix(store.snapshot.prefix)}.`;
-  const fix = addRestoreAdviceForV2(
-    'If you meant to use an existing network, check --prefix and --endpoints.',
-    store.snapshot,
-  );
+  const fix =
+    suggestParentPrefix(store.snapshot.prefix, []) ??
+    addRestoreAdviceForV2(
+      'If you meant to use an existing network, check --prefix and --endpoints.',
+      store.snapshot,
+    );
   return [liveWarning('new-network', configChange.object, message, fix)];
 }
 

@@ -12,6 +12,7 @@ import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '..
 import type { Approval, UnattendedApproval } from './approval.ts';
 import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
 import { createRiskExceptionPredicate, isErrorToleratedByWatch } from './exceptions.ts';
+import { refuseWritesAmongLeases } from './misplaced-prefix.ts';
 import { selectUnattendedChanges } from './unattended-changes.ts';
 
 declare const passedTheGate: unique symbol;
@@ -49,7 +50,8 @@ export function decideWrites(
   approval: Approval,
   readOnlyProviders: readonly string[] = [],
 ): WriteDecision {
-  const blockingErrors = proposedPlan.findings
+  const allowedPlan = refuseWritesAmongLeases(proposedPlan, observed);
+  const blockingErrors = allowedPlan.findings
     .filter(isBlocking)
     .filter((error) => approval.level !== 'unattended' || !isErrorToleratedByWatch(error));
   const blockedProviders = new Set([
@@ -59,7 +61,7 @@ export function decideWrites(
     ...readOnlyProviders,
   ]);
   const isBlocked = (providerName: string) => blockedProviders.has(providerName);
-  const plan = { ...proposedPlan, changes: orderWrites(proposedPlan.changes, observed, isBlocked) };
+  const plan = { ...allowedPlan, changes: orderWrites(allowedPlan.changes, observed, isBlocked) };
 
   const requested =
     approval.level === 'unattended'

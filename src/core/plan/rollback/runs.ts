@@ -25,6 +25,7 @@ import {
   reportReturnedValues,
 } from './earlier-rollbacks.ts';
 import { decodeEtcdBackup, moveKeyToPrefix } from './etcd/decode-backup.ts';
+import { reportUnusedConfig, skipMisplacedConfig } from './etcd/kept-config.ts';
 import { planEtcdRunRollback } from './etcd/run-rollback.ts';
 import { keepAnnotationsForLaterBigips } from './later-bigips.ts';
 import { planBigipNodeRollback } from './node-rollback.ts';
@@ -71,26 +72,33 @@ export function planRunRollback(
   const fullPlan =
     earlierRollbacks.length > 0 ? planRecordedWrites(allBackups, request, site, observed) : plan;
 
+  const kept = findKeptKeys([...plan.findings, ...fullPlan.findings]);
+  const unusedConfig = kept.config ? reportUnusedConfig(unwrapReadResult(observed.etcd)) : null;
   const findings = [
     ...originWarnings,
-    ...plan.findings,
+    ...(unusedConfig === null
+      ? plan.findings
+      : [...plan.findings.filter((finding) => !isKeptConfig(finding)), unusedConfig]),
     ...reportReturnedValues(fullPlan.changes, plan.changes, request, observed),
     ...allBackups.objects.flatMap(({ place }) => requireReadProvider(place, observed)),
   ];
   return {
     plan: warnIfStillDeclared({ ...plan, findings }, site, observed),
     undoes: listRunIds(remainingBackups),
-    kept: findKeptKeys([...plan.findings, ...fullPlan.findings]),
+    kept,
   };
 }
 
 function findKeptKeys(findings: readonly Finding[]): RunRollback['kept'] {
   const keptKeyFindings = findings.filter(({ rule }) => rule === 'not-in-backup');
-  const isAboutConfig = ({ object }: Finding) => object?.endsWith('/config');
   return {
-    config: keptKeyFindings.some(isAboutConfig),
-    nodeLeases: !keptKeyFindings.every(isAboutConfig),
+    config: keptKeyFindings.some(isKeptConfig),
+    nodeLeases: !keptKeyFindings.every(isKeptConfig),
   };
+}
+
+function isKeptConfig({ rule, object = '' }: Finding): boolean {
+  return rule === 'not-in-backup' && object.endsWith('/config');
 }
 
 /** Returns whether a plan leaves an object different from its state before the runs. */
@@ -133,13 +141,14 @@ function planRecordedWrites(
 
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {
   if (etcdBackups.length === 0) return EMPTY_PLAN;
-  const { keys } = unwrapReadResult(observed.etcd);
+  const { keys, enclosingPrefix } = unwrapReadResult(observed.etcd);
   const { prefix } = keys.snapshot;
   const runs = sortBackupsByAge(etcdBackups).map((backup) => ({
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
-  return planEtcdRunRollback(runs, keys, listMacsOfChangedTunnels(objects, observed));
+  const plan = planEtcdRunRollback(runs, keys, listMacsOfChangedTunnels(objects, observed));
+  return enclosingPrefix === undefined ? plan : skipMisplacedConfig(plan);
 }
 
 /** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */

@@ -1,4 +1,9 @@
-import { configKey, type Snapshot, subnetsFolder } from '../../../core/flannel/snapshot.ts';
+import {
+  configKey,
+  type Snapshot,
+  type StoredKey,
+  subnetsFolder,
+} from '../../../core/flannel/snapshot.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { GuardedWrite, KeyStore, KeyWriteResult } from '../../../core/model/key-store.ts';
 import type { Clock } from '../../../util/clock.ts';
@@ -73,6 +78,14 @@ export class V2Store implements KeyStore {
       config: config ? v2NodeToStoredKey(config) : null,
       leases: listLeafNodes(folder).map(v2NodeToStoredKey),
     };
+  }
+
+  async readKeys(path: string): Promise<readonly StoredKey[]> {
+    const isFolder = path.endsWith('/');
+    const { node } = await this.#client.get(isFolder ? path.slice(0, -1) : path, false, isFolder);
+    if (node === null) return [];
+    if (isFolder) return listLeafNodes(node).map(v2NodeToStoredKey);
+    return node.dir ? [] : [v2NodeToStoredKey(node)];
   }
 
   async write(change: GuardedWrite, signal?: AbortSignal): Promise<KeyWriteResult> {

@@ -129,8 +129,12 @@ export class V3Store implements KeyStore {
     return this.classifyFailedCompareAndSwap(change, result, wasRetried);
   }
 
-  async readDaemonSets(): Promise<readonly StoredKey[]> {
-    const request_range = buildFolderRange('/registry/daemonsets/');
+  readDaemonSets(): Promise<readonly StoredKey[]> {
+    return this.readKeys('/registry/daemonsets/');
+  }
+
+  readKeys(path: string): Promise<readonly StoredKey[]> {
+    const request_range = path.endsWith('/') ? buildFolderRange(path) : { key: Buffer.from(path) };
     return this.withFailover(async (client, deadline) => {
       const response = await client.kv.txn({ success: [{ request_range }] }, { deadline });
       return parseRangeResponses(response).flat();
