@@ -5,6 +5,7 @@ import type { testStockFirewalls } from './firewalls.ts';
 import { LAB_TIMEOUT_MS } from './time-limits.ts';
 
 const NO_PROBLEM = '0 failures, 0 warnings';
+const CONDITION = "only if a client's request fails";
 const REMAINING_CAUSE = "this node's firewall must forward new connections from flannel.1";
 
 let results: Awaited<ReturnType<typeof testStockFirewalls>>;
@@ -46,6 +47,26 @@ it.each([
 ])('the healthy firewall %s gets no warning', (name) => {
   expect(results[name]?.canConnect).toBe(true);
   expect(results[name]?.report).toEndWith(0, { stdout: [NO_PROBLEM] });
+});
+
+it("Docker's drop in the raw table needs both the printed rule and the printed setting", () => {
+  const { canConnect, report, afterFix, withDirectRouting } = results['dockerWithRawDrop'] ?? {};
+  expect(report).toEndWith(2, { stdout: ['Docker 28.2', 'iptables-legacy -I DOCKER-USER'] });
+  expect(report?.stdout).not.toContain('such as a NetworkPolicy');
+  expect([canConnect, afterFix?.canConnect]).toEqual([false, false]);
+  expect(afterFix?.report).toEndWith(2, { stdout: ['"allow-direct-routing": true'] });
+  expect(withDirectRouting?.canConnect).toBe(true);
+  expect(withDirectRouting?.report).toEndWith(0, { stdout: [NO_PROBLEM] });
+});
+
+it.each([
+  ['untrackedPods', 0, 'iptables-legacy -I FORWARD 1'],
+  ['noForwardedPings', 2, 'nft insert rule inet site forward'],
+])('TCP works behind %s, so a condition precedes the fix', (name, code, command) => {
+  const { canConnect, report } = results[name] ?? {};
+  expect(canConnect).toBe(true);
+  expect(report).toEndWith(code, { stdout: [command] });
+  expect(report?.stdout.split(command)[0]).toContain(CONDITION);
 });
 
 it('a drop that cannot be seen stays a success, which says what remains', () => {

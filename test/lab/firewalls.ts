@@ -5,12 +5,15 @@ import { readPage } from '../docs/markdown.ts';
 import { type DockerRules, renderDockerRules } from '../support/network/docker-rules.ts';
 import {
   DOCKER_28,
+  DOCKER_28_2,
   FIREWALLD_06,
   FIREWALLD_06_TRUSTED,
+  NO_FORWARDED_PINGS,
   RHEL,
   RHEL_UNCHANGED,
   RHEL_WITHOUT_REJECT,
   renderFirewalldTable,
+  UNTRACKED_PODS,
 } from '../support/network/stock-firewalls.ts';
 import type { EtcdLab } from './lab.ts';
 import { runInNamespaceOrThrow } from './shell.ts';
@@ -20,6 +23,8 @@ import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
 interface Firewall {
   readonly iptables?: DockerRules;
   readonly nftables?: string;
+  /** The input of `iptables-legacy-restore`. */
+  readonly legacy?: string;
   /** The pods' bridge. The default is Docker's. */
   readonly bridge?: 'cni0';
   /** The program whose commands in the manual are run, instead of those in the report. */
@@ -42,6 +47,9 @@ const FIREWALLS = {
     bridge: 'cni0',
     manual: 'firewall-cmd',
   },
+  noForwardedPings: { nftables: NO_FORWARDED_PINGS },
+  untrackedPods: { legacy: UNTRACKED_PODS },
+  dockerWithRawDrop: { legacy: DOCKER_28_2 },
 } satisfies Record<string, Firewall>;
 
 export async function testStockFirewalls(lab: EtcdLab) {
@@ -68,21 +76,28 @@ async function testFirewall(lab: EtcdLab, firewall: Firewall) {
 
   const commands = firewall.manual
     ? listCommandsInManual(firewall.manual)
-    : (report.stdout.match(/(?<=^ +)(iptables -|firewall-cmd ).*/gm) ?? []);
+    : (report.stdout.match(/(?<=^ +)(iptables(-legacy)? -|firewall-cmd ).*/gm) ?? []);
   for (const command of commands) await lab.runRemediation(command);
   const afterFix = { canConnect: await canBigipConnect(lab.node), report: await ping() };
-  return { canConnect, report, afterFix };
+  if (!report.stdout.includes('"allow-direct-routing"')) return { canConnect, report, afterFix };
+
+  // With this setting, Docker omits its rules in the raw table.
+  await runInNamespaceOrThrow(lab.node.spec.name, 'iptables-legacy -t raw -F');
+  const withDirectRouting = { canConnect: await canBigipConnect(lab.node), report: await ping() };
+  return { canConnect, report, afterFix, withDirectRouting };
 }
 
 async function loadFirewall({ node }: EtcdLab, firewall: Firewall): Promise<void> {
-  const { iptables, nftables = '', bridge = 'docker0' } = firewall;
+  const { iptables, nftables = '', legacy = '', bridge = 'docker0' } = firewall;
   const otherBridge = bridge === 'docker0' ? 'cni0' : 'docker0';
   await runInNamespaceOrThrow(
     node.spec.name,
     `nft flush ruleset
+     for table in $(cat /proc/net/ip_tables_names); do iptables-legacy -t $table -F; done
      if [ -e /sys/class/net/${otherBridge} ]; then
        ip link set ${otherBridge} down; ip link set ${otherBridge} name ${bridge} up
      fi
+     ${legacy && `iptables-legacy-restore <<'END'\n${legacy}END`}
      nft -f - <<'END'\n${nftables}\nEND
      iptables-restore -c <<'END'\n${iptables ? renderDockerRules(iptables) : ''}END`,
   );

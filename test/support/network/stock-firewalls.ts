@@ -77,3 +77,42 @@ export function renderFirewalldTable({ isPortOpen = true, isTrusted = false } = 
     }
   }`;
 }
+
+/** Docker 28.2 also drops every packet that is routed to a container, here to the pod 10.244.10.2. */
+export const DOCKER_28_RAW_DROP = '-A PREROUTING -d 10.244.10.2/32 ! -i docker0 -j DROP';
+
+/** The rules of Docker 28.2, for `iptables-restore`. */
+export const DOCKER_28_2 = `*raw
+:PREROUTING ACCEPT
+${DOCKER_28_RAW_DROP}
+COMMIT
+*filter
+:FORWARD ACCEPT
+:DOCKER -
+:DOCKER-USER -
+-A FORWARD -j DOCKER-USER
+-A FORWARD -o docker0 -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
+-A FORWARD -o docker0 -j DOCKER
+-A FORWARD -i docker0 -j ACCEPT
+-A DOCKER ! -i docker0 -o docker0 -j DROP
+COMMIT
+`;
+
+/** FORWARD seems to reject all connections, but those of the pods are untracked, so they are never in the state NEW. */
+export const UNTRACKED_PODS = `*raw
+:PREROUTING ACCEPT
+-A PREROUTING -s 10.244.0.0/16 -d 10.244.0.0/16 -j CT --notrack
+COMMIT
+*filter
+:FORWARD ACCEPT
+-A FORWARD -m conntrack --ctstate NEW -j REJECT
+COMMIT
+`;
+
+/** A table for `nft -f` that forwards everything except pings. */
+export const NO_FORWARDED_PINGS = `table inet site {
+  chain forward {
+    type filter hook forward priority 10
+    icmp type echo-request reject with icmpx admin-prohibited
+  }
+}`;

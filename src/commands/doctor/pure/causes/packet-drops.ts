@@ -19,7 +19,16 @@ import {
 import { formatSubnet, parseSubnet } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { CheckId } from '../check.ts';
+import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import type { CheckDetails, Report } from '../findings.ts';
+import {
+  adviseOnDockerDrop,
+  describeFirewallFix,
+  describeOpenPortEffect,
+  type FirewallCommand,
+  FORWARDING_EFFECT,
+  TRUSTED_ZONE_EFFECT,
+} from '../fixes/firewall-fix.ts';
 import { createNonDisruptiveFix } from '../fixes/remediation.ts';
 
 /** A cause of packet loss, with the id of the check that reports it. */
@@ -29,10 +38,6 @@ export interface DropCause extends CheckDetails {
 
 const ALLOW_BIGIP_ADVICE =
   'Allow traffic from the BIG-IP in the configuration that created the drop rule, such as a NetworkPolicy.';
-const PERSIST_RULE_ADVICE =
-  'Also add the rule to the persistent firewall configuration, so that it survives a reboot.';
-const TRUSTED_ZONE_IMPACT =
-  "No traffic is interrupted, but pods and BIG-IPs can then reach all of this node's ports.";
 
 /** Detects that packets to a pod or BIG-IP bypass flanneld's route, because an `ip rule` or another route takes precedence. */
 export function explainWrongRoute(
@@ -129,15 +134,16 @@ export function explainForwardDrop(
     .filter(({ name }) => !isCalicoChain(name))
     .flatMap(({ name }) =>
       isFirewalldChain(name)
-        ? `firewall-cmd --zone=trusted ${[...sourceOptions].join(' ')}`
-        : flows.map(
-            ([from, to]) =>
-              `nft insert rule ${quoteChainName(name)} ip saddr ${from} ip daddr ${to} accept`,
-          ),
+        ? {
+            line: `firewall-cmd --zone=trusted ${[...sourceOptions].join(' ')}`,
+            effect: TRUSTED_ZONE_EFFECT,
+          }
+        : flows.map(([from, to]) => ({
+            line: `nft insert rule ${quoteChainName(name)} ip saddr ${from} ip daddr ${to} accept`,
+            effect: FORWARDING_EFFECT,
+          })),
     );
-  const cause = describeNftablesDrop(chains, commands, ALLOW_BIGIP_ADVICE);
-  if (cause === null || !chains.some(({ name }) => isFirewalldChain(name))) return cause;
-  return { ...cause, remediation: { commands, interrupts: TRUSTED_ZONE_IMPACT } };
+  return describeNftablesDrop(chains, commands, ALLOW_BIGIP_ADVICE);
 }
 
 /**
@@ -161,7 +167,7 @@ export function explainInputDrop(
 
 function describeNftablesDrop(
   chains: readonly NftChain[],
-  commands: readonly string[],
+  commands: readonly FirewallCommand[],
   adviceWithoutCommands: string,
 ): DropCause | null {
   if (chains.length === 0) return null;
@@ -169,12 +175,7 @@ function describeNftablesDrop(
     id: 'linux-packet-filter',
     message: 'nftables drops packets between pods and BIG-IPs.',
     found: chains.map(({ name }) => name).join(', '),
-    ...(commands.length > 0
-      ? {
-          remediation: createNonDisruptiveFix(...commands),
-          advice: suggestPersistingFirewallRule(chains),
-        }
-      : { advice: adviceWithoutCommands }),
+    ...describeFirewallFix(commands, adviceWithoutCommands),
   };
 }
 
@@ -208,13 +209,6 @@ function listRequiredFlows(
   return [[clusterCidr, clusterCidr], ...bigipFlows];
 }
 
-/** Explains how to make a change to the packet filter survive a reboot. */
-function suggestPersistingFirewallRule(chains: readonly NftChain[]): string {
-  return chains.some(({ name }) => isFirewalldChain(name))
-    ? 'Repeat the firewall-cmd command with --permanent, so that the change survives a reboot.'
-    : PERSIST_RULE_ADVICE;
-}
-
 function describeIptablesDrop(
   rules: readonly DropRule[],
   node: HostNode,
@@ -236,9 +230,7 @@ function describeIptablesDrop(
     found: rules
       .map(({ tool, rule, packets }) => `${tool}: ${rule} (${packets} packets)`)
       .join('; '),
-    ...(commands.length > 0
-      ? { remediation: createNonDisruptiveFix(...new Set(commands)), advice: PERSIST_RULE_ADVICE }
-      : { advice: adviceWithoutCommands }),
+    ...describeFirewallFix(commands, adviceWithoutCommands),
   };
 }
 
@@ -248,13 +240,18 @@ function adviseOnDropInOtherChain(
   node: HostNode,
   bigipAddresses: readonly string[],
 ): string {
-  const dockerRule = rules.find(({ chain }) => chain === 'DOCKER');
+  const dockerRule = rules.find(isDockerRule);
   if (dockerRule === undefined) return ALLOW_BIGIP_ADVICE;
 
   const commands = listRequiredFlows(node, bigipAddresses).map(
-    ([from, to]) => `\n  ${dockerRule.tool} -I DOCKER-USER -s ${from} -d ${to} -j ACCEPT`,
+    ([from, to]) => `${dockerRule.tool} -I DOCKER-USER -s ${from} -d ${to} -j ACCEPT`,
   );
-  return `Docker 28 and later drop connections to unpublished ports. Accept the pods' traffic in Docker's chain DOCKER-USER. The new rule precedes all other rules in that chain:${commands.join('')}\n${PERSIST_RULE_ADVICE}`;
+  return adviseOnDockerDrop(commands);
+}
+
+/** Docker's rules in the raw table have no chain of their own. They drop what reaches a container from outside its bridge. */
+function isDockerRule({ table, chain, rule }: DropRule): boolean {
+  return chain === 'DOCKER' || (table === 'raw' && rule.includes(` ! -i ${DOCKER_BRIDGE} `));
 }
 
 /** Lists the rules in built-in iptables chains, such as FORWARD, that lead to the dropping rule. That may be the dropping rule itself. */
@@ -271,21 +268,26 @@ function buildIptablesAcceptCommands(
   node: HostNode,
   bigipAddresses: readonly string[],
   isOnlyForwardingBroken: boolean,
-): string[] {
+): FirewallCommand[] {
   if (isCalicoChain(rule.chain)) return [];
 
+  const port = effectiveVxlanPort(node.config);
   const { tool, table } = rule;
   const tableOption = table === 'filter' ? '' : ` -t ${table}`;
   return listBuiltInChainPositions(rule).flatMap(({ chain, number }) => {
     const position = number === null ? `-A ${chain}` : `-I ${chain} ${number}`;
     const command = `${tool}${tableOption} ${position}`;
     if (chain === 'FORWARD' && rule.chain === chain) {
-      return listRequiredFlows(node, bigipAddresses).map(
-        ([from, to]) => `${command} -s ${from} -d ${to} -j ACCEPT`,
-      );
+      return listRequiredFlows(node, bigipAddresses).map(([from, to]) => ({
+        line: `${command} -s ${from} -d ${to} -j ACCEPT`,
+        effect: FORWARDING_EFFECT,
+      }));
     }
     if (isOnlyForwardingBroken || !['INPUT', 'OUTPUT'].includes(chain)) return [];
-    return `${command} -p udp --dport ${effectiveVxlanPort(node.config)} -j ACCEPT`;
+    return {
+      line: `${command} -p udp --dport ${port} -j ACCEPT`,
+      effect: describeOpenPortEffect(port, chain === 'INPUT'),
+    };
   });
 }
 
@@ -295,15 +297,20 @@ function quoteChainName(name: string): string {
 }
 
 /** Builds commands that open the VXLAN port in nftables input or output chains. */
-function buildAcceptVxlanCommands(chains: readonly NftChain[], { config }: HostNode): string[] {
+function buildAcceptVxlanCommands(
+  chains: readonly NftChain[],
+  { config }: HostNode,
+): FirewallCommand[] {
   const port = effectiveVxlanPort(config);
   return chains
     .filter(({ name }) => !isCalicoChain(name))
-    .map(({ name, hook }) =>
-      isFirewalldChain(name) && hook === 'input'
-        ? `firewall-cmd --add-port=${port}/udp`
-        : `nft insert rule ${quoteChainName(name)} udp dport ${port} accept`,
-    );
+    .map(({ name, hook }) => ({
+      line:
+        isFirewalldChain(name) && hook === 'input'
+          ? `firewall-cmd --add-port=${port}/udp`
+          : `nft insert rule ${quoteChainName(name)} udp dport ${port} accept`,
+      effect: describeOpenPortEffect(port, hook === 'input'),
+    }));
 }
 
 /** Detects that strict reverse path filtering dropped replies, because the route to their source uses a different interface. */

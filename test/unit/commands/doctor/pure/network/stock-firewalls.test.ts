@@ -53,7 +53,11 @@ describe.each(['ACCEPT', 'DROP'] as const)('with the policy %s in FORWARD', (pol
 
   it('the drop of Docker 28 gets advice for DOCKER-USER', () => {
     expect(listWarnings(DOCKER_28)).toMatchObject([
-      { advice: expect.stringMatching(/^Docker 28.*\n {2}iptables -I DOCKER-USER -s 10/) },
+      {
+        advice: expect.stringMatching(
+          /^Clients may .*\nDocker 28.*\n {2}iptables -I DOCKER-USER -s 10/,
+        ),
+      },
     ]);
   });
 
