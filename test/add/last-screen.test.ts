@@ -108,7 +108,7 @@ describe('the remaining steps', () => {
   ])('restart CIS on the last screen if %s', async (_, lease) => {
     const screen = getLastScreen(await add([rebooted, nodeObject(12)], lease));
     expect(listSteps(screen)).toContain(RESTART_CIS);
-    expect(unwrap(screen)).toMatch(/annotate every Node.*interrupts traffic.*rollout restart/);
+    expect(unwrap(screen)).toMatch(/annotate every Node.*may interrupt traffic.*rollout restart/);
   });
 
   it('restart CIS on the last screen beside a master without flanneld', async () => {
@@ -122,7 +122,9 @@ describe('the remaining steps', () => {
   it('restart a running CIS after first annotations, in four rows of the last screen', async () => {
     const screen = getLastScreen(await add([nodeObject(11), nodeObject(12)]));
     const [step = ''] = /^\d\. Start F5.*(\n .*)*/m.exec(screen) ?? [];
-    expect(unwrap(step)).toMatch(/If CIS already runs, restart it.*annotate every.*interrupts/);
+    expect(unwrap(step)).toMatch(
+      /If CIS already publishes pods on a newly annotated Node, restart it.*annotate every.*may interrupt/,
+    );
     expect(step.split('\n')).toHaveLength(4);
     expect(step).not.toContain('kubectl');
   });

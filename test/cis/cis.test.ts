@@ -8,6 +8,7 @@ import {
   TUNNEL_MACS,
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { FastForwardClock } from '../support/fast-forward-clock.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 
@@ -16,7 +17,10 @@ let api: ApiServer;
 afterEach(() => api.stop());
 
 /** What `doctor` prints about FDB records that CIS has not written, to a user of the API server. */
-async function diagnoseFdbAs(user: string): Promise<{ fix: string[]; advice: string }> {
+async function diagnoseFdbAs(
+  user: string,
+  flags = ['--wait', '30s'],
+): Promise<{ fix: string[]; advice: string }> {
   const bigip = await device();
   configureVxlanManually(bigip, { records: { '02:00:00:00:00:09': '10.1.10.151' } });
   const nodes = DEFAULT_TEST_NODES.map(({ number, mac }) =>
@@ -35,17 +39,27 @@ async function diagnoseFdbAs(user: string): Promise<{ fix: string[]; advice: str
   const site = new BigIpSite([bigip], {
     'store.json': bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' }),
   });
-  const args = ['doctor', '--kubeconfig', api.kubeconfig(user), '-o', 'json'];
-  const { stdout } = await site.run(args);
+  const args = ['doctor', '--kubeconfig', api.kubeconfig(user), '-o', 'json', ...flags];
+  const { stdout } = await site.run(args, { clock: new FastForwardClock() });
   const { checks } = JSON.parse(stdout);
   return checks.find(({ id }: { id: string }) => id === 'bigip-fdb');
 }
 
 function deployment(namespace: string, name: string, image: string, tunnel: string) {
-  const args = ['--bigip-partition=k8s', `--flannel-name=${tunnel}`];
+  const args = ['--bigip-partition=k8s', '--pool-member-type=cluster', `--flannel-name=${tunnel}`];
   const template = { spec: { containers: [{ name: 'cis', image, args }] } };
   return { metadata: { namespace, name }, spec: { selector: {}, template } };
 }
+
+it.each([[[]], [['--wait', '5s']]])(
+  'first suggests waiting for CIS with the flags %j',
+  async (flags) => {
+    const { fix } = await diagnoseFdbAs('admin', flags);
+    expect(fix).toEqual([
+      expect.stringMatching(/^flannel-bigip doctor --wait 1m --kubeconfig \S+$/),
+    ]);
+  },
+);
 
 it('suggests restarting the CIS that manages the tunnel, in any namespace and with either image', async () => {
   const { fix } = await diagnoseFdbAs('admin');

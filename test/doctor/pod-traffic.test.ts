@@ -97,11 +97,39 @@ it("doctor ping names the BIG-IP's missing route on a host that is not a node", 
 it('doctor ping needs no Nodes if the leases are in etcd, and so tolerates an unknown context', async () => {
   const pod = '10.244.23.5';
   api = await startApiServer([nodeObject(151)]);
-  const bigip = await startDevice({ isAnswering: () => true });
+  let replies = true;
+  const bigip = await startDevice({ isAnswering: () => replies });
   const site = new BigIpSite([bigip]);
   expect(await site.run(['apply', '--yes'])).toEndWith(0);
 
   const flags = ['--kubeconfig', api.kubeconfig('admin'), '--context', 'unknown'];
   expect(await site.run(['doctor', 'ping', pod, ...flags])).toEndWith(0);
   expect(await site.run(['doctor', ...flags])).toEndWith(64);
+  replies = false;
+  expect(await site.run(['doctor', 'ping', pod, ...flags])).toEndWith(2);
+});
+
+it('doctor ping reads the Nodes only after a lost ping if the leases are in etcd', async () => {
+  const pod = '10.244.23.5';
+  let replies = true;
+  api = await startApiServer([nodeObject(151)]);
+  const bigip = await startDevice({ isAnswering: () => replies });
+  const site = new BigIpSite([bigip]);
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  const ping = async () => {
+    const earlierRequests = bigip.requests.length;
+    const result = await site.run(['doctor', 'ping', pod, '--kubeconfig', api.kubeconfig('admin')]);
+    const paths = bigip.requests.slice(earlierRequests).map(({ path }) => path);
+    return { result, tunnelReads: paths.filter((path) => path.includes('net/fdb')).length };
+  };
+
+  const answered = await ping();
+  expect(answered.result).toEndWith(0);
+  expect(api.requestedUrls).toEqual([]);
+
+  replies = false;
+  const lost = await ping();
+  expect(lost.result).toEndWith(2, { stdout: ['annotations on node-151'] });
+  expect(answered.tunnelReads).toBeGreaterThan(0);
+  expect(lost.tunnelReads).toBe(answered.tunnelReads);
 });

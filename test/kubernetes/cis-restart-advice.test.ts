@@ -12,7 +12,7 @@ const ANNOTATE = ['node', 'annotate', '--node', 'node-22', '--yes'];
 const ADVICE = [
   'If CIS already publishes pods on node-22, restart CIS',
   'annotate every Node that has a published pod',
-  'interrupts traffic',
+  'may interrupt traffic',
   'rollout restart',
 ];
 const VNI_FIRST = { [BACKEND_DATA]: '{"VNI":1,"VtepMAC":"5a:7d:2e:91:00:16"}' };
@@ -78,16 +78,16 @@ describe.each([
   });
 
   it('mentions no interruption for a release that has none', async () => {
-    const { stderr } = await run(nodeObject(22), withCisVersion('2.7.1'));
+    const { stderr } = await run(nodeObject(22), withCisVersion('2.13.1'));
     expect(stderr).toContain('restart CIS');
-    expect(stderr).not.toContain('interrupts');
+    expect(stderr).not.toContain('interrupt');
   });
 });
 
 it('the warning about a new MAC replaces the advice, and names the Nodes that stay without annotations', async () => {
   const cluster = await start([rebootedNode(21), nodeObject(22), nodeObject(23)]);
   const { stdout, stderr } = await cluster.runAs('annotator', APPLY);
-  expect(stdout).toMatch(/Restart CIS.*Not annotated: node-23\..*interrupts.*doctor ping/s);
+  expect(stdout).toMatch(/Restart CIS.*Not annotated: node-23\..*may interrupt.*doctor ping/s);
   expect(stderr).not.toContain('restart CIS');
 });
 

@@ -39,3 +39,17 @@ it('only the old CIS needs its stale entry deleted', () => {
   expect(results[OLD_CIS]?.missedAdvice.reboot.report).toContain(command);
   expect(results[NEW_CIS]?.missedAdvice.reboot.report).not.toContain('tmsh delete');
 });
+
+const WAIT = expect.stringContaining('doctor --wait 1m');
+const RESTART = expect.stringContaining('rollout restart');
+
+it('a CIS that polls late is waited for, and not restarted', () => {
+  expect(results[OLD_CIS]?.latePoll).toEqual({ commands: [WAIT], unreachable: [] });
+});
+
+it.each([
+  [OLD_CIS, [WAIT, RESTART]],
+  [NEW_CIS, [RESTART]],
+])('a CIS %s that hangs is restarted', (version, commands) => {
+  expect(results[version]?.hang).toEqual({ commands, unreachable: [] });
+});

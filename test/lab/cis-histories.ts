@@ -1,6 +1,7 @@
 /** Sets a site up in every order, lets one node join and another reboot, and does only what the commands print. */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
+import { getCisBehavior } from '../../src/core/cis/releases.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { cisDeployment } from './cis.ts';
 import { BIGIP_LEASE_KEY, type EtcdLab } from './lab.ts';
@@ -27,6 +28,9 @@ const NEW_NODE = {
 };
 const MAC_AFTER_REBOOT = '5a:7d:2e:91:0c:99';
 
+/** Ends a history whose advice goes in circles. */
+const MAX_FIXES = 3;
+
 export async function runCisHistories(lab: EtcdLab, cisVersion: string) {
   const newNode = new EtcdLabNode(NEW_NODE, lab.etcd, lab.folder, false);
   await newNode.create();
@@ -46,7 +50,31 @@ export async function runCisHistories(lab: EtcdLab, cisVersion: string) {
     histories.push({ order: order.join(', '), afterSetup, afterJoin, afterReboot });
     await history.removeNode();
   }
-  return { histories, missedAdvice: await missAdvice(new History(lab, newNode, cisVersion)) };
+  const createHistory = () => new History(lab, newNode, cisVersion);
+  const polls = getCisBehavior(cisVersion)?.pollsNodes;
+  return {
+    histories,
+    latePoll: polls ? await joinBesideSilentCis(createHistory(), 'late') : null,
+    hang: await joinBesideSilentCis(createHistory(), 'hung'),
+    missedAdvice: await missAdvice(createHistory()),
+  };
+}
+
+/** A node without published pods joins and is annotated, but CIS has not written its FDB record when the user runs `doctor`. */
+async function joinBesideSilentCis(history: History, state: 'late' | 'hung') {
+  const { cis } = history.lab;
+  await history.setUp(['add', 'start', 'publish']);
+  cis.hasPolled = false;
+  cis.isHung = state === 'hung';
+  await history.joinNodeWithoutPods();
+  await history.annotateNodes();
+
+  const commands = await history.followDoctor();
+  history.publish();
+  await history.settle();
+  const unreachable = await history.listUnreachableNodes();
+  await history.removeNode();
+  return { commands, unreachable };
 }
 
 /** The user overlooks the advice of `apply`, and later follows that of the guide's test. */
@@ -96,10 +124,15 @@ class History {
   }
 
   async joinNode(): Promise<void> {
+    await this.joinNodeWithoutPods();
+    this.publish();
+    await this.settle();
+  }
+
+  async joinNodeWithoutPods(): Promise<void> {
     await this.newNode.boot();
     this.lab.cluster.store.create(nodeObject(153));
     this.#nodes = [...this.lab.nodes, this.newNode];
-    this.publish();
     await this.settle();
   }
 
@@ -121,6 +154,28 @@ class History {
   pingFromBigip(podIP: string): Promise<string> {
     const { url, fingerprint } = this.lab.device;
     return this.run(`doctor ping ${podIP} --bigip ${url},fingerprint=${fingerprint}`);
+  }
+
+  /** Runs `doctor`, and the fix of each report until one has none. Returns those fixes. */
+  async followDoctor(): Promise<string[]> {
+    const { cis, device } = this.lab;
+    const commands: string[] = [];
+    let report = await this.run(`doctor --bigip ${device.url},fingerprint=${device.fingerprint}`);
+    while (commands.length < MAX_FIXES) {
+      const [command] =
+        /flannel-bigip doctor --wait .*|kubectl .*rollout restart .*/.exec(report) ?? [];
+      if (command === undefined) break;
+      commands.push(command);
+      if (command.startsWith('kubectl')) {
+        await this.follow(report);
+        break;
+      }
+      // The next poll falls into the wait.
+      cis.hasPolled = true;
+      await this.settle();
+      report = await this.runAsTyped(command);
+    }
+    return commands;
   }
 
   /** Runs the commands in the output, and the test that it recommends in case they do not help. */
@@ -160,7 +215,12 @@ class History {
     const output = await this.run(
       `add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac ${tunnelMac} --yes`,
     );
-    if (/If CIS already runs, restart it/.test(output) && !cis.isHung) cis.restart();
+    const publishesPods = !cis.isHung && cis.pods.length > 0;
+    if (
+      /If CIS already publishes pods on a newly annotated Node, restart it/.test(output) &&
+      publishesPods
+    )
+      cis.restart();
   }
 
   private startCis(): void {
@@ -172,11 +232,11 @@ class History {
     cis.restart();
   }
 
-  private publish(): void {
+  publish(): void {
     this.lab.publish(this.#nodes.map(({ podIP, spec }) => ({ ip: podIP, node: spec.name })));
   }
 
-  private async settle(): Promise<void> {
+  async settle(): Promise<void> {
     await this.newNode.settle();
     await this.lab.settle();
   }

@@ -37,6 +37,8 @@ export class LabCis {
   isHung = false;
   /** True if the driver of an old CIS connects only after the first computation, so that a restart does not recreate all entries. */
   hasSlowLogin = false;
+  /** False while an old CIS has not polled the Nodes again, so that its FDB records stay as they are. */
+  hasPolled = true;
   pods: readonly PublishedPod[] = [];
   /** The latest result. Null if no computation has succeeded since the start. */
   #macByPodIP: ReadonlyMap<string, string> | null = null;
@@ -59,12 +61,13 @@ export class LabCis {
     const waitsForArpEntries = !this.isOld && this.#macByPodIP === null;
     if (this.isHung || !hasTunnel || waitsForArpEntries) return;
 
-    this.writeFdbRecords();
+    if (this.hasPolled) this.writeFdbRecords();
     this.writeArpEntries(this.#macByPodIP ?? new Map());
   }
 
   restart(): void {
     this.isHung = false;
+    this.hasPolled = true;
     this.#macByPodIP = null;
     if (!this.hasSlowLogin) this.settle();
     if (this.pods.length > 0) this.computeArpEntries();

@@ -64,7 +64,8 @@ export async function diagnoseExistingSetup(
       const derived = await deriveSite(deadline);
       const remainingMs = derived.isLoginRefused ? 0 : deadline - clock.monotonicMs();
       const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
-      const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit });
+      const totalWaitMs = derived.isLoginRefused ? 0 : timeLimitMs;
+      const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit, totalWaitMs });
       if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
         return { ...derived, diagnosis };
     }

@@ -13,7 +13,6 @@ export function readCisArguments(container: CisContainer): Omit<CisDeployment, '
   const poolMemberType = findRawValue('pool-member-type') ?? flags.getText('pool-member-type');
   const nodeSelector = findRawValue('node-label-selector');
   const [partition = ''] = flags.listRawValues('bigip-partition');
-  const bigipHost = extractHost(findRawValue('bigip-url') ?? '');
   const localClusterName = flags.getText('local-cluster-name') || null;
   return {
     tunnel: findRawValue('flannel-name') || null,
@@ -22,7 +21,7 @@ export function readCisArguments(container: CisContainer): Omit<CisDeployment, '
     ...(poolMemberType === undefined ? {} : { poolMemberType: poolMemberType || null }),
     ...(nodeSelector ? { nodeSelector } : {}),
     ...(/^[\w.-]+$/.test(partition) ? { partition } : {}),
-    ...(bigipHost === null ? {} : { bigipHost }),
+    ...parseBigipUrl(findRawValue('bigip-url') ?? ''),
     ...(findRawValue('multi-cluster-mode') ? { multiCluster: { localClusterName } } : {}),
     settings: readSettings(flags),
   };
@@ -62,11 +61,13 @@ function readMode(flags: CisFlags): CisSettings['mode'] {
   return isCustomResourceMode ? 'customresource' : 'legacy';
 }
 
-/** Extracts the host name or IP address from a URL whose scheme is optional. Returns null if the URL has no valid host. */
-function extractHost(url: string): string | null {
+/** Extracts the host and the port from a URL whose scheme is optional. The result is empty if the URL has no valid host. */
+function parseBigipUrl(url: string): Pick<CisDeployment, 'bigipHost' | 'bigipPort'> {
   // The credentials are cut off at the last `@`, because a password may contain characters that would end the host.
   const address = url.slice(url.lastIndexOf('@') + 1).replace(/^\w+:\/\//, '');
-  const [, ipv6, nameOrIpv4] =
-    /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::[^:/]+)?(?:\/|$)/i.exec(address) ?? [];
-  return (ipv6 ?? nameOrIpv4)?.toLowerCase() ?? null;
+  const [, ipv6, nameOrIpv4, port] =
+    /^(?:\[([\da-f:.]+)\]|([\w.-]+))(?::([^:/]+))?(?:\/|$)/i.exec(address) ?? [];
+  const bigipHost = (ipv6 ?? nameOrIpv4)?.toLowerCase();
+  if (bigipHost === undefined) return {};
+  return port === undefined ? { bigipHost } : { bigipHost, bigipPort: readInteger(port) ?? null };
 }

@@ -21,8 +21,10 @@ interface CisBehavior {
   readonly ignoresUnreadyNodes: boolean;
   /** With `--agent=cccl`, CIS writes nothing until it has computed a tunnel's FDB records (since 2.13.1). */
   readonly waitsForTunnel: boolean;
-  /** Restarting CIS does not interrupt traffic (since 2.7.1). */
+  /** Restarting CIS does not interrupt traffic (since 2.13.1). Earlier releases can delete their ARP entries at startup. */
   readonly restartsWithoutOutage: boolean;
+  /** CIS lists the Nodes at an interval, instead of watching them (up to 2.11.0). */
+  readonly pollsNodes: boolean;
   /** CIS reads `ingressClassName` and IngressClasses (since 2.5.0). */
   readonly readsIngressClasses: boolean;
   /** An Ingress without a class always needs a default IngressClass (since 2.13.1). Earlier releases accept it through the v1beta1 API. */
@@ -48,7 +50,8 @@ export function getCisBehavior(version: string | null): CisBehavior | null {
     ignoresTaintedNodes: !isBefore(1, 9, 1) && isBefore(2, 15, 0),
     ignoresUnreadyNodes: !isBefore(2, 15, 0),
     waitsForTunnel: !isBefore(2, 13, 1),
-    restartsWithoutOutage: !isBefore(2, 7, 1),
+    restartsWithoutOutage: !isBefore(2, 13, 1),
+    pollsNodes: isBefore(2, 11, 1),
     readsIngressClasses: !isBefore(2, 5, 0),
     needsIngressClass: !isBefore(2, 13, 1),
     readsLoadBalancerClass: !isBefore(2, 18, 0),

@@ -28,7 +28,7 @@ export function adviseAnnotatingFirst({ unannotatedNodes }: CisRestart): string 
 /** Returns null if the release is known to restart without an interruption. */
 export function describeRestartOutage({ cisVersion }: CisRestart): string | null {
   if (getCisBehavior(cisVersion)?.restartsWithoutOutage) return null;
-  return 'With CIS 2.7.0 and earlier, the restart interrupts traffic for a few seconds.';
+  return 'With CIS before 2.13.1, a restart may interrupt traffic briefly.';
 }
 
 /** Returns the sentences that follow any advice to restart a CIS that manages a tunnel. */

@@ -28,6 +28,8 @@ export interface CisDeployment {
   readonly partition?: string;
   /** The lower-case host name or IP address in `--bigip-url`. Absent if it is unknown, as when CIS reads it from a Secret. */
   readonly bigipHost?: string;
+  /** The port in `--bigip-url`, or null if a variable hides it. Absent if the URL has none, and in support bundles up to 0.13.2. */
+  readonly bigipPort?: number | null;
   /** Absent if the Deployment has no status, and in support bundles up to 0.7. */
   readonly replicas?: {
     readonly desired: number;

@@ -79,7 +79,7 @@ function chooseCisStep(
     return { text: `${RESTART_CIS} ${explainHowToRestart(UNKNOWN_CIS)}`, isRestart: true };
 
   if (listNodesMadeUsable(nodes, plan.changes, site).length > 0) {
-    const text = `${START_CIS} If CIS already runs, restart it. ${describeRestartPrice(UNKNOWN_CIS)}`;
+    const text = `${START_CIS} If CIS already publishes pods on a newly annotated Node, restart it. ${describeRestartPrice(UNKNOWN_CIS)}`;
     return { text, isRestart: true };
   }
   return { text: hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS, isRestart: false };

@@ -16,6 +16,7 @@ import {
   EXCLUDED_PROVIDER,
   getKubernetesProvider,
   getRequiredProvider,
+  NO_PROVIDERS,
   openForReading,
   type ProviderAccess,
   type ProviderSet,
@@ -34,6 +35,7 @@ import {
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { diagnoseFromLeases } from '../pure/derived/diagnose-leases.ts';
 import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
+import { hasLostRequestedPing } from '../pure/ping.ts';
 import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
 import {
   areExpectedLeasesMissing,
@@ -67,6 +69,8 @@ interface DoctorFlags {
 interface ProbeOptions {
   /** Sets how long to repeat the checks while any of them fails, in milliseconds. */
   readonly limit?: number;
+  /** Sets the length of the whole wait, if `limit` covers only its last part. */
+  readonly totalWaitMs?: number;
   /** Replaces the default ping destinations, which are the BIG-IPs in VXLAN mode. The BIG-IPs also ping any pods in this list. */
   readonly targets?: readonly TraceTarget[];
   /** Sets the number of packets in each ping. */
@@ -77,7 +81,7 @@ interface ProbeOptions {
 export async function diagnoseLive(
   flags: DoctorFlags,
   context: ProbeContext,
-  { limit: timeLimitMs = 0, ...pingOptions }: ProbeOptions = {},
+  { limit: timeLimitMs = 0, totalWaitMs, ...pingOptions }: ProbeOptions = {},
 ): Promise<Diagnosis<Advice>> {
   const { site, findings, derivation, runtime } = context;
   const isSelected = context.selectChecks(flags.only);
@@ -94,7 +98,10 @@ export async function diagnoseLive(
     !context.hasSiteFile && !derivation && selectsOnlyEtcdAndNodes(flags.only);
   // Only the Nodes tell a node's reservation from a BIG-IP's lease, so `--only etcd` reads them too if there is a kubeconfig.
   const isRead = derivesSiteFromLeases ? context.selectChecks('etcd,nodes') : isSelected;
-  const access = await openDoctorProviders(context, isRead, flags, pingOptions);
+  const fullAccess = await openDoctorProviders(context, isRead, flags, pingOptions);
+  // A silent API server or a login plugin must not delay a ping that succeeds. A derived site has read the Nodes already.
+  const areNodesDeferred = !derivation && areNodesOnlyForAdvice(fullAccess);
+  const access = areNodesDeferred ? { ...fullAccess, nodes: EXCLUDED_PROVIDER } : fullAccess;
   const checksCis = selectsCisChecks(isSelected);
   const trace =
     flags.target === undefined ? null : { target: flags.target.trim(), address: flags.address };
@@ -138,6 +145,15 @@ export async function diagnoseLive(
     };
   };
 
+  const observeWithDeferredNodes = async (providers: ProviderSet): Promise<Observations> => {
+    const observations = await observe(providers);
+    if (!areNodesDeferred || !hasLostRequestedPing(observations)) return observations;
+    const { nodes, declaredCni } = fullAccess;
+    return withProviders({ ...NO_PROVIDERS, nodes, declaredCni }, runtime, (cluster) =>
+      addCluster(observations, cluster),
+    );
+  };
+
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
   const runChecks = (observations: Observations): Diagnosis<Advice> => {
     if (derivation) return diagnoseDerivedSite(observations, derivation, isSelected);
@@ -151,15 +167,33 @@ export async function diagnoseLive(
   };
   return withProviders(access, runtime, async (providers) => {
     const diagnosis = await diagnoseUntilHealthy(providers, {
-      observe: () => observe(providers),
+      observe: () => observeWithDeferredNodes(providers),
       runChecks,
       timeLimitMs,
+      totalWaitMs,
       mayReadCisLogs: checksCis && flags.archive === undefined,
     });
     if (!flags.probe || trace === null) return diagnosis;
     const serverSchemes = await readNeededSchemes(providers, diagnosis, trace);
     return { ...diagnosis, serverSchemes };
   });
+}
+
+function areNodesOnlyForAdvice({ nodes }: ProviderAccess): boolean {
+  return !('skipped' in nodes) && nodes.role !== 'look' && nodes.isOnlyForAdvice === true;
+}
+
+/** Reads the Nodes, the endpoints and the CIS Deployments, and adds them to observations that were made without Kubernetes. */
+async function addCluster(earlier: Observations, providers: ProviderSet): Promise<Observations> {
+  const { etcd, bigips, host } = earlier.observed;
+  const state = { ...(await providers.read()), etcd, bigips, host };
+  const observed = await addServicesAndSlices(providers, state, false);
+  return {
+    ...earlier,
+    observed,
+    cisDeployments: await readCisDeployments(providers, observed),
+    kubectlTarget: providers.runtime.kubectl?.getTarget(),
+  };
 }
 
 function hasReadBigip({ bigips }: ObservedState): boolean {
@@ -234,8 +268,7 @@ export async function openDoctorProviders(
   });
 
   // With leases in etcd, `doctor ping` can send its pings without the Nodes.
-  const areNodesOnlyForAdvice =
-    pingOptions.targets !== undefined && !storesSubnetsInKubernetes(site);
-  if (!areNodesOnlyForAdvice || 'skipped' in access.nodes) return access;
+  const needsNodes = pingOptions.targets === undefined || storesSubnetsInKubernetes(site);
+  if (needsNodes || 'skipped' in access.nodes) return access;
   return { ...access, nodes: { ...access.nodes, isOnlyForAdvice: true } };
 }

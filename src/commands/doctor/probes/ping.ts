@@ -43,7 +43,7 @@ export async function pingDestinations(
   const selectors = context.site.cni === 'flannel' ? ['host'] : [];
   const includesPod = targets.some(({ publicIP }) => publicIP === null);
   if (includesPod) selectors.push('bigip');
-  // This check reads the Nodes if there is a kubeconfig. The fix for a missing ARP entry depends on them.
+  // After a lost ping, this check reads the Nodes if there is a kubeconfig. The fix for a missing ARP entry depends on them.
   if (includesPod && !context.site.bigips.every(hasPodRoutes)) selectors.push('bigip-arp');
   const only = selectors.join(',') || 'host';
 

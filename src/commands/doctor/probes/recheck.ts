@@ -13,6 +13,8 @@ interface DiagnosisSteps {
   observe(): Promise<Observations>;
   runChecks(observations: Observations): Diagnosis<Advice>;
   readonly timeLimitMs: number;
+  /** The length of the whole wait, if `timeLimitMs` covers only its last part. */
+  readonly totalWaitMs?: number | undefined;
   readonly mayReadCisLogs: boolean;
 }
 
@@ -22,24 +24,43 @@ interface DiagnosisSteps {
  */
 export async function diagnoseUntilHealthy(
   providers: ProviderSet,
-  { observe, runChecks, timeLimitMs, mayReadCisLogs }: DiagnosisSteps,
+  { observe, runChecks, timeLimitMs, totalWaitMs = timeLimitMs, mayReadCisLogs }: DiagnosisSteps,
 ): Promise<Diagnosis<Advice>> {
   const { clock } = providers.runtime;
   const deadline = clock.monotonicMs() + timeLimitMs;
   for (;;) {
     const observations = await observe();
     const diagnosis = runChecks(observations);
-    if (isHealthy(diagnosis.checks) || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
-      const cisLogs = mayReadCisLogs ? await readNeededCisLogs(providers, diagnosis) : null;
-      const ingressPolicies = await readNeededIngressPolicies(providers, diagnosis);
-      const host = await addNeededBoundUnits(diagnosis);
-      if (cisLogs === null && ingressPolicies.state !== 'read' && host === null) return diagnosis;
-
-      const observed = { ...observations.observed, ingressPolicies, ...(host && { host }) };
-      return runChecks({ ...observations, observed, ...(cisLogs && { cisLogs }) });
+    const hasPassed = isHealthy(diagnosis.checks);
+    if (hasPassed || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
+      const details = await readDetailsForAdvice(
+        providers,
+        observations,
+        diagnosis,
+        mayReadCisLogs,
+      );
+      const waitedMs = hasPassed ? 0 : totalWaitMs;
+      if (details === null && waitedMs === 0) return diagnosis;
+      return runChecks({ ...observations, ...details, waitedMs });
     }
     await clock.sleep(RECHECK_INTERVAL_MS);
   }
+}
+
+/** Returns null if the advice needs nothing more. */
+async function readDetailsForAdvice(
+  providers: ProviderSet,
+  observations: Observations,
+  diagnosis: Diagnosis<Advice>,
+  mayReadCisLogs: boolean,
+): Promise<Pick<Observations, 'observed' | 'cisLogs'> | null> {
+  const cisLogs = mayReadCisLogs ? await readNeededCisLogs(providers, diagnosis) : null;
+  const ingressPolicies = await readNeededIngressPolicies(providers, diagnosis);
+  const host = await addNeededBoundUnits(diagnosis);
+  if (cisLogs === null && ingressPolicies.state !== 'read' && host === null) return null;
+
+  const observed = { ...observations.observed, ingressPolicies, ...(host && { host }) };
+  return { observed, ...(cisLogs && { cisLogs }) };
 }
 
 /** Only the fix for the flannel device stops flanneld. Returns null if that fix is not needed, or if systemd cannot be asked. */

@@ -227,6 +227,8 @@ export interface Observations extends KnownCis {
   readonly ignoredNames?: readonly string[] | undefined;
   /** The pod IPs that the user has passed to `doctor ping`. */
   readonly requestedPodIPs?: readonly string[] | undefined;
+  /** For how long `doctor --wait` has repeated the checks before it gave up. */
+  readonly waitedMs?: number | undefined;
   /** Holds the results of the pings that each BIG-IP sent, by BIG-IP name. */
   readonly pings: ReadonlyMap<string, BigipPingResults>;
   /** What earlier reads of `watch` have shown about the pools, by BIG-IP name. */

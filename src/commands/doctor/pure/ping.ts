@@ -34,6 +34,19 @@ export function isFailedPing(ping: SentPing): boolean {
   return !ping.isOptional && !hasNoPacketLoss(ping);
 }
 
+/** Returns whether this host or a BIG-IP has lost a ping to an address that `doctor ping` was asked to test. */
+export function hasLostRequestedPing({
+  observed: { host },
+  pings,
+  requestedPodIPs = [],
+}: Observations): boolean {
+  const traces = host.state === 'read' ? (host.value.traces ?? []) : [];
+  if (traces.some((trace) => !trace.pings.every(hasNoPacketLoss))) return true;
+  return [...pings.values()].some(({ answers }) =>
+    requestedPodIPs.some((podIP) => answers[podIP] === false),
+  );
+}
+
 /**
  * Resolves the arguments of `doctor ping`, which are BIG-IP names, self IPs or pod IPs. Without
  * arguments, it returns every BIG-IP in VXLAN mode.

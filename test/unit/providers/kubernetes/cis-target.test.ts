@@ -39,3 +39,13 @@ it.each([
 ])('the partition of a CIS with the arguments %j is %s', (args, partition) => {
   expect(parseCis(...args)?.partition).toBe(partition);
 });
+
+it.each([
+  ['10.1.1.245', undefined],
+  ['10.1.1.245:8443', 8443],
+  ['https://admin:1234@[fd00::245]:8443/', 8443],
+  ['https://admin:1234@lb-1/', undefined],
+  ['https://lb-1:$(SECRET)', null],
+])('the port of a CIS with --bigip-url=%s is %s', (url, port) => {
+  expect(parseCis(`--bigip-url=${url}`)?.bigipPort).toBe(port);
+});

@@ -12,11 +12,14 @@ import {
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { canRunWatch, selectsCluster } from '../../../../core/site/site.ts';
 import { suggestSiteEdit } from '../../../../core/site/snippets.ts';
+import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { explainMisreadAnnotations } from '../causes/misread-annotations.ts';
+import { explainOutsideEndpoints } from '../causes/outside-endpoint.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
+import { mayNextPollWriteRecords, WAIT_FOR_POLL } from './cis-poll.ts';
 import { listUnannotatedNodesWithMembers, suggestCisRestart } from './cis-restart.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
 
@@ -37,6 +40,7 @@ function suggestPodRoutes(bigipName: string, { site, isSiteDerived }: CheckConte
 /** Suggests how to make CIS write missing FDB records or ARP entries. The result is empty if CIS does not manage the tunnel. */
 export function suggestCisFix(
   id: CheckId,
+  lostPaths: readonly SubnetPath[],
   traffic: Traffic,
   context: CheckContextWithLeases,
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
@@ -62,31 +66,39 @@ export function suggestCisFix(
     return { advice: isNewTunnel ? advise`${advice}\n${alternative}` : advice };
   }
 
-  const { remediation, advice } = suggestCisStart(traffic, context);
+  const { remediation, advice } = suggestCisRepair(id, lostPaths, traffic, context);
   return { remediation, advice: joinAdvice([advice || [], alternative || []].flat(), '\n') };
 }
 
-function suggestCisStart(
+/** A restart can interrupt all traffic, so it comes last. */
+function suggestCisRepair(
+  id: CheckId,
+  lostPaths: readonly SubnetPath[],
   traffic: Traffic,
   context: CheckContext,
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
   const { tunnel, fdb, arp } = traffic.device;
-  const contestedPartition = findContestedPartitionOnSite(context);
-  if (contestedPartition !== null)
-    return { advice: describeContestedPartition(contestedPartition) };
-
   const tunnelPath = tunnel?.path ?? '';
   const misreading = explainMisreadAnnotations(
     tunnelPath,
     listUnannotatedNodesWithMembers(traffic),
     context,
   );
+  const mayBeLate = id === 'bigip-fdb' && mayNextPollWriteRecords(lostPaths, traffic, context);
+  if (mayBeLate && misreading === null) return { remediation: WAIT_FOR_POLL };
+
+  const contestedPartition = findContestedPartitionOnSite(context);
+  if (contestedPartition !== null)
+    return { advice: describeContestedPartition(contestedPartition) };
   if (misreading !== null) return { advice: misreading };
 
   const hasCisWritten =
     fdb.length > 0 || arp.some(({ path }) => getObjectName(path).startsWith('k8s-'));
   const startAdvice = hasCisWritten ? null : recommendCisStart(tunnelPath, context);
   if (startAdvice !== null) return { advice: `${startAdvice}\n${CIS_START_WARNING}` };
+
+  const outsideEndpoints = explainOutsideEndpoints(id, traffic);
+  if (outsideEndpoints !== null) return { advice: outsideEndpoints };
 
   return suggestCisRestart(traffic, context);
 }

@@ -1,12 +1,15 @@
 /** Builds the fix that restarts Container Ingress Services (CIS), so that it computes a tunnel's FDB records and ARP entries again. */
 
 import { CIS_START_WARNING, FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
+import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
 import { isAnnotatedForCis } from '../../../../core/cis/node-annotations.ts';
+import { filterCisOfUnit } from '../../../../core/cis/partitions.ts';
 import {
   adviseAnnotatingFirst,
   type CisRestart,
   describeRestartOutage,
+  describeRestartPrice,
   explainHowToRestart,
   mayKeepStaleEntries,
 } from '../../../../core/cis/restart.ts';
@@ -26,23 +29,33 @@ export function suggestCisRestart(
   traffic: Traffic,
   { cisVersion, cisDeployments }: CheckContext,
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const tunnel = traffic.device.tunnel?.path ?? '';
+  const { bigip, device } = traffic;
+  const tunnel = device.tunnel?.path ?? '';
   const allDeployments = listReadItems(cisDeployments);
-  const deployments = listCisDeploymentsUsingTunnel(tunnel, allDeployments);
-  if (allDeployments.length > 0 && deployments.length === 0) {
+  const tunnelDeployments = listCisDeploymentsUsingTunnel(tunnel, allDeployments);
+  if (allDeployments.length > 0 && tunnelDeployments.length === 0) {
     return {
       advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel)}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}\n${CIS_START_WARNING}`,
     };
   }
 
+  const deployments = filterCisOfUnit(tunnelDeployments, bigip, device);
   const restart: CisRestart = {
     cisVersion: cisVersion ?? deployments[0]?.version ?? null,
     unannotatedNodes: listUnannotatedNodesWithMembers(traffic),
   };
   const deletion = mayKeepStaleEntries(restart) ? adviseDeletingStaleEntries(traffic) : null;
   const lastSteps = deletion === null ? '' : `\n${deletion}`;
+  const instruction =
+    device.peers.length === 0 ? 'Restart CIS.' : `Restart only the CIS of ${bigip.name}.`;
+  if (tunnelDeployments.length > 0 && deployments.length === 0) {
+    const names = tunnelDeployments.map(formatDeploymentName).join(', ');
+    return {
+      advice: `${instruction} These Deployments have its tunnel, but none has a --bigip-url that is known to lead to this unit: ${names}. ${describeRestartPrice(restart)} ${CIS_START_WARNING}${lastSteps}`,
+    };
+  }
   if (deployments.length === 0 || restart.unannotatedNodes.length > 0)
-    return { advice: `Restart CIS. ${explainHowToRestart(restart)}${lastSteps}` };
+    return { advice: `${instruction} ${explainHowToRestart(restart)}${lastSteps}` };
 
   const commands = deployments.map(
     ({ namespace = 'kube-system', name }) =>

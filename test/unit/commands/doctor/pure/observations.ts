@@ -185,6 +185,7 @@ export interface Parts {
   /** Addresses of nodes and their pods that do not answer the BIG-IP's pings. */
   readonly silent?: readonly string[];
   readonly requestedPodIPs?: readonly string[];
+  readonly waitedMs?: number;
 }
 
 /** A running CIS, and a resource that it has published. */
@@ -249,6 +250,7 @@ export function diagnoseSite(parts: Parts = {}) {
     cisDeployments: createReading(parts.cisDeployments ?? []),
     cisResources: parts.cisResources,
     requestedPodIPs: parts.requestedPodIPs,
+    waitedMs: parts.waitedMs,
     observed: {
       ...NO_OPTIONAL_READINGS,
       etcd:

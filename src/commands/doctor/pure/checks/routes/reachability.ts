@@ -142,7 +142,7 @@ function reportArpEntriesOfRequestedPods(traffic: Traffic, context: CheckContext
         // A restart of CIS is not safe while the annotations are unknown.
         failureOf(['nodes-reachable']),
       ],
-      ...suggestCisFix('bigip-arp', traffic, context),
+      ...suggestCisFix('bigip-arp', [fault.path], traffic, context),
     });
   }
 }
@@ -324,7 +324,7 @@ function suggestFixForUnreachablePods(
   const leftoverWarning = plan.findings.find(({ rule }) => rule === 'other-mode-left');
   return leftoverWarning
     ? { advice: leftoverWarning.fix }
-    : suggestCisFix(id, analysis.traffic, context);
+    : suggestCisFix(id, lostPaths, analysis.traffic, context);
 }
 
 /** Returns the `expected` value of a check: the route that `apply` would create for the first of the paths. */

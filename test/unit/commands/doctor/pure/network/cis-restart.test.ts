@@ -79,9 +79,11 @@ describe('the restart for a stale ARP entry', () => {
   });
 
   it.each([
-    ['2.7.0', expect.stringContaining('interrupts traffic')],
-    [null, expect.stringContaining('interrupts traffic')],
-    ['2.7.1', 'nothing'],
+    ['2.7.0', expect.stringContaining('may interrupt traffic')],
+    ['2.7.1', expect.stringContaining('may interrupt traffic')],
+    ['2.13.0', expect.stringContaining('may interrupt traffic')],
+    [null, expect.stringContaining('may interrupt traffic')],
+    ['2.13.1', 'nothing'],
   ])('states its price with CIS %s', (version, interrupts) => {
     expect(findFix(version)).toMatchObject({
       remediation: { interrupts },

@@ -58,8 +58,8 @@ describe('missing FDB records', () => {
     ['the version is unknown', 'latest', {}],
     ['the user names a later version', '2.1.0', { cisVersion: '2.16.1' }],
     ['the MAC comes first', '2.1.0', { nodes: read([kubeNode(11), kubeNode(12)]) }],
-  ])('still get a restart if %s', (_, version, parts) => {
-    expect(listFailures(version, parts)).toMatchObject([
+  ])('still get a restart after a wait if %s', (_, version, parts) => {
+    expect(listFailures(version, { ...parts, waitedMs: 60_000 })).toMatchObject([
       { id: 'bigip-fdb', remediation: { commands: [expect.stringContaining('rollout restart')] } },
     ]);
   });

@@ -1,0 +1,70 @@
+/** Older releases of Container Ingress Services (CIS) poll the Nodes, so the FDB record of a newly annotated Node comes late. */
+
+import { isUnavailable } from '../../../../core/cis/deployment.ts';
+import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
+import { filterCisOfUnit } from '../../../../core/cis/partitions.ts';
+import { getCisBehavior } from '../../../../core/cis/releases.ts';
+import {
+  BACKEND_DATA,
+  PUBLIC_IP,
+  parseVtepMacAsJson,
+} from '../../../../core/flannel/annotations.ts';
+import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
+import { citeCommand } from '../../../../core/model/advice.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
+import { getKnownNodes } from '../../../../core/model/state.ts';
+import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
+import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
+import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import type { Remediation } from '../check.ts';
+import type { CheckContext } from '../check-context.ts';
+import { createNonDisruptiveFix } from './remediation.ts';
+
+/** The default of `--node-poll-interval`. */
+const POLL_INTERVAL_MS = 30_000;
+
+export const WAIT_FOR_POLL: Remediation = {
+  purpose: 'CIS up to 2.11.0 reads the Nodes only every 30 seconds, so wait for it first.',
+  ...createNonDisruptiveFix(citeCommand('doctor', '--wait 1m')),
+};
+
+/** Returns whether the next poll of CIS may write the FDB records that these paths are missing. */
+export function mayNextPollWriteRecords(
+  lostPaths: readonly SubnetPath[],
+  traffic: Traffic,
+  context: CheckContext,
+): boolean {
+  const { waitedMs = 0 } = context;
+  if (waitedMs >= POLL_INTERVAL_MS || traffic.device.fdb.length === 0) return false;
+  // If no pool needs the tunnel, a missing record is only a warning, for which `doctor --wait` does not wait.
+  if (!traffic.needsPodPaths) return false;
+  return mayCisPoll(traffic, context) && areAnnotationsRight(lostPaths, traffic);
+}
+
+function mayCisPoll(
+  { bigip, device }: Traffic,
+  { cisVersion, cisDeployments }: CheckContext,
+): boolean {
+  const mayPoll = (version: string | null) =>
+    getCisBehavior(cisVersion ?? version)?.pollsNodes ?? true;
+  const allDeployments = listReadItems(cisDeployments);
+  if (allDeployments.length === 0) return mayPoll(null);
+
+  const deployments = listCisDeploymentsUsingTunnel(device.tunnel?.path ?? '', allDeployments);
+  const ownDeployments = filterCisOfUnit(deployments, bigip, device);
+  const candidates = ownDeployments.length > 0 ? ownDeployments : deployments;
+  return candidates.some((cis) => !isUnavailable(cis) && mayPoll(cis.version));
+}
+
+/** CIS derives a Node's FDB record from the MAC and the IP in its annotations. */
+function areAnnotationsRight(paths: readonly SubnetPath[], { cluster }: Traffic): boolean {
+  const annotatedRecords = new Set(
+    getKnownNodes(cluster.state.nodes).map(({ annotations }) => {
+      const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '');
+      return `${mac?.toLowerCase()} ${annotations[PUBLIC_IP]}`;
+    }),
+  );
+  return paths.every(({ lease }) =>
+    annotatedRecords.has(`${getLeaseVtepMac(lease)} ${formatLeasePublicIP(lease)}`),
+  );
+}

@@ -1,0 +1,265 @@
+// A restart of CIS can interrupt all traffic, so `doctor` offers it only where nothing milder helps, and only for the right instance.
+
+import { describe, expect, it } from 'vitest';
+import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import { LOCAL_TRAFFIC_GROUP } from '../../../../../../src/core/model/bigip/objects.ts';
+import type { CisDeployment } from '../../../../../../src/core/model/cis.ts';
+import type { ServiceSlice } from '../../../../../../src/core/model/pod.ts';
+import { createReading } from '../../../../../../src/core/model/reading.ts';
+import { BIGIP, buildSite } from '../../../../snapshots.ts';
+import {
+  device,
+  diagnoseSite,
+  kubeNode,
+  macOf,
+  NOT_READ,
+  PARTS_WITH_CIS,
+  type Parts,
+  read,
+} from '../observations.ts';
+
+const POD = '10.244.11.2';
+const OTHER_POD = '10.244.12.2';
+const WAIT = 'flannel-bigip doctor --wait 1m';
+const restartOf = (name: string) => `kubectl -n kube-system rollout restart deployment/${name}`;
+
+const MEMBERS = device().members.map((member) =>
+  member.address === POD ? ({ ...member, monitored: 'down' } as const) : member,
+);
+const WEB_SLICE = { service: 'shop/web', ports: ['http'], ready: [POD, OTHER_POD], notReady: [] };
+const WITHOUT_RECORD = { fdb: device().fdb.slice(1) };
+const WITHOUT_ENTRY = { arp: device().arp.slice(1) };
+
+function cis(parts: Partial<CisDeployment> = {}): CisDeployment {
+  const [running] = PARTS_WITH_CIS.cisDeployments;
+  return { ...(running as CisDeployment), version: '1.14.0', partition: 'k8s', ...parts };
+}
+
+/** Returns the result about the FDB record or ARP entry without which `POD` is down. */
+function findResult(state: Partial<DeviceState>, parts: Parts = {}) {
+  const { checks } = diagnoseSite({
+    host: NOT_READ,
+    bigip: read(device({ members: MEMBERS, ...state })),
+    cisVersion: null,
+    cisDeployments: [cis()],
+    serviceSlices: createReading([WEB_SLICE]),
+    silent: [POD, '10.244.11.0'],
+    ...parts,
+  });
+  const expectedId = state.fdb ? 'bigip-fdb' : 'bigip-arp';
+  return checks.find(({ id }) => id === expectedId);
+}
+
+const listFixCommands = (state: Partial<DeviceState>, parts: Parts = {}) =>
+  findResult(state, parts)?.remediation?.commands;
+
+describe('a missing FDB record of an annotated Node', () => {
+  it.each<[string, Parts]>([
+    ['CIS 1.14.0 polls', {}],
+    ['CIS 2.11.0 polls', { cisDeployments: [cis({ version: '2.11.0' })] }],
+    ['the release is unknown', { cisDeployments: [cis({ version: null })] }],
+    ['the Deployment is unknown', { cisDeployments: [] }],
+    ['the wait was shorter than a poll', { waitedMs: 29_000 }],
+  ])('fails, and is waited for, if %s', (_, parts) => {
+    expect(findResult(WITHOUT_RECORD, parts)).toMatchObject({
+      status: 'fail',
+      remediation: { commands: [WAIT], interrupts: 'nothing' },
+    });
+  });
+
+  it.each<[string, Parts]>([
+    ['it is still missing after 30 seconds', { waitedMs: 30_000 }],
+    ['CIS 2.11.1 watches the Nodes', { cisDeployments: [cis({ version: '2.11.1' })] }],
+    ['the user names a release that watches them', { cisVersion: '2.16.1' }],
+    ['CIS is down', { cisDeployments: [cis({ replicas: { desired: 1, available: 0 } })] }],
+  ])('gets the restart if %s', (_, parts) => {
+    expect(listFixCommands(WITHOUT_RECORD, parts)).toEqual([restartOf('cis')]);
+  });
+
+  it('keeps the restart if it is only a warning, for which doctor would not wait', () => {
+    const members = [{ pool: '/k8s/web', address: '10.1.10.12', monitored: 'up' } as const];
+    expect(findResult({ ...WITHOUT_RECORD, members })).toMatchObject({
+      status: 'warn',
+      remediation: { commands: [restartOf('cis')] },
+    });
+  });
+
+  it('is not waited for if only the CIS of the HA peer polls', () => {
+    const peers = [{ hostname: 'lb-2', failoverState: 'active' }];
+    const cisDeployments = [
+      cis({ name: 'cis-peer', bigipHost: 'lb-2' }),
+      cis({ bigipHost: 'lb-1', version: '2.16.1' }),
+    ];
+    const state = { ...WITHOUT_RECORD, hostname: 'lb-1', peers };
+    expect(listFixCommands(state, { cisDeployments })).toEqual([restartOf('cis')]);
+  });
+
+  it('gets the restart if CIS has written no record', () => {
+    expect(listFixCommands({ fdb: [] })).toEqual([restartOf('cis')]);
+  });
+
+  it.each([
+    ['no annotations', {}],
+    ['an old MAC', buildFlannelAnnotations('10.1.10.11', macOf(99))],
+    ['another IP', buildFlannelAnnotations('10.1.10.99', macOf(11))],
+  ])('is not waited for if an ignored Node has %s', (_, annotations) => {
+    const result = findResult(WITHOUT_RECORD, {
+      site: buildSite({ kubernetes: { ignoreNodes: 'role=edge' } }),
+      nodes: read([kubeNode(11, { annotations, labels: { role: 'edge' } }), kubeNode(12)]),
+    });
+    expect(result?.message).toContain('missing an FDB record');
+    expect(JSON.stringify(result)).not.toContain('--wait');
+  });
+
+  it('is unlike a missing ARP entry, which no poll writes', () => {
+    expect(listFixCommands(WITHOUT_ENTRY)).toEqual([restartOf('cis')]);
+  });
+});
+
+describe('a pool member that is an endpoint outside the cluster', () => {
+  const OUTSIDE_IP = '192.0.2.7';
+  const withMember = (address = OUTSIDE_IP, pool = '/k8s/database') => ({
+    members: [...MEMBERS, { pool, address, port: 5432, monitored: 'up' } as const],
+  });
+  const listSlices = (address = OUTSIDE_IP): ServiceSlice[] => [
+    WEB_SLICE,
+    { ...WEB_SLICE, service: 'shop/database', ready: [], withoutPod: [address], isCustom: true },
+  ];
+  const withEndpoint = (address?: string) => ({
+    serviceSlices: createReading(listSlices(address)),
+  });
+
+  it.each(['/k8s/database', '/k8s/web', '/k8s_AS3/Shared/database'])(
+    'is the likely cause of a missing ARP entry in the pool %s, and prevents the restart',
+    (pool) => {
+      const result = findResult(
+        { ...WITHOUT_ENTRY, ...withMember(OUTSIDE_IP, pool) },
+        withEndpoint(),
+      );
+      expect(result).toMatchObject({ status: 'fail', remediation: undefined });
+      expect(result?.advice).toContain(`likely cause is the member ${OUTSIDE_IP} of ${pool}`);
+      expect(result?.advice).not.toContain('kubectl');
+    },
+  );
+
+  it('prevents the restart for an FDB record, but not the wait, and is not called its cause', () => {
+    const state = { ...WITHOUT_RECORD, ...withMember() };
+    expect(listFixCommands(state, withEndpoint())).toEqual([WAIT]);
+
+    const result = findResult(state, { ...withEndpoint(), waitedMs: 60_000 });
+    expect(result?.remediation).toBeUndefined();
+    expect(result?.advice).toContain(OUTSIDE_IP);
+    expect(result?.advice).not.toContain('likely cause');
+  });
+
+  const hostNetworkSlice = { ...WEB_SLICE, service: 'shop/proxy', ready: [OUTSIDE_IP] };
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['is a node port', withMember('10.1.10.12'), {}],
+    ["has a node's address", withMember('10.1.10.12'), withEndpoint('10.1.10.12')],
+    [
+      "has an address in a node's pod subnet",
+      withMember('10.244.12.9'),
+      withEndpoint('10.244.12.9'),
+    ],
+    [
+      'is also a host-network pod',
+      withMember(),
+      { serviceSlices: createReading([...listSlices(), hostNetworkSlice]) },
+    ],
+    ['is stale', withMember(OUTSIDE_IP, '/k8s/web'), {}],
+    ['is in no pool', {}, withEndpoint()],
+    ['is in a pool that CIS does not manage', withMember(OUTSIDE_IP, '/Common/db'), withEndpoint()],
+    [
+      'is in a pool of a CIS without this tunnel',
+      withMember(OUTSIDE_IP, '/other/database'),
+      {
+        ...withEndpoint(),
+        cisDeployments: [cis(), cis({ name: 'other', partition: 'other', tunnel: null })],
+      },
+    ],
+    [
+      'was not read',
+      withMember(OUTSIDE_IP, '/k8s/web'),
+      { serviceSlices: { state: 'not-requested' }, requestedPodIPs: [POD] },
+    ],
+    [
+      'is known only from an export',
+      withMember(),
+      {
+        serviceSlices: { state: 'read', value: listSlices(), isFromExport: true },
+        requestedPodIPs: [POD],
+      },
+    ],
+  ])('does not prevent the restart if it %s', (_, state, parts) => {
+    expect(listFixCommands({ ...WITHOUT_ENTRY, ...state }, parts)).toEqual([restartOf('cis')]);
+  });
+});
+
+describe('the standby unit of an HA pair', () => {
+  const selfIp = (address: string, trafficGroup: string) =>
+    ({
+      ...device().selfIps[0],
+      path: `/Common/${address}`,
+      address: `${address}/24`,
+      trafficGroup,
+    }) as DeviceState['selfIps'][number];
+  const STANDBY = {
+    ...WITHOUT_ENTRY,
+    failoverState: 'standby',
+    hostname: 'lb.east.example.com',
+    managementAddress: '10.1.1.245',
+    peers: [{ hostname: 'lb.west.example.com', address: '10.1.1.246', failoverState: 'active' }],
+    selfIps: [
+      ...device().selfIps,
+      selfIp('10.1.20.245', LOCAL_TRAFFIC_GROUP),
+      selfIp('10.1.20.240', '/Common/traffic-group-1'),
+    ],
+  };
+  const PEER_CIS = cis({ name: 'cis-peer', bigipHost: '10.1.1.246', version: '2.16.1' });
+  const withCis = (target: Partial<CisDeployment>, url = 'https://gateway:8443'): Parts => ({
+    site: buildSite({ bigips: [{ ...BIGIP, management: { url } }] }),
+    cisDeployments: [PEER_CIS, cis(target)],
+  });
+
+  it.each<[string, Partial<CisDeployment>, string?]>([
+    ['management address', { bigipHost: '10.1.1.245' }],
+    ['management address and port', { bigipHost: '10.1.1.245', bigipPort: 8443 }],
+    ['hostname', { bigipHost: 'lb.east.example.com' }],
+    ['own self IP', { bigipHost: '10.1.20.245' }],
+    ['URL', { bigipHost: 'gateway', bigipPort: 8443 }],
+    ['URL without a port', { bigipHost: 'gateway' }, 'https://gateway'],
+  ])('gets the restart of only the CIS with its %s', (_, target, url) => {
+    expect(findResult(STANDBY, withCis(target, url))?.remediation).toMatchObject({
+      commands: [restartOf('cis')],
+      interrupts: expect.stringContaining('may interrupt'),
+    });
+  });
+
+  it.each<[string, Partial<CisDeployment>, string?]>([
+    ["the peer's hostname", { bigipHost: 'lb.west.example.com' }],
+    ['a short name that both units have', { bigipHost: 'lb' }],
+    ['a floating address', { bigipHost: '10.1.20.240' }],
+    ['a floating address, like the site file', { bigipHost: '10.1.20.240' }, 'https://10.1.20.240'],
+    ['another port of the same host', { bigipHost: 'gateway', bigipPort: 9443 }],
+    ['the default port of the same host', { bigipHost: 'gateway' }],
+    ['another port of its management address', { bigipHost: '10.1.1.245', bigipPort: 9443 }],
+    ['an unknown port', { bigipHost: '10.1.1.245', bigipPort: null }],
+    ['an unknown URL', {}],
+  ])('gets the list of Deployments, and no command, if CIS has %s', (_, target, url) => {
+    const result = findResult(STANDBY, withCis(target, url));
+    expect(result?.remediation).toBeUndefined();
+    expect(result?.advice).toContain('kube-system/cis-peer, kube-system/cis');
+    expect(result?.advice).not.toContain('kubectl');
+  });
+
+  it('is named if the Deployments are unknown', () => {
+    expect(findResult(STANDBY, { cisDeployments: [] })?.advice).toMatch(
+      /^Restart only the CIS of bigip-1\..*rollout restart deployment\/NAME/s,
+    );
+  });
+
+  it('is unlike a BIG-IP without a peer, which gets the restart of every CIS with its tunnel', () => {
+    expect(listFixCommands(WITHOUT_ENTRY, withCis({}))).toEqual(['cis-peer', 'cis'].map(restartOf));
+  });
+});
