@@ -321,7 +321,7 @@ describe('a BIG-IP with static routes', () => {
       }),
     ];
     expect(await createSite(pair, [', partition: Common']).run(['apply', '--yes'])).toEndWith(1, {
-      stdout: ['tmsh run cm config-sync to-group /Common/dg1'],
+      stdout: ['tmsh run cm config-sync to-group /Common/dg1', 'all other pending changes'],
     });
     expect(pair.map(listRoutes)).toEqual([BOTH_ROUTES, []]);
   });

@@ -100,6 +100,16 @@ describe('doctor on an etcd with both stores', () => {
     },
   );
 
+  it("does not delete a running network's config that was passed as the prefix", async () => {
+    const externalClient = createEtcdTestClient(etcd, 'v2');
+    const key = `${ETCD_PREFIX}/config`;
+    await externalClient.put(key, CONFIG_VALUE);
+    const { failed } = await doctor('--prefix', key, '--etcd-api', 'v2');
+    await externalClient.remove(key);
+
+    expect(failed[0]?.fix).toEqual([expect.stringContaining(`doctor --prefix ${ETCD_PREFIX} `)]);
+  });
+
   it('finds the network config that flanneld reads in the other store', async () => {
     await createEtcdTestClient(etcd, 'v3').put(`${ETCD_PREFIX}/config`, CONFIG_VALUE);
     await createEtcdTestClient(etcd, 'v2').put('/other/config', CONFIG_VALUE);

@@ -133,8 +133,8 @@ export interface Check<Text = string> {
  */
 export interface FlanneldAction {
   readonly verb: 'start' | 'stop' | 'restart';
-  /** Names or describes the nodes whose flanneld is affected. The default is the local node. */
-  readonly on?: string;
+  /** The names or IPs of the nodes whose flanneld is affected. The default is the local node. */
+  readonly on?: readonly string[] | 'every node';
   /** Describes the nodes in words when their names are unknown. The step is then always printed as a systemctl command. */
   readonly where?: string;
 }

@@ -15,7 +15,7 @@ import { ownValue } from '../../../util/json-object.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { Report } from './findings.ts';
 import { breaksPathsTo } from './findings.ts';
-import { createFlanneldRestartFix } from './fixes/remediation.ts';
+import { addImpact, createFlanneldRestartFix } from './fixes/remediation.ts';
 import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
@@ -177,10 +177,10 @@ export function reportChangedNodeAddresses(
       message: `${difference} Traffic to its pods goes to the old IP.`,
       subjects: [name],
       impact: breaksPathsTo([lease.name]),
-      remediation: {
-        ...createFlanneldRestartFix([], { on: name }),
-        interrupts: `With flannel v0.18 and later, ${name} may get a new subnet. Its pods must then be recreated.`,
-      },
+      remediation: addImpact(
+        createFlanneldRestartFix([], { on: [name] }),
+        `With flannel v0.18 and later, ${name} may get a new subnet. Its pods must then be recreated.`,
+      ),
       advice: advise`If the node has both IPs, update the site file instead of restarting flanneld. ${siteEdit}`,
     });
   }

@@ -142,9 +142,10 @@ function findStaleEntries(
   const macs = new Set(expected.map(({ dev, mac }) => `${dev} ${mac}`));
 
   return {
-    // A route without a gateway is the device's own connected route.
+    // flanneld's gateway is the first address of the subnet. Other routes, such as one to clients through a BIG-IP, are not flanneld's.
     routes: host.routes.filter(
-      ({ dst, dev, gateway }) => devices.has(dev ?? '') && gateway !== null && !subnets.has(dst),
+      ({ dst, dev, gateway }) =>
+        devices.has(dev ?? '') && dst.startsWith(`${gateway}/`) && !subnets.has(dst),
     ),
     neighbours: host.neighbours.filter(
       ({ dev, dst, mac, isPermanent }) =>

@@ -30,6 +30,7 @@ import {
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
+import { FLANNELD_RESTART_IMPACT } from '../etcd/restart.ts';
 
 export interface MatchedNode {
   readonly node: KubeNode;
@@ -228,7 +229,7 @@ function suggestNewMacs(group: DuplicateGroup): Advice {
       const pin = citeNodeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(clone.lease));
       return advise`${onOwnLine(pin)}  # on ${clone.node.name}${restartOn(clone)}`;
     });
-  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
+  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\n${FLANNELD_RESTART_IMPACT}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */

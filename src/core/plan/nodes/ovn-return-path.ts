@@ -397,7 +397,7 @@ function reportMissingFloatingIp(
       advise`Pods also need an external gateway policy, which ${citeCommand('diff')} prints after the self IP exists.`,
     ],
     commands: [suggestion.line],
-    interrupts: 'nothing',
+    interrupts: suggestion.impact,
     bigipNames,
     missingFor: unverified.map(({ name }) => name),
   };

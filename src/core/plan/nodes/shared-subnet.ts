@@ -53,7 +53,9 @@ export function adviseOnSharedSubnet(
   const finalSteps = [
     `Then restart kube-controller-manager, which would otherwise allocate ${subnet} again.`,
     // The reboot clears the old subnet from the node's pod bridge.
-    ...(staleHolder ? [] : [`Reboot ${node}.`]),
+    ...(staleHolder
+      ? []
+      : [`Reboot ${node}, and restore any labels and taints that you had added to its Node.`]),
     ...(cni === 'flannel' ? ['Restart flanneld on every node.'] : []),
   ];
   return [introduction, ...commands.map((command) => `  ${command}`), finalSteps.join(' ')].join(

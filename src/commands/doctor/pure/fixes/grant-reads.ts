@@ -21,9 +21,11 @@ export function suggestGrantingReads(
     ...(needsNamespaces ? ['namespaces'] : []),
   ];
   const role = quoteShellWord(`${account.replace(':', '-')}-cis-reader`);
+  const revealsKeys = unread.some(({ kind }) => kind === 'Route');
   return [
     'To let the service account list them, a cluster administrator can run:',
     `  kubectl create clusterrole ${role} --verb=list --resource=${resources.join(',')}`,
     `  kubectl create clusterrolebinding ${role} --clusterrole=${role} --serviceaccount=${quoteShellWord(account)}`,
+    ...(revealsKeys ? ['The account can then read the private keys in all Routes.'] : []),
   ].join('\n');
 }

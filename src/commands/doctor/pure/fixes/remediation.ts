@@ -62,6 +62,18 @@ export function describeImpact({ interrupts }: Pick<Remediation, 'interrupts'>):
   return interrupts === 'nothing' ? 'No traffic is interrupted.' : interrupts;
 }
 
+const DOCKER_RESTART_IMPACT = 'If docker.service requires flanneld.service, Docker restarts too.';
+
+export const NEW_SUBNET_IMPACT = 'The node may get a new subnet. Its pods must then be recreated.';
+
+/** Puts another impact before that of a fix, which then no longer says that it interrupts no traffic. */
+export function addImpact(fix: Remediation, impact: string): Remediation {
+  if (impact === 'nothing') return fix;
+  if (fix.interrupts === 'nothing') return { ...fix, interrupts: impact };
+  const ownImpact = fix.interrupts.replace(FLANNELD_RESTART_IMPACT, DOCKER_RESTART_IMPACT);
+  return { ...fix, interrupts: `${impact} ${ownImpact}` };
+}
+
 /** Creates a fix that runs the commands and then restarts flanneld, by default on the local node. */
 export function createFlanneldRestartFix(
   commands: readonly FixCommand[],
@@ -71,6 +83,14 @@ export function createFlanneldRestartFix(
     ...createFlanneldStartupFix(...commands, { verb: 'restart', ...nodes }),
     interrupts: FLANNELD_RESTART_IMPACT,
   };
+}
+
+/** Adds a restart of flanneld to a fix, and keeps the impact of both. */
+export function appendFlanneldRestart(
+  { commands, interrupts }: Remediation,
+  nodes?: Omit<FlanneldAction, 'verb'>,
+): Remediation {
+  return addImpact(createFlanneldRestartFix(commands, nodes), interrupts);
 }
 
 /**

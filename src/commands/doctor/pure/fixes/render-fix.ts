@@ -1,10 +1,14 @@
 /** Turns the steps of a fix into commands that suit the way in which flanneld runs on this host. */
 
+import { keepsSubnetOnRestart } from '../../../../core/flannel/allocation.ts';
+import { filterNodeLeases } from '../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, asCommandLine } from '../../../../core/model/advice.ts';
+import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import { truncatedList } from '../../../../util/wording.ts';
 import {
   type Check,
   type CheckId,
@@ -13,6 +17,7 @@ import {
   type Observations,
   type Remediation,
 } from '../check.ts';
+import { addImpact } from './remediation.ts';
 
 export type FixRenderer = (
   id: CheckId,
@@ -38,8 +43,28 @@ export function createFixRenderer(
       if (typeof command === 'string') return command;
       return 'verb' in command ? render(command) : asCommandLine(command);
     });
-    return { remediation: { ...remediation, commands }, advice };
+    const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
+    return { remediation: { ...addImpact(remediation, subnetLoss), commands }, advice };
   };
+}
+
+/** A starting flanneld gives up a lease that does not fit the network config. A fix that names its nodes states their loss itself. */
+function describeSubnetLoss(
+  { commands }: Remediation,
+  localNode: HostNode | null,
+  { site, observed: { etcd } }: Pick<Observations, 'site' | 'observed'>,
+): string {
+  const action = commands.find((command) => typeof command === 'object' && 'verb' in command);
+  const { config = null, leases = [] } = etcd.state === 'read' ? etcd.value.keys : {};
+  if (action === undefined || config === null || Array.isArray(action.on)) return 'nothing';
+
+  const isLocal = action.on === undefined && action.where === undefined;
+  const names = filterNodeLeases(leases, site.bigips)
+    .filter((lease) => !keepsSubnetOnRestart(lease, config))
+    .map(({ name }) => name)
+    .filter((name) => !isLocal || name === localNode?.lease?.name);
+  if (names.length === 0) return 'nothing';
+  return `A node whose lease does not fit the network config in etcd may get a new subnet, and its pods must then be recreated: ${truncatedList(names)}.`;
 }
 
 /** Restarts the flannel pod, or k3s, which embeds flannel. */
@@ -65,8 +90,7 @@ function chooseFlanneldRenderer(
   const knownNodes = nodes.state === 'read' ? nodes.value : [];
   const localIP = localNode?.publicIP ?? '';
   const node = knownNodes.find(({ internalIPs }) => internalIPs.includes(localIP));
-  const nodeNames = knownNodes.map(({ name }) => name);
-  return createKubectlRenderer(node?.name ?? hostname ?? '', nodeNames);
+  return createKubectlRenderer(node?.name ?? hostname ?? '', knownNodes);
 }
 
 /** These label selectors for flannel pods are mutually exclusive, so that no pod is restarted twice. */
@@ -84,7 +108,7 @@ type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
 
 /** Renders a flanneld action as a systemctl command, with the affected nodes in a trailing comment. */
 function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly string[] {
-  const comment = on === undefined ? where : `on ${on}`;
+  const comment = on === undefined ? where : `on ${[on].flat().join(', ')}`;
   // A plain stop also stops the units that require flanneld, such as Docker and the kubelet, and no start of flanneld brings them back.
   const jobMode = verb === 'stop' ? ' --job-mode=ignore-dependencies' : '';
   return [`systemctl ${verb} flanneld${jobMode}${comment === undefined ? '' : `   # ${comment}`}`];
@@ -93,15 +117,21 @@ function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly stri
 /** Creates a renderer for clusters in which flanneld runs as a pod. That is possible even if the leases are in etcd. */
 function createKubectlRenderer(
   localNodeName: string,
-  nodeNames: readonly string[],
+  nodes: readonly KubeNode[],
 ): FlanneldRenderer {
   return (action) => {
-    const { verb, on, where } = action;
+    const { verb, on = [], where } = action;
     if (where !== undefined) return renderSystemdAction(action);
     // A flannel pod cannot be stopped. The `restart` action that follows recreates the pod instead.
     if (verb === 'stop') return [];
 
-    const nodeName = on === undefined ? localNodeName : nodeNames.find((name) => name === on);
-    return buildPodRestartCommands(nodeName);
+    if (on === 'every node') return buildPodRestartCommands(undefined);
+    if (on.length === 0) return buildPodRestartCommands(localNodeName);
+    return on.flatMap((target) => {
+      const node = nodes.find(({ name, internalIPs }) => [name, ...internalIPs].includes(target));
+      return node
+        ? buildPodRestartCommands(node.name)
+        : renderSystemdAction({ verb, on: [target] });
+    });
   };
 }

@@ -140,7 +140,7 @@ function planRoutesWithConfigSync(
   if (!plan.isWaitingForSync || syncSource === undefined) return plan;
 
   const message = `The routes on ${name} are out of date. They are copied from ${syncSource.name} by ConfigSync, which flannel-bigip never starts.`;
-  const fix = `When the routes on ${syncSource.name} are correct, check \`tmsh show cm sync-status\` there. If ${name} has no pending changes of its own, run this command on ${syncSource.name}:\n  tmsh run cm config-sync to-group ${quoteShellWord(deviceGroup)}`;
+  const fix = `When the routes on ${syncSource.name} are correct, check \`tmsh show cm sync-status\` there. If ${name} has no pending changes of its own, run this command on ${syncSource.name}. It also copies all other pending changes, whoever made them:\n  tmsh run cm config-sync to-group ${quoteShellWord(deviceGroup)}`;
   // Source for which routes are copied to the peer: F5's ConfigSync documentation on synchronized partitions.
   return {
     ...plan,

@@ -240,7 +240,7 @@ describe('of two Nodes with one podCIDR, the one to delete is', () => {
       expect(getFix(unready)).toContain(
         `kubectl drain node-152 --ignore-daemonsets\n${forgotten('node-152')}`,
       );
-      expect(getFix(unready)).toContain('Reboot node-152');
+      expect(getFix(unready)).toMatch(/Reboot node-152.*labels and taints/);
     },
   );
 });

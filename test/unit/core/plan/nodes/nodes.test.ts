@@ -159,6 +159,7 @@ describe('a failed or ambiguous match', () => {
     const { fixes } = match([kubeNode(21), original, kubeNode(23)], [21, 22, 23].map(twin));
 
     expect(String(fixes[0]).match(/(?<=--mac \S+ {2}# on ).*/g)).toEqual(['node-21', 'node-23']);
+    expect(String(fixes[0])).toContain('Docker restarts too');
   });
 
   it.each([

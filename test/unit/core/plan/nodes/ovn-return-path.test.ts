@@ -187,6 +187,13 @@ describe('reports', () => {
       'tmsh create net self /Common/flannel-traffic-group-1 address A-FREE-ADDRESS/24 vlan /Common/internal',
     ],
     [
+      'that a new floating self IP changes the source address of other applications',
+      { bigips: buildPair(SERVING) },
+      'error',
+      /^bigip-1 and bigip-2 have no floating self IP/,
+      'Impact of the fix: virtual servers with SNAT automap',
+    ],
+    [
       'that the policy has the addresses of both units',
       { waysOut: createReading(buildGateways(policy('both', [SELF_IP, PEER_IP], ...NAMESPACES))) },
       'error',

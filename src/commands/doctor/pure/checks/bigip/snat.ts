@@ -36,7 +36,6 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_LATER, failureOf, type Impact } from '../../findings.ts';
-import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
 import { sharesTunnelWithPeer } from './shared-tunnel.ts';
 
 /** A floating self IP at which replies from pods do not arrive, and the virtual servers that use it for SNAT. */
@@ -100,13 +99,17 @@ export function checkStaticRouteSnat(
   );
   if (unusable === null) return;
 
-  const { line, advice } = suggestFloatingSelfIp(device, nodeVlan, unusable.selfIp.trafficGroup);
+  const { line, impact, advice } = suggestFloatingSelfIp(
+    device,
+    nodeVlan,
+    unusable.selfIp.trafficGroup,
+  );
   report.problem('bigip-self-ip', {
     ...describeSnatFailure(bigipName, unusable, nodeVlan, 'lost'),
     impact: breaksClientsOf(unusable.virtuals, scopedDevice, site),
     // Each BIG-IP reports only one problem with its self IPs.
     supersededBy: [failureOf(['bigip-self-ip'], bigipName)],
-    remediation: createNonDisruptiveFix(line),
+    remediation: { commands: [line], interrupts: impact },
     advice,
   });
 }
@@ -156,12 +159,18 @@ export function checkTunnelSnat(
     return;
   }
 
+  const peerImpact = findHaPeers(bigip.name, observed)
+    ? ''
+    : ' The HA peer was not read, so it gets no SNAT pool, and resets their connections while it is active.';
   report.problem('bigip-self-ip', {
     ...failure,
-    remediation: createNonDisruptiveFix(
-      ...buildSnatPoolCommands(bigip, site, observed),
-      ...buildIruleCommands(device, unusable.virtuals),
-    ),
+    remediation: {
+      commands: [
+        ...buildSnatPoolCommands(bigip, site, observed),
+        ...buildIruleCommands(device, unusable.virtuals),
+      ],
+      interrupts: `These virtual servers then use a source address in the pod network, to which pool members outside the cluster cannot reply.${peerImpact}`,
+    },
     advice: `Run the commands on one BIG-IP, and let ConfigSync copy the changes. CIS and AS3 overwrite the virtual servers that they manage. For those virtual servers, add ${SNAT_RULE} to the iRules in their declaration instead.`,
   });
 }

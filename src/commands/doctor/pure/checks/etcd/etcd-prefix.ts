@@ -68,9 +68,9 @@ export function reportEmptyPrefix(
 
   const misplaced = configLocations.find(({ key }) => isMisplacedConfigKey(key, prefix));
   if (misplaced) {
-    const cleanupCommands = buildCommandToDeleteKeyAtPrefix(misplaced, prefix, etcdDescription);
+    const { commands, interrupts } = suggestDeletingKeyAtPrefix(misplaced, prefix, etcdDescription);
     const fixWithApply = {
-      remediation: createNonDisruptiveFix(...cleanupCommands, citeApply(misplaced.api)),
+      remediation: { commands: [...commands, citeApply(misplaced.api)], interrupts },
       advice: `Check the network section of the site file first. \`apply\` writes that config, and ignores the value of ${escapeUnprintable(misplaced.key)}.`,
     };
     const manualFix = {
@@ -104,26 +104,32 @@ export function reportEmptyPrefix(
   report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
 }
 
-/** Returns whether a network config is stored at or under the prefix, but not in the key that flanneld reads. */
+/**
+ * Returns whether a network config is stored at or under the prefix, in a key that no flanneld can read. A key named `config` may belong
+ * to a running network, for which the prefix is wrong.
+ */
 function isMisplacedConfigKey(key: string, prefix: string): boolean {
-  return key === prefix || (key.startsWith(`${prefix}/`) && key !== configKey(prefix));
+  return (key === prefix || key.startsWith(`${prefix}/`)) && !key.endsWith('/config');
 }
 
 /**
  * Builds an etcdctl command for a network config that was mistakenly written to the prefix itself.
  * That key must be deleted, because etcd v2 needs the prefix to be a directory.
  */
-function buildCommandToDeleteKeyAtPrefix(
+function suggestDeletingKeyAtPrefix(
   { api, key }: NetworkConfigLocation,
   prefix: string,
   etcdDescription: string,
-): string[] {
-  if (api !== 'v2' || key !== prefix) return [];
+): Remediation {
+  if (api !== 'v2' || key !== prefix) return createNonDisruptiveFix();
 
   // Without --endpoints, etcdctl connects to localhost.
   const urls = etcdDescription.match(/https?:\/\/[^\s,]+/g) ?? [];
   const endpointsOption = urls.length > 0 ? `--endpoints ${quoteShellWord(urls.join(','))} ` : '';
-  return [`ETCDCTL_API=2 etcdctl ${endpointsOption}rm ${quoteShellWord(key)}`];
+  return {
+    commands: [`ETCDCTL_API=2 etcdctl ${endpointsOption}rm ${quoteShellWord(key)}`],
+    interrupts: `etcdctl deletes ${key} without a backup.`,
+  };
 }
 
 /** Finds network configs under another prefix or in the other store, and suggests a `doctor` command for the first of them. */

@@ -52,7 +52,7 @@ import {
   type ProblemDetails,
 } from '../../findings.ts';
 import {
-  createFlanneldRestartFix,
+  appendFlanneldRestart,
   formatExpectedAndFound,
   selectNodesForRestart,
   suggestApply,
@@ -195,7 +195,7 @@ function reportConfigDrift(
   const applyFix = suggestApply(plan);
   const fix =
     applyFix.remediation && hasStartedWithWrongVni(keys, observed, site)
-      ? { remediation: createFlanneldRestartFix(applyFix.remediation.commands) }
+      ? { remediation: appendFlanneldRestart(applyFix.remediation) }
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
@@ -259,10 +259,10 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void 
     (finding) => finding.object === object && finding.restarts,
   )?.restarts;
   const applyFix = suggestApply(plan);
-  const commands = applyFix.remediation?.commands;
+  const { remediation } = applyFix;
   const fix =
-    restartScope && commands
-      ? { remediation: createFlanneldRestartFix(commands, selectNodesForRestart(restartScope)) }
+    restartScope && remediation
+      ? { remediation: appendFlanneldRestart(remediation, selectNodesForRestart(restartScope)) }
       : applyFix;
 
   const name = bigipName ?? '';
@@ -340,9 +340,12 @@ function suggestLeaseRemovalAndFlanneldRestart(
   if (restartScope === undefined || leases.some(isNodeLease)) return null;
 
   const command = citeCommand('remove', ...leases.map(formatLeaseArgument));
-  const remediation = createFlanneldRestartFix([command], selectNodesForRestart(restartScope));
   const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';
-  return dropsRoutes ? { ...remediation, interrupts: UNREADABLE_KEY_REMOVAL_IMPACT } : remediation;
+  const interrupts = dropsRoutes ? UNREADABLE_KEY_REMOVAL_IMPACT : 'nothing';
+  return appendFlanneldRestart(
+    { commands: [command], interrupts },
+    selectNodesForRestart(restartScope),
+  );
 }
 
 /** The warning of each of these rules is omitted if the check fails, because that failure reports the same problem. */

@@ -15,7 +15,7 @@ import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER } from '../../findings.ts';
-import { createFlanneldRestartFix } from '../../fixes/remediation.ts';
+import { addImpact, createFlanneldRestartFix } from '../../fixes/remediation.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 
 /** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */
@@ -68,9 +68,9 @@ export function checkRangeExhaustion(
     impact: BREAKS_LATER,
     message: `${message} Leases that match no Kubernetes Node take up ${removableLeases.length} of the ${total} subnets.`,
     subjects: nodeNames,
-    remediation: {
-      ...createFlanneldRestartFix([removeCommand], { on: nodeNames.join(', ') }),
-      interrupts: `No traffic is interrupted if these hosts no longer exist. Ping them first: ${hosts}.`,
-    },
+    remediation: addImpact(
+      createFlanneldRestartFix([removeCommand], { on: nodeNames }),
+      `The hosts of these leases leave the pod network, if they still exist. Ping them first: ${hosts}.`,
+    ),
   });
 }

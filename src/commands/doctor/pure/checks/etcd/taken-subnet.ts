@@ -34,10 +34,11 @@ export function reportTakenBigipSubnets(
   { site, report }: CheckContext,
 ): void {
   const bigipNames = bigips.map(({ name }) => name);
-  const nodeList = truncatedList(nodes.map((node) => formatLeasePublicIP(node) ?? node.name));
+  const nodeIPs = nodes.map((node) => formatLeasePublicIP(node) ?? node.name);
+  const nodeList = truncatedList(nodeIPs);
   const reason = configChange ? ' The allocation range in etcd includes that subnet.' : '';
   const applyCommand = citeCommand('apply');
-  const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeList });
+  const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeIPs });
   const remediation = {
     commands: [...restartFix.commands, applyCommand],
     interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,

@@ -20,9 +20,9 @@ import type { CheckContextWithLeases } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import {
+  addImpact,
   createFlanneldRestartFix,
   createFlanneldStartupFix,
-  createNonDisruptiveFix,
 } from '../../fixes/remediation.ts';
 import { findVxlanDeviceProblems } from './vxlan-device.ts';
 
@@ -62,7 +62,7 @@ export function checkKernelEntries(
       supersededBy: [failureOf(['linux-flanneld'])],
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
-      remediation: createFlanneldRestartFix([REPAIR_COMMAND]),
+      remediation: addImpact(createFlanneldRestartFix([REPAIR_COMMAND]), describeRemoval(stale)),
       advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeWithSiteFile('apply', '--rewrite')}.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
@@ -92,7 +92,7 @@ export function checkKernelEntries(
         message,
         subjects,
         found: example.found,
-        ...suggestRepair(node),
+        ...suggestRepair(node, stale),
         impact: MAY_BREAK_LOCAL_NODE,
         causedBy: [cause],
       });
@@ -115,8 +115,11 @@ export function checkKernelEntries(
   report.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
 }
 
-function suggestRepair(node: HostNode): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const remediation = createFlanneldStartupFix(REPAIR_COMMAND);
+function suggestRepair(
+  node: HostNode,
+  stale: StaleEntries,
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const remediation = addImpact(createFlanneldStartupFix(REPAIR_COMMAND), describeRemoval(stale));
   if (!writesOnlyFdbEntries(node)) return { remediation };
   const advice =
     'If traffic still fails, restart flanneld. Before v0.9, it writes no ARP entries for a lease that it has missed.';
@@ -174,8 +177,15 @@ function reportStaleKernelEntries(stale: StaleEntries, report: Report): void {
 
   report.warn(selectCheckForStaleEntries(stale), {
     message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases. Stale entries are harmless.`,
-    remediation: createNonDisruptiveFix(...commands),
+    remediation: { commands, interrupts: describeRemoval(stale) },
   });
+}
+
+/** Describes the impact of deleting stale entries, as `node repair` also does. A route and an FDB entry may still form a working path. */
+function describeRemoval({ routes, fdb }: StaleEntries): string {
+  if (routes.length === 0 || fdb.length === 0) return 'nothing';
+  const subnets = truncatedList(routes.map(({ dst }) => dst));
+  return `If a host still uses ${subnets} although its lease is gone, this node can no longer reach it there.`;
 }
 
 function selectCheckForStaleEntries({ routes, neighbours }: StaleEntries) {

@@ -23,12 +23,15 @@ import { listSectionCheckIds } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
 import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
 import {
+  addImpact,
   createFlanneldRestartFix,
   createFlanneldStartupFix,
-  createNonDisruptiveFix,
   LIST_FLANNEL_PODS_COMMAND,
+  NEW_SUBNET_IMPACT,
 } from '../../fixes/remediation.ts';
 import { checkPodBridge } from './pod-bridge.ts';
+
+const IPV6_FORWARDING = 'net.ipv6.conf.all.forwarding';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
 export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {
@@ -185,7 +188,7 @@ function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, repor
   const cause = failureOf(['linux-flanneld']);
   report.problem('linux-node', {
     message,
-    remediation: createFlanneldRestartFix([]),
+    remediation: addImpact(createFlanneldRestartFix([]), NEW_SUBNET_IMPACT),
     advice,
     impact: MAY_BREAK_LOCAL_NODE,
     causedBy: [cause],
@@ -270,7 +273,7 @@ function checkDockerOptions(
 function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: Report): void {
   const disabledSysctls = [
     ...(config.ipv4 && forwarding.ipv4 === false ? ['net.ipv4.ip_forward'] : []),
-    ...(config.ipv6 && forwarding.ipv6 === false ? ['net.ipv6.conf.all.forwarding'] : []),
+    ...(config.ipv6 && forwarding.ipv6 === false ? [IPV6_FORWARDING] : []),
   ];
   const isUnknown =
     (config.ipv4 && forwarding.ipv4 === null) || (config.ipv6 && forwarding.ipv6 === null);
@@ -280,13 +283,17 @@ function checkIpForwarding({ host: { forwarding }, config }: HostNode, report: R
     return;
   }
 
+  const ipv6Impact = disabledSysctls.includes(IPV6_FORWARDING)
+    ? ' It loses an IPv6 default route from router advertisements, unless that interface has accept_ra=2.'
+    : '';
   report.problem('linux-ip-forward', {
     message:
       'IP forwarding is disabled, so the node does not forward packets between pods and the tunnel.',
     found: disabledSysctls.map((name) => `${name} = 0`).join(', '),
-    remediation: createNonDisruptiveFix(
-      ...disabledSysctls.map((name) => `sysctl -w ${quoteShellWord(name)}=1`),
-    ),
+    remediation: {
+      commands: disabledSysctls.map((name) => `sysctl -w ${quoteShellWord(name)}=1`),
+      interrupts: `The node then routes between all its interfaces, as far as its firewall allows.${ipv6Impact}`,
+    },
     advice: 'Also add the setting to /etc/sysctl.d/, so that it survives a reboot.',
     impact: MAY_BREAK_LOCAL_NODE,
   });

@@ -55,7 +55,7 @@ export function checkPodBridge({ host, lease, config }: HostNode, report: Report
           `ip addr add ${desired} dev ${quoteShellWord(name)}`,
           `ip addr del ${current} dev ${quoteShellWord(name)}`,
         ],
-        interrupts: 'Pods with IPs in the old subnet lose connectivity and must be recreated.',
+        interrupts: `Pods and other containers on ${name} lose connectivity and must be recreated.`,
       },
       advice:
         'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',

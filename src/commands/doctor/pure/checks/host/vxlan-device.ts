@@ -17,6 +17,7 @@ import type { Remediation } from '../../check.ts';
 import type { Report } from '../../findings.ts';
 import { type CheckDetails, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import {
+  addImpact,
   createFlanneldRestartFix,
   createFlanneldStartupFix,
   createFlanneldStopFix,
@@ -24,6 +25,9 @@ import {
 } from '../../fixes/remediation.ts';
 
 const REPAIR_COMMAND = citeCommand('node repair');
+
+const DEVICE_REPLACEMENT_IMPACT =
+  "This node's pods are cut off until flanneld is back, and then from any node or BIG-IP that keeps the old settings.";
 
 /** VXLAN over IPv4 adds this many bytes to each packet (RFC 7348). */
 const VXLAN_OVERHEAD_BYTES = 50;
@@ -45,7 +49,7 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
     problems.push({ message, expected, found, remediation });
 
   if (device === undefined) {
-    const otherDevices = host.links.filter((link) => /^flannel\.\d+$/.test(link.name));
+    const otherDevices = host.links.filter(isFlannelDevice);
     const current = otherDevices.map((link) => link.name).join(', ') || 'no flannel device';
     const reason =
       otherDevices.length > 0
@@ -154,9 +158,15 @@ function suggestRecreatingDevice(node: HostNode): Remediation {
       `ip link add ${name} address ${leaseMac} type vxlan id ${config.vxlan.vni} local ${localIP} dev ${quoteShellWord(underlay.name)} dstport ${effectiveVxlanPort(config)} nolearning${gbpOption}`,
     );
   }
-  return needsFlanneldStop(host)
+  const fix = needsFlanneldStop(host)
     ? createFlanneldStopFix(commands, host.unitsBoundToFlanneld)
     : createFlanneldRestartFix(commands);
+  // A device with other settings still works if the other nodes have them too.
+  return host.links.some(isFlannelDevice) ? addImpact(fix, DEVICE_REPLACEMENT_IMPACT) : fix;
+}
+
+function isFlannelDevice({ name }: Link): boolean {
+  return /^flannel\.\d+$/.test(name);
 }
 
 /** From v0.27.4, a running flanneld recreates a deleted device immediately. Only a service can be stopped, and a pod cannot. */

@@ -25,7 +25,12 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
-import { createFlanneldRestartFix, suggestApply } from '../../fixes/remediation.ts';
+import {
+  addImpact,
+  createFlanneldRestartFix,
+  NEW_SUBNET_IMPACT,
+  suggestApply,
+} from '../../fixes/remediation.ts';
 import { assessImpactOnNodes } from '../../site-traffic.ts';
 import {
   reportAddressMismatch,
@@ -166,7 +171,8 @@ function suggestLeaseRecovery(nodeName: string, { api, config }: Snapshot): Part
     return {
       advice: 'First restore the network config in etcd. A restarted flanneld would wait for it.',
     };
-  if (api === 'v3') return { remediation: createFlanneldRestartFix([], { on: nodeName }) };
+  const restartFix = createFlanneldRestartFix([], { on: [nodeName] });
+  if (api === 'v3') return { remediation: addImpact(restartFix, NEW_SUBNET_IMPACT) };
   const advice = advise`Compare /run/flannel/subnet.env on ${nodeName} with the output of ${citeCommand('list')}. If another node now holds that subnet, delete the file, because flannel v0.8 to v0.17 would reclaim the subnet. Then restart flanneld on ${nodeName}. ${IGNORE_NODE_ADVICE}`;
   return { advice };
 }

@@ -80,6 +80,9 @@ it('suggests a tmsh command for the floating self IP, with a placeholder for its
   expect(checks.flatMap(({ remediation }) => remediation?.commands ?? [])).toEqual([
     'tmsh create net self /Common/flannel-traffic-group-1 address A-FREE-ADDRESS/24 vlan /Common/internal traffic-group /Common/traffic-group-1 allow-service none',
   ]);
+  expect(checks[0]?.remediation?.interrupts).toMatch(
+    /SNAT automap in \/Common\/traffic-group-1 .* all servers on \/Common\/internal/,
+  );
 });
 
 /** Two units with a tunnel each. */
@@ -188,6 +191,19 @@ it.each([
     expect(listFailures(units).map(({ effect }) => effect)).toEqual(effects);
   },
 );
+
+it('says which connections the iRule for SNAT can break', () => {
+  const units = pair({ selfIps: [...device().selfIps, OUTSIDE], automap: [virtual()] });
+  const impact = listFailures(units)[0]?.remediation?.interrupts;
+  expect(impact).toContain('outside the cluster cannot reply');
+  expect(impact).not.toContain('resets');
+
+  const unreadPeer = { hostname: 'bigip-3.example.com', failoverState: null };
+  const withUnreadPeer = units.map((unit) => ({ ...unit, peers: [...unit.peers, unreadPeer] }));
+  expect(listFailures(withUnreadPeer)[0]?.remediation?.interrupts).toMatch(
+    /no SNAT pool, and resets/,
+  );
+});
 
 const onTunnel = (address: string) => ({
   ...floating('/Common/fl-tunnel'),
