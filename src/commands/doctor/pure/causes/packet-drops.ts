@@ -18,7 +18,7 @@ import {
 } from '../../../../core/plan/host/host-node.ts';
 import { formatSubnet, parseSubnet } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
-import type { CheckId } from '../check.ts';
+import type { CheckId, Remediation } from '../check.ts';
 import { DOCKER_BRIDGE } from '../checks/host/pod-bridge.ts';
 import type { CheckDetails, Report } from '../findings.ts';
 import {
@@ -29,7 +29,6 @@ import {
   FORWARDING_EFFECT,
   TRUSTED_ZONE_EFFECT,
 } from '../fixes/firewall-fix.ts';
-import { createNonDisruptiveFix } from '../fixes/remediation.ts';
 
 /** A cause of packet loss, with the id of the check that reports it. */
 export interface DropCause extends CheckDetails {
@@ -69,7 +68,10 @@ export function explainWrongRoute(
     message: `Packets to ${destination} bypass the route that flanneld installed.`,
     found: isPolicyRule ? `${routeText} (selected by an ip rule)` : routeText,
     remediation: isPolicyRule
-      ? createNonDisruptiveFix(`ip rule add to ${clusterCidr} lookup main priority 1`)
+      ? {
+          commands: [`ip rule add to ${clusterCidr} lookup main priority 1`],
+          interrupts: `All traffic to ${clusterCidr} then bypasses the other ip rules, such as those of a VPN.`,
+        }
       : {
           commands: [`ip route del ${routeText}`],
           interrupts:
@@ -327,18 +329,22 @@ export function explainRpFilterDrop(
     id: 'linux-rp-filter',
     message: `Reverse path filtering (rp_filter) on ${interfaceName} drops replies, because the route to their source uses another interface.`,
     found: `${counters.misrouted} packets dropped during the test`,
-    remediation: createNonDisruptiveFix(buildLooseRpFilterCommand(interfaceName)),
+    remediation: createLooseRpFilterFix(interfaceName),
     advice:
       'Also add the setting to /etc/sysctl.d/, so that it survives a reboot. Alternatively, correct the route to the source address.',
   };
 }
 
 /**
- * Builds the command that sets an interface's `rp_filter` to 2 (loose). The setting for `all` cannot override that, because Linux uses the
+ * Creates the fix that sets an interface's `rp_filter` to 2 (loose). The setting for `all` cannot override that, because Linux uses the
  * higher of the two values. See ip-sysctl.rst.
  */
-function buildLooseRpFilterCommand(interfaceName: string): string {
-  return `sysctl -w net.ipv4.conf.${quoteShellWord(interfaceName.replaceAll('.', '/'))}.rp_filter=2`;
+function createLooseRpFilterFix(interfaceName: string): Remediation {
+  const sysctlName = quoteShellWord(interfaceName.replaceAll('.', '/'));
+  return {
+    commands: [`sysctl -w net.ipv4.conf.${sysctlName}.rp_filter=2`],
+    interrupts: `No traffic is interrupted, but ${interfaceName} then accepts any source address that has a route, even a spoofed one.`,
+  };
 }
 
 /**
@@ -352,6 +358,6 @@ export function checkStrictRpFilter({ host, deviceName }: HostNode, report: Repo
 
   report.warn('linux-rp-filter', {
     message: `Reverse path filtering (rp_filter) on ${deviceName} is strict. The node drops client traffic that the BIG-IP forwards without SNAT.`,
-    remediation: createNonDisruptiveFix(buildLooseRpFilterCommand(deviceName)),
+    remediation: createLooseRpFilterFix(deviceName),
   });
 }

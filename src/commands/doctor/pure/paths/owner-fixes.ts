@@ -30,16 +30,18 @@ import {
 import { renderTmshShellCommands } from '../../../../core/plan/bigip/tmsh.ts';
 import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
 import { canRunWatch, type RoutedBigIp, type Site } from '../../../../core/site/site.ts';
+import { groupMembersByNetwork } from '../../../../core/traffic/members-by-subnet.ts';
 import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import { formatRouteNetwork, isAdoptableRoute } from '../../../../core/traffic/site-objects.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { addressToString } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import type { Remediation } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
 import { guardCisStartOnSite } from '../fixes/cis-start.ts';
-import { createNonDisruptiveFix, formatCisLogsCommand } from '../fixes/remediation.ts';
+import { formatCisLogsCommand } from '../fixes/remediation.ts';
 
 type OtherOwner = Exclude<PathMaintainer, 'flannel-bigip'>;
 type Fix = Pick<CheckDetails, 'remediation' | 'advice'>;
@@ -133,9 +135,10 @@ export function adviseOnDynamicRouting(bigip: RoutedBigIp): string {
 function suggestManualRoutes(
   bigip: RoutedBigIp,
   missingPaths: readonly SubnetPath[],
-  { device, paths }: Traffic,
+  traffic: Traffic,
   site: Site,
 ): Fix {
+  const { device, paths } = traffic;
   const { routeDomain } = resolveDeviceNames(bigip);
   const finder = new GatewayFinder(
     [...new Set(paths.map(({ lease }) => lease))],
@@ -164,7 +167,25 @@ function suggestManualRoutes(
   // The report merges the results of several BIG-IPs only if their fixes are identical.
   const target = site.bigips.length > 1 ? 'each named BIG-IP' : bigip.name;
   const purpose = `The routes are maintained manually, so correct them on ${target}.`;
-  return { remediation: { ...createNonDisruptiveFix(...commands), purpose } };
+  const interrupts = describeDivertedMembers(missingPaths, routeDomain, traffic);
+  return { remediation: { commands, interrupts, purpose } };
+}
+
+/** On a shared BIG-IP, a host outside the cluster may have an address in a pod subnet. */
+function describeDivertedMembers(
+  missingPaths: readonly SubnetPath[],
+  routeDomain: number,
+  { pools }: Traffic,
+): Remediation['interrupts'] {
+  const foreignMembers = pools
+    .flatMap(({ members }) => members)
+    .filter(({ kind }) => kind === 'foreign');
+  const networks = missingPaths.map(({ subnet }) => formatRouteNetwork(subnet, routeDomain));
+  const divertedMembers = [...groupMembersByNetwork(foreignMembers, networks).values()].flat();
+  if (divertedMembers.length === 0) return 'nothing';
+
+  const addresses = [...new Set(divertedMembers.map(({ address }) => address))];
+  return `Traffic to these pool members then goes to the nodes too, although they may be hosts outside this cluster: ${truncatedList(addresses)}.`;
 }
 
 /**

@@ -250,6 +250,25 @@ describe('a missing route', () => {
     expect(failure?.advice).toEqual(advice && expect.stringMatching(advice));
   });
 
+  it.each([
+    ['10.244.12.80', /^Traffic to these pool members then .*: 10\.244\.12\.80\.$/],
+    ['10.244.99.80', /^nothing$/],
+  ])("says whether it diverts another team's pool member at %s", (address, impact) => {
+    const otherPool = [address, '192.168.7.80'].map((memberAddress) => ({
+      pool: '/Common/erp',
+      address: memberAddress,
+      monitored: 'up' as const,
+    }));
+    const routes = [manualRoute(11), DEFAULT_ROUTE];
+    const ready = members.map(({ address }) => address);
+    const slice = { service: 'shop/web', ports: [''], ready, notReady: [] };
+    const { checks } = diagnoseRouted(
+      { routes, members: [...members, ...otherPool] },
+      { ...lostOn12, serviceSlices: createReading([slice]) },
+    );
+    expect(findFirstFailure(checks)?.remediation?.interrupts).toMatch(impact);
+  });
+
   it("is created in the site's route domain, even if the partition defaults to another one", () => {
     const routes = [{ ...manualRoute(11), path: '/k8s/node-11' }];
     const { checks } = diagnoseRouted({ routes, members, routeDomains: { k8s: 5 } }, lostOn12);

@@ -21,6 +21,7 @@ import {
   NOT_READ,
   type Parts,
   read,
+  trace,
 } from '../observations.ts';
 
 const NO_INTERRUPTION = /^Restarting flanneld interrupts no traffic/;
@@ -300,4 +301,32 @@ it.each([
   const unread = [{ kind, reason: 'denied', serviceAccount: 'kube-system:flannel-bigip' }];
   const advice = suggestGrantingReads(unread, { unread, resources: [] }, []);
   expect(advice?.includes('private keys')).toBe(revealsKeys);
+});
+
+describe("a fix for the node's routing", () => {
+  const lostPings = trace().pings.map((ping) => ({ ...ping, received: 0 }));
+
+  it('says that its ip rule overrides the other rules', () => {
+    const route = { dst: '', gateway: '10.1.10.1', dev: 'eth0', metric: 0, type: 'unicast' };
+    const traces = [trace({ route: { ...route, table: '77' }, pings: lostPings })];
+    expect(findFix('linux-route', onHost({ traces }))).toMatchObject({
+      commands: [expect.stringMatching(/^ip rule add/)],
+      interrupts: expect.stringMatching(/all traffic to 10\.244\.0\.0\/16.*other ip rules/i),
+    });
+  });
+
+  it.each([
+    ['is strict', { rpFilter: { all: 1, eth0: 0, 'flannel.1': 0 } }],
+    [
+      'drops replies',
+      {
+        traces: [
+          trace({ pings: lostPings, moved: { sent: 9, received: 9, unsent: 0, misrouted: 9 } }),
+        ],
+      },
+    ],
+  ])('says what loose filtering accepts if rp_filter %s', (_, state) => {
+    const fix = findFix('linux-rp-filter', onHost(state));
+    expect(fix?.interrupts).toMatch(/flannel\.1 then accepts .* spoofed/);
+  });
 });
