@@ -1,7 +1,10 @@
 // A restart of CIS can interrupt all traffic, so `doctor` offers it only where nothing milder helps, and only for the right instance.
 
 import { describe, expect, it } from 'vitest';
-import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import {
+  BACKEND_DATA,
+  buildFlannelAnnotations,
+} from '../../../../../../src/core/flannel/annotations.ts';
 import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import { LOCAL_TRAFFIC_GROUP } from '../../../../../../src/core/model/bigip/objects.ts';
 import type { CisDeployment } from '../../../../../../src/core/model/cis.ts';
@@ -93,6 +96,18 @@ describe('a missing FDB record of an annotated Node', () => {
     ];
     const state = { ...WITHOUT_RECORD, hostname: 'lb-1', peers };
     expect(listFixCommands(state, { cisDeployments })).toEqual([restartOf('cis')]);
+  });
+
+  it('is waited for if no CIS is known to be that of this HA unit', () => {
+    const peers = [{ hostname: 'lb-2', failoverState: 'active' }];
+    expect(listFixCommands({ ...WITHOUT_RECORD, peers })).toEqual([WAIT]);
+  });
+
+  it('is not waited for if CIS misreads the annotations', () => {
+    const backendData = JSON.stringify({ VNI: 1, VtepMAC: macOf(11) });
+    const annotations = { ...kubeNode(11).annotations, [BACKEND_DATA]: backendData };
+    const nodes = read([kubeNode(11, { annotations }), kubeNode(12)]);
+    expect(findResult(WITHOUT_RECORD, { nodes })?.advice).toContain('misreads the VTEP MAC');
   });
 
   it('gets the restart if CIS has written no record', () => {
