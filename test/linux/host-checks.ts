@@ -4,7 +4,7 @@ import { runCli, TUNED_CLI_COMMAND, temporaryFolder } from '../support/cli/proce
 import type { NamespaceHost } from '../support/network/host.ts';
 
 /** Runs the CLI with a `ps` that omits the processes of other tests. Their network namespaces are unreadable on the host. */
-function runAmongOwnProcesses(host: NamespaceHost, args: readonly string[]) {
+export function runAmongOwnProcesses(host: NamespaceHost, args: readonly string[]) {
   const folder = temporaryFolder();
   const script = `#!/bin/sh\nPATH=\${PATH#*:} ps "$@" | grep -Ev "^ *[0-9]+ +- "\n`;
   writeFileSync(path.join(folder, 'ps'), script, { mode: 0o755 });

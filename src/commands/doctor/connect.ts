@@ -1,10 +1,20 @@
-import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
+import { FLANNELD_UNIT_NAMES } from '../../core/flannel/flanneld-unit.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  type FlagOverrides,
+  onOwnLine,
+} from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
 import { canGetBigipCredentials, NO_CREDENTIALS_REASON } from '../../engine/connect/bigips.ts';
 import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
-import { inheritFlanneldEtcdSettings } from '../../engine/connect/local-flanneld.ts';
+import {
+  inheritFlanneldEtcdSettings,
+  omitOverriddenSettings,
+} from '../../engine/connect/local-flanneld.ts';
 import { openNodesAsLeaseSource } from '../../engine/connect/nodes.ts';
 import {
   type ConnectionFlags,
@@ -24,9 +34,10 @@ import {
   withProviders,
 } from '../../engine/providers.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
-import { DEFAULT_FLANNELD_UNIT, findLocalFlanneld } from '../../io/files/flanneld-environment.ts';
+import { findLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { isWatchPausedInPod } from '../../io/files/pause-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
+import { readFlanneldUnit } from '../../providers/host/processes.ts';
 import type { ProbeContext } from './probes/context.ts';
 import {
   DOCTOR_SELECTORS,
@@ -59,18 +70,42 @@ export async function openProbeContext(
 
   const { runtime } = context;
   const alternatives = FORMS_WITHOUT_SITE_FILE.map(runtime.formatAdvice);
-  throwMissingSiteFile(runtime, alternatives, offerLeaseChecks(flags, runtime));
+  throwMissingSiteFile(runtime, alternatives, await offerLeaseChecks(flags, runtime));
 }
 
 /** Offers `doctor --only etcd,nodes` if a flag, a variable or this host's flanneld names an etcd. */
-function offerLeaseChecks(flags: ConnectionFlags, runtime: Runtime): Advice | undefined {
-  if (!isEtcdSettingOverridden('endpoints', flags, runtime) && findLocalFlanneld() === null)
-    return undefined;
+async function offerLeaseChecks(
+  flags: ConnectionFlags,
+  runtime: Runtime,
+): Promise<Advice | undefined> {
+  if (!isEtcdNamed(flags, runtime) && (await findFallbackUnit()) === undefined) return undefined;
   const kubeconfigFlags = flags.kubeconfig ? [] : ['--kubeconfig FILE'];
   const command = citeCommand('doctor', '--only etcd,nodes', ...kubeconfigFlags);
   return runtime.formatAdvice(
     advise`To check flannel's leases and the Nodes without a site file, run:${onOwnLine(command)}`,
   );
+}
+
+/** Returns whether a flag, a variable, `flanneld.service` or flanneld's environment file names an etcd. */
+function isEtcdNamed(flags: ConnectionFlags, runtime: Runtime): boolean {
+  return isEtcdSettingOverridden('endpoints', flags, runtime) || findLocalFlanneld() !== null;
+}
+
+/** Finds a unit of another name, such as `flannel.service`. Only `doctor` takes its etcd, and only if nothing else names one. */
+async function findFallbackUnit(): Promise<string | undefined> {
+  const unit = await readFlanneldUnit();
+  return unit?.usesEtcd ? unit.name : undefined;
+}
+
+/** Converts a unit's etcd settings to flags, because the commands that `doctor` suggests do not read that unit. */
+function convertUnitToFlags(
+  unitName: string,
+  flags: ConnectionFlags,
+  runtime: Runtime,
+): FlagOverrides {
+  const settings = findLocalFlanneld(unitName)?.settings ?? {};
+  const { ca, password: _, ...others } = omitOverriddenSettings(settings, {}, flags, runtime);
+  return ca === undefined ? others : { cacert: ca, ...others };
 }
 
 /**
@@ -84,10 +119,11 @@ export async function openHostProbeContext(
   context: CommandContext,
 ): Promise<ProbeContext> {
   const { runtime } = context;
-  const flanneldRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
-  if (!loaded && !flanneldRuntime && !isEtcdSettingOverridden('endpoints', flags, runtime)) {
+  const needsFallbackUnit = !loaded && !isEtcdNamed(flags, runtime);
+  const unitName = needsFallbackUnit ? await findFallbackUnit() : undefined;
+  if (needsFallbackUnit && unitName === undefined) {
     throw new CliError(
-      `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown, because this host has no readable systemd unit ${DEFAULT_FLANNELD_UNIT}.`,
+      `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown, because this host has no readable systemd unit ${FLANNELD_UNIT_NAMES.join(' or ')} that is in use with etcd.`,
       {
         exit: EXIT.invalid,
         fix: 'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',
@@ -95,11 +131,20 @@ export async function openHostProbeContext(
     );
   }
 
+  const flanneldRuntime = inheritFlanneldEtcdSettings(
+    flags,
+    loaded?.site ?? null,
+    runtime,
+    unitName,
+  );
   const siteFile = loaded ?? {
     ...(await loadPlaceholderSite('etcd', flags, runtime)),
     findings: [],
   };
-  return createProbeContext(flags, siteFile, { ...context, runtime: flanneldRuntime ?? runtime });
+  return {
+    ...createProbeContext(flags, siteFile, { ...context, runtime: flanneldRuntime ?? runtime }),
+    ...(unitName && { etcdFlags: convertUnitToFlags(unitName, flags, runtime) }),
+  };
 }
 
 /** Creates the functions through which `doctor` connects to and reads the etcd, Nodes and BIG-IPs of a site. */

@@ -2,17 +2,14 @@ import { isIP } from 'node:net';
 import path from 'node:path';
 import { Parser } from 'yargs/helpers';
 import type { FlanneldSettings } from '../../core/flannel/flanneld-environment.ts';
+import { DEFAULT_FLANNELD_UNIT } from '../../core/flannel/flanneld-unit.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { SystemdUnitSettings } from '../../core/plan/host/systemd-units.ts';
 import { parseUnitName } from '../../core/plan/host/unit-syntax.ts';
 import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
 import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
-import {
-  DEFAULT_FLANNELD_UNIT,
-  findLocalFlanneld,
-  readLocalFlanneld,
-} from '../../io/files/flanneld-environment.ts';
+import { findLocalFlanneld, readLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { currentExecutableCommand } from '../../io/files/runtime.ts';
 import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
 import type { Runtime } from '../../io/output/runtime.ts';

@@ -73,6 +73,14 @@ export interface FlanneldProcess {
   readonly isPod?: true;
 }
 
+/** The systemd unit that starts flanneld. */
+export interface FlanneldUnit {
+  /** The unit's full name, such as `flannel.service`. */
+  readonly name: string;
+  /** False if the unit starts flanneld with `--kube-subnet-mgr`. */
+  readonly usesEtcd: boolean;
+}
+
 /** The result of a series of pings with the same packet size. */
 export interface PingResult {
   /** The IP address from which the pings were sent. */
@@ -188,6 +196,8 @@ export interface HostState {
   readonly forwardingTables?: readonly ForwardingTable[];
   /** The flanneld process. `unseen` means that the host's processes could not be listed, or are not visible, as in a container. */
   readonly flanneld: FlanneldProcess | 'stopped' | 'unseen';
+  /** Absent without a readable unit, if flannel runs in a pod or in k3s instead, and in support bundles up to 0.13.2. */
+  readonly flanneldUnit?: FlanneldUnit;
   /**
    * The running systemd units that any stop of flanneld also stops. Absent if the flannel device needs no fix, if systemd could not be
    * asked, and in support bundles up to 0.13.0.

@@ -13,16 +13,18 @@ import { type EtcdFlags, isEtcdSettingOverridden } from './etcd-connection.ts';
  * Lets a command on a node connect to etcd as the local flanneld does, if no flag, variable or site file sets the
  * endpoints. The returned runtime has flanneld's settings as environment variables.
  *
+ * @param unitName the unit from which the settings are read, by default `flanneld.service`
  * @returns null if the endpoints are already set, etcd is not used, or flanneld's settings are not found
  */
 export function inheritFlanneldEtcdSettings(
   flags: EtcdFlags,
   site: Site | null,
   runtime: Runtime,
+  unitName?: string,
 ): Runtime | null {
   if (site && (site.etcd.endpoints || storesSubnetsInKubernetes(site))) return null;
   if (isEtcdSettingOverridden('endpoints', flags, runtime)) return null;
-  const flanneld = findLocalFlanneld();
+  const flanneld = findLocalFlanneld(unitName);
   if (flanneld === null) return null;
 
   const notice = `Using flanneld's etcd settings from ${flanneld.file}.`;

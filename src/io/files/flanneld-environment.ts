@@ -10,6 +10,12 @@ import {
   isSystemdUnit,
   readEnvironmentVariables,
 } from '../../core/flannel/flanneld-start.ts';
+import {
+  DEFAULT_FLANNELD_UNIT,
+  FLANNELD_UNIT_NAMES,
+  type InstalledFlanneldUnit,
+  parseInstalledUnit,
+} from '../../core/flannel/flanneld-unit.ts';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import {
   findUnitConfigWrites,
@@ -26,8 +32,6 @@ import { readFileText } from './text-file.ts';
 
 /** The paths of flanneld's environment file on RHEL and on Debian. */
 const DEFAULT_ENVIRONMENT_FILES = ['/etc/sysconfig/flanneld', '/etc/default/flanneld'];
-
-export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
 
 /** A file that configures or starts flanneld, with the etcd settings that it contains. */
 export interface FlanneldFile {
@@ -63,6 +67,13 @@ export function findFlanneldFile(
     if (settings?.endpoints !== undefined) return { file, settings };
   }
   return null;
+}
+
+export function listFlanneldUnits(unitFolders = SYSTEMD_UNIT_FOLDERS): InstalledFlanneldUnit[] {
+  return FLANNELD_UNIT_NAMES.flatMap((name) => {
+    const unit = findServiceUnit(name, unitFolders);
+    return (unit && parseInstalledUnit(name, unit)) ?? [];
+  });
 }
 
 /** The configuration of this node's flanneld. The paths of its certificates are absolute. */

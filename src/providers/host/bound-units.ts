@@ -1,7 +1,7 @@
 /** A unit with `BindsTo=flanneld.service` stops whenever flanneld does, whatever the job mode, and stops the units that depend on it. */
 
+import { DEFAULT_FLANNELD_UNIT } from '../../core/flannel/flanneld-unit.ts';
 import type { UnitProperties } from '../../core/plan/host/unit-results.ts';
-import { DEFAULT_FLANNELD_UNIT } from '../../io/files/flanneld-environment.ts';
 import { isSystemdHost, readUnitProperties } from './systemd.ts';
 
 /** These properties list the units to which systemd propagates a stop. `ConsistsOf` is the inverse of `PartOf`. */
@@ -10,16 +10,18 @@ const DEPENDENTS = ['BoundBy', 'RequiredBy', 'RequisiteOf', 'ConsistsOf', 'Propa
 const RUNNING_STATES = ['active', 'activating', 'reloading'];
 
 /** Lists the running units that any stop of flanneld also stops. Returns null if systemd cannot be asked. */
-export async function readUnitsBoundToFlanneld(): Promise<string[] | null> {
+export async function readUnitsBoundToFlanneld(
+  unitName = DEFAULT_FLANNELD_UNIT,
+): Promise<string[] | null> {
   if (!isSystemdHost()) return null;
-  const flanneld = await readUnit(DEFAULT_FLANNELD_UNIT);
+  const flanneld = await readUnit(unitName);
   if (flanneld === null) return null;
 
   const runningNames: string[] = [];
   const boundNames = new Set(listRelatedUnits(flanneld, ['BoundBy']));
   // The loop also visits the names that it adds to the set.
   for (const name of boundNames) {
-    if (name === DEFAULT_FLANNELD_UNIT) continue;
+    if (name === unitName) continue;
     const unit = await readUnit(name);
     if (unit === null) return null;
 

@@ -1,20 +1,26 @@
-// Recognizes flanneld among a host's processes, and finds out which release is running.
+// Recognizes flanneld among a host's processes, and finds out its unit and its release.
 
 import { existsSync } from 'node:fs';
 import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
+import type { InstalledFlanneldUnit } from '../../core/flannel/flanneld-unit.ts';
 import { runHostProgram } from './run.ts';
 
-/** A process whose name starts with `flanneld`. */
+/** A process whose name is `flannel`, or starts with `flanneld`. */
 export interface FlanneldCandidate {
   readonly pid: string;
   /** The process's name, which the kernel cuts off after 15 characters. */
   readonly name: string;
   readonly commandLine: readonly string[];
+  /** The content of /proc/PID/cgroup, which names the process's unit or pod. */
+  readonly cgroup: string;
 }
 
 /** Matches `flanneld`, and the names that its releases are downloaded or kept under, such as `flanneld-amd64` and `flanneld-v0.12.0`. */
 const RELEASE_NAME = /^flanneld([-_](linux|amd64|arm(64)?|ppc64le|s390x|riscv64|v?\d[\d.]*))*$/;
+
+const FLANNELD_FLAG = /^--?(etcd-|iface|ip-masq|kube-|public-ip|subnet-)/;
 
 /** flanneld v0.9 to v0.14 prints this version if it was built with a plain `go build`. */
 const UNSET_VERSION = '0.5.3+git';
@@ -25,13 +31,54 @@ const UNSET_VERSION = '0.5.3+git';
  */
 export function selectFlanneldProcesses<T extends FlanneldCandidate>(
   candidates: readonly T[],
+  units: readonly InstalledFlanneldUnit[],
 ): T[] {
   // A zombie process, which `ps` still lists, has an empty command line.
-  const running = candidates.filter(({ commandLine }) => commandLine.length > 0);
+  const running = candidates
+    .filter(({ commandLine }) => commandLine.length > 0)
+    .filter((candidate) => !mayBeCniPlugin(candidate, units));
 
   const programs = running.filter((candidate) => !isScript(candidate));
   const choices = [programs.filter(hasReleaseName), programs, running.filter(hasReleaseName)];
   return choices.find((choice) => choice.length > 0) ?? [];
+}
+
+/** flannel's CNI plugin is called `flannel`, as the daemon is on some hosts. The plugin gets no flags, and no unit starts it. */
+function mayBeCniPlugin(
+  candidate: FlanneldCandidate,
+  units: readonly InstalledFlanneldUnit[],
+): boolean {
+  const hasFlanneldFlag = candidate.commandLine.some((word) => FLANNELD_FLAG.test(word));
+  return candidate.name === 'flannel' && !hasFlanneldFlag && !findStartingUnit(candidate, units);
+}
+
+function findStartingUnit(
+  { cgroup, commandLine }: FlanneldCandidate,
+  units: readonly InstalledFlanneldUnit[],
+): InstalledFlanneldUnit | undefined {
+  return (
+    units.find(({ name }) => cgroup.includes(`/${name}`)) ??
+    units.find(({ program }) => program === commandLine[0])
+  );
+}
+
+export function runsInPod({ cgroup }: FlanneldCandidate): boolean {
+  return cgroup.includes('kubepods');
+}
+
+/** Selects flanneld's unit. A unit is a leftover if flannel runs in another way: in k3s, in a pod, or without the unit's etcd. */
+export function selectFlanneldUnit(
+  units: readonly InstalledFlanneldUnit[],
+  flanneld: FlanneldCandidate | undefined,
+  processNames: readonly string[],
+): InstalledFlanneldUnit | undefined {
+  if (flanneld === undefined)
+    return processNames.some((name) => name.startsWith('k3s')) ? undefined : units[0];
+  if (runsInPod(flanneld)) return undefined;
+
+  const ignoresEtcd = enablesKubeSubnetManager(flanneld.commandLine.join(' '));
+  const possibleUnits = units.filter(({ usesEtcd }) => !(usesEtcd && ignoresEtcd));
+  return findStartingUnit(flanneld, possibleUnits) ?? possibleUnits[0];
 }
 
 function hasReleaseName({ name, commandLine }: FlanneldCandidate): boolean {

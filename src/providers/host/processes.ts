@@ -1,18 +1,23 @@
 import { readFile, readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { findLastFlagValue } from '../../core/flannel/flanneld-start.ts';
-import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
+import { DEFAULT_FLANNELD_UNIT } from '../../core/flannel/flanneld-unit.ts';
+import type { FlanneldProcess, FlanneldUnit, HostState } from '../../core/model/host.ts';
+import { listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
 import type { Clock } from '../../util/clock.ts';
 import {
   type FlanneldCandidate,
   readFlanneldRelease,
+  runsInPod,
   selectFlanneldProcesses,
+  selectFlanneldUnit,
 } from './flanneld-program.ts';
 import { runHostProgram } from './run.ts';
 import { isSystemdHost } from './systemd.ts';
 
 export interface HostProcesses {
   readonly flanneld: HostState['flanneld'];
+  readonly flanneldUnit: FlanneldUnit | undefined;
   /** The path of flanneld's `subnet.env`, from its arguments or the default. */
   readonly subnetFile: string;
   /**
@@ -38,9 +43,14 @@ const FLANNELD_LOG_ERRORS =
 
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
 export async function readProcesses(clock: Clock): Promise<HostProcesses> {
-  const { processes, ownNetns, candidates, flanneld } = await searchProcesses();
+  const { processes, ownNetns, candidates, flanneld, flanneldUnit } = await searchProcesses();
   if (processes === null)
-    return { flanneld: 'unseen', subnetFile: DEFAULT_SUBNET_FILE, otherNamespacePids: null };
+    return {
+      flanneld: 'unseen',
+      flanneldUnit,
+      subnetFile: DEFAULT_SUBNET_FILE,
+      otherNamespacePids: null,
+    };
 
   const isStopped = candidates.length === 0 && isSystemdHost();
   const stateIfNotFound = isStopped ? 'stopped' : 'unseen';
@@ -48,7 +58,10 @@ export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const inOtherNamespaces = processes.filter(({ netns }) => netns !== ownNetns && netns !== '-');
   const pidByNamespace = new Map(inOtherNamespaces.map(({ netns, pid }) => [netns, pid]));
   return {
-    flanneld: flanneld ? await inspectFlanneld(flanneld, clock) : stateIfNotFound,
+    flanneld: flanneld
+      ? await inspectFlanneld(flanneld, clock, flanneldUnit?.name)
+      : stateIfNotFound,
+    flanneldUnit,
     subnetFile: flanneld ? await findSubnetFile(flanneld) : DEFAULT_SUBNET_FILE,
     otherNamespacePids: [...pidByNamespace.values()],
   };
@@ -71,6 +84,10 @@ export async function readFlanneldStart(): Promise<FlanneldStart | null> {
   };
 }
 
+export async function readFlanneldUnit(): Promise<FlanneldUnit | undefined> {
+  return (await searchProcesses()).flanneldUnit;
+}
+
 async function findSubnetFile(flanneld: FlanneldCandidate): Promise<string> {
   const file = findLastFlagValue([flanneld.commandLine], 'subnet-file') ?? DEFAULT_SUBNET_FILE;
   return path.resolve(await readWorkingDirectory(flanneld), file);
@@ -85,23 +102,32 @@ function readWorkingDirectory({ pid }: FlanneldCandidate): Promise<string> {
 async function searchProcesses() {
   const processes = await listProcesses();
   const ownNetns = /\d+/.exec(await readlink('/proc/self/ns/net'))?.[0];
+  const units = listFlanneldUnits();
 
   const similarProcesses = await Promise.all(
-    (processes ?? []).filter(({ name }) => name.startsWith('flanneld')).map(addCommandLine),
+    (processes ?? []).filter(({ name }) => /^flannel(d|$)/.test(name)).map(addProcessDetails),
   );
   const selectInNamespace = (namespace: string | undefined) =>
-    selectFlanneldProcesses(similarProcesses.filter(({ netns }) => netns === namespace));
+    selectFlanneldProcesses(
+      similarProcesses.filter(({ netns }) => netns === namespace),
+      units,
+    );
   const ownCandidates = selectInNamespace(ownNetns);
   // Without root, the network namespace of a process is unknown. If several flanneld processes run, as with nodes in
   // containers, this host's own cannot be identified.
   const candidates = ownCandidates.length > 0 ? ownCandidates : selectInNamespace('-');
   const isUnambiguous = ownCandidates.length > 0 || candidates.length === 1;
-  return { processes, ownNetns, candidates, flanneld: isUnambiguous ? candidates[0] : undefined };
+  const flanneld = isUnambiguous ? candidates[0] : undefined;
+
+  const unit = selectFlanneldUnit(units, flanneld, processes?.map(({ name }) => name) ?? []);
+  const flanneldUnit = unit && { name: unit.name, usesEtcd: unit.usesEtcd };
+  return { processes, ownNetns, candidates, flanneld, flanneldUnit };
 }
 
-async function addCommandLine(entry: ProcessEntry): Promise<ProcessEntry & FlanneldCandidate> {
+async function addProcessDetails(entry: ProcessEntry): Promise<ProcessEntry & FlanneldCandidate> {
   const text = await readFile(`/proc/${entry.pid}/cmdline`, 'utf8').catch(() => '');
-  return { ...entry, commandLine: text === '' ? [] : text.replace(/\0$/, '').split('\0') };
+  const cgroup = await readFile(`/proc/${entry.pid}/cgroup`, 'utf8').catch(() => '');
+  return { ...entry, cgroup, commandLine: text === '' ? [] : text.replace(/\0$/, '').split('\0') };
 }
 
 /** Returns null if the list could not be read. A complete list includes this process. */
@@ -123,18 +149,18 @@ function parseProcessLine(line: string): ProcessEntry | null {
 async function inspectFlanneld(
   flanneld: ProcessEntry & FlanneldCandidate,
   clock: Clock,
+  unitName = DEFAULT_FLANNELD_UNIT,
 ): Promise<FlanneldProcess> {
-  const { ageSeconds, pid } = flanneld;
-  const [release, log, cgroup] = await Promise.all([
+  const { ageSeconds } = flanneld;
+  const [release, log] = await Promise.all([
     readFlanneldRelease(flanneld),
-    runHostProgram('journalctl', ['-u', 'flanneld', '-o', 'cat', '-n', '3', '--since', '-1min']),
-    readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => ''),
+    runHostProgram('journalctl', ['-u', unitName, '-o', 'cat', '-n', '3', '--since', '-1min']),
   ]);
   return {
     since: new Date(clock.now().getTime() - ageSeconds * 1000).toISOString(),
     release,
     // Take the second error in the log, because flanneld may have recovered if there is only one.
     complaint: log.stdout.match(FLANNELD_LOG_ERRORS)?.[1] ?? null,
-    ...(/kubepods/.test(cgroup) ? { isPod: true } : {}),
+    ...(runsInPod(flanneld) ? { isPod: true } : {}),
   };
 }

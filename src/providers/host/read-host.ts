@@ -59,6 +59,7 @@ async function readHostState(
     ...(forwardingTables ? { forwardingTables } : {}),
     subnetEnv: { path: subnetFile, text: await readFileOrNull(subnetFile) },
     flanneld: processes.flanneld,
+    ...(processes.flanneldUnit ? { flanneldUnit: processes.flanneldUnit } : {}),
     ...(trace === undefined
       ? { pod: null, traces: null }
       : await traceTargets(trace, kernel, processes.otherNamespacePids, clock)),

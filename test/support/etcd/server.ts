@@ -43,7 +43,7 @@ export interface Etcd {
 }
 
 /** The etcd binary from the PATH, unless the environment variable ETCD names another one. */
-const ETCD_BINARY = process.env['ETCD'] || 'etcd';
+export const ETCD_BINARY = process.env['ETCD'] || 'etcd';
 
 /** Returns whether the etcd binary supports the v2 store, which was removed in 3.6. */
 export function supportsV2Store(): boolean {

@@ -34,7 +34,7 @@ import {
 } from '../pure/check-selection.ts';
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { diagnoseFromLeases } from '../pure/derived/diagnose-leases.ts';
-import { type Diagnosis, diagnose } from '../pure/diagnose.ts';
+import { addEtcdFlags, type Diagnosis, diagnose } from '../pure/diagnose.ts';
 import { hasLostRequestedPing } from '../pure/ping.ts';
 import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
 import {
@@ -168,7 +168,7 @@ export async function diagnoseLive(
   return withProviders(access, runtime, async (providers) => {
     const diagnosis = await diagnoseUntilHealthy(providers, {
       observe: () => observeWithDeferredNodes(providers),
-      runChecks,
+      runChecks: (observations) => addEtcdFlags(runChecks(observations), context.etcdFlags ?? {}),
       timeLimitMs,
       totalWaitMs,
       mayReadCisLogs: checksCis && flags.archive === undefined,

@@ -1,3 +1,4 @@
+import type { FlagOverrides } from '../../../core/model/advice.ts';
 import type { FileFinding } from '../../../core/model/finding.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
@@ -15,6 +16,8 @@ export interface ProbeContext {
   readonly hasSiteFile: boolean;
   /** Set if `doctor --bigip` built the site from the live systems, without a site file. */
   readonly derivation?: Derivation;
+  /** The flags with which suggested commands reach the etcd of this run. Absent if those commands need none. */
+  readonly etcdFlags?: FlagOverrides;
   readonly findings: readonly FileFinding[];
   isWatchPaused(): boolean;
   /** Parses the value of `--only`. Throws a usage error for an unknown name. */

@@ -71,6 +71,6 @@ async function addNeededBoundUnits({
   const hasDeviceFix = checks.some(({ id, remediation }) => id === 'linux-device' && remediation);
   if (host.state !== 'read' || !hasDeviceFix) return null;
 
-  const unitsBoundToFlanneld = await readUnitsBoundToFlanneld();
+  const unitsBoundToFlanneld = await readUnitsBoundToFlanneld(host.value.flanneldUnit?.name);
   return unitsBoundToFlanneld && { ...host, value: { ...host.value, unitsBoundToFlanneld } };
 }

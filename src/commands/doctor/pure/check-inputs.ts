@@ -45,7 +45,7 @@ export function collectCheckInputs(basis: DiagnosisBasis) {
     vxlanBackend: isVxlan(basis.site.network.config)
       ? AVAILABLE
       : markNotApplicable('The flannel backend is not vxlan'),
-    hostInCluster: requireHostInCluster(localNode),
+    hostInCluster: requireHostInCluster(basis),
     pingSource: requirePingSource(basis),
     cisDeployments: requireCisDeployments(basis),
     cisInUse: requireCisInUse(basis),
@@ -154,9 +154,11 @@ function requireHost({ site, observed: { host } }: DiagnosisBasis): Input<unknow
   return isOptional ? markNotApplicable(host.why) : requireRead('linux-node', host);
 }
 
-function requireHostInCluster(node: HostNode | null): Input<null> {
+function requireHostInCluster({ site, localNode: node }: DiagnosisBasis): Input<null> {
   if (node === null || !isOutsideCluster(node)) return AVAILABLE;
-  return { explanation: { id: 'linux-node', report: (report) => reportNotANode(node, report) } };
+  return {
+    explanation: { id: 'linux-node', report: (report) => reportNotANode(node, site, report) },
+  };
 }
 
 /** Only a node can ping a BIG-IP through the tunnel. */

@@ -1,6 +1,7 @@
 import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import {
   type Advice,
+  type FlagOverrides,
   mapCommands,
   mapTexts,
   withoutPrerequisite,
@@ -14,6 +15,7 @@ import { StepRunner } from './check-steps.ts';
 import { listCheckSteps } from './check-table.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
+import { findFlanneldUnitName, nameFlanneldUnit } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
@@ -69,7 +71,10 @@ export function concludeDiagnosis(
     isSelected,
     renderFix: createFixRenderer(localNode, basis),
   });
-  const checks = isWatchPaused ? assessment.checks.map(withholdApply) : assessment.checks;
+  const unitName = localNode && findFlanneldUnitName(localNode.host, basis.site);
+  const checks = assessment.checks
+    .map((check) => (isWatchPaused ? withholdApply(check) : check))
+    .map((check) => (unitName ? nameFlanneldUnit(check, unitName) : check));
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
   return mapDiagnosisAdvice(diagnosis, (advice) => {
     const applicable = basis.isSiteDerived ? withoutPrerequisite(advice, 'site file') : advice;
@@ -108,5 +113,19 @@ function selectEtcdApiIfAmbiguous(diagnosis: Diagnosis<Advice>): Diagnosis<Advic
   const overrides = { etcdApi: keys.snapshot.api };
   return mapDiagnosisAdvice(diagnosis, (advice) =>
     mapCommands(advice, (command) => ({ ...command, overrides })),
+  );
+}
+
+/** Adds flags for etcd to the suggested commands, as if the user had passed them to `doctor`. */
+export function addEtcdFlags(
+  diagnosis: Diagnosis<Advice>,
+  flags: FlagOverrides,
+): Diagnosis<Advice> {
+  return mapDiagnosisAdvice(diagnosis, (advice) =>
+    mapCommands(advice, (command) =>
+      command.omitsEtcdFlags
+        ? command
+        : { ...command, overrides: { ...flags, ...command.overrides } },
+    ),
   );
 }

@@ -2,12 +2,14 @@ import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../core/model
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { TMSH_PING_COMMAND } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
 import { hasNoPacketLoss, type Observations } from './check.ts';
+import { findFlanneldUnitName, pointToFlanneldLog } from './fixes/flanneld-unit.ts';
 
 /** A BIG-IP or a pod that `doctor ping` sends packets to. */
 export interface PingDestination {
@@ -179,10 +181,19 @@ export function createNoPingSentError(
     });
   }
 
+  return createNoDeviceError(host, site, includesPod);
+}
+
+function createNoDeviceError(
+  host: ObservedState['host'],
+  site: Site,
+  includesPod: boolean,
+): CliError {
   const credentialsHint = includesPod
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';
+  const unitName = host.state === 'read' ? findFlanneldUnitName(host.value, site) : null;
   return new CliError('Cannot send pings, because this host has no flannel device.', {
-    fix: `Run this command on a node${credentialsHint}.`,
+    fix: unitName ? pointToFlanneldLog(unitName) : `Run this command on a node${credentialsHint}.`,
   });
 }

@@ -1,9 +1,11 @@
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { filterPodLeases, hasReservationKey } from '../../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { UnknownIprouteOutputError } from '../../../core/model/host.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { isHostFlannelNode } from '../../../core/plan/host/host-node.ts';
 import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
+import { findFlanneldUnitName, pointToFlanneldLog } from './fixes/flanneld-unit.ts';
 
 /**
  * Disables the host checks of `doctor` if the local host is not a flannel node. Returns the
@@ -23,8 +25,16 @@ export function skipHostUnlessNode(
   ) {
     return observed;
   }
-  const reason = 'This host is not a flannel node (use --only host to check it anyway)';
-  return { ...observed, host: { state: 'skipped', why: reason } };
+  return { ...observed, host: { state: 'skipped', why: explainSkippedHost(observed, site) } };
+}
+
+function explainSkippedHost(observed: ObservedState, site: Site): string {
+  const { host } = observed;
+  const isNotRunning = host.state === 'read' && typeof host.value.flanneld === 'string';
+  const unitName = isNotRunning ? findFlanneldUnitName(host.value, site) : null;
+  return unitName && getObservedLeases(observed, site) !== null
+    ? `flanneld has no lease on this host. ${pointToFlanneldLog(unitName)}`
+    : 'This host is not a flannel node (use --only host to check it anyway)';
 }
 
 /** Marks the host as skipped if its iproute2 is too old to show its state, because that is no fault of the host. */

@@ -1,4 +1,5 @@
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../../core/cis/restart.ts';
+import { DEFAULT_FLANNELD_UNIT } from '../../../../../core/flannel/flanneld-unit.ts';
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
@@ -21,7 +22,14 @@ import {
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { listSectionCheckIds } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
-import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
+import {
+  BREAKS_CHECKS,
+  BREAKS_NOTHING,
+  failureOf,
+  MAY_BREAK_LOCAL_NODE,
+  type Report,
+} from '../../findings.ts';
+import { findFlanneldUnitName, pointToFlanneldLog } from '../../fixes/flanneld-unit.ts';
 import {
   addImpact,
   createFlanneldRestartFix,
@@ -57,16 +65,20 @@ export function isOutsideCluster({ host, lease, publicIP }: HostNode): boolean {
   );
 }
 
-/** Reports that this host is not a node, and skips the other host checks because their fixes apply only to nodes. */
-export function reportNotANode({ deviceName }: HostNode, report: Report): void {
+/** Reports that this host is not a node, or not yet, and skips the other host checks because their fixes apply only to nodes. */
+export function reportNotANode({ host, deviceName }: HostNode, site: Site, report: Report): void {
+  const unitName = findFlanneldUnitName(host, site);
+  const summary = unitName ? 'flanneld has no lease on this host' : 'This host is not a node';
   report.problem('linux-node', {
     impact: BREAKS_CHECKS,
-    message: `This host is not a node of this flannel network. No lease contains its IP, and ${deviceName} does not exist.`,
-    advice: 'Run this command on a node of the cluster.',
+    message: unitName
+      ? `${summary}, and ${deviceName} does not exist.`
+      : `${summary} of this flannel network. No lease contains its IP, and ${deviceName} does not exist.`,
+    advice: unitName ? pointToFlanneldLog(unitName) : 'Run this command on a node of the cluster.',
   });
   const otherChecks = listSectionCheckIds('host').filter((id) => id !== 'linux-node');
   report.skip(otherChecks, {
-    message: 'This host is not a node',
+    message: summary,
     causedBy: [failureOf(['linux-node'])],
   });
 }
@@ -112,7 +124,7 @@ function checkFlanneld(node: HostNode, site: Site, report: Report): void {
   } else if (flanneld === 'stopped') {
     reportStoppedFlanneld(node, site, report);
   } else if (flanneld.complaint !== null) {
-    reportFlanneldLogError(flanneld.complaint, report);
+    reportFlanneldLogError(flanneld.complaint, node, report);
   }
 }
 
@@ -151,14 +163,17 @@ function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): str
   return `${impact} update the Node's annotations, and then restart CIS. To update them, run ${annotate} with access to etcd. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
-function reportFlanneldLogError(logLine: string, report: Report): void {
+function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Report): void {
+  // Up to 0.13.2, a host with another unit passed whatever its log said, and its exit status must not change.
+  const unitName = host.flanneldUnit?.name ?? DEFAULT_FLANNELD_UNIT;
+  const impact = unitName === DEFAULT_FLANNELD_UNIT ? MAY_BREAK_LOCAL_NODE : BREAKS_NOTHING;
   if (!/fetch network config/i.test(logLine)) {
     report.problem('linux-flanneld', {
       message:
         'flanneld has stopped receiving changes from etcd. It ignores new leases until it is restarted.',
       found: `repeated log entry: ${logLine}`,
       remediation: createFlanneldRestartFix([]),
-      impact: MAY_BREAK_LOCAL_NODE,
+      impact,
     });
     return;
   }
@@ -170,7 +185,7 @@ function reportFlanneldLogError(logLine: string, report: Report): void {
     found: logLine,
     advice:
       "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
-    impact: MAY_BREAK_LOCAL_NODE,
+    impact,
   });
 }
 

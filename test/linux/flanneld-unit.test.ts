@@ -1,0 +1,181 @@
+import { spawn } from 'node:child_process';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ETCD_BINARY } from '../support/etcd/server.ts';
+import { type NamespaceHost, startHost } from '../support/network/host.ts';
+import { nodeLease, storeWith } from '../support/sites.ts';
+import { waitUntil } from '../support/wait.ts';
+import { createHostChecker, runAmongOwnProcesses } from './host-checks.ts';
+
+const MAC = '5a:7d:2e:91:0c:44';
+const CONFIG = '{"Network":"10.70.0.0/16","Backend":{"Type":"vxlan"}}';
+const OWN_LEASE = { 'subnets/10.70.23.0-24': nodeLease('10.1.10.152', MAC) };
+const OTHER_LEASE = { 'subnets/10.70.24.0-24': nodeLease('10.1.10.153', '5a:7d:2e:91:0c:45') };
+
+let host: NamespaceHost;
+const { checkHost, ping } = createHostChecker(() => host);
+const run = (...args: string[]) => runAmongOwnProcesses(host, args);
+
+beforeEach(async () => {
+  host = await startHost({ 'etcd.json': storeWith({ config: CONFIG }, OWN_LEASE) });
+  for (const folder of ['units', 'opt/bin', 'opt/cni/bin'])
+    mkdirSync(path.join(host.folder, folder), { recursive: true });
+  host.exec('mount', '--bind', 'units', '/etc/systemd/system');
+  host.exec('sh', '-c', 'mount -t tmpfs tmpfs /run; mkdir -p /run/systemd/system');
+});
+afterEach(() => vi.unstubAllEnvs());
+
+/** The programs are in the host's folder, because /opt may hold Node.js or the checkout. */
+function installUnit(name: string, extraArguments = ''): void {
+  const text = readFileSync(new URL(`../data/cases/units/${name}`, import.meta.url), 'utf8');
+  const command = `=${host.folder}/opt/bin/$1 ${extraArguments}`;
+  writeFileSync(path.join(host.folder, 'units', name), text.replace(/=\/opt\/bin\/(\w+)/, command));
+}
+
+function spawnOnHost(...command: string[]) {
+  const [program, ...prefix] = host.commandPrefix;
+  const child = spawn(program, [...prefix, ...command], { stdio: ['pipe', 'ignore', 'ignore'] });
+  onTestFinished(() => void child.kill('SIGKILL'));
+  return child;
+}
+
+/** Starts a copy of the shell, which waits for input until the test ends. */
+async function startProgram(file: string, ...args: string[]): Promise<void> {
+  const program = path.join(host.folder, file);
+  copyFileSync('/bin/sh', program);
+  const { pid } = spawnOnHost(program, ...(args.length > 0 ? ['-s', '--', ...args] : []));
+  const readName = () => readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
+  await waitUntil(file, () => readName() === path.basename(file));
+}
+
+/** Starts etcd on its default port, which is free in the host's own network namespace. */
+async function startDefaultEtcd(): Promise<void> {
+  spawnOnHost(ETCD_BINARY, '--data-dir=etcd-data', '--unsafe-no-fsync');
+  const put = (...args: string[]) => host.exec('env', 'ETCDCTL_API=3', 'etcdctl', ...args);
+  await vi.waitFor(() => put('put', '/coreos.com/network/config', CONFIG), { timeout: 30_000 });
+  const [, leaseId = ''] = put('lease', 'grant', '86400').split(' ');
+  for (const [key, value] of Object.entries(OWN_LEASE))
+    put('put', `--lease=${leaseId}`, `/coreos.com/network/${key}`, value);
+}
+
+describe('a host whose flanneld exits before it gets a lease', () => {
+  it.each(['flanneld', 'flannel'])('is sent to the log of %s.service', async (name) => {
+    installUnit(`${name}.service`);
+    const result = await checkHost();
+
+    expect(result).toEndWith(2, { stdout: ['flanneld has no lease', `journalctl -u ${name}\``] });
+    expect(result.stdout).not.toContain('not a node');
+  });
+
+  it('is sent to that log by doctor ping too', async () => {
+    const store = storeWith({
+      config: CONFIG.replace('10.70', '10.244'),
+      'subnets/10.244.100.0-24': nodeLease('10.1.10.245', MAC),
+    });
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+    installUnit('flannel.service');
+
+    expect(await ping()).toEndWith(1, { stderr: ['journalctl -u flannel`'] });
+  });
+
+  it('is not a node if it has no unit, or a masked one', async () => {
+    expect(await checkHost()).toEndWith(2, { stdout: ['This host is not a node'] });
+    host.exec('ln', '-s', '/dev/null', '/etc/systemd/system/flanneld.service');
+    expect(await checkHost()).toEndWith(2, { stdout: ['This host is not a node'] });
+  });
+});
+
+describe('a node whose unit and program are called flannel', () => {
+  beforeEach(() => {
+    host.ip('addr', 'add', '10.1.10.152/24', 'dev', 'eth0');
+    host.addFlannelInterface(MAC, 'flannel.1', '10.1.10.152');
+    host.ip('addr', 'add', '10.70.23.0/32', 'dev', 'flannel.1');
+    host.ip('link', 'set', 'flannel.1', 'up');
+    host.exec('sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward');
+    installUnit('flannel.service');
+  });
+
+  it("passes with etcd's default endpoint, without any flag for etcd", async () => {
+    await startDefaultEtcd();
+    await startProgram('opt/bin/flannel', '-iface=10.1.10.152');
+
+    expect(await run('doctor')).toEndWith(3, { stderr: ['doctor --only etcd,nodes'] });
+    expect(await run('doctor', '--only', 'host')).toEndWith(0, {
+      stdout: ['This host is node 10.1.10.152'],
+      stderr: "Using flanneld's etcd settings from /etc/systemd/system/flannel.service.\n",
+    });
+  });
+
+  it("takes the unit's program for the daemon, but not the CNI plugin", async () => {
+    await startProgram('opt/cni/bin/flannel');
+    expect(await checkHost()).toEndWith(2, {
+      stdout: ['flanneld is not running', 'systemctl start flannel\n', 'journalctl -u flannel`'],
+    });
+
+    await startProgram('opt/bin/flannel');
+    expect(await checkHost()).toEndWith(0);
+  });
+
+  it("reads that unit's log, and asks systemd for the units that stop with it", async () => {
+    const scripts = {
+      journalctl: `[ "$2" = flannel.service ] && printf 'watch subnets: lost\\nwatch subnets: lost\\n'`,
+      systemctl: `echo ActiveState=active; [ "$4" != flannel.service ] || echo BoundBy=docker.service`,
+    };
+    for (const [name, script] of Object.entries(scripts))
+      writeFileSync(path.join(host.folder, 'opt', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    vi.stubEnv('PATH', `${host.folder}/opt:${process.env['PATH']}`);
+    await startProgram('opt/bin/flannel');
+    expect(await checkHost()).toEndWith(0, { stdout: ['has stopped receiving changes'] });
+
+    host.ip('link', 'del', 'flannel.1');
+    expect(await checkHost()).toEndWith(2, {
+      stdout: ['systemctl stop flannel --job-mode', 'systemctl start docker.service'],
+    });
+  });
+
+  it("passes the unit's etcd to the suggested repair, which does not use it otherwise", async () => {
+    const store = storeWith({ config: CONFIG }, { ...OWN_LEASE, ...OTHER_LEASE });
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+    const endpoint = `file:${host.folder}/etcd.json`;
+    installUnit('flannel.service', `-etcd-endpoints=${endpoint}`);
+    await startProgram('opt/bin/flannel');
+
+    expect(await run('doctor', '--only', 'host')).toEndWith(2, {
+      stdout: [`flannel-bigip node repair --endpoints ${endpoint}\n`],
+    });
+    expect(await run('node', 'repair', '--yes')).toEndWith(1, { stderr: ['127.0.0.1:2379'] });
+    expect(await run('node', 'repair', '--endpoints', endpoint, '--yes')).toEndWith(0);
+    expect(await run('doctor', '--only', 'host')).toEndWith(0);
+  });
+
+  it("keeps the default endpoint of a site file, whatever the unit's is", async () => {
+    const site = {
+      apiVersion: 'flannel-bigip/v1',
+      kind: 'Site',
+      name: 'lab',
+      network: JSON.parse(CONFIG),
+      bigips: [],
+    };
+    writeFileSync(path.join(host.folder, 'site.json'), JSON.stringify(site));
+    installUnit('flannel.service', '-etcd-endpoints=http://127.0.0.1:1');
+    await startDefaultEtcd();
+    await startProgram('opt/bin/flanneld');
+
+    expect(await run('doctor', '--only', 'linux-node', '--file', 'site.json')).toEndWith(0);
+  });
+
+  it.each([
+    [
+      'the unit has --kube-subnet-mgr',
+      async () => installUnit('flannel.service', '--kube-subnet-mgr'),
+    ],
+    ['the running flanneld has it', () => startProgram('opt/bin/flanneld', '--kube-subnet-mgr')],
+    ['k3s runs', () => startProgram('opt/bin/k3s-server')],
+  ])('does not use etcd if %s', async (_, prepare) => {
+    await prepare();
+    expect(await run('doctor', '--only', 'host')).toEndWith(3, {
+      stderr: ['--endpoints or --file'],
+    });
+  });
+});
