@@ -58,7 +58,7 @@ describe.each([
   it('fails if the source store is empty, for example under a misspelt prefix', async () => {
     for (const extraArgs of [['--dry-run'], ['--yes'], ['--cutover']]) {
       expect(await migrate('--prefix', '/coreos.com/netwrok', ...extraArgs)).toEndWith(1, {
-        stderr: `error: etcd's ${from} store has no flannel keys under /coreos.com/netwrok. Check --prefix and --from.\n`,
+        stderr: `error: etcd at ${etcd.endpoints.join(', ')} has no flannel keys under /coreos.com/netwrok in its ${from} store. Check --prefix and --from.\n`,
       });
     }
   });

@@ -89,7 +89,7 @@ describe('auto, where etcd offers both stores', () => {
     await createEtcdTestClient(both, 'v2').put('/neither-2/config', CONFIG);
     await createEtcdTestClient(both, 'v3').put('/neither/other', CONFIG);
     expect(await problem(both, '/neither')).toEqual({
-      message: 'etcd has no flannel keys under /neither, in either its v2 or its v3 store.',
+      message: `etcd at ${both.endpoints.join(', ')} has no flannel keys under /neither, in either its v2 or its v3 store.`,
       exit: 1,
       fix: expect.stringMatching(
         /\n {2}--prefix \/neither-2\n(.*\n)*To start a new network, pass --etcd-api v3, or --etcd-api v2 .*\n.* restore BACKUP .*$/,

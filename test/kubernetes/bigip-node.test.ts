@@ -151,6 +151,18 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
   });
 
+  it('is not offered a node list for the rollback of its Node, because that is read-only', async () => {
+    const site = createSite('    subnet: 10.244.99.0/24\n');
+    const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));
+    const file = path.join(site.folder, 'flannel-bigip.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^kubernetes:.*\n/m, ''));
+
+    const restored = await site.run([...rollback, '--yes']);
+    expect(restored).toEndWith(64, { stderr: ['pass --kubeconfig'] });
+    expect(restored.stderr).not.toContain('--node-list');
+    expect(await site.run(['diff'])).toEndWith(64, { stderr: ['--node-list'] });
+  });
+
   it('loses its Node, tunnel, self IP and routes when its first apply is rolled back', async () => {
     const site = createSite('    cis: false\n');
     const confirmed = [

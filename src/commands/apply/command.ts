@@ -6,7 +6,7 @@ import {
   requireConnectableTarget,
 } from '../../engine/connect/bigips.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
-import { prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
+import { offerNodesOnlyJob, prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
 import {
   openSiteProviders,
   parseProviderFilter,
@@ -121,7 +121,7 @@ export const applyCommand = defineCommand({
       );
     }
 
-    const loaded = await loadSite(flags, runtime);
+    const loaded = await loadSite(flags, runtime, offerNodesOnlyJob('apply', flags));
     const { site } = loaded;
     const only = parseProviderFilter(flags.only, site.bigips);
     requireConnectableTarget(site, only);

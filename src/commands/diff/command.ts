@@ -1,8 +1,9 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
+import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../core/plan/options.ts';
 import { requireConnectableTarget } from '../../engine/connect/bigips.ts';
-import { prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
+import { offerNodesOnlyJob, prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
 import { openSiteProviders, parseProviderFilter } from '../../engine/connect/providers.ts';
 import { loadSite } from '../../engine/connect/site-file.ts';
 import {
@@ -52,6 +53,9 @@ const OPTIONS = {
   ...LEGACY_UNCHANGED_OPTION,
 } as const;
 
+const ADD_DRY_RUN = citeCommand('add', 'SUBNET --public-ip IP --vtep-mac MAC --dry-run');
+const OFFER_DRY_RUN = advise`To check a BIG-IP's lease in etcd without a site file, run:${onOwnLine(ADD_DRY_RUN)}`;
+
 export const diffCommand = defineCommand({
   usage: 'diff',
   describe: COMMAND_DESCRIPTIONS.diff,
@@ -78,7 +82,8 @@ export const diffCommand = defineCommand({
       return (await withProviders(nodesOnly.access, runtime, show)).code;
     }
 
-    const loaded = await loadSite(flags, runtime);
+    const alternatives = needsSiteFile ? [] : [...offerNodesOnlyJob('diff', flags), OFFER_DRY_RUN];
+    const loaded = await loadSite(flags, runtime, alternatives);
     const { site } = loaded;
     const defaultScope = flags.save && !storesSubnetsInKubernetes(site) ? 'etcd' : undefined;
     const only = parseProviderFilter(flags.only ?? defaultScope, site.bigips);

@@ -54,7 +54,7 @@ export async function copyKeysBetweenStores(
       const { keys, ttls, other: otherStore, otherTtls } = unwrapReadResult(observed.etcd);
       record ??= openMigrationRecord(keys, direction, runtime);
       latestPlan = planMigration({
-        source: requireSourceKeys(otherStore, direction),
+        source: requireSourceKeys(otherStore, direction, access),
         target: keys,
         sourceTtls: otherTtls,
         targetTtls: ttls,
@@ -135,7 +135,11 @@ export async function showCutover(
     unwrapReadResult((await providers.read()).etcd),
   );
   const cutover = assessCutover(
-    { api: direction.from, live: requireSourceKeys(etcd.other, direction), ttls: etcd.otherTtls },
+    {
+      api: direction.from,
+      live: requireSourceKeys(etcd.other, direction, access),
+      ttls: etcd.otherTtls,
+    },
     { api: direction.to, live: etcd.keys, ttls: etcd.ttls },
     openMigrationRecord(etcd.keys, direction, runtime).read(),
   );
@@ -156,13 +160,13 @@ export async function showCutover(
 function requireSourceKeys(
   otherStore: DecodedSnapshot | null,
   { from }: MigrationDirection,
+  { connection }: EtcdProviderOptions,
 ): DecodedSnapshot {
   const source = assertBothEtcdStoresRead(otherStore);
   if (hasFlannelKeys(source.snapshot)) return source;
   const prefix = formatEtcdPrefix(source.snapshot.prefix);
-  throw new CliError(`etcd's ${from} store has no flannel keys under ${prefix}.`, {
-    fix: 'Check --prefix and --from.',
-  });
+  const message = `etcd at ${connection.endpoints.join(', ')} has no flannel keys under ${prefix} in its ${from} store.`;
+  throw new CliError(message, { fix: 'Check --prefix and --from.' });
 }
 
 /** Asserts that both of etcd's stores (v2 and v3) were read. The provider option `readOtherStore: 'always'` guarantees that. */

@@ -1,3 +1,4 @@
+import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { planAnnotationsWithoutSite } from '../../core/plan/nodes/annotations.ts';
 import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
@@ -33,4 +34,15 @@ export async function prepareNodesOnlyJob(
       adviseOnWrites: (report) => adviseOnNewAnnotations(report, null),
     },
   };
+}
+
+/** Offers `--only nodes` to a run that has no site file. The list is empty without `--kubeconfig`, which that job needs. */
+export function offerNodesOnlyJob(
+  command: 'apply' | 'diff',
+  { kubeconfig }: ConnectionFlags,
+): Advice[] {
+  if (!kubeconfig) return [];
+  const verb = command === 'apply' ? 'update' : 'check';
+  const nodesOnly = onOwnLine(citeCommand(command, '--only nodes'));
+  return [advise`To ${verb} the Node annotations without a site file, run:${nodesOnly}`];
 }

@@ -95,6 +95,7 @@ export function getKubeconfigFromEnvironment({ env: { KUBECONFIG } }: Runtime): 
  * file, from the configured cluster, or from the cluster in which this pod runs.
  *
  * @param pods how many pods to read along with the Nodes
+ * @param mustWrite true if the command cannot do its work with a node list, which is read-only
  * @throws CliError (exit 64) if none of these sources is available
  */
 export function openNodesAsLeaseSource(
@@ -102,6 +103,7 @@ export function openNodesAsLeaseSource(
   loaded: LoadedSite,
   runtime: Runtime,
   pods?: NodesAccess['pods'],
+  mustWrite = false,
 ): KubernetesProvider | NodeListProvider {
   const { kubernetes, cni } = loaded.site;
   const { nodeList } = kubernetes;
@@ -132,14 +134,15 @@ export function openNodesAsLeaseSource(
   const [cause, selectClusterFix] = usesDefaultKubeconfig(kubernetes)
     ? describeMissingDefaultKubeconfig(kubernetes.context, runtime)
     : ['no kubeconfig is set', 'Set kubernetes.kubeconfig in the site file'];
+  const kubeconfigFix = `${selectClusterFix}, or pass --kubeconfig.`;
   const fixLines = [
-    `${selectClusterFix}, or pass --kubeconfig. If you have no cluster access, ask a cluster administrator to run this command, then pass --node-list nodes.json:`,
+    `${kubeconfigFix} If you have no cluster access, ask a cluster administrator to run this command, then pass --node-list nodes.json:`,
     `  ${buildNodeListCommand([cni])}`,
     suggestKubectlEditsForOlderClusters([cni]),
   ];
   throw usageError(
     `Cannot read the pod subnets of ${loaded.site.name} from Kubernetes, because ${cause}.`,
-    fixLines.filter(Boolean).join('\n'),
+    mustWrite ? kubeconfigFix : fixLines.filter(Boolean).join('\n'),
   );
 }
 
@@ -155,11 +158,13 @@ export function hasClusterWithoutSite(
 /**
  * Opens the cluster in `--node-list` or `--kubeconfig`, or else the one that kubectl would use. The CNI plugin is not detected.
  *
+ * @param mustWrite true if the command cannot do its work with a node list, which is read-only
  * @throws CliError (exit 64) if there is no such cluster
  */
 export function openClusterWithoutSite(
   flags: KubernetesFlags & { readonly nodeList?: string | undefined },
   runtime: Runtime,
+  mustWrite = false,
 ): KubernetesProvider | NodeListProvider {
   if (flags.nodeList !== undefined) return new NodeListProvider(flags.nodeList, runtime);
 
@@ -169,7 +174,9 @@ export function openClusterWithoutSite(
   if (access) return new KubernetesProvider(access);
   throw usageError(
     `Cannot read the cluster, because the kubeconfig ${list} does not exist.`,
-    'Pass --kubeconfig, or --node-list with an export of the cluster.',
+    mustWrite
+      ? 'Pass --kubeconfig.'
+      : 'Pass --kubeconfig, or --node-list with an export of the cluster.',
   );
 }
 

@@ -138,8 +138,8 @@ export async function openSiteProviders(
     // Only BIG-IPs in VXLAN mode have a Node. `--prune` may also need to delete the Node of a
     // BIG-IP that has switched to static routes.
     const writesNodes = only('nodes') && (flags.prune || vxlanBigips(site).length > 0);
-    const { nodesRole: role = writesNodes ? 'write' : 'read', pods = 'sample' } = overrides;
-    const nodes = openNodesWithPodSubnets(flags, loaded, role, runtime, pods);
+    const role = overrides.nodesRole ?? (writesNodes ? 'write' : 'read');
+    const nodes = openNodesWithPodSubnets(flags, loaded, role, runtime, overrides);
     return { etcd, nodes, host, bigips, getLeaseSource: () => 'nodes' };
   }
 
@@ -196,11 +196,15 @@ function openNodesWithPodSubnets(
   loaded: LoadedSite,
   role: NonNullable<ProviderOverrides['nodesRole']>,
   runtime: Runtime,
-  pods: NonNullable<ProviderOverrides['pods']> | 'sample',
+  { pods, nodesRole }: ProviderOverrides,
 ): ProviderAccess['nodes'] {
+  const mustWrite = nodesRole === 'write';
   return role === 'look' && loaded.site.kubernetes.nodeList === undefined
     ? openNodesForAnnotations(flags, loaded, role, runtime)
-    : { provider: openNodesAsLeaseSource(flags, loaded, runtime, pods), role };
+    : {
+        provider: openNodesAsLeaseSource(flags, loaded, runtime, pods ?? 'sample', mustWrite),
+        role,
+      };
 }
 
 /**

@@ -38,10 +38,16 @@ export interface LoadedSite {
  * Loads the site file from `--file` or from the working directory, and prints its validation errors and warnings to
  * stderr.
  *
+ * @param alternatives what the user can run instead, if there is no site file
  * @throws CliError (exit 3) if the file is missing or invalid
  */
-export async function loadSite(flags: SiteFlags, runtime: Runtime): Promise<LoadedSite> {
-  const loaded = (await loadOptionalSite(flags, runtime)) ?? throwMissingSiteFile(runtime);
+export async function loadSite(
+  flags: SiteFlags,
+  runtime: Runtime,
+  alternatives: readonly Advice[] = [],
+): Promise<LoadedSite> {
+  const loaded =
+    (await loadOptionalSite(flags, runtime)) ?? throwMissingSiteFile(runtime, alternatives);
   const namesWithoutCis = flags.withoutCisOn?.split(',') ?? [];
   const bigips = loaded.site.bigips.map((bigip) =>
     namesWithoutCis.includes(bigip.name) ? { ...bigip, cis: false } : bigip,

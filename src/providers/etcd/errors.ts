@@ -66,6 +66,8 @@ function toStoreError(reason: ConnectionFailure, url: string, cause: unknown): S
     untrustedServerFix:
       "Pass etcd's CA certificate with --cacert. Without that flag, only the system's CAs are trusted.",
     clientCertificateFix: 'Pass a client certificate with --cert and --key.',
+    remoteRefusalHint:
+      "By default, etcd accepts only local clients, so also check etcd's --listen-client-urls.",
   };
   const { message, fix } = describeConnectionFailure(etcd, reason);
   return new StoreError(reason.kind, message, { cause, fix });

@@ -237,7 +237,7 @@ function describeStoresWithNodeLeases(stores: readonly OpenStore[]): string {
 async function selectStoreWithKeys(
   v2Store: OpenStore,
   v3Store: OpenStore,
-  { prefix, defaultEndpointHint }: EtcdConnection,
+  { endpoints, prefix, defaultEndpointHint }: EtcdConnection,
   { newNetworkFix = NEW_NETWORK_FIX }: StoreChoiceOptions,
 ): Promise<OpenStore | Error> {
   const versionHint = 'flannel uses the v2 store up to v0.17, and the v3 store since v0.18.';
@@ -261,7 +261,7 @@ async function selectStoreWithKeys(
     defaultEndpointHint === undefined
       ? ''
       : advise` To use an endpoint other than the default, ${defaultEndpointHint}.`;
-  const message = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)}, in either its v2 or its v3 store.`;
+  const message = `etcd at ${endpoints.join(', ')} has no flannel keys under ${formatEtcdPrefix(prefix)}, in either its v2 or its v3 store.`;
   const configs = await findNetworkConfigs([v2Store.store, v3Store.store]);
   const parentFix = suggestParentPrefix(prefix, configs);
   if (parentFix !== null)

@@ -126,7 +126,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       : await this.open();
     this.#store = store;
     const keys = decodeSnapshot(snapshot);
-    return { keys, ...(await this.readOptionalState(store, keys)) };
+    return { description: store.description, keys, ...(await this.readOptionalState(store, keys)) };
   }
 
   private async open(): Promise<OpenStore> {

@@ -33,6 +33,8 @@ export interface ServerDescription {
   readonly untrustedServerFix: string;
   /** The fix to suggest if the server rejects the client certificate. */
   readonly clientCertificateFix: string;
+  /** Follows the fix if a server on another host refuses the connection. */
+  readonly remoteRefusalHint?: string;
 }
 
 /** A cause of connection errors. */
@@ -194,15 +196,16 @@ export function classifyConnectionError(
 export function describeConnectionFailure(server: ServerDescription, failure: ConnectionFailure) {
   const host = extractHostAndPort(server.url);
   const serverTlsMode = isHttps(server.url) ? 'does not use TLS' : 'requires TLS';
+  const isRefusedByOtherHost = failure === REFUSED_FAILURE && !LOOPBACK.test(host);
   // The standalone executable runs on Bun, which also reports ECONNREFUSED if there is no route to the host.
-  const mayBeMissingRoute =
-    failure === REFUSED_FAILURE && 'bun' in process.versions && !LOOPBACK.test(host);
+  const mayBeMissingRoute = isRefusedByOtherHost && 'bun' in process.versions;
   const explanation = mayBeMissingRoute
     ? `${failure.explanation}, or there is no route to the host`
     : failure.explanation.replace(/^the server %s/, `the server ${serverTlsMode}`);
+  const hint = isRefusedByOtherHost ? server.remoteRefusalHint : undefined;
   return {
     message: `Cannot connect to ${server.name} at ${host}: ${explanation}.`,
-    fix: failure.fix(server),
+    fix: hint === undefined ? failure.fix(server) : `${failure.fix(server)} ${hint}`,
   };
 }
 

@@ -92,7 +92,7 @@ export function checkPrefixEnding(etcd: ObservedEtcd): Finding | null {
 
 export function describeMissingConfig(etcd: ObservedEtcd): { message: string; fix: string } {
   return {
-    message: `etcd has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
+    message: `${etcd.description ?? 'etcd'} has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
     fix:
       suggestOtherPrefixes(etcd) ??
       'If flanneld already runs, compare --endpoints and --prefix with its settings.',

@@ -56,19 +56,26 @@ export function addInferredNetworkWarning(
  *
  * @throws CliError if etcd has no valid network config
  */
-export function acceptDefaultForLiveImport(question: Question, { etcdState }: InitFacts): Question {
-  if (etcdState !== null && etcdState.config === null) throw createNoConfigError(etcdState);
+export function acceptDefaultForLiveImport(
+  question: Question,
+  { etcd, etcdState }: InitFacts,
+): Question {
+  if (etcdState !== null && etcdState.config === null) throw createNoConfigError(etcdState, etcd);
   const initial = question.initial === 'new' ? 'none' : question.initial;
   return { ...question, initial, isSettled: true, note: undefined };
 }
 
-function createNoConfigError({ snapshot: { config, prefix } }: DecodedSnapshot): CliError {
+function createNoConfigError(
+  { snapshot: { config, prefix } }: DecodedSnapshot,
+  { endpoints }: InitFacts['etcd'],
+): CliError {
   const exceededLimit = describeConfigLimit({ config });
   if (exceededLimit !== null) return new CliError(`Nothing to import. ${exceededLimit}`);
 
+  const etcd = endpoints === undefined ? 'etcd' : `etcd at ${endpoints.join(', ')}`;
   const message =
     config === null
-      ? `Nothing to import. etcd has no flannel network config under ${prefix}.`
+      ? `Nothing to import. ${etcd} has no flannel network config under ${prefix}.`
       : `Nothing to import. flannel rejects the network config at ${config.key} in etcd.`;
   return new CliError(message, { fix: 'Check --prefix and --etcd-api, or omit --from-live.' });
 }
