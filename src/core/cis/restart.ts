@@ -4,6 +4,7 @@
  */
 
 import { truncatedList } from '../../util/wording.ts';
+import type { CisDeployment } from '../model/cis.ts';
 import { CIS_START_WARNING, FIND_CIS_COMMAND } from './advice.ts';
 import { getCisBehavior } from './releases.ts';
 
@@ -16,6 +17,13 @@ export interface CisRestart {
 
 /** For advice that knows neither the release of CIS nor the Nodes. */
 export const UNKNOWN_CIS: CisRestart = { cisVersion: null, unannotatedNodes: [] };
+
+/** Returns the release that decides the price of restarting these Deployments: one that may interrupt traffic, if there is one. */
+export function selectCostliestRelease(deployments: readonly CisDeployment[]): string | null {
+  const mayInterrupt = ({ version }: CisDeployment) =>
+    !getCisBehavior(version)?.restartsWithoutOutage;
+  return (deployments.find(mayInterrupt) ?? deployments[0])?.version ?? null;
+}
 
 /** CIS 1.14.0 and 2.1.1 delete all their entries at startup, and recreate none while one pool member's Node has no annotations. */
 export function adviseAnnotatingFirst({ unannotatedNodes }: CisRestart): string {

@@ -2,12 +2,19 @@
 
 import { FIND_CIS_COMMAND } from '../../../../core/cis/advice.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
-import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
+import {
+  describeRestartPrice,
+  selectCostliestRelease,
+  UNKNOWN_CIS,
+} from '../../../../core/cis/restart.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
 
 export const LOG_WITHOUT_ERRORS = 'The last lines of the log of CIS have no error.';
+
+const OUTSIDE_ENDPOINT_WARNING =
+  'If a published Service has an endpoint outside the cluster, CIS may delete all ARP entries too.';
 
 export function quoteLog(lines: readonly string[]): string {
   return lines.length === 0
@@ -38,7 +45,9 @@ export function recommendRestart(instances: readonly CisDeployment[]): string {
     ),
   );
   const advice = `To make CIS read all resources and pods again, restart it:${commands.join('')}`;
-  const cisWithTunnel = instances.find(({ tunnel }) => tunnel !== null);
-  if (cisWithTunnel === undefined) return advice;
-  return `${advice}\n${describeRestartPrice({ ...UNKNOWN_CIS, cisVersion: cisWithTunnel.version })}`;
+  const instancesWithTunnel = instances.filter(({ tunnel }) => tunnel !== null);
+  if (instancesWithTunnel.length === 0) return advice;
+
+  const cisVersion = selectCostliestRelease(instancesWithTunnel);
+  return `${advice}\n${describeRestartPrice({ ...UNKNOWN_CIS, cisVersion })} ${OUTSIDE_ENDPOINT_WARNING}`;
 }

@@ -12,6 +12,7 @@ import {
   describeRestartPrice,
   explainHowToRestart,
   mayKeepStaleEntries,
+  selectCostliestRelease,
 } from '../../../../core/cis/restart.ts';
 import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
@@ -41,7 +42,7 @@ export function suggestCisRestart(
 
   const deployments = filterCisOfUnit(tunnelDeployments, bigip, device);
   const restart: CisRestart = {
-    cisVersion: cisVersion ?? deployments[0]?.version ?? null,
+    cisVersion: cisVersion ?? selectCostliestRelease(deployments),
     unannotatedNodes: listUnannotatedNodesWithMembers(traffic),
   };
   const deletion = mayKeepStaleEntries(restart) ? adviseDeletingStaleEntries(traffic) : null;

@@ -1,6 +1,7 @@
 // A restart of CIS can interrupt all traffic, so `doctor` offers it only where nothing milder helps, and only for the right instance.
 
 import { describe, expect, it } from 'vitest';
+import { recommendRestart } from '../../../../../../src/commands/doctor/pure/fixes/cis-log.ts';
 import {
   BACKEND_DATA,
   buildFlannelAnnotations,
@@ -276,5 +277,22 @@ describe('the standby unit of an HA pair', () => {
 
   it('is unlike a BIG-IP without a peer, which gets the restart of every CIS with its tunnel', () => {
     expect(listFixCommands(WITHOUT_ENTRY, withCis({}))).toEqual(['cis-peer', 'cis'].map(restartOf));
+  });
+});
+
+describe('a restart of several CIS Deployments', () => {
+  const [current, old] = [cis({ name: 'new', version: '2.16.1' }), cis({ name: 'old' })];
+
+  it.each([
+    [[current, old], /may interrupt/],
+    [[current, { ...current, name: 'second' }], /^nothing$/],
+  ])('has the impact of the release that may interrupt traffic', (cisDeployments, impact) => {
+    expect(findResult(WITHOUT_ENTRY, { cisDeployments })?.remediation?.interrupts).toMatch(impact);
+  });
+
+  it('for a pool or resource states the price of the releases that have a tunnel', () => {
+    expect(recommendRestart([current, old])).toMatch(/may interrupt.*outside the cluster/);
+    expect(recommendRestart([current, { ...old, tunnel: null }])).not.toContain('may interrupt');
+    expect(recommendRestart([{ ...old, tunnel: null }])).not.toContain('ARP');
   });
 });
