@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { root } from '../lib/root.mjs';
 import { writeBundleSbom } from './bundle-sbom.mjs';
+import { unlinkTemporaryClone } from './unlink-temporary-clone.mjs';
 
 function installBuildDependencies() {
   // These settings say where the user installs flannel-bigip. They must not apply to its build dependencies.
@@ -12,6 +13,8 @@ function installBuildDependencies() {
   const args = ['ci', '--ignore-scripts', '--include=dev', '--global=false', ...quietFlags];
   execFileSync('npm', args, { cwd: root, env, stdio: ['ignore', 'ignore', 'inherit'] });
 }
+
+unlinkTemporaryClone(root, process.env);
 
 // When it installs from a git URL, npm may omit the build dependencies (npm/cli issue 8440).
 if (!existsSync(path.join(root, 'node_modules/esbuild'))) installBuildDependencies();

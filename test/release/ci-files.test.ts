@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, inject, it } from 'vitest';
 import { parse } from 'yaml';
@@ -240,14 +240,40 @@ describe('.pre-commit-hooks.yaml', () => {
 describe('installed from a git URL', () => {
   const URL = `git+file://${process.cwd()}`;
 
-  it('runs after the npm install command from the README', { timeout: 300_000 }, () => {
-    const folder = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-    const args = ['install', '--global', '--prefix', folder, '--install-links', '--silent', URL];
-    execFileSync('npm', args, { env: INSTALL_ENV, cwd: folder, stdio: 'ignore' });
+  function expectWorkingCommand(prefix: string) {
+    const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
+    const program = path.join(prefix, 'bin/flannel-bigip');
+    expect(spawnSync(program, ['validate'], { cwd, env: cleanEnvironment() }).status).toBe(0);
+  }
 
-    const program = path.join(folder, 'bin/flannel-bigip');
-    const { status } = spawnSync(program, ['validate'], { cwd: folder, env: cleanEnvironment() });
-    expect(status).toBe(0);
+  function installGlobally(prefix: string, ...flags: string[]) {
+    const args = ['install', '--global', '--prefix', prefix, ...flags, '--silent', URL];
+    execFileSync('npm', args, { env: INSTALL_ENV, cwd: prefix, stdio: 'ignore' });
+    expectWorkingCommand(prefix);
+  }
+
+  it('runs after a global install, and after an upgrade', { timeout: 600_000 }, () => {
+    const prefix = temporaryFolder();
+    installGlobally(prefix);
+    installGlobally(prefix);
+  });
+
+  it('runs after a global install with --install-links', { timeout: 300_000 }, () => {
+    installGlobally(temporaryFolder(), '--install-links');
+  });
+
+  it('stays a link to a clone after npm install --global . or npm link', {
+    timeout: 600_000,
+  }, () => {
+    const clone = realpathSync(temporaryFolder());
+    execFileSync('git', ['clone', '--quiet', process.cwd(), clone]);
+    for (const args of [['install', '--global', '.'], ['link']]) {
+      const prefix = temporaryFolder();
+      const env = { ...INSTALL_ENV, npm_config_prefix: prefix };
+      execFileSync('npm', [...args, '--silent'], { env, cwd: clone, stdio: 'ignore' });
+      expect(realpathSync(path.join(prefix, 'lib/node_modules/flannel-bigip'))).toBe(clone);
+      expectWorkingCommand(prefix);
+    }
   });
 
   it('runs as a hook of pre-commit', { timeout: 300_000 }, () => {
