@@ -171,13 +171,14 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
 
         const leaseKey = `${WRONG_PREFIX}/subnets/10.244.100.0-24`;
         await store.remove(leaseKey);
-        await watch.untilLogged('among the leases');
+        await watch.untilLogged('can cut nodes off');
         expect(await store.all()).not.toHaveProperty([leaseKey]);
       },
     );
   });
 
   describe('keys that were written with such a prefix', () => {
+    const COPIED_NODE_KEY = `${WRONG_PREFIX}/subnets/10.244.23.0-24`;
     const ADD_PEER = ['add', '10.244.50.0/24', ...PEER_FLAGS];
 
     async function removeAsAdvised(output: string) {
@@ -199,6 +200,7 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
       expect(result).toEndWith(0);
       expect(joinLines(result)).toContain('restart flanneld on every node');
       expect(joinLines(result)).not.toMatch(/etcdctl|cannot start without/);
+      expect(result.stdout).toMatch(/A warning above says how to delete the config\.\n$/);
       expect(findAdvisedCommand('remove', result.stdout).slice(0, 2)).toEqual(['remove', 'config']);
 
       const repeated = await runAsPrinted(...rollback, '--yes');
@@ -209,6 +211,7 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
       const [first = [], second = []] = await addWithWrongPrefix(ADD, ADD_PEER);
       const result = await runAsPrinted(...second, '--yes');
       expect(result).toEndWith(0, { stdout: ['- subnets/10.244.50.0-24', 'is incomplete'] });
+      expect(result.stdout).not.toContain('[flanneld-restart]');
       await removeAsAdvised((await runAsPrinted(...first, '--yes')).stdout);
     });
 
@@ -216,6 +219,44 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
       await addWithWrongPrefix(ADD);
       const refusal = await run(...ADD_PEER, ...WRONG, '--yes');
       await removeAsAdvised(refusal.stderr);
+    });
+
+    it("are all deleted by that command if they include copies of the nodes' leases", async () => {
+      await addWithWrongPrefix(ADD);
+      await store.put(COPIED_NODE_KEY, nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44'), 3600);
+      await removeAsAdvised((await run(...ADD_PEER, ...WRONG, '--yes')).stderr);
+    });
+
+    it.each([
+      ['a lease of the BIG-IP', `${WRONG_PREFIX}/subnets/10.244.100.0-24`, undefined],
+      ["a copy of a node's lease", COPIED_NODE_KEY, 3600],
+    ])('are named with the right prefix once the config is gone: %s', async (_, key, ttl) => {
+      await putKeys(clusterKeys());
+      await store.put(key, nodeLease('10.1.10.245', '00:0c:29:2e:db:2e'), ttl);
+      const list = await run('list');
+      expect(list).toEndWith(0, { stdout: ['[prefix-among-leases]'] });
+      const doctor = await run('doctor', '--only', 'etcd', '-o', 'json');
+      const { checks } = JSON.parse(doctor.stdout);
+      expect(checks).toContainEqual(
+        expect.objectContaining({ rule: 'prefix-among-leases', status: 'warn' }),
+      );
+      expect(doctor.stdout).toContain('may drop their routes');
+      await removeAsAdvised(list.stdout);
+    });
+
+    it('are deleted with the advice to restart flanneld, even if the config is gone', async () => {
+      const [rollback = []] = await addWithWrongPrefix(ADD);
+      await store.remove(`${WRONG_PREFIX}/config`);
+      const result = await runAsPrinted(...rollback, '--yes');
+      expect(result).toEndWith(0, { stdout: ['- subnets/10.244.100.0-24'] });
+      expect(joinLines(result).match(/restart flanneld on every node/g)).toHaveLength(1);
+    });
+
+    it('get a warning, and keep the status, if they match the site file', async () => {
+      const site = ['--file', 'site.yaml', '--only', 'etcd', ...WRONG];
+      expect(await run('apply', ...site, '--yes')).toEndWith(0);
+      await putKeys(clusterKeys());
+      expect(await run('diff', ...site)).toEndWith(0, { stdout: [RIGHT_PREFIX_ADVICE] });
     });
 
     it('are deleted by remove, without a rewrite of a lease with the same MAC', async () => {
@@ -239,6 +280,14 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
       expect(await store.all()).toHaveProperty(['/kube/subnets/config']);
     });
 
+    it('is not taken for misplaced keys by a command that has the prefix above it', async () => {
+      const lease = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
+      await store.put('/kube/subnets/subnets/10.244.23.0-24', lease, 3600);
+      const { stdout } = await run('list', '--etcd-api', api, '--prefix', '/kube');
+      expect(stdout).toContain('10.244.23.0/24');
+      expect(stdout).not.toContain('--force');
+    });
+
     it.each([
       ['beside a network under another prefix', clusterKeys()],
       ['below a config of another program', { '/kube/config': { value: 'a: 1', expires: false } }],
@@ -250,8 +299,18 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
 
       const result = await run(...ADD, ...OWN, '--yes');
       expect(result).toEndWith(0, { stdout: ['Applied and verified'] });
-      expect(joinLines(result)).not.toMatch(/appends|among the leases/);
+      expect(joinLines(result)).not.toMatch(/appends|among-leases/);
     });
+  });
+
+  it.each([
+    [`${WRONG_PREFIX}-old`, api === 'v3'],
+    [`${ETCD_PREFIX}-old`, false],
+  ])('warns of flanneld reading a new network under %s: %s', async (prefix, isWarned) => {
+    await putKeys(clusterKeys());
+    const result = await run(...ADD, '--etcd-api', api, '--prefix', prefix, '--dry-run');
+    expect(result).toEndWith(0);
+    expect(joinLines(result).includes('can cut its nodes off')).toBe(isWarned);
   });
 
   describe('an account that cannot read above its prefix', () => {
@@ -322,7 +381,7 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
       await putKeys(laterKeys);
       const rollback = await runAsPrinted(...rollbackArgs, '--yes');
       expect(joinLines(rollback)).toContain('flanneld cannot start without it');
-      expect(joinLines(rollback)).not.toMatch(/--retire|remove config/);
+      expect(joinLines(rollback)).not.toMatch(/--retire|remove config|how to delete/);
     });
   });
 });

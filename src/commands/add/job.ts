@@ -50,7 +50,10 @@ export async function addBigip(
 
   // The user is not asked for values if the plan would be refused with any of them.
   const etcd = observed.etcd.value;
-  const isRefused = leaseStoreFinding?.severity === 'error' || checkEtcdSupportsAdd(etcd) !== null;
+  const isRefused =
+    etcd.enclosingPrefix !== undefined ||
+    leaseStoreFinding?.severity === 'error' ||
+    checkEtcdSupportsAdd(etcd) !== null;
   if (isRefused || !canPrompt(runtime)) return execute(given, observed);
 
   const prefixRefusal = given.network === undefined ? checkPrefixEnding(etcd) : null;

@@ -112,7 +112,7 @@ function createRunJob(
       );
       if (keptKeys !== null) {
         const caveat = isUnverified ? ', unless a warning above applies' : '';
-        return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.`;
+        return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.${remindOfCleanUp(plan)}`;
       }
       if (plan.findings.some(({ rule }) => rule === 'rollback-mac-differs'))
         return 'The rollback is complete, but pods may now be unreachable. See the warnings above.';
@@ -137,6 +137,12 @@ function createRunJob(
 function describeKeptKeys({ config, nodeLeases }: RunRollback['kept']): string | null {
   const names = [config && 'the network config', nodeLeases && 'the node leases'];
   return names.filter(Boolean).join(' and ') || null;
+}
+
+/** The warning about a kept config has a fix only if the nodes use another config. */
+function remindOfCleanUp({ findings }: Plan): string {
+  const hasCleanUp = findings.some(({ rule, fix }) => rule === 'not-in-backup' && fix);
+  return hasCleanUp ? ' A warning above says how to delete the config.' : '';
 }
 
 /** In an etcd that may not be the run's, finding nothing to roll back proves nothing. */

@@ -11,7 +11,6 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../flannel/snapshot.ts';
-import { describeInvalidLeaseImpact } from '../flannel/unreadable-entry.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../model/advice.ts';
 
 /** Lists each prefix whose `subnets/` folder is this prefix or contains it, outermost first. */
@@ -34,16 +33,35 @@ export function isEnclosingNetwork(outer: Snapshot, inner: DecodedSnapshot): boo
   return !isUsedByNodes || decodeSnapshot({ ...outer, leases: [] }).config !== null;
 }
 
+/** The root prefix is stored without its slash. */
+export function formatEnclosingPrefix(enclosingPrefix: string): string {
+  return enclosingPrefix || '/';
+}
+
 /** Advises how to delete keys that lie among the leases of the network under `enclosingPrefix`. */
 export function adviseDeletingMisplacedKeys(
   keys: readonly StoredKey[],
   enclosingPrefix: string,
-  api: Snapshot['api'],
+  { api, prefix }: Snapshot,
 ): Advice {
   const folderLength = subnetsFolder(enclosingPrefix).length;
-  const names = keys.map(({ key }) => quoteShellWord(key.slice(folderLength)));
-  const prefixFlag = formatShellOption('prefix', enclosingPrefix || '/');
-  const storeFlags = api === 'file' ? [] : ['--etcd-api', api];
-  const remove = citeCommand('remove', ...names, prefixFlag, ...storeFlags);
-  return advise`The deletion can interrupt pod traffic, because ${describeInvalidLeaseImpact(api)}. Run this command, and then restart flanneld on every node:${onOwnLine(remove)}`;
+  const remove = citeCommand(
+    'remove',
+    ...keys.map(({ key }) => quoteShellWord(key.slice(folderLength))),
+    // `restore --include-nodes` has copied the nodes' leases with a TTL.
+    ...(keys.some(({ expires }) => expires) ? ['--force'] : []),
+    formatShellOption('prefix', formatEnclosingPrefix(enclosingPrefix)),
+    ...(api === 'file' ? [] : ['--etcd-api', api]),
+  );
+  return advise`Unless a flanneld uses the prefix ${prefix}, run this command, and then restart flanneld on every node. Pod traffic can stop until that restart.${onOwnLine(remove)}`;
+}
+
+/**
+ * Warns about a new network in the v3 store whose prefix only starts like a `subnets` folder, such as `/a/subnets-old`. flanneld watches
+ * `PREFIX/subnets` there without a final slash (`pkg/subnet/etcd/registry.go`). Returns an empty text for any other prefix.
+ */
+export function describeWatchedNeighbor({ api, prefix }: Snapshot): string {
+  const [, neighbor] = /^(.*?)\/subnets[^/]/s.exec(prefix) ?? [];
+  if (api !== 'v3' || neighbor === undefined) return '';
+  return ` If ${formatEnclosingPrefix(neighbor)} has a flannel network, choose another prefix. That network reads these keys as leases, which can cut its nodes off.`;
 }

@@ -139,6 +139,9 @@ function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
     ];
   }
 
+  // Without a config, the subfolder may hold a network of its own.
+  if (lease.name.includes('/') && store.config !== null) return [reportLeaseInSubfolder(lease)];
+
   const findings = checkLeaseValue(lease, lease.value, store.config);
   if (lease.hasHostBits) {
     const message = `The subnet of lease ${lease.name} has host bits set, so the kernel rejects flannel's route to it.`;
@@ -148,6 +151,15 @@ function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
   if (store.config !== null) findings.push(...checkNodeAddresses([lease], store.config));
   findings.push(...checkAddressFamilies(lease, lease.value, store));
   return findings;
+}
+
+/** flanneld takes the subnet from the end of a key, so it applies the key's deletion or expiry to the real lease of that subnet too. */
+function reportLeaseInSubfolder(lease: StoredLease): Finding {
+  const message = `The lease ${lease.name} is in a subfolder of subnets/, probably because it was written with a wrong prefix. When it is deleted or expires, nodes may drop their routes to its subnet.`;
+  const force = isNodeLease(lease) ? ['--force'] : [];
+  const remove = citeCommand('remove', formatLeaseArgument(lease), ...force);
+  const fix = advise`Run ${remove} to delete it. Then restart flanneld on every node. If a BIG-IP has no other lease, add it again.`;
+  return { ...liveWarning('prefix-among-leases', undefined, message, fix), restarts: 'every-node' };
 }
 
 function checkLeaseValue(

@@ -10,13 +10,12 @@ import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts'
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { ObservedEtcd } from '../../../core/model/state.ts';
-import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
 
 /** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
 export function checkEtcdSupportsAdd(etcd: ObservedEtcd): Finding | null {
-  return checkPrefixAmongLeases(etcd) ?? checkSelectedStore(etcd) ?? checkStoredConfig(etcd);
+  return checkSelectedStore(etcd) ?? checkStoredConfig(etcd);
 }
 
 function checkSelectedStore({ keys, other }: ObservedEtcd): Finding | null {

@@ -199,7 +199,9 @@ function findBlockingError({ changes, findings }: Plan): Blocker | null {
 }
 
 function describeRefusedPrefix({ plan }: WriteDecision): Blocker | null {
-  const error = plan.findings.find(({ rule }) => rule === 'prefix-among-leases');
+  const error = plan.findings.find(
+    ({ rule, object }) => rule === 'prefix-among-leases' && object === undefined,
+  );
   return error === undefined ? null : { objection: error.message, fix: error.fix };
 }
 

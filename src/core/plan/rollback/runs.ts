@@ -141,14 +141,15 @@ function planRecordedWrites(
 
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {
   if (etcdBackups.length === 0) return EMPTY_PLAN;
-  const { keys, enclosingPrefix } = unwrapReadResult(observed.etcd);
+  const etcd = unwrapReadResult(observed.etcd);
+  const { keys } = etcd;
   const { prefix } = keys.snapshot;
   const runs = sortBackupsByAge(etcdBackups).map((backup) => ({
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
   const plan = planEtcdRunRollback(runs, keys, listMacsOfChangedTunnels(objects, observed));
-  return enclosingPrefix === undefined ? plan : skipMisplacedConfig(plan);
+  return skipMisplacedConfig(plan, etcd);
 }
 
 /** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */

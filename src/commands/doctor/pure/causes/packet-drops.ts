@@ -289,6 +289,7 @@ function buildIptablesAcceptCommands(
     return {
       line: `${command} -p udp --dport ${port} -j ACCEPT`,
       effect: describeOpenPortEffect(port, chain === 'INPUT'),
+      opensTunnel: true,
     };
   });
 }
@@ -312,6 +313,7 @@ function buildAcceptVxlanCommands(
           ? `firewall-cmd --add-port=${port}/udp`
           : `nft insert rule ${quoteChainName(name)} udp dport ${port} accept`,
       effect: describeOpenPortEffect(port, hook === 'input'),
+      opensTunnel: true,
     }));
 }
 

@@ -19,7 +19,7 @@ import { explainOutsideEndpoints } from '../causes/outside-endpoint.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
-import { mayNextPollWriteRecords, WAIT_FOR_POLL } from './cis-poll.ts';
+import { mayNextPollWriteRecords, suggestWaitingForPoll } from './cis-poll.ts';
 import { listUnannotatedNodesWithMembers, suggestCisRestart } from './cis-restart.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
 
@@ -85,7 +85,7 @@ function suggestCisRepair(
     context,
   );
   const mayBeLate = id === 'bigip-fdb' && mayNextPollWriteRecords(lostPaths, traffic, context);
-  if (mayBeLate && misreading === null) return { remediation: WAIT_FOR_POLL };
+  if (mayBeLate && misreading === null) return suggestWaitingForPoll(traffic);
 
   const contestedPartition = findContestedPartitionOnSite(context);
   if (contestedPartition !== null)

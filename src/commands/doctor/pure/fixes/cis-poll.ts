@@ -1,9 +1,11 @@
 /** Older releases of Container Ingress Services (CIS) poll the Nodes, so the FDB record of a newly annotated Node comes late. */
 
+import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { isUnavailable } from '../../../../core/cis/deployment.ts';
 import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
 import { filterCisOfUnit } from '../../../../core/cis/partitions.ts';
 import { getCisBehavior } from '../../../../core/cis/releases.ts';
+import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import {
   BACKEND_DATA,
   PUBLIC_IP,
@@ -16,17 +18,29 @@ import { getKnownNodes } from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
-import type { Remediation } from '../check.ts';
 import type { CheckContext } from '../check-context.ts';
+import type { CheckDetails } from '../findings.ts';
 import { createNonDisruptiveFix } from './remediation.ts';
 
 /** The default of `--node-poll-interval`. */
 const POLL_INTERVAL_MS = 30_000;
 
-export const WAIT_FOR_POLL: Remediation = {
-  purpose: 'CIS up to 2.11.0 reads the Nodes only every 30 seconds, so wait for it first.',
-  ...createNonDisruptiveFix(citeCommand('doctor', '--wait 1m')),
-};
+const POLL_DELAY = 'CIS up to 2.11.0 reads the Nodes only every 30 seconds.';
+
+export function suggestWaitingForPoll({
+  needsPodPaths,
+}: Traffic): Pick<CheckDetails, 'remediation' | 'advice'> {
+  if (needsPodPaths) {
+    const purpose = `${POLL_DELAY} Wait for its next read.`;
+    return {
+      remediation: { purpose, ...createNonDisruptiveFix(citeCommand('doctor', '--wait 1m')) },
+    };
+  }
+  // If no pool needs the tunnel, a missing record is only a warning, for which `doctor --wait` does not wait.
+  return {
+    advice: `${POLL_DELAY} Run doctor again in a minute. If the record is still missing, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING}`,
+  };
+}
 
 /** Returns whether the next poll of CIS may write the FDB records that these paths are missing. */
 export function mayNextPollWriteRecords(
@@ -36,8 +50,6 @@ export function mayNextPollWriteRecords(
 ): boolean {
   const { waitedMs = 0 } = context;
   if (waitedMs >= POLL_INTERVAL_MS || traffic.device.fdb.length === 0) return false;
-  // If no pool needs the tunnel, a missing record is only a warning, for which `doctor --wait` does not wait.
-  if (!traffic.needsPodPaths) return false;
   return mayCisPoll(traffic, context) && areAnnotationsRight(lostPaths, traffic);
 }
 

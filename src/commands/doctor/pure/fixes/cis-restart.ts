@@ -21,6 +21,7 @@ import { getKnownNodes } from '../../../../core/model/state.ts';
 import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import { guardAgainstOutsideEndpoints } from '../causes/outside-endpoint.ts';
 import type { CheckContext } from '../check-context.ts';
 import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
 import type { CheckDetails } from '../findings.ts';
@@ -52,11 +53,13 @@ export function suggestCisRestart(
   if (tunnelDeployments.length > 0 && deployments.length === 0) {
     const names = tunnelDeployments.map(formatDeploymentName).join(', ');
     return {
-      advice: `${instruction} These Deployments have its tunnel, but none has a --bigip-url that is known to lead to this unit: ${names}. ${describeRestartPrice(restart)} ${CIS_START_WARNING}${lastSteps}`,
+      advice: `${instruction} These Deployments have the tunnel ${tunnel}, but none has a --bigip-url that is known to lead to this unit: ${names}. ${describeRestartPrice(restart)} ${CIS_START_WARNING}${lastSteps}`,
     };
   }
-  if (deployments.length === 0 || restart.unannotatedNodes.length > 0)
-    return { advice: `${instruction} ${explainHowToRestart(restart)}${lastSteps}` };
+  const manualRestart = `${instruction} ${explainHowToRestart(restart)}${lastSteps}`;
+  if (deployments.length === 0)
+    return { advice: guardAgainstOutsideEndpoints(manualRestart, traffic) };
+  if (restart.unannotatedNodes.length > 0) return { advice: manualRestart };
 
   const commands = deployments.map(
     ({ namespace = 'kube-system', name }) =>

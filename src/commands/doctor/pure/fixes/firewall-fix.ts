@@ -1,11 +1,13 @@
 // Words the fixes for a node's firewall. `doctor` only predicts a drop from the rules, or sees it with pings, while the firewall may treat
-// clients differently. Every fix therefore starts with a condition, and says what its commands open.
+// clients differently. A fix for forwarding therefore starts with a condition. Every fix says what its commands open.
 import type { CheckDetails } from '../findings.ts';
 
 export interface FirewallCommand {
   readonly line: string;
   /** Says in complete sentences what the command opens. */
   readonly effect: string;
+  /** True if the command opens the tunnel's port. A firewall cannot tell a ping from a client's packet inside the tunnel. */
+  readonly opensTunnel?: true;
 }
 
 export const FORWARDING_EFFECT =
@@ -31,7 +33,7 @@ export function describeFirewallFix(
 
   const effects = new Set(commands.map(({ effect }) => effect));
   const remediation = {
-    purpose: FIX_CONDITION,
+    ...(commands.some(({ opensTunnel }) => opensTunnel) ? {} : { purpose: FIX_CONDITION }),
     commands: [...new Set(commands.map(({ line }) => line))],
     interrupts: ['No traffic is interrupted.', ...effects].join(' '),
   };

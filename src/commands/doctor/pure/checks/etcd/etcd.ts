@@ -330,7 +330,7 @@ const UNREADABLE_KEY_REMOVAL_IMPACT =
 /**
  * Suggests removing leases that break flanneld, followed by a restart of flanneld.
  *
- * @returns null if a node still renews one of the leases, or if the finding requires no restart
+ * @returns null if a node still renews one of the leases, or if a removal and a restart are not the whole fix
  */
 function suggestLeaseRemovalAndFlanneldRestart(
   { rule, restarts: restartScope }: Finding,
@@ -338,6 +338,8 @@ function suggestLeaseRemovalAndFlanneldRestart(
   { snapshot }: DecodedSnapshot,
 ): Remediation | null {
   if (restartScope === undefined || leases.some(isNodeLease)) return null;
+  // The finding's own advice says that the BIG-IP may need a new lease.
+  if (rule === 'prefix-among-leases') return null;
 
   const command = citeCommand('remove', ...leases.map(formatLeaseArgument));
   const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';

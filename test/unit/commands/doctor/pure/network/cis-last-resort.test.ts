@@ -81,11 +81,12 @@ describe('a missing FDB record of an annotated Node', () => {
     expect(listFixCommands(WITHOUT_RECORD, parts)).toEqual([restartOf('cis')]);
   });
 
-  it('keeps the restart if it is only a warning, for which doctor would not wait', () => {
+  it('gets advice to wait if it is only a warning, for which doctor --wait would not wait', () => {
     const members = [{ pool: '/k8s/web', address: '10.1.10.12', monitored: 'up' } as const];
     expect(findResult({ ...WITHOUT_RECORD, members })).toMatchObject({
       status: 'warn',
-      remediation: { commands: [restartOf('cis')] },
+      remediation: undefined,
+      advice: expect.stringMatching(/again in a minute.*still missing.*may interrupt/s),
     });
   });
 
@@ -167,6 +168,14 @@ describe('a pool member that is an endpoint outside the cluster', () => {
     expect(result?.remediation).toBeUndefined();
     expect(result?.advice).toContain(OUTSIDE_IP);
     expect(result?.advice).not.toContain('likely cause');
+  });
+
+  it('is a condition of the restart if the Deployments are unknown', () => {
+    const state = { ...WITHOUT_ENTRY, ...withMember() };
+    expect(findResult(state, { ...withEndpoint(), cisDeployments: [] })?.advice).toMatch(
+      /^Do not restart CIS if it manages the member 192\.0\.2\.7 of .*rollout restart/s,
+    );
+    expect(findResult(state, { cisDeployments: [] })?.advice).toMatch(/^Restart CIS\./);
   });
 
   const hostNetworkSlice = { ...WEB_SLICE, service: 'shop/proxy', ready: [OUTSIDE_IP] };

@@ -94,11 +94,15 @@ describe.each<[string, Partial<HostState>, string[]]>([
     expect(sentences).toEqual([...new Set(sentences)]);
   });
 
-  it('starts with its condition, and names the section about saving', () => {
-    expect(findDrop(state)).toMatchObject({
-      remediation: { purpose: expect.stringContaining(CONDITION) },
-      advice: expect.stringContaining(SAVING_SECTION),
-    });
+  it("starts with its condition, unless the drop is of the tunnel's port, which clients need too", () => {
+    const opensPort = expectedEffects.some((effect) => effect === 'input' || effect === 'output');
+    expect(findDrop(state)?.remediation?.purpose).toEqual(
+      opensPort ? undefined : expect.stringContaining(CONDITION),
+    );
+  });
+
+  it('names the section about saving', () => {
+    expect(findDrop(state)?.advice).toContain(SAVING_SECTION);
   });
 });
 
