@@ -72,12 +72,13 @@ export function buildBannerSummary(
 }
 
 function formatHeadline(diagnosis: Diagnosis, topology: Topology, failureCount: number): string {
-  const { traffic } = diagnosis.verdict;
+  const { traffic, isLossUncertain } = diagnosis.verdict;
   const isServed = ({ bigip, serving }: PoolRow) =>
     serving > 0 && diagnosis.trafficByBigip.get(bigip)?.isActive;
   const pools = listPoolRows(diagnosis);
   const isPartialLoss = traffic === 'lost' && pools.some(isServed);
-  const verdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
+  const certainVerdict = isPartialLoss ? 'Some traffic is lost' : TRAFFIC_HEADLINES[traffic];
+  const verdict = isLossUncertain ? 'Traffic may be lost' : certainVerdict;
   const unreachableNote = describeUnreachableNodes(topology);
   const outage = traffic === 'lost' ? null : describeDownApplications(diagnosis);
   if (traffic !== 'verified') {

@@ -1,6 +1,7 @@
 /** Finds the facts on which both the verdict and its wording rest. */
 
 import { stripRouteDomainAndMask } from '../../../../core/model/bigip/addresses.ts';
+import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ProviderFilter } from '../../../../core/plan/options.ts';
 import type { Application } from '../../../../core/traffic/applications.ts';
 import {
@@ -49,8 +50,20 @@ export function listUnpublishedResources(
   );
 }
 
+/** @param losses is empty if only the checks show a loss, because no pool was read */
+export function isLossUncertain(
+  losses: readonly Application[],
+  units: readonly Traffic[],
+  input: VerdictInput,
+): boolean {
+  if (losses.length > 0) return losses.every((loss) => mayStillServe(loss, units));
+  return input.checks.every(
+    (check) => check.effect !== 'lost' || concernsOnlyIdleNodes(check, input),
+  );
+}
+
 /** Returns whether a healthy application gives the same observations as this loss. The advice then names both readings. */
-export function mayStillServe(application: Application, units: readonly Traffic[]): boolean {
+function mayStillServe(application: Application, units: readonly Traffic[]): boolean {
   const { problem, members } = application;
   const answersPings = ({ node }: Member) =>
     units.every(({ nodes }) => nodes.get(node ?? '')?.evidence.proof === 'pings');
@@ -58,6 +71,21 @@ export function mayStillServe(application: Application, units: readonly Traffic[
   if (problem === 'node-silent') return losingMembers.every(({ member }) => answersPings(member));
   if (problem === 'wrong-port') return !members.some(({ member }) => isMarkedDown(member));
   return application.isDraining === true || isServedByLowerPriority(application);
+}
+
+/** Returns whether a result is about Nodes that have neither a lease nor a known pod. Many masters run no flanneld, and serve no clients. */
+function concernsOnlyIdleNodes(
+  { rule, subjects }: Check<unknown>,
+  { observed }: VerdictInput,
+): boolean {
+  if (rule !== 'node-without-lease') return false;
+  const nodesWithPods = new Set([
+    ...listReadItems(observed.pods).map(({ node }) => node),
+    ...listReadItems(observed.serviceSlices).flatMap(({ nodeByIP = {} }) =>
+      Object.values(nodeByIP),
+    ),
+  ]);
+  return subjects.every((node) => !nodesWithPods.has(node));
 }
 
 export function servesClients({ pool, servingCount }: Application): boolean {

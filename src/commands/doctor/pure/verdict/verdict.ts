@@ -17,10 +17,10 @@ import {
   hasDownMemberThatReplies,
   hasEvidence,
   isDown,
+  isLossUncertain,
   listLiveApplications,
   listUnpublishedResources,
   listUnreadBigips,
-  mayStillServe,
   type VerdictInput,
 } from './verdict-evidence.ts';
 import {
@@ -44,6 +44,8 @@ import {
 
 export interface Verdict {
   readonly traffic: 'verified' | 'lost' | 'not-verified';
+  /** True if `traffic` is `lost`, but a healthy site could give the same observations. */
+  readonly isLossUncertain?: boolean;
   /** True if a failover, a reboot, an expiry, a new node or a new pod would lose traffic. */
   readonly atRisk: boolean;
   /** The number of resources that ask CIS for something that is missing on an active unit, or that CIS certainly cannot publish. */
@@ -110,10 +112,10 @@ function summarizeTraffic(input: VerdictInput): Summary {
   const losses = liveApplications.filter(({ loss }) => loss !== null);
   // Without the pools, only the checks can show a loss.
   if (losses.length > 0 || failures.some(({ effect }) => effect === 'lost')) {
-    const isUncertain =
-      losses.length > 0 && losses.every((loss) => mayStillServe(loss, activeUnits));
+    const isUncertain = isLossUncertain(losses, activeUnits, input);
     return {
       traffic: 'lost',
+      isLossUncertain: isUncertain,
       atRisk,
       unpublished: unpublished.length,
       sentences: [
