@@ -18,7 +18,8 @@ const EXEMPTIONS = {
   'Remove ... from the site file': 'edits a file',
   'Before you roll back, stop `watch`': 'edits a file',
   'Compare the subnet with --cluster-cidr': 'edits a file',
-  'Choose a different selfIP': 'on another VLAN, whose traffic the model does not see',
+  '...If nothing uses ..., delete the existing self IP':
+    'on another VLAN, whose traffic the model does not see',
   'Delete the self IP first, because it will not be recreated':
     'only with --replace, which interrupts everything',
   'First give the virtual servers a SNAT pool': 'only with --replace, which interrupts everything',

@@ -295,7 +295,7 @@ Plan: 0 to add, 3 to change, 0 to remove.
     });
     expect(await applyBigipsOnly(new BigIpSite([second]), '--replace')).toEndWith(1, {
       stderr: [
-        'The tunnel has the self IP /Common/second (10.244.100.11/16), which is not in the site file. Delete the self IP first, because it will not be recreated with the tunnel.',
+        'The tunnel has the self IP /Common/second (10.244.100.11/16), which flannel-bigip does not manage. Delete the self IP first, because it will not be recreated with the tunnel.',
       ],
     });
     expect(listWriteRequests(second)).toEqual([]);

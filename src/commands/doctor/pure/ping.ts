@@ -99,9 +99,12 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
   const { name, ipv4 } = bigip;
   const { selfIP, publicIP } = ipv4;
   if (selfIP === null) {
-    throw new CliError(`Cannot ping ${name}, because the site file sets no selfIP for it.`, {
+    throw new CliError(`Cannot ping ${name}, because the self IP of its tunnel is unknown.`, {
       exit: EXIT.invalid,
-      fix: advise`Set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or ${citeCommand('diff', '--tmsh')} without REST access.`,
+      fix: ifSiteFile(
+        advise`In the site file, set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or ${citeCommand('diff', '--tmsh')} without REST access.`,
+        'Give the tunnel a self IP in the subnet of the BIG-IP.',
+      ),
     });
   }
   return { name, selfIP: addressToString(selfIP), publicIP: addressToString(publicIP) };

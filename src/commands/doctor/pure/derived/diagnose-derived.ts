@@ -62,8 +62,10 @@ function replaceApplyWithManualFix(check: Check<Advice>): Check<Advice> {
   const commands = check.remediation?.commands.flatMap(listCommands) ?? [];
   if (!commands.some(({ name }) => name === 'apply')) return check;
   const advice =
-    'Correct this manually, because a site file cannot describe an HA pair that shares one tunnel.';
-  return { ...check, remediation: undefined, advice };
+    'Correct this manually, because flannel-bigip cannot manage an HA pair that shares one tunnel.';
+  const impact = ' Replacing a self IP interrupts the connections that use it.';
+  const isAboutSelfIp = check.id === 'bigip-self-ip';
+  return { ...check, remediation: undefined, advice: isAboutSelfIp ? advice + impact : advice };
 }
 
 /** Puts `init` before a fix that needs a site file. It replaces `validate --fix`, because `init` writes a valid file. */

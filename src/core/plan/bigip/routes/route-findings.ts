@@ -312,7 +312,7 @@ function checkPublicIPsExist(
     .filter((address) => !selfIpAddresses.includes(address));
   const fix = `Set publicIP to the BIG-IP's self IP in the node network. Its self IPs are ${truncatedList(selfIpAddresses, 5)}.`;
   return missingAddresses.map((address) => {
-    const message = `The site file declares ${address} as the publicIP of ${name}, but the BIG-IP has no such self IP.`;
+    const message = `The publicIP of ${name} is ${address}, but the BIG-IP has no such self IP.`;
     return liveError('local-address-no-self-ip', address, message, fix);
   });
 }

@@ -2,7 +2,7 @@
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
 import { subnetContains } from '../../../../util/net/address.ts';
-import { advise, asSiteEdit } from '../../../model/advice.ts';
+import { advise, asSiteEdit, ifSiteFile } from '../../../model/advice.ts';
 import {
   parseBigipSubnet,
   stripMask,
@@ -27,6 +27,8 @@ import {
   planAttributeUpdate,
   toManualSteps,
 } from '../step.ts';
+
+const DELETION_IMPACT = 'Deleting a self IP interrupts the connections that use it.';
 
 /**
  * Plans the declared self IP.
@@ -98,9 +100,8 @@ function createSelfIpConflictError(
   tunnel: Named<Tunnel>,
 ): Finding {
   const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
-  const fix = asSiteEdit(
-    `Choose a different selfIP in the site file. Alternatively, delete the existing self IP if nothing uses ${conflict.vlan}.`,
-  );
+  const siteEdit = asSiteEdit('Choose a different selfIP in the site file, or free the address. ');
+  const fix = advise`${ifSiteFile(siteEdit)}If nothing uses ${conflict.vlan}, delete the existing self IP. ${DELETION_IMPACT}`;
   // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
   return liveError('self-ip-elsewhere', conflict.path, message, fix);
 }
@@ -142,21 +143,24 @@ function reportUndeclaredSelfIp(
   { selfIps }: DeviceState,
   isTunnelRecreated: boolean,
 ): Finding {
-  const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is not in the site file.`;
+  const fact = `The tunnel has the self IP ${selfIp.path} (${selfIp.address})`;
+  const message = `${fact}, which is not in the site file.`;
   const successor = findAutomapSuccessor(selfIp, selfIps);
   const snatRisk = successor && describeSnatRisk(selfIp, successor);
   if (isTunnelRecreated) {
     const fix = snatRisk
       ? `First give the virtual servers a SNAT pool in each unit's own subnet. ${snatRisk} Then delete the self IP ${selfIp.path}, because it will not be recreated with the tunnel.`
       : 'Delete the self IP first, because it will not be recreated with the tunnel.';
-    return liveError('self-ip-undeclared', selfIp.path, message, fix);
+    // `doctor` quotes this error even if there is no site file.
+    const error = `${fact}, which flannel-bigip does not manage.`;
+    return liveError('self-ip-undeclared', selfIp.path, error, `${fix} ${DELETION_IMPACT}`);
   }
   if (snatRisk) {
     const fix = `${snatRisk} Give the virtual servers a SNAT pool in each unit's own subnet, so that they do not depend on this self IP.`;
     return liveWarning('self-ip-undeclared', selfIp.path, message, fix);
   }
 
-  const fix = 'If nothing else needs the self IP, run these commands on the BIG-IP:';
+  const fix = `${DELETION_IMPACT} If nothing else needs the self IP, run these commands on the BIG-IP:`;
   const steps = buildDeleteSteps('self-ip', [selfIp]);
   return {
     ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),

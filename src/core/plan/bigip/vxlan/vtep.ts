@@ -1,5 +1,5 @@
 import { capitalizeSentence, pluralize } from '../../../../util/wording.ts';
-import { advise, asSiteEdit, citeCommand } from '../../../model/advice.ts';
+import { advise, asSiteEdit, citeCommand, ifSiteFile } from '../../../model/advice.ts';
 import {
   parseRouteDomain,
   stripMask,
@@ -230,10 +230,8 @@ function checkLocalAddress({ bigip, tunnel }: DesiredDevice, device: DeviceState
   );
   const message = `The tunnel's local address ${tunnel.localAddress} is not a self IP of this BIG-IP, so VXLAN packets from nodes do not arrive.`;
   const fix = inOtherDomain
-    ? advise`The self IP ${inOtherDomain.path} has this address in another route domain. ${suggestRouteDomainEdit(bigip, inOtherDomain.address)}`
-    : asSiteEdit(
-        'Create the self IP on the VLAN of the nodes, or correct publicIP in the site file.',
-      );
+    ? advise`The self IP ${inOtherDomain.path} has this address in another route domain. ${ifSiteFile(suggestRouteDomainEdit(bigip, inOtherDomain.address), 'It must be in the route domain of the tunnel.')}`
+    : advise`Create the self IP on the VLAN of the nodes${ifSiteFile(asSiteEdit(', or correct publicIP in the site file'))}.`;
   // A tunnel's local address must be a self IP (F5's reference for `net tunnels tunnel`).
   return [liveWarning('local-address-no-self-ip', tunnel.localAddress, message, fix)];
 }

@@ -38,6 +38,7 @@ import {
   reportTunnelDrift,
   reportUnsavedConfig,
 } from './drift.ts';
+import { describeSelfIpFaults } from './existing-self-ips.ts';
 import { reportPlanFindings } from './plan-findings.ts';
 import { reportUncheckedFailover } from './shared-tunnel.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
@@ -99,7 +100,12 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
   }
 
   const explainedPaths = reportPlanFindings(analysis, 'bigip-tunnel', context);
-  reportTunnelDrift(analysis, context);
+  const selfIpFaults = describeSelfIpFaults(bigip, analysis, context);
+  reportTunnelDrift(analysis, selfIpFaults, context);
+  if (selfIpFaults) {
+    const supersededBy = [failureOf(['bigip-self-ip'], name)];
+    report.warn('bigip-self-ip', { ...selfIpFaults, supersededBy });
+  }
   reportStaleRoutes(analysis, context);
   reportUnsavedConfig(analysis, 'bigip-tunnel', context);
   if (leases === null) {

@@ -4,7 +4,7 @@
  */
 
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
 import type { ResourceKind } from '../../../../../core/model/bigip/kinds.ts';
 import { splitVlanEntryPath } from '../../../../../core/model/bigip/route-domain-vlans.ts';
 import {
@@ -47,7 +47,11 @@ export const CHECK_ID_BY_RESOURCE_KIND: Readonly<Record<ResourceKind, CheckId | 
 const TRACED_KINDS: readonly ResourceKind[] = ['fdb', 'fdb-record', 'arp-entry', 'route', 'folder'];
 
 /** Reports drift in the tunnel, its profile and its self IP. Call it before `checkNodeReachability`, which may name this drift as the cause. */
-export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext): void {
+export function reportTunnelDrift(
+  analysis: PathAnalysis,
+  selfIpFaults: CheckDetails | null,
+  context: CheckContext,
+): void {
   const { device, plan, isTunnelVerified } = analysis;
   const { report, isSiteDerived } = context;
   const drift = listDriftChanges(plan).filter(({ target }) => !TRACED_KINDS.includes(target));
@@ -63,10 +67,7 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
 
   for (const [id, checkChanges] of groupChangesByCheck(drift, 'bigip-tunnel')) {
     for (const [effect, changes] of groupBy(checkChanges, classify)) {
-      const details = {
-        ...describeDrift(analysis, changes),
-        ...suggestApply(plan),
-      };
+      const details = describeTunnelDrift(analysis, changes, selfIpFaults);
       if (effect !== 'harmless') {
         report.problem(id, {
           ...details,
@@ -80,6 +81,23 @@ export function reportTunnelDrift(analysis: PathAnalysis, context: CheckContext)
       }
     }
   }
+}
+
+/** The faults of the existing self IPs take the place of a difference from a self IP that nobody has declared. */
+function describeTunnelDrift(
+  analysis: PathAnalysis,
+  changes: readonly DeviceChange[],
+  selfIpFaults: CheckDetails | null,
+): CheckDetails {
+  const fix = suggestApply(analysis.plan);
+  const changesAddress = changes.some(
+    ({ target, after }) => target === 'self-ip' && after?.['address'],
+  );
+  if (selfIpFaults === null || !changesAddress)
+    return { ...describeDrift(analysis, changes), ...fix };
+
+  const advice = [fix.advice, selfIpFaults.advice].flatMap((piece) => piece || []);
+  return { ...selfIpFaults, ...fix, advice: joinAdvice(advice, '\n') };
 }
 
 /** Reports routes, ARP entries and FDB records that differ from the site file although all pods are reachable. */

@@ -98,6 +98,8 @@ function evaluateNonRouteFinding(
   const { topic } = getRuleTraits(rule);
   // `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods.
   if (topic === 'extra-route') return null;
+  // `describeSelfIpFaults` covers the self IPs if no site file can declare them.
+  if (rule === 'self-ip-undeclared' && isSiteDerived) return null;
 
   const isHarmlessDrift =
     rule === 'other-mode-left' ||

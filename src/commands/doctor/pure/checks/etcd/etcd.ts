@@ -2,7 +2,7 @@ import {
   describeConfigLimit,
   describeLimitExceededByValue,
 } from '../../../../../core/flannel/exceeded-limits.ts';
-import { isNodeLease } from '../../../../../core/flannel/lease.ts';
+import { ipv4Subnet, isNodeLease } from '../../../../../core/flannel/lease.ts';
 import {
   configKey,
   type DecodedSnapshot,
@@ -13,8 +13,10 @@ import {
   filterPodLeases,
   findBigipForLease,
   formatReservationKey,
+  hasBigipPublicIP,
   hasReservationKey,
 } from '../../../../../core/leases/bigip-lease.ts';
+import { getObservedLeases } from '../../../../../core/leases/leases.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
@@ -22,6 +24,7 @@ import {
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
 import { advise, asSiteEdit, citeCommand } from '../../../../../core/model/advice.ts';
+import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -39,6 +42,7 @@ import {
   vxlanBigips,
 } from '../../../../../core/site/site.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
+import { addressToString } from '../../../../../util/net/address.ts';
 import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -86,7 +90,7 @@ export function checkEtcd(
   if (taken.bigips.length > 0) reportTakenBigipSubnets(taken, configChange, context);
   else if (configChange) reportConfigDrift(configChange, keys, plan, context);
   for (const change of changes) {
-    if (change.kind === 'lease') reportLeaseDrift(change, plan, report);
+    if (change.kind === 'lease') reportLeaseDrift(change, plan, context);
   }
   checkRangeExhaustion(keys, unmatched, context);
 
@@ -242,7 +246,8 @@ function isConfigDriftHarmless(
   return !isAnyBigipAffected && findBigipInAllocationRange(site, config) === undefined;
 }
 
-function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void {
+function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext): void {
+  const { report } = context;
   const { about: bigipName, awaits: awaitedBigip, action, object, value, liveValue } = change;
   if (awaitedBigip !== undefined && action !== 'create') {
     const message = `The lease of ${awaitedBigip} must contain the MAC of its tunnel, but the tunnel is not ready yet`;
@@ -268,6 +273,7 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void 
   const name = bigipName ?? '';
   const details = {
     ...describeLeaseDrift(change, name),
+    ...(action === 'create' && describeLeaseWithoutSelfIp(name, context)),
     subjects: [name],
     expected: value ?? undefined,
     found: liveValue ?? 'no such key',
@@ -275,6 +281,23 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, report: Report): void 
   };
   const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
   report.problem('etcd-bigip-lease', { ...details, causedBy });
+}
+
+/** Without a site file, the BIG-IP's subnet is derived from the self IP of its tunnel, which may lie outside its lease. */
+function describeLeaseWithoutSelfIp(
+  name: string,
+  { site, observed, isSiteDerived }: CheckContext,
+): Pick<ProblemDetails, 'message'> | null {
+  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
+  if (!isSiteDerived || !bigip?.ipv4.selfIP) return null;
+
+  const selfIP = addressToString(bigip.ipv4.selfIP);
+  const leases = getObservedLeases(observed, site) ?? [];
+  const lease = leases.find((candidate) => hasBigipPublicIP(candidate, [bigip]));
+  if (!lease || isAddressInSubnet(selfIP, ipv4Subnet(lease))) return null;
+  return {
+    message: `The tunnel of ${name} has the self IP ${selfIP}, which is outside its flannel lease ${lease.name}. Nodes cannot send traffic to that address.`,
+  };
 }
 
 function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): ProblemDetails {
