@@ -183,20 +183,21 @@ export class PacketTracer {
     }
 
     const podsInSubnet = pods.filter((address) => isAddressInSubnet(address, subnet));
-    const correctEntries = podsInSubnet.flatMap((address) => {
-      const entry = this.findArpEntry(address);
-      return entry?.macAddress === mac ? entry.path : [];
-    });
+    const findFault = (pod: string) =>
+      this.#resolver.findPodEntryFault(pod, this.#routeDomain, mac);
+    const faults = podsInSubnet.flatMap((pod) => findFault(pod) ?? []);
+    const correctEntries = podsInSubnet
+      .filter((pod) => findFault(pod) === null)
+      .flatMap((pod) => this.findArpEntry(pod)?.path ?? []);
     const trace = {
       ...tunnelTrace,
       viaObjects: [...tunnelTrace.viaObjects, ...correctEntries],
       podsWithArpEntry: correctEntries.length,
     };
-    const cutOffPods = podsInSubnet.filter(
-      (address) =>
-        this.readyDownPods.has(appendRouteDomain(address, this.#routeDomain)) &&
-        this.findArpEntry(address) === null,
-    );
+    const cutOffPods = faults
+      .filter(({ reason }) => reason === 'no-pod-entry')
+      .map(({ pod }) => pod)
+      .filter((pod) => this.readyDownPods.has(appendRouteDomain(pod, this.#routeDomain)));
     if (cutOffPods.length > 0) {
       const missing = {
         target: 'arp-entry',
@@ -206,21 +207,8 @@ export class PacketTracer {
       return { ...trace, reaches: 'some', missing };
     }
 
-    const unreachablePod = podsInSubnet.find(
-      (address) => this.findArpEntry(address)?.macAddress !== mac,
-    );
-    if (!unreachablePod) return { ...trace, reaches: 'listed' };
-
-    const entryMac = this.findArpEntry(unreachablePod)?.macAddress ?? null;
-    const reason = entryMac === null ? 'no-pod-entry' : 'outdated-pod-entry';
-    const missing = {
-      target: 'arp-entry',
-      reason,
-      pod: unreachablePod,
-      nodeMac: mac,
-      entryMac,
-    } as const;
-    return { ...trace, reaches: 'some', missing };
+    const [missing] = faults;
+    return missing ? { ...trace, reaches: 'some', missing } : { ...trace, reaches: 'listed' };
   }
 
   private findArpEntry(podAddress: string): Named<ArpEntry> | null {

@@ -59,14 +59,7 @@ export type MissingObject =
       readonly nodeMac: string | null;
       readonly entryMac: string;
     }
-  | {
-      readonly target: 'arp-entry';
-      /** `no-pod-entry` is normal until CIS has noticed a new pod. */
-      readonly reason: 'no-pod-entry' | 'outdated-pod-entry';
-      readonly pod: string;
-      readonly nodeMac: string;
-      readonly entryMac: string | null;
-    }
+  | PodEntryFault
   /** These pods are ready, but have been without an entry for so long that monitors have marked them as down. */
   | {
       readonly target: 'arp-entry';
@@ -80,6 +73,15 @@ export type MissingObject =
       readonly mac: string;
       readonly endpoint: string;
     };
+
+export interface PodEntryFault {
+  readonly target: 'arp-entry';
+  /** `no-pod-entry` is normal until CIS has noticed a new pod. */
+  readonly reason: 'no-pod-entry' | 'outdated-pod-entry';
+  readonly pod: string;
+  readonly nodeMac: string;
+  readonly entryMac: string | null;
+}
 
 export const NO_ROUTE: MissingObject = { target: 'route', reason: 'no-route' };
 

@@ -11,6 +11,7 @@ import {
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { ArpEntry, Named, StaticRoute } from '../../model/bigip/objects.ts';
 import { type ForwardingEntry, ForwardingTable, getInterfacePath } from './forwarding-table.ts';
+import type { PodEntryFault } from './reachability.ts';
 
 /** How a packet leaves a BIG-IP. All addresses are without their route domain. */
 export interface Egress {
@@ -146,6 +147,14 @@ export class Resolver {
   /** @param address an address in BIG-IP notation */
   findArpEntry(address: string): Named<ArpEntry> | null {
     return this.#arpEntryByAddress.get(toArpKey(address)) ?? null;
+  }
+
+  /** Returns null if a pod's ARP entry exists, and has the VTEP MAC of the pod's node. */
+  findPodEntryFault(pod: string, routeDomain: number, nodeMac: string): PodEntryFault | null {
+    const entryMac = this.findArpEntry(appendRouteDomain(pod, routeDomain))?.macAddress ?? null;
+    if (entryMac === nodeMac) return null;
+    const reason = entryMac === null ? 'no-pod-entry' : 'outdated-pod-entry';
+    return { target: 'arp-entry', reason, pod, nodeMac, entryMac };
   }
 
   private resolveGateway(gateway: string): Egress {

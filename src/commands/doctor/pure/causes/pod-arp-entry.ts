@@ -2,7 +2,6 @@
 
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
-import { appendRouteDomain } from '../../../../core/model/bigip/addresses.ts';
 import { listsArpEntries, scopeToRouteDomain } from '../../../../core/model/bigip/device-state.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
 import { describeMissingObject } from '../../../../core/plan/bigip/path-wording.ts';
@@ -40,12 +39,9 @@ export function findArpEntryFault(
     return null;
 
   const { routeDomain } = resolveDeviceNames(bigip);
-  const entry = getResolver(device).findArpEntry(appendRouteDomain(podIP, routeDomain));
-  const entryMac = entry?.macAddress ?? null;
-  if (entryMac === nodeMac) return null;
+  const missing = getResolver(device).findPodEntryFault(podIP, routeDomain, nodeMac);
+  if (missing === null) return null;
 
-  const reason = entryMac === null ? 'no-pod-entry' : 'outdated-pod-entry';
-  const missing = { target: 'arp-entry', reason, pod: podIP, nodeMac, entryMac } as const;
   const fault = `${bigip.name} cannot reach ${podIP} on ${formatPathDestinations([path])}, because it is missing ${describeMissingObject({ ...path, missing })}.`;
 
   const { members } = scopeToRouteDomain(device, routeDomain);
@@ -67,7 +63,7 @@ export function findArpEntryFault(
 }
 
 /** Returns whether the BIG-IP's objects show that it cannot reach a pod. */
-export function isPodCutOff(podIP: string, traffic: Traffic, observed: ObservedState): boolean {
+export function lacksPathToPod(podIP: string, traffic: Traffic, observed: ObservedState): boolean {
   return needsOwnArpEntry(podIP, traffic)
     ? findArpEntryFault(podIP, traffic, observed) !== null
     : traffic.findPath(podIP)?.reaches === 'none';

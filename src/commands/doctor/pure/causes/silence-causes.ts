@@ -52,7 +52,7 @@ export interface SilenceCause {
 
 const usesTunnel = ({ bigip }: Traffic) => bigip.mode === 'vxlan';
 export const isPod = ({ kind }: SilentTarget) => kind === 'pod';
-const isPodCutOff = (target: SilentTarget) => isPod(target) && !target.isNodeReached;
+const isPodOnUnreachedNode = (target: SilentTarget) => isPod(target) && !target.isNodeReached;
 const failsOnPort = ({ monitoredPort }: SilentTarget) => monitoredPort !== null;
 const supportedIf = (condition: boolean): Likelihood => (condition ? 'supported' : 'possible');
 
@@ -89,14 +89,14 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: "The nodes have an old MAC for the BIG-IP's tunnel",
     fitsSite: (traffic) => usesTunnel(traffic) && hasUnreadMac(traffic),
-    explains: isPodCutOff,
+    explains: isPodOnUnreachedNode,
     hint: ({ traffic }) =>
       `Only a BIG-IP Administrator can read the tunnel's MAC. ${describeMacComparison(traffic)}`,
   },
   {
     title: 'flannel uses the wrong interface',
     fitsSite: (traffic) => listDistantEndpoints(traffic).length > 0,
-    explains: isPodCutOff,
+    explains: isPodOnUnreachedNode,
     hint: ({ traffic }) => describeDistantEndpoints(traffic) ?? '',
   },
   {
@@ -144,7 +144,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: "A firewall blocks the tunnel's UDP port",
     fitsSite: usesTunnel,
-    explains: isPodCutOff,
+    explains: isPodOnUnreachedNode,
     hint: ({ traffic }) =>
       `Allow UDP port ${effectiveVxlanPort(traffic.cluster.site.network.config)} between the BIG-IP and the nodes, in both directions, also in each node's own firewall.`,
   },
@@ -186,7 +186,7 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   {
     title: 'The hypervisor or cloud drops pod addresses',
     fitsSite: (traffic) => !usesTunnel(traffic),
-    explains: isPodCutOff,
+    explains: isPodOnUnreachedNode,
     hint: () => 'Check that its port security lets the nodes send packets from pod IPs.',
   },
   {

@@ -21,7 +21,7 @@ import {
   explainRpFilterDrop,
   explainWrongRoute,
 } from '../../causes/packet-drops.ts';
-import { describePingLossCause } from '../../causes/ping-loss-cause.ts';
+import { selectPingLossCause } from '../../causes/ping-loss-cause.ts';
 import { explainPingsFromDevice } from '../../causes/pings-from-device.ts';
 import { listBigipSilenceCauses } from '../../causes/silent-bigip.ts';
 import { describeTunnelBypass, TUNNEL_BYPASS_ADVICE } from '../../causes/tunnel-bypass.ts';
@@ -103,7 +103,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
         silenceCauses,
         sourceAddressCause,
         bypassNote,
-        lossCause: describePingLossCause(name, [], context),
+        lossCause: selectPingLossCause(name, [], context),
       };
       reportPingResult(trace, destination, node, report);
     } else if (ipv4.selfIP === null) {
@@ -149,7 +149,7 @@ function checkPodPings(
         silenceCauses: [],
         sourceAddressCause: null,
         bypassNote: null,
-        lossCause: describePingLossCause(address, [], context),
+        lossCause: selectPingLossCause(address, [], context),
       };
       reportPingResult(locateForwardingLoss(trace, node, false), destination, node, report);
     } else {

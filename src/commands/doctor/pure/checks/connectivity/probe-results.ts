@@ -8,7 +8,7 @@ import { hasAnyResponse, PROOFS } from '../../../../../core/traffic/paths/eviden
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
-import { describePingLossCause } from '../../causes/ping-loss-cause.ts';
+import { selectPingLossCause } from '../../causes/ping-loss-cause.ts';
 import { adviseOnLocatedSilence, adviseOnSilence } from '../../causes/silence-advice.ts';
 import type { Silence } from '../../causes/silence-causes.ts';
 import { describeSilentPod } from '../../causes/silent-targets.ts';
@@ -47,7 +47,7 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
   const subjects = [bigipName];
   const reportLoss = (unreachable: readonly ProbeTarget[], message: string, advice: Advice) => {
     const nodes = listNodeNames(unreachable);
-    const causedBy = [describePingLossCause(bigipName, nodes, context)];
+    const causedBy = [selectPingLossCause(bigipName, nodes, context)];
     report.problem('bigip-to-pods', {
       message,
       subjects,

@@ -9,7 +9,7 @@ import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { formatSubnet } from '../../../../../util/net/address.ts';
 import { findRuleBlockingPods } from '../../causes/blocking-rule.ts';
 import { explainForwardDrop } from '../../causes/packet-drops.ts';
-import { describePingLossCause } from '../../causes/ping-loss-cause.ts';
+import { selectPingLossCause } from '../../causes/ping-loss-cause.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE } from '../../findings.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
@@ -63,7 +63,7 @@ function reportObservedDrop(
       // If no firewall rule counted a dropped packet, suspect the firewall only when no other check explains the loss.
       ...(droppedBy.length > 0
         ? []
-        : [describePingLossCause(name, localNodes, context, localPodIPs)]),
+        : [selectPingLossCause(name, localNodes, context, localPodIPs)]),
     ],
   });
 }

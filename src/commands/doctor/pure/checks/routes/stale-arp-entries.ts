@@ -4,6 +4,7 @@ import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/address
 import { scopeToRouteDomain } from '../../../../../core/model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import { isReached } from '../../../../../core/traffic/routing/reachability.ts';
+import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -39,15 +40,15 @@ export function listStaleArpEntries({
   paths,
 }: Pick<Traffic, 'bigip' | 'device' | 'paths'>) {
   const findPath = createSubnetLookup(paths, ({ subnet }) => subnet);
-  const { arp } = scopeToRouteDomain(device, resolveDeviceNames(bigip).routeDomain);
-  return arp.flatMap((entry) => {
+  const { routeDomain } = resolveDeviceNames(bigip);
+  const resolver = getResolver(device);
+  return scopeToRouteDomain(device, routeDomain).arp.flatMap((entry) => {
     const address = stripRouteDomainAndMask(entry.ipAddress);
     const path = findPath(address);
     if (path === undefined || !isReadableLeaseValue(path.lease.value)) return [];
     const { vtepMAC, vtepMACv6 } = path.lease.value;
     const nodeMac = path.subnet.family === 6 ? vtepMACv6 : vtepMAC;
-    return nodeMac === null || nodeMac === entry.macAddress
-      ? []
-      : { address, entry, nodeMac, path };
+    const fault = nodeMac && resolver.findPodEntryFault(address, routeDomain, nodeMac);
+    return fault ? { address, entry, nodeMac, path } : [];
   });
 }
