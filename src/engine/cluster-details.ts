@@ -26,8 +26,8 @@ export async function readClusterDetails(
   if (cluster.isFile || areSlicesRequested || !mayNeedAllEndpoints(state)) return details;
 
   // The plan must not depend on whether all pods were read, so it keeps the sample.
-  const { pods: _, orphanedPods: __, ...endpoints } = await cluster.readServiceSlices(nodes);
-  return { ...details, ...endpoints };
+  const { serviceSlices, services } = await cluster.readServiceSlices(nodes);
+  return { ...details, serviceSlices, services };
 }
 
 /**

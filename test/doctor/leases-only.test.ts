@@ -16,7 +16,9 @@ import { listUnusableAdvice } from '../support/cli/usable-advice.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { SLICES_PATH } from '../support/kubernetes/endpoints.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { sliceOf } from '../support/kubernetes/slices.ts';
 import { CONFIG_VALUE, LEASE_VALUE, nodeLease } from '../support/sites.ts';
 
 const SELECTIONS = ['etcd', 'nodes', 'etcd,nodes'];
@@ -50,6 +52,7 @@ async function startCluster(keys: Keyspace) {
   expect((await run(['apply', '--only', 'nodes', '--yes', ...connection])).code).toBe(0);
   await store.fill(keys);
   return {
+    kubernetes,
     check: (only: string) => run(['doctor', '--only', only, ...connection]),
     runWithoutKubeconfig: (...args: string[]) => run(['doctor', ...args, ...endpoints]),
   };
@@ -227,4 +230,49 @@ it('exits with status 3 for a missing --file, and without --only', async () => {
   expect(/flannel-bigip \w.*/.exec(output)?.[0]).toContain(
     'doctor --only etcd,nodes --kubeconfig FILE',
   );
+});
+
+describe("pods in Docker's default network", () => {
+  const ON_ONE_NODE = [sliceOf('web', { '172.17.0.2': 'node-151' })];
+  const ON_BOTH_NODES = [...ON_ONE_NODE, sliceOf('api', { '172.17.0.2': 'node-152' })];
+
+  async function startWithSlices(slices: readonly object[]) {
+    const cluster = await startCluster(HEALTHY_KEYS);
+    cluster.kubernetes.lists.set(SLICES_PATH, slices);
+    return cluster;
+  }
+
+  it.each([
+    ['one node', ON_ONE_NODE, 1],
+    ['two nodes, with the same IP', ON_BOTH_NODES, 2],
+  ])('are a warning on %s', async (_, slices, count) => {
+    const { check } = await startWithSlices(slices);
+    const { code, output, screen } = await check('etcd,nodes');
+    expect(code).toBe(0);
+    expect(screen).toContain("Docker's `--bip`");
+    expect(output.match(/^! nodes-lease/gm)).toHaveLength(count);
+  });
+
+  it.each([403, 500])('are no warning if listing the endpoints fails with %i', async (status) => {
+    const { check, kubernetes } = await startWithSlices(ON_ONE_NODE);
+    kubernetes.listFailures.set(SLICES_PATH, status);
+    const { code, output } = await check('etcd,nodes');
+    expect(code).toBe(0);
+    expect(output).not.toMatch(/^[!✗]/m);
+  });
+
+  it('are not read for --only etcd', async () => {
+    const { check, kubernetes } = await startWithSlices(ON_ONE_NODE);
+    const earlierCount = kubernetes.requestedUrls.length;
+    await check('etcd');
+    expect(kubernetes.requestedUrls.slice(earlierCount).join()).not.toContain(SLICES_PATH);
+  });
+
+  it('are not confused with a host-network pod, or a pod with another network beside others', async () => {
+    const { check } = await startWithSlices([
+      sliceOf('host', { '10.1.10.151': 'node-151' }),
+      sliceOf('multus', { '192.168.7.5': 'node-152', '10.244.20.5': 'node-152' }),
+    ]);
+    expect((await check('etcd,nodes')).output).not.toMatch(/^[!✗]/m);
+  });
 });

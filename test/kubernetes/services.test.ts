@@ -47,6 +47,7 @@ describe.each(['readServiceSlices', 'readClusterDetails'] as const)('%s', (metho
       expect(await createProvider()[method]([])).toEqual({
         pods: createReading([]),
         orphanedPods: [],
+        duplicateIpPods: [],
         serviceSlices: createReading([]),
         services: { ...outcome, why: expect.stringContaining(reason) },
         ...(method === 'readClusterDetails' && { waysOut: NOT_REQUESTED }),

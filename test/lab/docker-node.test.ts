@@ -92,3 +92,14 @@ it('both pings succeed, but warn, if the firewall forwards nothing else', () => 
   for (const result of [fromBigip, fromNode])
     expect(result).toEndWith(0, { stdout: ['Rule 8 of FORWARD blocks', 'iptables -I FORWARD 8'] });
 });
+
+it("doctor warns if Docker ignores the node's subnet, and the ping names that first", () => {
+  const { doctor, ping } = results.withoutBip;
+  expect(doctor).toEndWith(0, { stdout: ['Warning: linux-bridge', '--bip=10.244.10.1/24'] });
+  expect(ping).toEndWith(2, { stdout: ['Warning: linux-bridge', 'wrong MAC'] });
+  expect(ping?.stdout).toMatch(/Possible causes:\s+- Docker runs containers on docker0/);
+});
+
+it('doctor does not warn about a plain Docker container beside a pod of Canal', () => {
+  expect(results.withoutBip.besideCanal).toEndWith(0, { stdout: ['0 warnings'] });
+});

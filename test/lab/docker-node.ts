@@ -17,6 +17,7 @@ import { BIGIP_LEASE_KEY, type EtcdLab } from './lab.ts';
 import { runInNamespaceOrThrow, type ShellResult } from './shell.ts';
 import { canBigipConnect, listenInPod } from './tcp.ts';
 import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
+import { BIGIP_NAMESPACE } from './vtep.ts';
 
 const MASQUERADING = dockerMasquerading('10.244.10.0/24');
 const FIREWALLD_FORWARDING = ['-A FORWARD -p icmp -j ACCEPT', '-A FORWARD -j REJECT'];
@@ -51,6 +52,8 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
 
   await lab.blockVxlanOnUnderlay();
   const brokenTunnel = await testWithRules(DEFAULT_RULES);
+  await runInNamespaceOrThrow(BIGIP_NAMESPACE, 'iptables -t raw -F PREROUTING');
+  const withoutBip = await testWithoutBip(lab);
   return {
     add,
     masqueraded,
@@ -63,7 +66,28 @@ export async function followGuideOnDockerNode(lab: EtcdLab) {
     reset,
     repairedReset,
     brokenTunnel,
+    withoutBip,
   };
+}
+
+/** Moves the bridge and the pod to Docker's default network. Then it adds what a healthy node with a plain Docker container has. */
+async function testWithoutBip(lab: EtcdLab) {
+  const { node } = lab;
+  const runOnNode = (command: string) => runInNamespaceOrThrow(node.spec.name, command);
+  const checkHost = () =>
+    lab.runOnNode(node, `cd empty && flannel-bigip doctor --only host --endpoints ${lab.etcd.url}`);
+  await runOnNode('ip -4 addr flush dev docker0; ip addr add 172.17.0.1/16 dev docker0');
+  await runInNamespaceOrThrow(
+    node.podNamespace,
+    'ip -4 addr flush dev eth0; ip addr add 172.17.0.2/16 dev eth0; ip route add default via 172.17.0.1',
+  );
+  const doctor = await checkHost();
+  const [, ping] = await followSection(lab, 'Test the tunnel');
+
+  await runOnNode(
+    'ip link add cali1 up type veth peer name cali1-pod; ip route add 10.244.10.7 dev cali1',
+  );
+  return { doctor, ping, besideCanal: await checkHost() };
 }
 
 function installProgram({ folder }: EtcdLab, name: string, script: string): void {

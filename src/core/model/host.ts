@@ -14,6 +14,8 @@ export interface Link {
   readonly mac: string;
   /** The type of a virtual interface, such as `bridge`, `vxlan` or `veth`. Null for a physical interface. */
   readonly kind: string | null;
+  /** The bridge or bond to which the interface is attached. Absent if there is none, and in support bundles up to 0.13.2. */
+  readonly master?: string;
   readonly addresses: readonly LinkAddress[];
   /** The VXLAN settings. Null for other types of interface. */
   readonly vxlan: VxlanSettings | null;
@@ -204,6 +206,8 @@ export interface HostState {
    */
   readonly unitsBoundToFlanneld?: readonly string[];
   readonly subnetEnv: { readonly path: string; readonly text: string | null };
+  /** Whether a usual folder holds a CNI config. Absent if a folder could not be read, and in support bundles up to 0.13.2. */
+  readonly hasCniConfig?: boolean;
   /** The IP of a pod on this node. Null if no pod was found. */
   readonly pod: string | null;
   /** The program that failed or had unknown output, if that may be the reason why no pod was found. */

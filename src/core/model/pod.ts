@@ -11,6 +11,11 @@ export interface Pod {
   readonly service: string;
 }
 
+/** Without `--bip`, Docker gives the containers on every host addresses from 172.17.0.0/16. */
+export function isInDockerDefaultNetwork(ip: string): boolean {
+  return ip.startsWith('172.17.');
+}
+
 /** The pod IPs in one EndpointSlice. A Service can have several slices, and a pod can be in several Services. */
 export interface ServiceSlice {
   /** The Service, as `NAMESPACE/NAME`. */

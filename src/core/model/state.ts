@@ -126,6 +126,8 @@ export interface ObservedState extends OptionalReadings {
   readonly host: ReadResult<HostState>;
   /** The pods that back Services, but whose Node object does not exist. `pods` omits them. Only `doctor` uses them. */
   readonly orphanedPods?: readonly Pod[];
+  /** The pods on different nodes that have the same IP in Docker's default network. `pods` omits them. Only `doctor` uses them. */
+  readonly duplicateIpPods?: readonly Pod[];
   /** The cluster's CIS Deployments. Absent if they are unknown. */
   readonly cisDeployments?: readonly CisDeployment[];
   /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */

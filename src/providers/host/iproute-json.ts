@@ -7,6 +7,7 @@ export interface LinkJson {
   readonly flags?: readonly string[];
   readonly mtu?: number;
   readonly address?: string;
+  readonly master?: string;
   readonly linkinfo?: {
     readonly info_kind?: string;
     readonly info_data?: {
@@ -32,6 +33,7 @@ export function parseLinkJson(link: LinkJson): Link {
     mtu: link.mtu ?? 0,
     mac: parseMac(link.address ?? '') ?? '',
     kind: kind ?? null,
+    ...(link.master === undefined ? {} : { master: link.master }),
     addresses: (link.addr_info ?? []).flatMap(({ local, prefixlen }): LinkAddress[] =>
       local === undefined ? [] : [{ address: local, length: prefixlen ?? 0 }],
     ),

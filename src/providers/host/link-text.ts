@@ -68,12 +68,14 @@ function parseLinkText(text: string): Link | null {
   const hasNoDetails = kind === null || vxlan?.port === null;
   if (hasNoDetails && /^flannel(-v6)?\.\d+$/.test(name)) return null;
 
+  const master = /^.* master (\S+)/.exec(text)?.[1];
   return {
     name,
     isUp: flags.split(',').includes('UP'),
     mtu: parseLinkMtu(text),
     mac: parseLinkMac(text),
     kind,
+    ...(master === undefined ? {} : { master }),
     addresses: parseAddressesWithLength(text),
     vxlan: vxlan && { ...vxlan, port: vxlan.port ?? 0 },
   };

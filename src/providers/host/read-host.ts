@@ -3,6 +3,7 @@ import { hostname, release } from 'node:os';
 import { CliError } from '../../core/model/errors.ts';
 import { type HostState, UnreadableNodeError } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
+import { detectCniConfig } from './cni-config.ts';
 import { readKernelState } from './kernel-state.ts';
 import { readForwardingTables } from './packet-filter.ts';
 import { readProcesses } from './processes.ts';
@@ -41,6 +42,7 @@ async function readHostState(
   const vxlanDevices = new Set(links.filter(({ vxlan }) => vxlan).map(({ name }) => name));
   const subnetFile = subnetFileOverride ?? processes.subnetFile;
   const forwardingTables = trace && vxlanDevices.size > 0 ? await readForwardingTables() : null;
+  const hasCniConfig = await detectCniConfig();
 
   return {
     hostname: hostname(),
@@ -58,6 +60,7 @@ async function readHostState(
     rpFilter: await readRpFilter(links.map(({ name }) => name)),
     ...(forwardingTables ? { forwardingTables } : {}),
     subnetEnv: { path: subnetFile, text: await readFileOrNull(subnetFile) },
+    ...(hasCniConfig === undefined ? {} : { hasCniConfig }),
     flanneld: processes.flanneld,
     ...(processes.flanneldUnit ? { flanneldUnit: processes.flanneldUnit } : {}),
     ...(trace === undefined

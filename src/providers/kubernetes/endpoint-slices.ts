@@ -1,6 +1,7 @@
 import { listNodeIps } from '../../core/leases/node-addresses.ts';
 import type { KubeNode } from '../../core/model/kube-node.ts';
-import type { Pod, ServiceSlice } from '../../core/model/pod.ts';
+import { isInDockerDefaultNetwork, type Pod, type ServiceSlice } from '../../core/model/pod.ts';
+import { groupBy } from '../../util/group-by.ts';
 
 export const ENDPOINT_SLICES_PATH = '/apis/discovery.k8s.io/v1/endpointslices';
 
@@ -125,6 +126,24 @@ export function selectOrphanedPods(
 ): Pod[] {
   const nodeNames = new Set(nodes.map(({ name }) => name));
   return [...new Map(keyedPods.filter(([, { node }]) => !nodeNames.has(node))).values()];
+}
+
+/**
+ * Selects the pods on different nodes that have the same IP in Docker's default network, as they do if Docker ignores flannel's subnet.
+ * `selectPodNetworkPods` takes them for host-network pods.
+ */
+export function selectDuplicateIpPods(
+  keyedPods: readonly KeyedPod[],
+  nodes: readonly KubeNode[],
+): Pod[] {
+  const nodeIps = new Set(nodes.flatMap((node) => listNodeIps(node)));
+  const dockerPods = keyedPods.filter(
+    ([, { ip }]) => isInDockerDefaultNetwork(ip) && !nodeIps.has(ip),
+  );
+  const podsByIp = groupBy([...new Map(dockerPods).values()], ({ ip }) => ip);
+  return [...podsByIp.values()]
+    .filter((pods) => new Set(pods.map(({ node }) => node)).size > 1)
+    .flat();
 }
 
 /** Deduplicates pods, and omits those that use the host network or run on an unknown Node. */

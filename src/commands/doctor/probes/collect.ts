@@ -103,6 +103,7 @@ export async function diagnoseLive(
   const areNodesDeferred = !derivation && areNodesOnlyForAdvice(fullAccess);
   const access = areNodesDeferred ? { ...fullAccess, nodes: EXCLUDED_PROVIDER } : fullAccess;
   const checksCis = selectsCisChecks(isSelected);
+  const checksPodAddresses = isSelected('nodes') || isSelected('nodes-lease');
   const trace =
     flags.target === undefined ? null : { target: flags.target.trim(), address: flags.address };
   const needsWebRoutes = trace
@@ -113,7 +114,8 @@ export async function diagnoseLive(
     .map(({ selfIP }) => selfIP);
 
   const observe = async (providers: ProviderSet): Promise<Observations> => {
-    const state = await addServicesAndSlices(providers, await providers.read(), checksCis);
+    const withSlices = await addServicesAndSlices(providers, await providers.read(), checksCis);
+    const state = checksPodAddresses ? await addPods(providers, withSlices) : withSlices;
     const placedState = derivation?.unroutable ? treatPodIpsAsNodeSubnets(state) : state;
     const kubeContext = getKubernetesProvider(providers.access)?.context;
     const scopedState = skipHostUnlessNode(placedState, site, isNodeAccordingToUser);
@@ -217,6 +219,18 @@ async function addServicesAndSlices(
     ? kubernetes.readServiceSlices(observed.nodes.value)
     : kubernetes.readServices();
   return { ...observed, ...(await providers.waitWithProgress(kubernetes, read)) };
+}
+
+/** Adds the pods of Services if no other check has needed them, as with leases in etcd and no BIG-IP. A failed read adds nothing. */
+async function addPods(providers: ProviderSet, observed: ObservedState): Promise<ObservedState> {
+  const { nodes, serviceSlices } = observed;
+  const kubernetes = getKubernetesProvider(providers.access);
+  if (serviceSlices.state !== 'not-requested' || nodes.state !== 'read' || !kubernetes)
+    return observed;
+
+  const read = kubernetes.readEndpointSlices(nodes.value);
+  const { pods, duplicateIpPods = [] } = await providers.waitWithProgress(kubernetes, read);
+  return pods ? { ...observed, pods, duplicateIpPods } : observed;
 }
 
 /**

@@ -55,6 +55,8 @@ export type Cause =
       readonly nodes: readonly string[];
       readonly ids?: readonly CheckId[] | undefined;
     }
+  /** Failures of `nodes-lease` that name the pools of `members`, and together keep clients from all those members. */
+  | { readonly kind: 'cut-off-members'; readonly members: readonly MemberKey[] }
   /** A failure of another check that reports the same violation. */
   | { readonly kind: 'duplicate' };
 

@@ -51,6 +51,13 @@ it("reads the same entries of flannel's device from the FDB of 3.10 as from the 
   );
 });
 
+it('reads the bridge to which an interface is attached', () => {
+  const links = parseLinksText(readOutput('4.11', 'ip -d addr show')) ?? [];
+  const ports = links.filter(({ master }) => master !== undefined);
+
+  expect(ports).toMatchObject([{ kind: 'veth', master: 'docker0' }]);
+});
+
 it("reads no interfaces from 3.10, which hides the settings of flannel's device", () => {
   expect(parseLinksText(readOutput('3.10', 'ip -d addr show'))).toBeNull();
 });

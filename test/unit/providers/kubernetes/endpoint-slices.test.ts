@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import {
   extractSlicePods,
+  selectDuplicateIpPods,
   selectPodNetworkPods,
 } from '../../../../src/providers/kubernetes/endpoint-slices.ts';
 import { sliceOf } from '../../../support/kubernetes/slices.ts';
@@ -23,5 +24,22 @@ it('finds each pod of the pod network once', () => {
   expect(found.map(({ ip, node }) => `${ip} ${node}`)).toEqual([
     '10.244.11.5 node-11',
     '10.244.12.5 node-12',
+  ]);
+});
+
+it("finds the pods on different nodes that share an IP in Docker's default network", () => {
+  const slices = [
+    sliceOf('web', { '172.17.0.2': 'node-11', '172.17.0.3': 'node-11' }),
+    sliceOf('all', { '172.17.0.2': 'node-11', '172.17.0.3': 'node-11' }),
+    sliceOf('api', { '172.17.0.2': 'node-12' }),
+    // Host-network pods share a node's address, or a virtual one.
+    sliceOf('host', { '172.17.5.5': 'node-11', '10.9.9.9': 'node-11' }),
+    sliceOf('virtual', { '172.17.5.5': 'node-12', '10.9.9.9': 'node-12' }),
+  ];
+  const nodes = [kubeNode(11, { internalIPs: ['172.17.5.5'] }), kubeNode(12)];
+  const found = selectDuplicateIpPods(slices.flatMap(extractSlicePods), nodes);
+  expect(found.map(({ ip, node }) => `${ip} ${node}`)).toEqual([
+    '172.17.0.2 node-11',
+    '172.17.0.2 node-12',
   ]);
 });

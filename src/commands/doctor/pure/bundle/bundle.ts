@@ -79,6 +79,8 @@ export interface SupportBundleRecord {
   readonly pods?: readonly Pod[] | string;
   /** Lists the pods whose Node object does not exist. Bundles from flannel-bigip 0.5 and earlier omit this field. */
   readonly orphanedPods?: readonly Pod[];
+  /** Lists the pods that share an IP in Docker's default network. Bundles from flannel-bigip 0.13.2 and earlier omit this field. */
+  readonly duplicateIpPods?: readonly Pod[];
   /** Holds the EndpointSlices, or the reason why they were not read. Bundles from flannel-bigip 0.4 and earlier omit this field. */
   readonly serviceSlices?: readonly ServiceSlice[] | string;
   /** Holds the Services, or the reason why they were not read. Bundles from flannel-bigip 0.6 and earlier omit this field. */
@@ -158,6 +160,7 @@ export function createBundleRecord(
     ),
     ...encodeReading('pods', observed.pods),
     ...(observed.orphanedPods?.length ? { orphanedPods: observed.orphanedPods } : {}),
+    ...(observed.duplicateIpPods?.length ? { duplicateIpPods: observed.duplicateIpPods } : {}),
     ...encodeReading('serviceSlices', observed.serviceSlices),
     ...(isFromExport(observed.serviceSlices) ? { areSlicesFromExport: true } : {}),
     ...(services.state === 'denied' ? { areServicesDenied: true } : {}),
@@ -279,6 +282,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     nodes: decodeReadResult(nodes, (storedNodes) => storedNodes.map(addMissingPodCidrs)),
     ...decodeOptionalReadings(record),
     ...(record.orphanedPods ? { orphanedPods: record.orphanedPods } : {}),
+    ...(record.duplicateIpPods ? { duplicateIpPods: record.duplicateIpPods } : {}),
     ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
     ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),

@@ -1,5 +1,7 @@
 // Finds the failure that explains a finding.
 
+import type { MemberKey } from '../../../../core/model/state.ts';
+import { formatMemberKey } from '../../../../core/traffic/member-state.ts';
 import { CHECKS, type CheckId, getCheckTraits } from '../check.ts';
 import type { Cause, CheckFinding, Problem } from '../findings.ts';
 
@@ -43,6 +45,8 @@ export function findCause(
             subjects.length === 0 ||
             subjects.includes(cause.subject),
         );
+      case 'cut-off-members':
+        return findCauseOfCutOffMembers(cause.members, listFailures(['nodes-lease']));
       case 'packet-loss':
         return findPacketLossCause(
           cause.bigip,
@@ -75,6 +79,23 @@ function findPacketLossCause(
     nodes.map((node) => failures.find((failure) => failure.nodes?.has(node) ?? true)),
   );
   return causes.has(undefined) ? undefined : failures.find((failure) => causes.has(failure));
+}
+
+function findCauseOfCutOffMembers(
+  members: readonly MemberKey[],
+  candidates: readonly Failure[],
+): Failure | undefined {
+  const failureByMember = new Map(
+    candidates
+      .filter(({ finding }) => finding.pools !== undefined)
+      .flatMap((failure) =>
+        failure.finding.impact
+          .flatMap((breakage) => (breakage.what === 'members' ? breakage.members : []))
+          .map((member) => [formatMemberKey(member), failure] as const),
+      ),
+  );
+  const causes = members.map((member) => failureByMember.get(formatMemberKey(member)));
+  return causes.includes(undefined) ? undefined : causes[0];
 }
 
 /** A finding about a node or its lease concerns every BIG-IP. */

@@ -70,7 +70,8 @@ export function listDockerObstacles({ checks, localNode }: Diagnosis): readonly 
     (check) => check.id === 'linux-bridge' && isSkippedWithoutCause(check),
   );
   const warnings = checks.filter(
-    ({ id, status }) => id === 'linux-packet-filter' && status === 'warn',
+    ({ id, status }) =>
+      (id === 'linux-bridge' || id === 'linux-packet-filter') && status === 'warn',
   );
   return [...bridgeNotes, ...warnings];
 }

@@ -11,6 +11,7 @@ import { hasPodRoutes, type TunnelBigIp } from '../../../../core/site/site.ts';
 import { PING_FROM_BIGIP } from '../../../../core/traffic/tunnel-test.ts';
 import { parseSubnet } from '../../../../util/net/address.ts';
 import type { CheckContext } from '../check-context.ts';
+import { describeMissingBip } from '../checks/host/pod-bridge.ts';
 import { listPossibleOutcomes } from './iptables-outcomes.ts';
 import { isLocalPod } from './local-pod.ts';
 
@@ -44,10 +45,13 @@ export function explainPingsFromDevice(
   return `${cause}. However, a ping from ${name} to ${silentPod} on this node was lost too. If that address is a running pool member, look for another cause.`;
 }
 
-/** Returns null unless the node certainly masquerades the pings, or its pods could not be listed. */
+/** Returns null unless the node certainly masquerades the pings, its pods could not be listed, or Docker ignores the node's subnet. */
 function explainSourceAddress(trace: PacketTrace, node: HostNode): string | null {
   if (arePodPingsMasqueraded(trace, node))
     return "This node masquerades the pod's pings, as Docker does by default.";
+
+  const missingBip = describeMissingBip(node);
+  if (missingBip !== null) return `${missingBip} No pod was used for the test.`;
 
   const { podSearchFailedIn } = node.host;
   if (podSearchFailedIn === undefined || trace.pings[0]?.isPod) return null;

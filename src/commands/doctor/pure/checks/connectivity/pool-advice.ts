@@ -1,6 +1,7 @@
 /** Builds the advice for pool members that are down although no other check has found a cause. */
 
 import { type Advice, joinAdvice } from '../../../../../core/model/advice.ts';
+import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
 import type { DownReason } from '../../../../../core/model/state.ts';
 import { parseHttpStatus } from '../../../../../core/traffic/http-status.ts';
 import { formatMemberKey, isMarkedUp } from '../../../../../core/traffic/member-state.ts';
@@ -17,6 +18,7 @@ import { collectClosedNodePorts, describeDownMembers } from '../../causes/silent
 import type { CheckContext } from '../../check-context.ts';
 import { formatObjectCommand } from '../../fixes/kubectl-command.ts';
 import { describeSendDefects, suggestMonitorRequests } from '../../fixes/test-member.ts';
+import { suspectDockerDefaultNetwork } from '../routes/pods-outside-network.ts';
 import { describeMissingPodNodes, describeUnusedNodePorts } from './node-members.ts';
 import { adviseOnOutdatedPools } from './outdated-pools.ts';
 import { WRONG_PORT_ADVICE } from './pool-members.ts';
@@ -151,7 +153,8 @@ function adviseOnFailedMonitors(
   const notReady = selectMembers('not-ready');
   const unexplained = selectMembers('ready', 'unknown');
 
-  const paragraphs: Advice[] = [];
+  const unexplainedIPs = unexplained.map(({ address }) => stripRouteDomainAndMask(address));
+  const paragraphs: Advice[] = suspectDockerDefaultNetwork(unexplainedIPs, context);
   if (stale.length > 0) {
     paragraphs.push(`These pool members are not pods of any Service: ${formatAddresses(stale)}.`);
   }

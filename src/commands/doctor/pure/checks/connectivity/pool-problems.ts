@@ -158,6 +158,7 @@ function reportDownPools(
     impact: BREAKS_APPLICATIONS,
     causedBy: [
       ...suspectStoppedCis(applications, traffic),
+      { kind: 'cut-off-members', members },
       ...(kind === 'unplaced' || kind === 'answering'
         ? []
         : [packetLossOn(bigipName, nodes, causeIds)]),
@@ -199,10 +200,12 @@ function reportProblem(
     pools: listPoolPaths(applications),
     impact: loss === null ? BREAKS_NOTHING : BREAKS_APPLICATIONS,
     supersededBy: problem === 'no-path' ? pathFailure : [],
-    causedBy:
-      problem === 'monitor-down' || problem === 'served-elsewhere'
+    causedBy: [
+      ...(problem === 'monitor-down' || problem === 'served-elsewhere'
         ? pathFailure
-        : suspectStoppedCis(applications, traffic),
+        : suspectStoppedCis(applications, traffic)),
+      { kind: 'cut-off-members', members },
+    ],
   });
 }
 

@@ -16,8 +16,12 @@ export const DOCKER_BRIDGE = 'docker0';
 
 const POD_BRIDGE_NAMES = [DOCKER_BRIDGE, 'cni0', 'cbr0'];
 
+const MISSING_BIP_ADVICE =
+  'If these containers are no pods and need no flannel address, change nothing. Otherwise, make dockerd start with that option, usually through the environment file that flannel writes for Docker. Then restart Docker, which stops all containers on this node, and recreate the pods that keep their old address.';
+
 /** Checks that the bridge of the local node's pods is up, and has an address in the node's subnet. */
-export function checkPodBridge({ host, lease, config }: HostNode, report: Report): void {
+export function checkPodBridge(node: HostNode, report: Report): void {
+  const { host, lease, config } = node;
   const subnet = ipv4Subnet(lease);
   const clusterCidr = config.ipv4?.network;
   if (!subnet || !clusterCidr) {
@@ -33,6 +37,7 @@ export function checkPodBridge({ host, lease, config }: HostNode, report: Report
   const [bridge] = listPodBridges(host, subnet);
   const namedBridge = host.links.find(({ name }) => POD_BRIDGE_NAMES.includes(name));
   const staleAddress = namedBridge && findAddressInSubnet(namedBridge, clusterCidr);
+  const missingBip = describeMissingBip(node);
 
   if (bridge?.isUp) {
     report.pass('linux-bridge', `Bridge ${bridge.name} is up with subnet ${subnetText}`);
@@ -61,6 +66,8 @@ export function checkPodBridge({ host, lease, config }: HostNode, report: Report
         'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
       impact: MAY_BREAK_LOCAL_NODE,
     });
+  } else if (missingBip !== null) {
+    report.warn('linux-bridge', { message: missingBip, advice: MISSING_BIP_ADVICE });
   } else {
     report.skip('linux-bridge', explainMissingBridge(host, subnet));
   }
@@ -71,16 +78,45 @@ export function listPodBridges({ links }: HostState, subnet: Subnet): Link[] {
   return links.filter((link) => !link.vxlan && findAddressInSubnet(link, subnet));
 }
 
-/** A Docker that has started without flannel's options looks like an unused Docker on a CNI node that has no pod yet. */
+/**
+ * Says that Docker runs containers outside the node's subnet. Returns null unless it is known that nothing else gives that subnet to pods,
+ * because plain Docker containers are normal beside a CNI plugin.
+ */
+export function describeMissingBip({ host, lease }: HostNode): string | null {
+  const subnet = ipv4Subnet(lease);
+  const dockerAddress = findDockerAddress(host);
+  const hasContainer = host.links.some(
+    ({ kind, master }) => kind === 'veth' && master === DOCKER_BRIDGE,
+  );
+  if (!subnet || dockerAddress === null || !hasContainer) return null;
+  if (host.hasCniConfig !== false || mayHavePodsInSubnet(host, subnet)) return null;
+
+  return `Docker runs containers on ${DOCKER_BRIDGE} (${dockerAddress}), outside this node's subnet, and no CNI config was found. If they are pods, Docker is missing flannel's \`--bip=${formatBridgeAddress(subnet)}\`, and a BIG-IP cannot reach them.`;
+}
+
+/** Canal has no bridge, and routes each pod's address to its veth. */
+function mayHavePodsInSubnet(host: HostState, subnet: Subnet): boolean {
+  if (listPodBridges(host, subnet).length > 0 || host.unreadTables?.includes('route')) return true;
+  return host.routes.some(
+    ({ dst, dev }) => isAddressInSubnet(dst, subnet) && findLink(host, dev ?? '')?.kind === 'veth',
+  );
+}
+
+/** A Docker that has started without flannel's options can look like an unused Docker on a CNI node that has no pod yet. */
 function explainMissingBridge(host: HostState, subnet: Subnet): string {
   const observation = `No bridge has an IP in ${formatSubnet(subnet)}. With a CNI plugin, that is normal until the first pod starts`;
-  const dockerAddress = findLink(host, DOCKER_BRIDGE)?.addresses.find(
+  const dockerAddress = findDockerAddress(host);
+  if (dockerAddress === null) return observation;
+
+  return `${observation}. ${DOCKER_BRIDGE} has ${dockerAddress}. If pods use that bridge, Docker needs flannel's \`--bip=${formatBridgeAddress(subnet)}\``;
+}
+
+/** Returns the IPv4 address of Docker's bridge with its prefix length, or null if there is none. */
+function findDockerAddress(host: HostState): string | null {
+  const ipv4 = findLink(host, DOCKER_BRIDGE)?.addresses.find(
     ({ address }) => parseIpv4(address) !== null,
   );
-  if (dockerAddress === undefined) return observation;
-
-  const { address, length } = dockerAddress;
-  return `${observation}. ${DOCKER_BRIDGE} has ${address}/${length}. If pods use that bridge, Docker needs flannel's \`--bip=${formatBridgeAddress(subnet)}\``;
+  return ipv4 ? `${ipv4.address}/${ipv4.length}` : null;
 }
 
 function formatBridgeAddress({ base, length }: Subnet): string {

@@ -18,10 +18,11 @@ import {
   stripRouteDomainAndMask,
 } from '../../../../../core/model/bigip/addresses.ts';
 import type { Pod } from '../../../../../core/model/pod.ts';
-import { listReadItems } from '../../../../../core/model/reading.ts';
+import { isFromExport, listReadItems } from '../../../../../core/model/reading.ts';
 import { getKnownNodes, getObservedDevice } from '../../../../../core/model/state.ts';
 import { createLeaseLookupByNode } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../../../../core/site/route-domain.ts';
+import type { Site } from '../../../../../core/site/site.ts';
 import { isMarkedUp, mayCarryTraffic } from '../../../../../core/traffic/member-state.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import type { Member } from '../../../../../core/traffic/pools/pools.ts';
@@ -35,6 +36,7 @@ import type { CheckDetails } from '../../findings.ts';
 import { BREAKS_LATER, type Impact } from '../../findings.ts';
 import { listPathNodes } from '../../paths/pod-paths.ts';
 import { listClusterMembers } from '../../site-traffic.ts';
+import { areAllOutsidePodNetwork, explainPodsOutsideNetwork } from './pods-outside-network.ts';
 
 /** A pod whose IP is outside its node's pod subnet. `lease` is the node's current lease. `node` holds the node's IP if its name is unknown. */
 interface StrayPod extends Pick<Pod, 'node' | 'ip' | 'name'> {
@@ -47,34 +49,92 @@ const MAX_PODS_SHOWN = 10;
 const ROUTE_FIRST_ADVICE =
   'These pods may still serve traffic through the old route. First create the missing path to the new subnet, as the BIG-IP checks in this report describe. Then recreate the pods.';
 
+/** The stray pods of one node. */
+interface StrayPodGroup {
+  readonly lease: Lease;
+  readonly pods: readonly StrayPod[];
+  /** True if none of the node's known pods lies in the pod network. */
+  readonly isOutsideNetwork: boolean;
+}
+
 /** Reports each node whose pods have IPs outside its pod subnet. It is a failure if a pool uses one of those pods, and otherwise a warning. */
 export function checkOldPodAddresses(context: CheckContextWithLeases): void {
-  const { site, observed, trafficByBigip, report } = context;
-  const clusterMembers = listClusterMembers(trafficByBigip);
+  const { site, observed, trafficByBigip } = context;
+  const groups = findNodesOutsidePodNetwork(context);
+  // Without a BIG-IP, nothing shows that a single pod in another network, as with Multus, is a problem.
+  const hasOnlyEtcdAndCluster =
+    !storesSubnetsInKubernetes(site) &&
+    trafficByBigip.size === 0 &&
+    !isFromExport(observed.serviceSlices);
+  const otherGroups = hasOnlyEtcdAndCluster ? [] : findNodesWithStrayPods(context);
+  const reportedLeases = new Set(groups.map(({ lease }) => lease));
+  reportStrayPods(
+    [...groups, ...otherGroups.filter(({ lease }) => !reportedLeases.has(lease))],
+    context,
+  );
+}
+
+/** Reports only the nodes on which no known pod lies in the pod network. */
+export function checkPodsOutsideNetwork(context: CheckContextWithLeases): void {
+  reportStrayPods(findNodesOutsidePodNetwork(context), context);
+}
+
+function findNodesOutsidePodNetwork(context: CheckContextWithLeases): StrayPodGroup[] {
+  const { site, observed } = context;
+  const knownPods = [...listReadItems(observed.pods), ...(observed.duplicateIpPods ?? [])];
+  const strayPods = findPodsOutsideNodeSubnet(knownPods, context);
+  if (strayPods.length === 0) return [];
+
+  const podsByNode = groupBy(knownPods, ({ node }) => node);
+  return [...groupBy(strayPods, ({ lease }) => lease)].flatMap(([lease, pods]) =>
+    areAllOutsidePodNetwork(podsByNode.get(pods[0]?.node ?? '') ?? [], lease, site)
+      ? [{ lease, pods, isOutsideNetwork: true }]
+      : [],
+  );
+}
+
+function findNodesWithStrayPods(context: CheckContextWithLeases): StrayPodGroup[] {
+  const { observed, trafficByBigip } = context;
   const strayPods =
     observed.pods.state === 'read'
-      ? findPodsOutsideNodeSubnet(context)
-      : findMembersInFormerSubnets(context, clusterMembers);
-  if (strayPods.length === 0) return;
+      ? findPodsOutsideNodeSubnet(observed.pods.value, context)
+      : findMembersInFormerSubnets(context, listClusterMembers(trafficByBigip));
+  const podsByLease = groupBy(strayPods, ({ lease }) => lease);
+  return [...podsByLease].map(([lease, pods]) => ({ lease, pods, isOutsideNetwork: false }));
+}
 
-  const membersByIP = groupBy(clusterMembers, ({ address }) => stripRouteDomainAndMask(address));
+function reportStrayPods(
+  groups: readonly StrayPodGroup[],
+  { site, observed, trafficByBigip, report }: CheckContextWithLeases,
+): void {
+  if (groups.length === 0) return;
+
+  const membersByIP = groupBy(listClusterMembers(trafficByBigip), ({ address }) =>
+    stripRouteDomainAndMask(address),
+  );
+  const duplicateIps = new Set(observed.duplicateIpPods?.map(({ ip }) => ip));
   const unroutedNodes = new Set(
     [...trafficByBigip.values()].flatMap(({ paths }) => listPathNodes(paths.filter(isPathMissing))),
   );
 
-  for (const [lease, pods] of groupBy(strayPods, (pod) => pod.lease)) {
+  for (const { lease, pods, isOutsideNetwork } of groups) {
     const node = pods[0]?.node ?? lease.name;
-    const isFormerSubnet =
-      hasOneSubnetPerNode(site) &&
-      pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
-    const members = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
-    const mustRouteFirst = unroutedNodes.has(lease.name) && members.some(mayCarryTraffic);
-    const details = {
-      message: describePodsOutsideNodeSubnet(node, lease, pods, isFormerSubnet),
-      subjects: [node],
-      ...(mustRouteFirst ? { advice: ROUTE_FIRST_ADVICE } : suggestRecreatingPods(node, pods)),
-    };
+    const allMembers = pods.flatMap(({ ip }) => membersByIP.get(ip) ?? []);
+    const mustRouteFirst = unroutedNodes.has(lease.name) && allMembers.some(mayCarryTraffic);
+    // A trace finds other failures by the member's node, but an address outside the pod network belongs to no node.
+    const pools = [...new Set(allMembers.map(({ pool }) => pool))];
+    const explanation = isOutsideNetwork
+      ? { pools, ...explainPodsOutsideNetwork(node, lease, formatPodList(pods), mustRouteFirst) }
+      : {
+          message: describePodsOutsideNodeSubnet(node, lease, pods, site),
+          ...(mustRouteFirst ? { advice: ROUTE_FIRST_ADVICE } : suggestRecreatingPods(node, pods)),
+        };
+    const details = { subjects: [node], ...explanation };
 
+    // A member with a duplicate IP may stand for a pod on another node.
+    const members = allMembers.filter(
+      ({ address }) => !duplicateIps.has(stripRouteDomainAndMask(address)),
+    );
     if (members.length === 0) {
       report.warn('nodes-lease', details);
       continue;
@@ -98,7 +158,10 @@ export function checkOldPodAddresses(context: CheckContextWithLeases): void {
  * Finds the pods of Services whose IP is outside their node's pod subnet, or outside all pod subnets if the CNI plugin lets nodes borrow
  * addresses.
  */
-function findPodsOutsideNodeSubnet({ site, observed, leases }: CheckContextWithLeases): StrayPod[] {
+function findPodsOutsideNodeSubnet(
+  pods: readonly Pod[],
+  { site, observed, leases }: CheckContextWithLeases,
+): StrayPod[] {
   const podLeases = filterPodLeases(leases, site);
   const findLeaseByAddress = createLeaseLookupByAddress(podLeases);
   const findNodeLeases = createLeaseLookupByNode(podLeases, site.kubernetes.nodes);
@@ -122,7 +185,7 @@ function findPodsOutsideNodeSubnet({ site, observed, leases }: CheckContextWithL
       ? findLeaseByAddress(ip) === undefined
       : !subnets.some((subnet) => isAddressInSubnet(ip, subnet));
   };
-  return listReadItems(observed.pods).flatMap((pod) => {
+  return pods.flatMap((pod) => {
     const lease = leaseByNode.get(pod.node);
     return lease && isStray(pod, lease) ? [{ ...pod, lease }] : [];
   });
@@ -164,14 +227,21 @@ function describePodsOutsideNodeSubnet(
   node: string,
   lease: Lease,
   pods: readonly StrayPod[],
-  isFormerSubnet: boolean,
+  site: Site,
 ): string {
-  const labels = pods.map(({ name, ip }) => (name ? `${name} (${ip})` : ip));
-  const podList = truncatedList(labels, MAX_PODS_SHOWN);
+  const isFormerSubnet =
+    hasOneSubnetPerNode(site) &&
+    pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
+  const podList = formatPodList(pods);
   const podCount = pluralize(pods.length, 'pod');
   return isFormerSubnet
     ? `Node ${node} has returned with another pod subnet, ${formatLeaseSubnets(lease)}. Addresses from its former subnet are still used by ${podCount}: ${podList}.`
     : `Node ${node} runs ${podCount} with an IP outside the Node's pod subnets: ${podList}.`;
+}
+
+function formatPodList(pods: readonly StrayPod[]): string {
+  const labels = pods.map(({ name, ip }) => (name ? `${name} (${ip})` : ip));
+  return truncatedList(labels, MAX_PODS_SHOWN);
 }
 
 function suggestRecreatingPods(

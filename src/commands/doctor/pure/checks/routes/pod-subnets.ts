@@ -23,7 +23,7 @@ import {
   hasHealthyPodMember,
   listClusterMembers,
 } from '../../site-traffic.ts';
-import { checkOldPodAddresses } from './old-addresses.ts';
+import { checkOldPodAddresses, checkPodsOutsideNetwork } from './old-addresses.ts';
 
 /** Checks that the Nodes have usable pod subnets, in a cluster whose CNI plugin stores them in Kubernetes. */
 export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLeases): void {
@@ -39,6 +39,8 @@ export function checkNodePodSubnets(sitePlan: Plan, context: CheckContextWithLea
   }
   const isWrongCni = cniFindings.some(({ severity }) => severity === 'error');
   if (!isWrongCni && !observed.clusterWarning) checkOldPodAddresses(context);
+  // A runtime that ignores flannel's subnet on several nodes looks like another CNI plugin.
+  else if (!observed.clusterWarning) checkPodsOutsideNetwork(context);
 
   checkUsableNodes(sitePlan, context);
 

@@ -4,6 +4,10 @@ import {
   decodeObservedState,
 } from '../../../../../../src/commands/doctor/pure/bundle/bundle.ts';
 import {
+  findCausesOfLoss,
+  listDockerObstacles,
+} from '../../../../../../src/commands/doctor/pure/causes/ping-causes.ts';
+import {
   createNoPingSentError,
   resolvePingDestinations,
 } from '../../../../../../src/commands/doctor/pure/ping.ts';
@@ -331,6 +335,105 @@ describe("a bridge without the node's subnet", () => {
   it('does not matter beside the bridge of a CNI plugin', () => {
     const state = withBridges({ docker0: '172.17.0.1/16', cni0: '10.244.11.1/24' });
     expect(findCheck('linux-bridge', state)?.status).toBe('pass');
+  });
+});
+
+describe("Docker's containers outside the node's subnet", () => {
+  const { links: idleLinks = [] } = withBridges({ docker0: '172.17.0.1/16' });
+  const links = [...idleLinks, link('veth1', { kind: 'veth', master: 'docker0' })];
+  const withoutBip = { links, hasCniConfig: false, pod: null };
+  const withRoute = (dst: string, kind: string) => ({
+    ...withoutBip,
+    links: [...links, link('other', { kind })],
+    routes: [...host().routes, { dst, dev: 'other', gateway: null, metric: 0, type: 'unicast' }],
+  });
+
+  it('are a warning that names --bip, and says what a restart of Docker stops', () => {
+    const { checks } = diagnoseNode(withoutBip);
+    expect(idsOf(checks, 'fail')).toEqual([]);
+    expect(checks.find(({ id }) => id === 'linux-bridge')).toMatchObject({
+      status: 'warn',
+      message: expect.stringMatching(/172\.17\.0\.1\/16.*--bip=10\.244\.11\.1\/24/),
+      advice: expect.stringMatching(/no pods.*change nothing.*stops all containers/s),
+    });
+  });
+
+  it.each<[string, Partial<HostState>]>([
+    ['a default route through a veth, as on a node in a container', withRoute('default', 'veth')],
+    ['a route to another subnet through a veth', withRoute('10.244.12.7', 'veth')],
+    ["a route to the node's subnet that leads to no veth", withRoute('10.244.11.0/24', 'dummy')],
+    ['an unreadable FDB', { ...withoutBip, unreadTables: ['fdb'] }],
+  ])('are a warning in spite of %s', (_, state) => {
+    expect(findCheck('linux-bridge', state)?.status).toBe('warn');
+  });
+
+  it.each<[string, Partial<HostState>]>([
+    ['on a CNI node without pods', { ...withoutBip, hasCniConfig: true }],
+    ["beside Canal's route to a pod", withRoute('10.244.11.7', 'veth')],
+    ['if the CNI config is unknown, as in an older support bundle', { links }],
+    ['if the routes are unreadable', { ...withoutBip, routes: [], unreadTables: ['route'] }],
+    [
+      'if docker0 has no IPv4 address',
+      {
+        ...withoutBip,
+        links: links.map((item) => (item.name === 'docker0' ? link('docker0') : item)),
+      },
+    ],
+    ['if Docker has no container', { ...withoutBip, links: idleLinks }],
+    [
+      'if the container is on another bridge',
+      { ...withoutBip, links: [...idleLinks, link('veth1', { kind: 'veth', master: 'br-1' })] },
+    ],
+    [
+      "if docker0's only port is no container",
+      { ...withoutBip, links: [...idleLinks, link('eth1', { master: 'docker0' })] },
+    ],
+  ])('are no warning %s', (_, state) => {
+    expect(findCheck('linux-bridge', state)?.status).toBe('skip');
+  });
+
+  function explainLostPings(state: Partial<HostState>) {
+    const pings = trace().pings.map((ping) => ({
+      ...ping,
+      from: '10.244.11.0',
+      isPod: false,
+      received: 0,
+    }));
+    const diagnosis = diagnoseNode({ ...state, ...withLostPings({ pings }) });
+    const destinations = resolvePingDestinations([], diagnosis.site);
+    return [
+      ...findCausesOfLoss(destinations, new Set(['bigip-1']), diagnosis),
+      ...listDockerObstacles(diagnosis),
+    ];
+  }
+
+  it('are the first cause that doctor ping gives, and the MAC remains a later one', () => {
+    expect(explainLostPings(withoutBip)).toMatchObject([
+      { id: 'packets', advice: expect.stringMatching(/causes:\n- [^\n]*--bip.*wrong MAC/s) },
+      { id: 'linux-bridge', status: 'warn' },
+    ]);
+  });
+
+  it.each<[string, Partial<HostState>]>([
+    ['on a CNI node without pods', { ...withoutBip, hasCniConfig: true }],
+    [
+      'beside the bridge of a CNI plugin',
+      {
+        ...withoutBip,
+        links: [...links, link('cni0', { addresses: [{ address: '10.244.11.1', length: 24 }] })],
+      },
+    ],
+  ])('are no cause for doctor ping %s', (_, state) => {
+    const checks = explainLostPings(state);
+    expect(checks[0]?.advice).toMatch(/causes:\n- The lease has a wrong MAC/);
+    expect(idsOf(checks, 'warn')).toEqual([]);
+  });
+
+  it('are found in a support bundle too', () => {
+    const live = diagnoseNode(withoutBip);
+    const stored = JSON.parse(JSON.stringify(createBundleRecord('site: text', live, [])));
+    const { checks } = diagnose({ ...live, observed: decodeObservedState(stored) });
+    expect(idsOf(checks, 'warn')).toContain('linux-bridge');
   });
 });
 
