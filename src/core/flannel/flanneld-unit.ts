@@ -1,4 +1,3 @@
-import type { FlanneldUnit } from '../model/host.ts';
 import { enablesKubeSubnetManager } from './annotations.ts';
 import { readUnitInvocation } from './flanneld-start.ts';
 
@@ -6,6 +5,14 @@ export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
 
 /** The names under which flanneld's unit is searched for, in order of preference. */
 export const FLANNELD_UNIT_NAMES = [DEFAULT_FLANNELD_UNIT, 'flannel.service'];
+
+/** The systemd unit that starts flanneld. Support bundles store this type, so its property names must not change. */
+export interface FlanneldUnit {
+  /** The unit's full name, such as `flannel.service`. */
+  readonly name: string;
+  /** False if the unit starts flanneld with `--kube-subnet-mgr`. */
+  readonly usesEtcd: boolean;
+}
 
 /** A unit for flanneld that is installed on this host. It may be a leftover. */
 export interface InstalledFlanneldUnit extends FlanneldUnit {

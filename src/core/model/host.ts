@@ -2,6 +2,7 @@
  * The parts of a host's network state that concern flannel. Support bundles store these types unchanged, so they must
  * be plain data and their property names must not change.
  */
+import type { FlanneldUnit } from '../flannel/flanneld-unit.ts';
 import { CliError } from './errors.ts';
 import type { ForwardingTable } from './iptables.ts';
 
@@ -73,14 +74,6 @@ export interface FlanneldProcess {
   readonly complaint: string | null;
   /** Present if flanneld runs in a Kubernetes pod. */
   readonly isPod?: true;
-}
-
-/** The systemd unit that starts flanneld. */
-export interface FlanneldUnit {
-  /** The unit's full name, such as `flannel.service`. */
-  readonly name: string;
-  /** False if the unit starts flanneld with `--kube-subnet-mgr`. */
-  readonly usesEtcd: boolean;
 }
 
 /** The result of a series of pings with the same packet size. */

@@ -1,8 +1,8 @@
 import { readFile, readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { findLastFlagValue } from '../../core/flannel/flanneld-start.ts';
-import { DEFAULT_FLANNELD_UNIT } from '../../core/flannel/flanneld-unit.ts';
-import type { FlanneldProcess, FlanneldUnit, HostState } from '../../core/model/host.ts';
+import { DEFAULT_FLANNELD_UNIT, type FlanneldUnit } from '../../core/flannel/flanneld-unit.ts';
+import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
 import { listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
 import type { Clock } from '../../util/clock.ts';
 import {
