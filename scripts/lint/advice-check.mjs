@@ -36,6 +36,8 @@ const EXEMPTIONS = {
   'If ... is wrong, delete it': 'a lease in etcd',
   'Delete the reservation if it is unused': 'a lease in etcd',
   'If no flanneld uses the ... store yet': 'a network config in etcd',
+  'Unless the nodes are about to move': 'a network config in etcd',
+  'First delete the keys that are already there': 'keys in etcd',
   'Delete the unused lease': 'a lease in etcd',
   'If this host is not a clone, delete lease': 'a lease in etcd',
   'Only one of them can work': 'a lease in etcd',

@@ -231,6 +231,7 @@ async function recordBigipAndNodeFiles() {
   saveSample('bundle.tar.gz');
   await recordDockerNode();
   await recordFilteredPod();
+  await recordFirstDay();
   await recordBoundUnits();
   await Promise.all([device.stop(), cluster.stop()]);
 }
@@ -262,6 +263,18 @@ async function recordFilteredPod() {
   saveSample('filtered-pod.tar.gz');
   runShell('ip link del cni0; ip route del 10.244.100.0/24; nft flush ruleset');
   pod.kill('SIGKILL');
+}
+
+/** Records a support bundle of a node whose unit is called flannel.service, and whose Docker runs a container without `--bip`. */
+async function recordFirstDay() {
+  runShell(`mount -t tmpfs tmpfs /etc/systemd/system
+    printf '[Service]\\nExecStart=/usr/local/bin/flannel --ip-masq\\n' > /etc/systemd/system/flannel.service
+    ip link add docker0 up type bridge
+    ip addr add 172.17.0.1/16 dev docker0
+    ip link add veth0 up master docker0 type veth peer name container0`);
+  await runCli(0, 'doctor bundle first-day.tar.gz --only host -f all.yaml');
+  saveSample('first-day.tar.gz');
+  runShell('umount /etc/systemd/system; ip link del veth0; ip link del docker0');
 }
 
 /** Records a support bundle of a node that has lost its flannel device, and whose Docker stops with flanneld. A script replaces systemctl. */

@@ -354,6 +354,30 @@ it.each([
   },
 );
 
+it.each(listReleasesWith('first-day.tar.gz'))(
+  "the support bundle of version %s still shows a missing --bip, and the name of flanneld's unit",
+  async (release) => {
+    const cwd = copyReleasedFiles(release);
+    const { stdout } = await runCliFast(['doctor', '--from', 'first-day.tar.gz', '-o', 'json'], {
+      cwd,
+    });
+    const { checks } = JSON.parse(stdout);
+    expect(checks).toContainEqual(
+      expect.objectContaining({
+        id: 'linux-bridge',
+        status: 'warn',
+        message: expect.stringContaining('--bip'),
+      }),
+    );
+    expect(checks).toContainEqual(
+      expect.objectContaining({
+        id: 'linux-flanneld',
+        fix: [expect.stringMatching(/^systemctl \w+ flannel$/)],
+      }),
+    );
+  },
+);
+
 // Backups of earlier releases have no hostname.
 it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
   "a BIG-IP's backup of version %s is rejected on the HA peer",

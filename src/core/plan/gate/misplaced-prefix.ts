@@ -4,7 +4,7 @@ import {
   adviseDeletingMisplacedKeys,
   formatEnclosingPrefix,
 } from '../../leases/enclosing-network.ts';
-import { advise, ifSiteFile } from '../../model/advice.ts';
+import { advise, ifSiteFile, joinAdvice } from '../../model/advice.ts';
 import { EMPTY_PLAN, isEtcdChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { ObservedEtcd, ObservedState } from '../../model/state.ts';
@@ -47,8 +47,12 @@ export function checkPrefixAmongLeases({ keys, enclosingPrefix }: ObservedEtcd):
 
   const prefixFix = advise`flannel appends /subnets to the prefix itself, so ${ifSiteFile('correct etcd.prefix in the site file, or ')}pass:\n  ${formatShellOption('prefix', rightPrefix)}`;
   const storedKeys = config === null ? leases : [config, ...leases];
+  const cleanUp = adviseDeletingMisplacedKeys(storedKeys, enclosingPrefix, snapshot);
   const fix = hasFlannelKeys(snapshot)
-    ? advise`${prefixFix}\nFirst delete the keys that are already there. ${adviseDeletingMisplacedKeys(storedKeys, enclosingPrefix, snapshot)}`
+    ? joinAdvice(
+        [prefixFix, advise`First delete the keys that are already there. ${cleanUp}`],
+        '\n',
+      )
     : prefixFix;
   return { ...liveError(RULE, undefined, message, fix), place: 'etcd' };
 }

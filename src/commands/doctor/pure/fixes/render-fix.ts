@@ -48,7 +48,10 @@ export function createFixRenderer(
   };
 }
 
-/** A starting flanneld gives up a lease that does not fit the network config. A fix that names its nodes states their loss itself. */
+/**
+ * A starting flanneld gives up a lease that does not fit the network config. A fix that lists its nodes is skipped, because its own
+ * impact says whether they get a new subnet.
+ */
 function describeSubnetLoss(
   { commands }: Remediation,
   localNode: HostNode | null,
@@ -64,7 +67,7 @@ function describeSubnetLoss(
     .map(({ name }) => name)
     .filter((name) => !isLocal || name === localNode?.lease?.name);
   if (names.length === 0) return 'nothing';
-  return `A node whose lease does not fit the network config in etcd may get a new subnet, and its pods must then be recreated: ${truncatedList(names)}.`;
+  return `These leases do not fit the network config in etcd: ${truncatedList(names)}. Their nodes may get a new subnet, and their pods must then be recreated.`;
 }
 
 /** Restarts the flannel pod, or k3s, which embeds flannel. */

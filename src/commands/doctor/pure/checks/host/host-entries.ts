@@ -181,7 +181,7 @@ function reportStaleKernelEntries(stale: StaleEntries, report: Report): void {
   });
 }
 
-/** Describes the impact of deleting stale entries, as `node repair` also does. A route and an FDB entry may still form a working path. */
+/** Describes the impact of deleting stale entries. A stale route and a stale FDB entry may still form a working path. */
 function describeRemoval({ routes, fdb }: StaleEntries): string {
   if (routes.length === 0 || fdb.length === 0) return 'nothing';
   const subnets = truncatedList(routes.map(({ dst }) => dst));

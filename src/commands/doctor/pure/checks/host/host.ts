@@ -164,7 +164,7 @@ function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): str
 }
 
 function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Report): void {
-  // Up to 0.13.2, a host with another unit passed whatever its log said, and its exit status must not change.
+  // For compatibility, an error in the log of a unit with another name does not change the exit status.
   const unitName = host.flanneldUnit?.name ?? DEFAULT_FLANNELD_UNIT;
   const impact = unitName === DEFAULT_FLANNELD_UNIT ? MAY_BREAK_LOCAL_NODE : BREAKS_NOTHING;
   if (!/fetch network config/i.test(logLine)) {
