@@ -49,7 +49,7 @@ describe('the verdict on a Node without a lease, if no pool was read', () => {
     [
       'the node has a pod, and a lease with another IP',
       {
-        nodes: read([kubeNode(11), kubeNode(12, { annotations: {} })]),
+        nodes: read([kubeNode(11), kubeNode(12, { annotations: {} }), MASTER]),
         keys: buildSnapshot({
           leases: LEASES.with(1, node(12, { PublicIP: '10.9.9.12' })),
         }),

@@ -240,9 +240,34 @@ describe('without a site file, on an HA pair', () => {
 });
 
 describe('without a site file', () => {
-  it('monitors outweigh the address and the mask of a non-floating self IP', () => {
-    const selfIps = [ownSelfIp('10.244.101.3/16')];
-    expect(checkSelfIps({ selfIps, monitored: 'up' })).toMatchObject([{ status: 'pass' }]);
+  const route = {
+    path: '/Common/pods',
+    network: '10.244.0.0/16',
+    gateway: null,
+    description: null,
+  };
+  const virtualsIn = (trafficGroup: string) =>
+    AUTOMAP.map((virtual) => ({ ...virtual, trafficGroup }));
+
+  it.each<[string, Setup]>([
+    [
+      'a non-floating self IP outside the subnet',
+      {
+        selfIps: [ownSelfIp('10.244.101.3/16')],
+        parts: { automap: virtualsIn(LOCAL_TRAFFIC_GROUP) },
+      },
+    ],
+    ['a narrow mask', { selfIps: [ownSelfIp('10.244.100.10/17')] }],
+    ['a missing self IP', { selfIps: [], parts: { routes: [{ ...route, interface: TUNNEL }] } }],
+    [
+      'a floating self IP of another traffic group',
+      {
+        selfIps: [ownSelfIp('10.244.100.10/16'), floatingSelfIp('10.244.101.4/16')],
+        parts: { automap: virtualsIn('/Common/traffic-group-2') },
+      },
+    ],
+  ])('monitors that are up outweigh %s', (_, setup) => {
+    expect(checkSelfIps({ ...setup, monitored: 'up' })).toMatchObject([{ status: 'pass' }]);
   });
 
   it('a tunnel without a self IP is a warning if no self IP was derived', () => {
@@ -274,6 +299,8 @@ describe('without a site file', () => {
       rule: 'bigip-lease-missing',
       message: `The tunnel of bigip-1 has the self IP 10.244.101.3, which is outside its flannel lease ${BIGIP_KEY}. Nodes cannot send traffic to that address.`,
     });
+    const withWrongMac = reservation('10.244.101.0-24', RESERVATION.replace(':2e"', ':2f"'));
+    expect(describeLease([...LEASES, withWrongMac])?.message).toContain('does not match');
     const widerLease = LEASES.with(2, reservation('10.244.100.0-23', RESERVATION));
     expect(describeLease(widerLease)?.message).toContain('has no flannel lease');
     expect(describeLease(LEASES.slice(0, 2))?.message).toContain('has no flannel lease');

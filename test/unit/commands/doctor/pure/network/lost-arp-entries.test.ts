@@ -23,6 +23,14 @@ function diagnoseWithoutEntries(parts: Parts = {}) {
   });
 }
 
+it('does not call the stale ARP entry of a member that is down lost', () => {
+  const arp = device().arp.map((entry) => ({ ...entry, macAddress: '0a:00:00:00:00:99' }));
+  const { checks } = diagnoseWithoutEntries({
+    bigip: read(device({ arp, members: DOWN_MEMBERS })),
+  });
+  expect(checks.find(({ id }) => id === 'bigip-arp')?.message).toContain('0a:00:00:00:00:99');
+});
+
 describe('members that are down and have no ARP entry', () => {
   it('fails only bigip-arp, and names each ready pod', () => {
     const { checks, verdict } = diagnoseWithoutEntries();
