@@ -1,5 +1,6 @@
 // Without a site file, nobody has declared a self IP for the tunnel. `doctor` therefore says what is wrong with those that exist.
 
+import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { hasBigipPublicIP } from '../../../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../../../core/leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../../../core/leases/pod-placement.ts';
@@ -8,10 +9,14 @@ import {
   parseBigipSubnet,
   stripRouteDomainAndMask,
 } from '../../../../../core/model/bigip/addresses.ts';
-import { listTunnelSelfIps } from '../../../../../core/model/bigip/device-state.ts';
+import {
+  type DeviceState,
+  listTunnelSelfIps,
+} from '../../../../../core/model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../../../../../core/model/bigip/objects.ts';
-import type { TunnelBigIp } from '../../../../../core/site/site.ts';
-import { formatSubnet } from '../../../../../util/net/address.ts';
+import { getObservedDevice } from '../../../../../core/model/state.ts';
+import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import { addressToString, formatSubnet, type Subnet } from '../../../../../util/net/address.ts';
 import { capitalizeSentence, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
@@ -57,13 +62,39 @@ export function describeSelfIpFaults(
 
   const advice = straySelfIps
     .filter(isFloating)
-    .map((selfIp) => adviseMovingFloatingSelfIp(selfIp, bigip, analysis));
+    .map((selfIp) => adviseMovingFloatingSelfIp(selfIp, subnet, analysis.device));
   return {
     message: [`${bigip.name}: ${firstFault}`, ...otherFaults.map(capitalizeSentence)].join(' '),
     subjects: [bigip.name],
     expected: `a self IP in ${formatSubnet(subnet)} with the mask /${network.length}`,
     found: listAddresses(selfIps) || undefined,
     advice: advice.join('\n'),
+  };
+}
+
+/** With leases in etcd, the BIG-IP's subnet is derived from the self IP of its tunnel. Returns null unless its lease has another subnet. */
+export function describeSelfIpOutsideLease(
+  name: string,
+  { site, observed, isSiteDerived }: CheckContext,
+): { readonly message: string; readonly advice: string } | null {
+  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
+  const device = getObservedDevice(observed, name);
+  if (!isSiteDerived || !bigip?.ipv4.selfIP || device === null) return null;
+
+  const selfIP = addressToString(bigip.ipv4.selfIP);
+  const leases = getObservedLeases(observed, site) ?? [];
+  const lease = leases.find((candidate) => hasBigipPublicIP(candidate, [bigip]));
+  const subnet = lease && ipv4Subnet(lease);
+  if (!subnet || isAddressInSubnet(selfIP, subnet)) return null;
+
+  const floatingAdvice = listTunnelSelfIps(device)
+    .filter(isFloating)
+    .filter(({ address }) => !isAddressInSubnet(stripRouteDomainAndMask(address), subnet))
+    .map((selfIp) => adviseMovingFloatingSelfIp(selfIp, subnet, device));
+  const advice = `To keep that lease instead, move the self IP into ${formatSubnet(subnet)}, which interrupts its connections.`;
+  return {
+    message: `The tunnel of ${name} has the self IP ${selfIP}, which is outside its flannel lease ${lease.name}. Nodes cannot send traffic to that address.`,
+    advice: [advice, ...floatingAdvice].join(' '),
   };
 }
 
@@ -91,14 +122,14 @@ function isStray(
 
 function adviseMovingFloatingSelfIp(
   selfIp: Named<SelfIp>,
-  { ipv4 }: TunnelBigIp,
-  { device }: PathAnalysis,
+  subnet: Subnet,
+  device: DeviceState,
 ): string {
   // After a deletion, SNAT automap would use a floating self IP on another VLAN, to which pods cannot reply through the tunnel.
   const mayDelete = !device.selfIps.some(
     (other) => isFloating(other) && other.vlan !== selfIp.vlan,
   );
-  return `SNAT automap prefers the floating self IP ${selfIp.path}. Move it into ${formatSubnet(ipv4.subnet)}${mayDelete ? ', or delete it' : ''}. That interrupts the connections that use its address.`;
+  return `SNAT automap prefers the floating self IP ${selfIp.path}. Move it into ${formatSubnet(subnet)}${mayDelete ? ', or delete it' : ''}. That interrupts the connections that use its address.`;
 }
 
 function listAddresses(selfIps: readonly SelfIp[]): string {

@@ -2,7 +2,7 @@ import {
   describeConfigLimit,
   describeLimitExceededByValue,
 } from '../../../../../core/flannel/exceeded-limits.ts';
-import { ipv4Subnet, isNodeLease } from '../../../../../core/flannel/lease.ts';
+import { isNodeLease } from '../../../../../core/flannel/lease.ts';
 import {
   configKey,
   type DecodedSnapshot,
@@ -13,18 +13,15 @@ import {
   filterPodLeases,
   findBigipForLease,
   formatReservationKey,
-  hasBigipPublicIP,
   hasReservationKey,
 } from '../../../../../core/leases/bigip-lease.ts';
-import { getObservedLeases } from '../../../../../core/leases/leases.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
   affectsBigips,
   findBigipInAllocationRange,
 } from '../../../../../core/leases/unmanaged-config.ts';
-import { advise, asSiteEdit, citeCommand } from '../../../../../core/model/advice.ts';
-import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import { advise, asSiteEdit, citeCommand, joinAdvice } from '../../../../../core/model/advice.ts';
 import type { EtcdChange, Plan } from '../../../../../core/model/change.ts';
 import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
@@ -42,7 +39,6 @@ import {
   vxlanBigips,
 } from '../../../../../core/site/site.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
-import { addressToString } from '../../../../../util/net/address.ts';
 import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -63,6 +59,7 @@ import {
 } from '../../fixes/remediation.ts';
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
+import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
 import { reportEmptyPrefix, reportNoNodeLeases } from './etcd-prefix.ts';
 import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
@@ -271,33 +268,20 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext)
       : applyFix;
 
   const name = bigipName ?? '';
+  const straySelfIp = action === 'create' ? describeSelfIpOutsideLease(name, context) : null;
   const details = {
     ...describeLeaseDrift(change, name),
-    ...(action === 'create' && describeLeaseWithoutSelfIp(name, context)),
     subjects: [name],
     expected: value ?? undefined,
     found: liveValue ?? 'no such key',
     ...fix,
+    ...(straySelfIp && {
+      message: straySelfIp.message,
+      advice: joinAdvice([applyFix.advice ?? [], straySelfIp.advice].flat(), '\n'),
+    }),
   };
   const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
   report.problem('etcd-bigip-lease', { ...details, causedBy });
-}
-
-/** Without a site file, the BIG-IP's subnet is derived from the self IP of its tunnel, which may lie outside its lease. */
-function describeLeaseWithoutSelfIp(
-  name: string,
-  { site, observed, isSiteDerived }: CheckContext,
-): Pick<ProblemDetails, 'message'> | null {
-  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
-  if (!isSiteDerived || !bigip?.ipv4.selfIP) return null;
-
-  const selfIP = addressToString(bigip.ipv4.selfIP);
-  const leases = getObservedLeases(observed, site) ?? [];
-  const lease = leases.find((candidate) => hasBigipPublicIP(candidate, [bigip]));
-  if (!lease || isAddressInSubnet(selfIP, ipv4Subnet(lease))) return null;
-  return {
-    message: `The tunnel of ${name} has the self IP ${selfIP}, which is outside its flannel lease ${lease.name}. Nodes cannot send traffic to that address.`,
-  };
 }
 
 function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): ProblemDetails {

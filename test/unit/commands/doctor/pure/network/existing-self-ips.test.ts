@@ -328,3 +328,17 @@ it('compares the self IPs and the lease with a site file, if there is one', () =
     diagnose(observe({ selfIps: stray })).checks.filter(({ id }) => id === 'bigip-self-ip'),
   ).toMatchObject([undeclared]);
 });
+
+it('a floating self IP outside a lease in etcd gets the advice to move it too', () => {
+  const adviseWith = (floatingAddress: string) =>
+    diagnoseWithoutSiteFile({
+      selfIps: [ownSelfIp('10.244.101.3/16'), floatingSelfIp(floatingAddress)],
+      bigip: { subnet: '10.244.101.0/24', selfIP: '10.244.101.3' },
+    }).find(({ id }) => id === 'etcd-bigip-lease')?.advice;
+
+  const moveSelfIp = /To keep that lease instead, move the self IP into 10\.244\.100\.0\/24/;
+  expect(adviseWith('10.244.101.4/16')).toMatch(moveSelfIp);
+  expect(adviseWith('10.244.101.4/16')).toContain(MOVE_OR_DELETE);
+  expect(adviseWith('10.244.100.4/16')).toMatch(moveSelfIp);
+  expect(adviseWith('10.244.100.4/16')).not.toContain('automap');
+});

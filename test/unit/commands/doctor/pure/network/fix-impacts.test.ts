@@ -194,13 +194,15 @@ describe('a restart of flanneld can give a node a new subnet', () => {
 
   it("if this node's lease is outside the allocation range", () => {
     const fix = findFix('linux-flanneld', { ...withRange(WITHOUT_LOCAL_LEASE), ...deafFlanneld });
-    expect(fix?.interrupts).toMatch(/new subnet.*: 10\.244\.11\.0-24\. .*Docker restarts too/);
+    expect(fix?.interrupts).toMatch(/: 10\.244\.11\.0-24\. .*new subnet.*Docker restarts too/);
     expect(fix?.interrupts).not.toContain('interrupts no traffic');
   });
 
   it('also if flanneld is stopped', () => {
     const parts = { ...withRange(WITHOUT_LOCAL_LEASE), ...onHost({ flanneld: 'stopped' }) };
-    expect(findFix('linux-flanneld', parts)?.interrupts).toMatch(/^A node whose lease.*0-24\.$/);
+    expect(findFix('linux-flanneld', parts)?.interrupts).toMatch(
+      /^These leases.*0-24\. .*recreated\.$/,
+    );
   });
 
   it("but not if only another node's lease is outside the range", () => {
@@ -211,7 +213,7 @@ describe('a restart of flanneld can give a node a new subnet', () => {
   it('if every node must restart, and one lease is outside the range', () => {
     const parts = withRange(WITHOUT_REMOTE_LEASE, [...LEASES, reservation('bigip', 'x')]);
     expect(findFix('etcd-leases', parts)?.interrupts).toMatch(
-      /new subnet.*: 10\.244\.12\.0-24\. Traffic between nodes.*Docker restarts too/,
+      /: 10\.244\.12\.0-24\. .*new subnet.*\. Traffic between nodes.*Docker restarts too/,
     );
   });
 
