@@ -231,7 +231,7 @@ async function recordBigipAndNodeFiles() {
   saveSample('bundle.tar.gz');
   await recordDockerNode();
   await recordFilteredPod();
-  await recordFirstDay();
+  await recordFirstDay(credentials);
   await recordBoundUnits();
   await Promise.all([device.stop(), cluster.stop()]);
 }
@@ -265,16 +265,32 @@ async function recordFilteredPod() {
   pod.kill('SIGKILL');
 }
 
-/** Records a support bundle of a node whose unit is called flannel.service, and whose Docker runs a container without `--bip`. */
-async function recordFirstDay() {
+/**
+ * Records a support bundle of a node whose unit is called flannel.service, and whose Docker runs without `--bip`. Another node's pod has
+ * the same IP as this node's, and the BIG-IP's URL in CIS has a port.
+ */
+async function recordFirstDay(credentials) {
+  const { startApiServer, nodeObject, sliceOf, ENDPOINT_SLICES_PATH } = await importSimulators();
+  const cluster = await startApiServer([nodeObject(151), nodeObject(152)]);
+  const slices = ['151', '152'].map((n) => sliceOf(`web-${n}`, { '172.17.0.2': `node-${n}` }));
+  cluster.lists.set(ENDPOINT_SLICES_PATH, slices);
+  const args = ['--bigip-url=https://10.1.1.245:8443', '--flannel-name=/Common/fl-tunnel'];
+  const containers = [{ name: 'cis', image: 'f5networks/k8s-bigip-ctlr:1.14.0', args }];
+  cluster.deployments.push({
+    metadata: { name: 'cis', namespace: 'kube-system' },
+    spec: { template: { spec: { containers } } },
+  });
+
   runShell(`mount -t tmpfs tmpfs /etc/systemd/system
     printf '[Service]\\nExecStart=/usr/local/bin/flannel --ip-masq\\n' > /etc/systemd/system/flannel.service
     ip link add docker0 up type bridge
     ip addr add 172.17.0.1/16 dev docker0
     ip link add veth0 up master docker0 type veth peer name container0`);
-  await runCli(0, 'doctor bundle first-day.tar.gz --only host -f all.yaml');
+  const flags = `--kubeconfig ${cluster.kubeconfig('admin')} -f all.yaml`;
+  await runCli(0, `doctor bundle first-day.tar.gz ${flags}`, credentials);
   saveSample('first-day.tar.gz');
   runShell('umount /etc/systemd/system; ip link del veth0; ip link del docker0');
+  await cluster.stop();
 }
 
 /** Records a support bundle of a node that has lost its flannel device, and whose Docker stops with flanneld. A script replaces systemctl. */

@@ -362,6 +362,7 @@ it.each(listReleasesWith('first-day.tar.gz'))(
       cwd,
     });
     const { checks } = JSON.parse(stdout);
+    expect(stdout).toContain('172.17.0.2');
     expect(checks).toContainEqual(
       expect.objectContaining({
         id: 'linux-bridge',
@@ -372,7 +373,7 @@ it.each(listReleasesWith('first-day.tar.gz'))(
     expect(checks).toContainEqual(
       expect.objectContaining({
         id: 'linux-flanneld',
-        fix: [expect.stringMatching(/^systemctl \w+ flannel$/)],
+        fix: expect.arrayContaining(['systemctl restart flannel']),
       }),
     );
   },
