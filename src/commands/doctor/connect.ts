@@ -123,7 +123,7 @@ export async function openHostProbeContext(
   const unitName = needsFallbackUnit ? await findFallbackUnit() : undefined;
   if (needsFallbackUnit && unitName === undefined) {
     throw new CliError(
-      `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown, because this host has no readable systemd unit ${FLANNELD_UNIT_NAMES.join(' or ')} that is in use with etcd.`,
+      `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown. This host has no readable systemd unit ${FLANNELD_UNIT_NAMES.join(' or ')}, or that unit does not use etcd.`,
       {
         exit: EXIT.invalid,
         fix: 'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',

@@ -34,7 +34,7 @@ export function explainOutsideEndpoints(id: CheckId, traffic: Traffic): string |
 export function guardAgainstOutsideEndpoints(restartAdvice: string, traffic: Traffic): string {
   const members = listOutsideEndpoints(traffic, () => true);
   if (members.length === 0) return restartAdvice;
-  return `Do not restart CIS if it manages the ${nameMembers(members)}. ${CONSEQUENCE} Otherwise, do this:\n${restartAdvice}`;
+  return `Do not restart CIS if it manages the ${nameMembers(members)}. ${CONSEQUENCE} If this CIS manages no such member, continue:\n${restartAdvice}`;
 }
 
 function nameMembers(members: readonly Member[]): string {

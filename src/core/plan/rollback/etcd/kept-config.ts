@@ -45,7 +45,7 @@ export function skipMisplacedConfig(plan: Plan<EtcdChange>, etcd: ObservedEtcd):
   if (warning === null || plan.changes.every(({ kind }) => kind !== 'config')) return plan;
 
   const otherFindings = plan.findings.filter(({ object }) => object !== warning.object);
-  // A config that the runs have created is not expected to go, so only an earlier one leaves the rollback incomplete.
+  // Every rollback keeps a config that its runs created. Skipping the change of an older config makes the rollback incomplete.
   const isCreated = plan.findings.some(
     ({ rule, object }) => rule === warning.rule && object === warning.object,
   );

@@ -83,7 +83,7 @@ export function reportTunnelDrift(
   }
 }
 
-/** The faults of the existing self IPs take the place of a difference from a self IP that nobody has declared. */
+/** Without a site file, the faults of the existing self IPs replace the difference from a derived one. */
 function describeTunnelDrift(
   analysis: PathAnalysis,
   changes: readonly DeviceChange[],

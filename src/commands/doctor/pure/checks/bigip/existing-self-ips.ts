@@ -1,4 +1,4 @@
-// Without a site file, nobody has declared a self IP for the tunnel. `doctor` therefore says what is wrong with those that exist.
+// Without a site file, there is no desired self IP to compare with. `doctor` therefore says what is wrong with the tunnel's self IPs.
 
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { hasBigipPublicIP } from '../../../../../core/leases/bigip-lease.ts';
@@ -49,12 +49,12 @@ export function describeSelfIpFaults(
   if (straySelfIps.length > 0) {
     const [noun, verb] = straySelfIps.length === 1 ? ['self IP', 'is'] : ['self IPs', 'are'];
     faults.push(
-      `the tunnel's ${noun} ${listAddresses(straySelfIps)} ${verb} outside the BIG-IP's subnet ${formatSubnet(subnet)}, to which the nodes send their replies.`,
+      `the tunnel's ${noun} ${listAddresses(straySelfIps)} ${verb} outside the BIG-IP's subnet ${formatSubnet(subnet)}. Nodes route replies only to that subnet.`,
     );
   }
   if (!isConnected && narrowSelfIps.length > 0)
     faults.push(
-      `the mask of ${listAddresses(narrowSelfIps)} is too narrow. It must be /${network.length}, to cover ${formatSubnet(network)}.`,
+      `a self IP needs the mask /${network.length} to cover ${formatSubnet(network)}, but the tunnel has ${listAddresses(narrowSelfIps)}.`,
     );
   if (!isConnected && selfIps.length === 0) faults.push('the tunnel has no IPv4 self IP.');
   const [firstFault, ...otherFaults] = faults;
@@ -91,7 +91,7 @@ export function describeSelfIpOutsideLease(
     .filter(isFloating)
     .filter(({ address }) => !isAddressInSubnet(stripRouteDomainAndMask(address), subnet))
     .map((selfIp) => adviseMovingFloatingSelfIp(selfIp, subnet, device));
-  const advice = `To keep that lease instead, move the self IP into ${formatSubnet(subnet)}, which interrupts its connections.`;
+  const advice = `\`apply\` adds a second lease, for ${formatSubnet(bigip.ipv4.subnet)}. To use the existing lease instead, skip the commands, and move the self IP into ${formatSubnet(subnet)}. That interrupts its connections.`;
   return {
     message: `The tunnel of ${name} has the self IP ${selfIP}, which is outside its flannel lease ${lease.name}. Nodes cannot send traffic to that address.`,
     advice: [advice, ...floatingAdvice].join(' '),

@@ -17,7 +17,7 @@ export const DOCKER_BRIDGE = 'docker0';
 const POD_BRIDGE_NAMES = [DOCKER_BRIDGE, 'cni0', 'cbr0'];
 
 const MISSING_BIP_ADVICE =
-  'If these containers are no pods and need no flannel address, change nothing. Otherwise, make dockerd start with that option, usually through the environment file that flannel writes for Docker. Then restart Docker, which stops all containers on this node, and recreate the pods that keep their old address.';
+  'If these containers are not pods and need no flannel address, change nothing. Otherwise, make dockerd start with that `--bip`, usually through the environment file that flannel writes for Docker. Then restart Docker, which stops all containers on this node, and recreate the pods that keep their old address.';
 
 /** Checks that the bridge of the local node's pods is up, and has an address in the node's subnet. */
 export function checkPodBridge(node: HostNode, report: Report): void {

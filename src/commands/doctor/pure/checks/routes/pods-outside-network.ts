@@ -35,12 +35,12 @@ export function explainPodsOutsideNetwork(
   mustRouteFirst: boolean,
 ): Pick<CheckDetails, 'message' | 'advice'> {
   const steps = [
+    'If the pods are in another network on purpose, as with Multus, change nothing.',
     ...(mustRouteFirst ? [ROUTE_FIRST_ADVICE] : []),
     describeRuntimeFix(node, formatLeaseSubnets(lease)),
-    'If the pods are in another network on purpose, as with Multus, change nothing.',
   ];
   return {
-    message: `No known pod on Node ${node} has an IP in the pod network: ${podList}. ${BOTH_READINGS}`,
+    message: `No known pod on Node ${node} has an IP in the pod network. Its pods have ${podList}. ${BOTH_READINGS}`,
     advice: steps.join('\n'),
   };
 }
@@ -67,5 +67,5 @@ export function suspectDockerDefaultNetwork(
 }
 
 function describeRuntimeFix(place: string, subnet: string): string {
-  return `On ${place}, first check that Docker's \`--bip\` or the CNI config uses ${subnet}. If it does not, correct it and restart the container runtime. A restart of Docker stops all containers on the node.\nThen recreate the pods. A deleted pod returns only if it has a controller, such as a Deployment.`;
+  return `On ${place}, first check that Docker's \`--bip\` or the CNI config has an address in ${subnet}. If it does not, correct it with the values in /run/flannel/subnet.env, and restart the container runtime. A restart of Docker stops all containers on the node.\nThen recreate the pods. A deleted pod returns only if it has a controller, such as a Deployment.`;
 }

@@ -354,7 +354,7 @@ describe("Docker's containers outside the node's subnet", () => {
     expect(checks.find(({ id }) => id === 'linux-bridge')).toMatchObject({
       status: 'warn',
       message: expect.stringMatching(/172\.17\.0\.1\/16.*--bip=10\.244\.11\.1\/24/),
-      advice: expect.stringMatching(/no pods.*change nothing.*stops all containers/s),
+      advice: expect.stringMatching(/not pods.*change nothing.*stops all containers/s),
     });
   });
 

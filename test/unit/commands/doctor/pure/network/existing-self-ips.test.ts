@@ -80,7 +80,7 @@ describe('without a site file, the failure about the self IPs', () => {
         status: 'fail',
         effect: 'lost',
         message:
-          "bigip-1: the tunnel's self IPs 10.244.101.3/24, 10.244.101.4/24 are outside the BIG-IP's subnet 10.244.100.0/24, to which the nodes send their replies. The mask of 10.244.101.3/24, 10.244.101.4/24 is too narrow. It must be /16, to cover 10.244.0.0/16.",
+          "bigip-1: the tunnel's self IPs 10.244.101.3/24, 10.244.101.4/24 are outside the BIG-IP's subnet 10.244.100.0/24. Nodes route replies only to that subnet. A self IP needs the mask /16 to cover 10.244.0.0/16, but the tunnel has 10.244.101.3/24, 10.244.101.4/24.",
         expected: 'a self IP in 10.244.100.0/24 with the mask /16',
         found: '10.244.101.3/24, 10.244.101.4/24',
         advice: MOVE_OR_DELETE,
@@ -94,7 +94,7 @@ describe('without a site file, the failure about the self IPs', () => {
       {
         status: 'fail',
         message:
-          "bigip-1: the tunnel's self IP 10.244.101.3/16 is outside the BIG-IP's subnet 10.244.100.0/24, to which the nodes send their replies.",
+          "bigip-1: the tunnel's self IP 10.244.101.3/16 is outside the BIG-IP's subnet 10.244.100.0/24. Nodes route replies only to that subnet.",
         advice: undefined,
       },
     ]);
@@ -106,7 +106,7 @@ describe('without a site file, the failure about the self IPs', () => {
       {
         status: 'fail',
         message:
-          'bigip-1: the mask of 10.244.100.10/24, 10.244.100.4/24 is too narrow. It must be /16, to cover 10.244.0.0/16.',
+          'bigip-1: a self IP needs the mask /16 to cover 10.244.0.0/16, but the tunnel has 10.244.100.10/24, 10.244.100.4/24.',
         advice: undefined,
       },
     ]);
@@ -114,7 +114,9 @@ describe('without a site file, the failure about the self IPs', () => {
 
   it('names the mask although a self IP outside the subnet has the right one', () => {
     const selfIps = [ownSelfIp('10.244.100.10/24'), floatingSelfIp('10.244.101.4/16')];
-    expect(checkSelfIps({ selfIps })[0]?.message).toContain('mask of 10.244.100.10/24 is too');
+    expect(checkSelfIps({ selfIps })[0]?.message).toContain(
+      'mask /16 to cover 10.244.0.0/16, but the tunnel has 10.244.100.10/24.',
+    );
   });
 
   it('asks for the mask of the subnet if CIS does not manage the tunnel', () => {
@@ -336,7 +338,8 @@ it('a floating self IP outside a lease in etcd gets the advice to move it too', 
       bigip: { subnet: '10.244.101.0/24', selfIP: '10.244.101.3' },
     }).find(({ id }) => id === 'etcd-bigip-lease')?.advice;
 
-  const moveSelfIp = /To keep that lease instead, move the self IP into 10\.244\.100\.0\/24/;
+  const moveSelfIp =
+    /second lease, for 10\.244\.101\.0\/24\..* move the self IP into 10\.244\.100\.0\/24/;
   expect(adviseWith('10.244.101.4/16')).toMatch(moveSelfIp);
   expect(adviseWith('10.244.101.4/16')).toContain(MOVE_OR_DELETE);
   expect(adviseWith('10.244.100.4/16')).toMatch(moveSelfIp);

@@ -91,7 +91,9 @@ describe.each<[string, ClusterParts]>([
       routes: [routeTo(11)],
       members: [member('10.244.11.5'), member('172.17.0.2')],
     };
-    expect(listProblems({ ...parts, device })[0]?.advice).toMatch(/^Before.*missing path.*--bip/s);
+    expect(listProblems({ ...parts, device })[0]?.advice).toMatch(
+      /^If .*Multus, change nothing\.\nBefore.*missing path.*--bip/s,
+    );
     expect(listProblems(parts)[0]?.advice).not.toContain('missing path');
   });
 
