@@ -15,6 +15,7 @@ const OTHER_PROGRAM_WORDS = [
   '--allocate-node-cidrs',
   '--bigip-partition',
   '--bigip-url',
+  '--bip',
   '--cluster-cidr',
   '--cure',
   '--enable-v2',

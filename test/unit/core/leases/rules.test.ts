@@ -237,6 +237,12 @@ const CASES: readonly LiveCase[] = [
     { config: null },
   ],
   [
+    'prefix-among-leases',
+    'warning at subnets/10.244.20.0-24: The lease subnets/10.244.20.0-24 is in a subfolder of subnets/, probably because it was written with a wrong prefix. When it is deleted or expires, nodes may drop their routes to its subnet. Run `flannel-bigip remove subnets/10.244.20.0-24 --force` to delete it. Then restart flanneld on every node. If a BIG-IP has no other lease, add it again.',
+    { leases: [node(20, {}, 'subnets/10.244.20.0-24')] },
+    { config: null, leases: [node(20, {}, 'subnets/10.244.20.0-24')] },
+  ],
+  [
     'new-network',
     'warning at config: This plan creates a new flannel network, because etcd has no keys under /coreos.com/network. If you meant to use an existing network, check --prefix and --endpoints.',
     { config: null },
