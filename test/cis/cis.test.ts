@@ -8,6 +8,7 @@ import {
   TUNNEL_MACS,
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { ExistingSetup } from '../support/existing-setup.ts';
 import { FastForwardClock } from '../support/fast-forward-clock.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
@@ -20,6 +21,7 @@ afterEach(() => api.stop());
 async function diagnoseFdbAs(
   user: string,
   flags = ['--wait', '30s'],
+  hasSiteFile = true,
 ): Promise<{ fix: string[]; advice: string }> {
   const bigip = await device();
   configureVxlanManually(bigip, { records: { '02:00:00:00:00:09': '10.1.10.151' } });
@@ -36,11 +38,12 @@ async function diagnoseFdbAs(
     ),
     deployment('kube-system', 'cis-b', 'f5networks/k8s-bigip-ctlr:2.16.1', 'other-tunnel'),
   );
-  const site = new BigIpSite([bigip], {
-    'store.json': bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' }),
-  });
-  const args = ['doctor', '--kubeconfig', api.kubeconfig(user), '-o', 'json', ...flags];
-  const { stdout } = await site.run(args, { clock: new FastForwardClock() });
+  const store = bigipStoreJson({ '10.244.100.0': TUNNEL_MACS[0] ?? '' });
+  const args = ['--kubeconfig', api.kubeconfig(user), '-o', 'json', ...flags];
+  const options = { clock: new FastForwardClock() };
+  const { stdout } = hasSiteFile
+    ? await new BigIpSite([bigip], { 'store.json': store }).run(['doctor', ...args], options)
+    : await new ExistingSetup([bigip], undefined, store).doctor(args, options);
   const { checks } = JSON.parse(stdout);
   return checks.find(({ id }: { id: string }) => id === 'bigip-fdb');
 }
@@ -60,6 +63,11 @@ it.each([[[]], [['--wait', '5s']]])(
     ]);
   },
 );
+
+it('counts the whole wait without a site file, although the site is derived again meanwhile', async () => {
+  const { fix } = await diagnoseFdbAs('admin', ['--wait', '1m'], false);
+  expect(fix).toEqual([expect.stringContaining('rollout restart deployment/cis-a')]);
+});
 
 it('suggests restarting the CIS that manages the tunnel, in any namespace and with either image', async () => {
   const { fix } = await diagnoseFdbAs('admin');

@@ -35,7 +35,9 @@ describe('apply', () => {
   it('names --only nodes if it has a kubeconfig', async () => {
     const { run, kubeconfigFlags, cluster } = await startSite();
     const result = await run('apply', ...ETCD_FLAGS, ...kubeconfigFlags);
-    expect(result).toEndWith(3, { stderr: ['No site file was found', '--only nodes'] });
+    expect(result).toEndWith(3, {
+      stderr: ['No site file was found', 'To update the Node annotations', '--only nodes'],
+    });
 
     expect(await run(...(findAdvisedArgs('apply', result.stderr) ?? []), '--yes')).toEndWith(0);
     expect(cluster.annotations()['node-21']).toEqual(expectedNodeAnnotations(21));

@@ -386,12 +386,19 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
   });
 });
 
-it('refuses such a prefix in a file that replaces etcd', async () => {
-  const keys = { [`${ETCD_PREFIX}/config`]: { value: WIDE_CONFIG, revision: 1 } };
+it.each([
+  ['a config', `${ETCD_PREFIX}/config`],
+  ['a lease', `${WRONG_PREFIX}/10.244.23.0-24`],
+])('refuses such a prefix in a file that replaces etcd, and has %s', async (_, key) => {
+  const stored = { value: WIDE_CONFIG, revision: 1 };
+  const keys = { [key]: stored, [`${WRONG_PREFIX}/config`]: stored };
   const store = JSON.stringify({ flannelBigipStore: 1, revision: 1, keys });
   writeFileSync(path.join(folder, 'store.json'), store);
   const target = ['--endpoints', 'file:store.json', '--prefix', WRONG_PREFIX];
   expect(await runAsPrinted(...ADD, ...target, '--yes')).toEndWith(1, {
-    stderr: [RIGHT_PREFIX_ADVICE],
+    stderr: [
+      RIGHT_PREFIX_ADVICE,
+      `remove config --prefix ${ETCD_PREFIX} --endpoints file:store.json\n`,
+    ],
   });
 });

@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ETCD_BINARY } from '../support/etcd/server.ts';
+import { getTestCertificates } from '../support/network/certificates.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
 import { nodeLease, storeWith } from '../support/sites.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -147,6 +148,18 @@ describe('a node whose unit and program are called flannel', () => {
     expect(await run('node', 'repair', '--yes')).toEndWith(1, { stderr: ['127.0.0.1:2379'] });
     expect(await run('node', 'repair', '--endpoints', endpoint, '--yes')).toEndWith(0);
     expect(await run('doctor', '--only', 'host')).toEndWith(0);
+  });
+
+  it("passes the unit's CA file to the suggested repair too", async () => {
+    const store = storeWith({ config: CONFIG }, { ...OWN_LEASE, ...OTHER_LEASE });
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+    const [endpoint, ca] = [`file:${host.folder}/etcd.json`, getTestCertificates().ca];
+    installUnit('flannel.service', `-etcd-endpoints=${endpoint} -etcd-cafile=${ca}`);
+    await startProgram('opt/bin/flannel');
+
+    expect(await run('doctor', '--only', 'host')).toEndWith(2, {
+      stdout: [`flannel-bigip node repair --endpoints ${endpoint} --cacert ${ca}\n`],
+    });
   });
 
   it("keeps the default endpoint of a site file, whatever the unit's is", async () => {

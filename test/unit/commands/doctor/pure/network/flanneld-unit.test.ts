@@ -41,7 +41,7 @@ describe('a host without a lease or a flannel device', () => {
 
     expect(idsOf(checks, 'fail')).toEqual(['linux-node']);
     expect(checks.find(({ id }) => id === 'linux-node')).toMatchObject({
-      message: expect.stringMatching(/^flanneld has no lease on this host/),
+      message: 'flanneld has no lease on this host, and flannel.1 does not exist.',
       advice: expect.stringContaining(`\`journalctl -u ${name}\``),
     });
     expect(JSON.stringify(checks)).not.toMatch(/not a node|systemctl/);
