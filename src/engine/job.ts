@@ -4,6 +4,7 @@ import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
 import type { Finding } from '../core/model/finding.ts';
 import type { ObservedState, WriteResult } from '../core/model/state.ts';
+import type { Site } from '../core/site/site.ts';
 import type { RunReport } from '../io/output/plan/plan-json.ts';
 import type { ProviderAccess } from './providers.ts';
 
@@ -21,6 +22,10 @@ export interface Rollback {
 export interface Job {
   /** Null if the command runs without a site file. */
   readonly siteName: string | null;
+  /** Tells the warnings about leases where the leases are stored, and which BIG-IPs hold them. */
+  readonly site?: Site | null;
+  /** Returns true if no flanneld reads the etcd store that the job writes to, so that no write can cut off traffic. */
+  isStoreUnused?(observed: ObservedState): boolean;
   /** Plans the changes. It is called again to verify the writes, and must then not return any change that was written. */
   plan(observed: ObservedState): Plan;
   /** If set, it is called instead of `plan` between two writes, to check that the next change is still needed and safe. */

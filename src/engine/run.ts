@@ -17,7 +17,7 @@ import {
 import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWriteOrder, type WriteDecision } from '../core/plan/gate/gate.ts';
-import { listPromptWarnings } from '../core/plan/lease-warnings.ts';
+import { addCutOffWarnings, listPromptWarnings } from '../core/plan/lease-warnings.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../io/output/plan/plan-json.ts';
@@ -81,7 +81,7 @@ export async function showPlan(
 ): Promise<{ readonly code: ExitCode; readonly plan: Plan; readonly observed: ObservedState }> {
   const { runtime } = providers;
   const observed = await providers.read();
-  const plan = previewWriteOrder(job.plan(observed), observed);
+  const plan = previewWriteOrder(planJob(job, observed), observed);
   const readError = summarizeReadFailures(observed, providers.access, plan.changes);
 
   if (output !== 'table') {
@@ -102,6 +102,12 @@ export async function showPlan(
 
   if (readError !== null) throw readError;
   return { code: isInSync(plan) ? EXIT.done : EXIT.found, plan, observed };
+}
+
+/** Makes the plan that the user sees, which says whom its writes may cut off. */
+function planJob(job: Job, observed: ObservedState): Plan {
+  const plan = job.plan(observed);
+  return job.isStoreUnused?.(observed) ? plan : addCutOffWarnings(plan, observed, job.site ?? null);
 }
 
 /** Chooses the `outcome` in the JSON or YAML report of a run that only compares. */
@@ -139,7 +145,7 @@ export async function executeJob(
 
   let exitCode: ExitCode = EXIT.failed;
   try {
-    report.plan = job.plan(observed);
+    report.plan = planJob(job, observed);
     exitCode = await new JobRun(job, providers, options, runtime, report).run();
   } finally {
     if (job.isKnownComplete)
@@ -234,12 +240,13 @@ class JobRun {
     };
   }
 
-  /** Reads and plans again. Returns true if the new plan has exactly the changes that the user approved, and no new risk. */
+  /** Reads and plans again. Returns true if the new plan has exactly the changes that the user approved, and no new risk or loss. */
   private async replanAndCompare(approvedChanges: readonly Change[]): Promise<boolean> {
     const { report, job, providers } = this;
     const { risks: approvedRisks } = report.plan;
+    const approvedWarnings = listPromptWarnings(report.plan.findings);
     const observed = await providers.read(report.observed);
-    const { plan, changes } = this.decideAllowedWrites(job.plan(observed), observed, {
+    const { plan, changes } = this.decideAllowedWrites(planJob(job, observed), observed, {
       level: 'confirm',
     });
     report.observed = observed;
@@ -247,7 +254,8 @@ class JobRun {
 
     return (
       isDeepStrictEqual(changes.map(identifyWrite), approvedChanges.map(identifyWrite)) &&
-      plan.risks.every((risk) => isRiskCoveredBy(risk, approvedRisks))
+      plan.risks.every((risk) => isRiskCoveredBy(risk, approvedRisks)) &&
+      listPromptWarnings(plan.findings).every((warning) => approvedWarnings.includes(warning))
     );
   }
 

@@ -13,7 +13,6 @@ import { siteFileHeader } from '../support/sites.ts';
 const startDevice = useBigipSimulators();
 const [MAC = '', OTHER_MAC = ''] = TUNNEL_MACS;
 const SUBNET = '10.244.100.0/24';
-const WILL_LOSE_PODS = 'bigip-1 will no longer reach any pod';
 const MAY_LOSE_PODS = 'bigip-1 may no longer reach any pod';
 
 /** Creates a site whose lease has the MAC `leaseMac`, and whose tunnel and site file have `MAC`. */
@@ -40,9 +39,9 @@ describe("removing a BIG-IP's lease", () => {
     'warns in the plan and at the prompt of remove %j, and needs only --yes',
     async (args) => {
       const site = await createSite();
-      expect(await readPrompt(['remove', ...args], site)).toContain(WILL_LOSE_PODS);
+      expect(await readPrompt(['remove', ...args], site)).toContain(MAY_LOSE_PODS);
       expect(await site.run(['remove', ...args, '--yes'])).toEndWith(0, {
-        stdout: [WILL_LOSE_PODS],
+        stdout: [MAY_LOSE_PODS],
       });
       expect(readStore(site)).not.toContain('10.244.100.0');
     },
@@ -52,7 +51,7 @@ describe("removing a BIG-IP's lease", () => {
     const cwd = temporaryFolder({ 'store.json': bigipStoreJson({ '10.244.100.0': MAC }) });
     const args = ['remove', SUBNET, '--endpoints', 'file:store.json', '--yes'];
     expect(await runCliFast(args, { cwd })).toEndWith(0, {
-      stdout: ['If the lease 10.244.100.0-24 belongs to a BIG-IP'],
+      stdout: ['A BIG-IP or node may no longer reach any pod if its current lease 10.244.100.0/24'],
     });
   });
 
@@ -82,14 +81,15 @@ describe('changing vtepMAC', () => {
   });
 });
 
-it("gives both warnings for a BIG-IP's Node", async () => {
+it("gives each warning for a BIG-IP's Node", async () => {
   const api = await startApiServer([leaseNode(151, 23)]);
   onTestFinished(() => api.stop());
+  let publicIP = '10.1.10.245';
   const run = (mac: string, ...args: readonly string[]) => {
     const text = `${siteFileHeader('site-b')}subnetManager: kubernetes
 kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
 network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
-bigips: [{ name: bigip-1, publicIP: 10.1.10.245, subnet: ${SUBNET}, vtepMAC: "${mac}" }]
+bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${SUBNET}, vtepMAC: "${mac}" }]
 `;
     return runCliFast([...args, '--yes'], { cwd: temporaryFolder({ 'flannel-bigip.yaml': text }) });
   };
@@ -98,5 +98,20 @@ bigips: [{ name: bigip-1, publicIP: 10.1.10.245, subnet: ${SUBNET}, vtepMAC: "${
     stdout: [expect.not.stringContaining('vtep-mac-unverified')],
   });
   expect(await run(OTHER_MAC, 'apply')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
-  expect(await run(OTHER_MAC, 'remove', 'bigip-1')).toEndWith(0, { stdout: [WILL_LOSE_PODS] });
+  publicIP = '10.1.10.254';
+  const moved = JSON.parse((await run(OTHER_MAC, 'apply', '-o', 'json')).stdout);
+  expect(moved.problems).toContainEqual(
+    expect.objectContaining({ rule: 'lease-redirected', place: 'nodes', object: 'bigip-1' }),
+  );
+  const restore = [
+    'restore',
+    moved.backups[0],
+    '--dry-run',
+    '--kubeconfig',
+    api.kubeconfig('admin'),
+  ];
+  expect(await runCliFast(restore, { cwd: temporaryFolder() })).toEndWith(0, {
+    stdout: ['(public IP 10.1.10.254)', '[lease-redirected]'],
+  });
+  expect(await run(OTHER_MAC, 'remove', 'bigip-1')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
 });

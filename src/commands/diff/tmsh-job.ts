@@ -7,6 +7,7 @@ import type { ObservedBigip, ObservedState, ReadResult } from '../../core/model/
 import { planApply } from '../../core/plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../core/plan/bigip/tmsh-advice.ts';
 import { previewWriteOrder } from '../../core/plan/gate/gate.ts';
+import { addCutOffWarnings } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import { type BigIp, routedBigips, type Site } from '../../core/site/site.ts';
@@ -108,7 +109,8 @@ export async function showTmshDiff(
     only(name) || (name === 'nodes' && storesSubnetsInKubernetes(site));
   // The user pastes all commands for one BIG-IP before the next, so the changes cannot alternate between the units of an HA pair.
   const options = { ...planOptions, writesPeersTogether: false };
-  const plan = previewWriteOrder(planApply(site, observed, isPlanned, options), observed);
+  const applyPlan = planApply(site, observed, isPlanned, options);
+  const plan = previewWriteOrder(addCutOffWarnings(applyPlan, observed, site), observed);
   if (planOptions.adopt !== null) warnThatTmshCannotAdoptOnHaPairs(observed, runtime);
 
   // Without the output of `tmsh list`, the self IPs of an offline BIG-IP are unknown rather than missing.

@@ -62,6 +62,12 @@ export async function copyKeysBetweenStores(
       });
       return latestPlan;
     },
+    // A starting flanneld writes its lease again, so no node reads a store that has only untouched copies.
+    isStoreUnused({ etcd }) {
+      const copiedRevisions = record?.read() ?? {};
+      const { leases } = unwrapReadResult(etcd).keys;
+      return leases.every(({ name, stored }) => copiedRevisions[name] === stored.revision);
+    },
     onChangeWritten({ change, revision = '' }) {
       record?.add(getNameInMigrationRecord(change as EtcdChange), revision);
     },
@@ -105,6 +111,7 @@ export function retireEtcdStore(
     summaryVerb: 'Removed',
     commandName: 'migrate',
     noChangesMessage: `etcd's ${store} store has no flannel keys.`,
+    isStoreUnused: () => true,
     plan(observed) {
       const { keys, other: otherStore } = unwrapReadResult(observed.etcd);
       return planStoreRetirement(keys, assertBothEtcdStoresRead(otherStore));

@@ -30,6 +30,7 @@ export async function removeAnnotations(
 ): Promise<ExitCode> {
   const subnetManagerFinding = await detectLeasesInAnnotations(access, site, runtime);
   const job: Job = {
+    site,
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',

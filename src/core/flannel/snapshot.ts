@@ -138,7 +138,8 @@ function parseLeaseKeyForStore(name: string, api: StoreApi): readonly Subnet[] |
   return modernResult !== null || api !== 'v2' ? modernResult : parseLeaseKey(name, 'v0.12.0');
 }
 
-function parseConfigForStore(text: string, api: StoreApi): NetworkConfig | null {
+/** Returns null if the flannel releases that use this store reject the config. */
+export function parseConfigForStore(text: string, api: StoreApi): NetworkConfig | null {
   const parsed = parseJsonText(text);
   if (!parsed.ok) return null;
   const modernResult = evaluateNetworkConfig(parsed.root, 'v0.20.0').config;

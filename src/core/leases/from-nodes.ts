@@ -146,7 +146,9 @@ export function isVirtualKubeletNode({ labels }: Pick<KubeNode, 'labels'>): bool
  *
  * @returns the value, or a lower-case phrase that explains why flannel does not use the Node
  */
-function parseFlannelAnnotations({ annotations }: KubeNode): LeaseValue | string {
+export function parseFlannelAnnotations({
+  annotations,
+}: Pick<KubeNode, 'annotations'>): LeaseValue | string {
   if (annotations[KUBE_SUBNET_MANAGER] !== 'true') return 'flanneld has not annotated the Node';
 
   const publicIPs = [PUBLIC_IP, PUBLIC_IPV6].flatMap(

@@ -143,6 +143,8 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'other-store-in-use': SIDE_EFFECT,
   'vtep-mac-unverified': { ...ORDINARY, isRepeatedInPrompt: true },
   'bigip-lease-removed': { ...ORDINARY, isRepeatedInPrompt: true },
+  'lease-redirected': { ...ORDINARY, isRepeatedInPrompt: true },
+  'gbp-changed': { ...ORDINARY, isRepeatedInPrompt: true },
   'still-declared': ORDINARY,
   'not-in-backup': ORDINARY,
   'node-lease-not-restored': ORDINARY,

@@ -23,7 +23,6 @@ import { checkAssumedPort } from './bigip/vxlan/assumed-port.ts';
 import { splitChangesAwaitingSubnet } from './bigip/vxlan/awaited-subnet.ts';
 import { computeEffectiveSite, type EffectiveSite } from './effective-site.ts';
 import { findPrunableReservations } from './etcd/declared-keys.ts';
-import { checkUnverifiedMacChanges } from './lease-warnings.ts';
 import { planLeaseStores } from './leases.ts';
 import { checkAzureRouteTable } from './nodes/azure-route-table.ts';
 import { countNodesWithoutSubnet } from './nodes/node-count.ts';
@@ -81,7 +80,6 @@ export function planApply(
     ...(only('etcd')
       ? checkUnconfirmedSubnets({ ...site, bigips: declaredSite.bigips }, observed)
       : []),
-    ...leasePlans.flatMap(({ changes }) => checkUnverifiedMacChanges(changes, observed, site)),
     ...checkAssumedPort(site, observed, only),
     ...checkFormerSiteNameInUse(site, observed, only),
     ...(site.bigips.some(({ name }) => only(name)) ? checkAzureRouteTable(site, observed) : []),

@@ -1,20 +1,24 @@
-// Nodes send their replies to a BIG-IP according to its lease. These warnings concern changes to that lease whose effect on the
-// BIG-IP cannot be checked. They are not risks, because scripts make such changes with `--yes`, but the prompt repeats them.
+// Nodes send their replies to a BIG-IP according to its lease. These warnings say whom a finished plan may cut off, whichever command
+// made the plan. They are not risks, because a real move looks like a typo, and scripts make such changes with `--yes`.
 
-import {
-  isNodeLease,
-  isReadableLease,
-  isReadableLeaseValue,
-  type Lease,
-} from '../flannel/lease.ts';
-import { findBigipForLease } from '../leases/bigip-lease.ts';
-import { getObservedLeases } from '../leases/leases.ts';
-import type { Change } from '../model/change.ts';
-import { type Finding, liveWarning } from '../model/finding.ts';
+import { groupBy } from '../../util/group-by.ts';
+import { addressToString } from '../../util/net/address.ts';
+import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { hasBigipPublicIP, isBigipLease } from '../leases/bigip-lease.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
+import { type Change, filterDeviceChanges, type Plan } from '../model/change.ts';
+import type { Finding } from '../model/finding.ts';
+import type { Risk } from '../model/risk.ts';
 import { getRuleTraits } from '../model/rule-traits.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { formatBigipName } from './bigip-name.ts';
+import { routedBigips, type Site } from '../site/site.ts';
+import { simulateChanges } from './bigip/simulate.ts';
+import { isTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
+import { describeLosses } from './cut-off/describe-loss.ts';
+import { listLeaseWrites } from './cut-off/lease-writes.ts';
+import { findLosses, type Loss } from './cut-off/lost-packets.ts';
+import { checkGbpChange } from './etcd/restart.ts';
+import { decideWrites } from './gate/gate.ts';
 
 /** Lists the warnings that the confirmation prompt repeats. */
 export function listPromptWarnings(findings: readonly Finding[]): string[] {
@@ -23,75 +27,90 @@ export function listPromptWarnings(findings: readonly Finding[]): string[] {
     .map(({ message }) => message);
 }
 
-/** Warns about each deleted lease of a BIG-IP that was not read, and whose tunnel may therefore still be in use. */
-export function checkRemovedBigipLeases(
-  changes: readonly Change[],
+export function addCutOffWarnings(plan: Plan, observed: ObservedState, site: Site | null): Plan {
+  return { ...plan, findings: [...listCutOffWarnings(plan, observed, site), ...plan.findings] };
+}
+
+/** Warns about each lease without TTL that would lose its packets, and about a change of `GBP`, unless the plan already does. */
+export function listCutOffWarnings(
+  plan: Plan,
   observed: ObservedState,
   site: Site | null,
 ): Finding[] {
-  return pairChangesWithLeases(changes, observed, site).flatMap(({ change, lease }) => {
-    if (change.action !== 'delete' || !isReadableLease(lease)) return [];
-    const bigip = findBigipForLease(lease, site?.bigips ?? []);
-    if (bigip ? getObservedDevice(observed, bigip.name) !== null : isNodeLease(lease)) return [];
+  if (plan.changes.every(({ kind }) => kind === 'device' || kind === 'host')) return [];
 
-    const message = bigip
-      ? `${bigip.name} will no longer reach any pod, because nodes need its lease to send their replies.`
-      : `If the lease ${lease.name} belongs to a BIG-IP, that BIG-IP will no longer reach any pod.`;
-    const fix = 'Continue only if no pool uses the tunnel any more.';
-    return {
-      ...liveWarning('bigip-lease-removed', change.object, message, fix),
-      place: change.place,
-    };
-  });
+  const { changes } = decideWrites(plan, observed, { level: 'confirm' });
+  const warnings = [
+    ...checkLostPackets({ ...plan, changes }, observed, site),
+    ...checkGbpChange(changes, observed),
+  ];
+  // A saved plan has the warnings of the run that saved it.
+  const isStored = ({ rule, object }: Finding) =>
+    plan.findings.some((finding) => finding.rule === rule && finding.object === object);
+  return warnings.filter((warning) => !isStored(warning));
 }
 
-/** Warns about each BIG-IP whose lease gets another MAC from the site file, while the tunnel's MAC is unknown. */
-export function checkUnverifiedMacChanges(
-  changes: readonly Change[],
-  observed: ObservedState,
-  site: Site,
-): Finding[] {
-  // A change that needs a BIG-IP is not written if that BIG-IP could not be read.
-  const isBlocked = ({ needs = [] }: Change) =>
-    needs.some((name) => observed.bigips.get(name)?.state === 'failed');
-  const bigipChanges = changes.filter((change) => change.about !== null && !isBlocked(change));
-
-  return pairChangesWithLeases(bigipChanges, observed, site).flatMap(({ change, lease }) => {
-    const bigip = vxlanBigips(site).find(({ name }) => name === change.about);
-    if (!bigip || !findBigipForLease(lease, [bigip]) || change.action === 'create') return [];
-    const macChange = findMacChange(lease, bigip);
-    if (macChange === undefined || getObservedDevice(observed, bigip.name)?.mac) return [];
-
-    const { name } = bigip;
-    const message = `${formatBigipName(name, 'The')} may no longer reach any pod. Its lease changes from the MAC ${macChange.current} to ${macChange.desired}, which was not verified on the BIG-IP.`;
-    const fix = `Before you continue, check that ${macChange.desired} is the MAC of the tunnel on ${formatBigipName(name)}.`;
-    return {
-      ...liveWarning('vtep-mac-unverified', change.object, message, fix),
-      place: change.place,
-    };
-  });
-}
-
-function findMacChange({ value }: Lease, { ipv4, ipv6 }: TunnelBigIp) {
-  if (!isReadableLeaseValue(value)) return undefined;
-  return [
-    { current: value.vtepMAC, desired: ipv4.vtepMAC },
-    { current: value.vtepMACv6, desired: ipv6?.vtepMAC },
-  ].find(({ current, desired }) => current && desired && current !== desired);
-}
-
-/** Pairs each change to an existing lease, which is an etcd key or a Node, with that lease. */
-function pairChangesWithLeases(
-  changes: readonly Change[],
+function checkLostPackets(
+  { changes, risks }: Plan,
   observed: ObservedState,
   site: Site | null,
-) {
-  const leaseChanges = changes.filter(({ kind }) => kind === 'lease' || kind === 'node');
-  if (leaseChanges.length === 0) return [];
-  const leases = getObservedLeases(observed, site) ?? [];
-  const leaseByObject = new Map(leases.map((lease) => [lease.object, lease]));
-  return leaseChanges.flatMap((change) => {
-    const lease = leaseByObject.get(change.object);
-    return lease ? { change, lease } : [];
+): Finding[] {
+  const leaseWrites = listLeaseWrites(changes, observed, site);
+  if (leaseWrites === null || leaseWrites.writes.length === 0) return [];
+
+  const bigips = site?.bigips ?? [];
+  const isJudged = (lease: Lease) =>
+    !isNodeLease(lease) || bigips.some((bigip) => isBigipLease(lease, bigip));
+  const losses = findLosses(leaseWrites, isJudged).filter(
+    (loss) => !bigips.some(({ name }) => agreesWithBigip(loss, name, changes, observed)),
+  );
+
+  return [...groupBy(losses, ({ before }) => before.lease)].flatMap(([lease, leaseLosses]) => {
+    const warning = describeLosses(lease, leaseLosses, bigips);
+    // No risk says that a new MAC needs checking.
+    const isNamed =
+      warning.rule !== 'vtep-mac-unverified' && risks.some((risk) => namesLoss(risk, lease, site));
+    return isNamed ? [] : [{ ...warning, place: leaseWrites.place }];
   });
+}
+
+/** Returns whether a BIG-IP that was read holds the lease, and will either have left its subnet or be the new destination. */
+function agreesWithBigip(
+  { before: { lease, subnet }, after }: Loss,
+  name: string,
+  changes: readonly Change[],
+  observed: ObservedState,
+): boolean {
+  const device = getObservedDevice(observed, name);
+  if (device === null) return false;
+
+  const addresses = [
+    device.tunnel?.localAddress ?? '',
+    ...device.selfIps.map(({ address }) => address),
+  ].map(stripRouteDomainAndMask);
+  const hasLeaseIP = leasePublicIPs(lease).some((ip) => addresses.includes(addressToString(ip)));
+  const hasLeaseMac = device.mac !== null && device.mac === getLeaseVtepMac(lease);
+  // If the lease stays as it is, a device with only its MAC may be a clone of the holder.
+  const isLeaseWritten = changes.some(({ object }) => object === lease.object);
+  if (!hasLeaseIP && !(hasLeaseMac && isLeaseWritten)) return false;
+
+  const deviceChanges = filterDeviceChanges(changes, name);
+  const { selfIps, tunnel } = simulateChanges(device, deviceChanges);
+  const staysInSubnet = selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
+  if (after === null || tunnel === null) return !staysInSubnet;
+
+  // The engine compares the MAC of a new tunnel before it writes the lease.
+  const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
+  const isNewDestination =
+    hasNewMac && after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
+  const leavesSubnet =
+    !staysInSubnet && device.selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
+  return isNewDestination || leavesSubnet;
+}
+
+function namesLoss({ id, objects, message }: Risk, lease: Lease, site: Site | null): boolean {
+  // A saved plan stores only the messages of its risks.
+  if (id === 'saved-with-plan') return message.includes(lease.name);
+  if (id === 'routes-unknown') return hasBigipPublicIP(lease, site ? routedBigips(site) : []);
+  return objects.includes(lease.object);
 }

@@ -36,7 +36,6 @@ import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { buildLeaseRemoval, rewriteReservationsSharingMac } from './etcd/key-changes.ts';
 import { assessForeignLeaseRisks } from './etcd/risks.ts';
 import { getConfirmationValue } from './gate/approval.ts';
-import { checkRemovedBigipLeases } from './lease-warnings.ts';
 import { planBigipNodesRemoval } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
 
@@ -96,7 +95,6 @@ export function planRemoval(
   );
   const findings = [
     ...(site ? checkClusterId(site, observed) : []),
-    ...checkRemovedBigipLeases(leaseChanges, observed, site),
     ...removedBigips.map(({ name }) => createStillInSiteFileWarning(name, plan.changes)),
   ];
   if (site && CNI_DRIVERS[site.cni].needsReturnPath && removedBigips.length > 0) {

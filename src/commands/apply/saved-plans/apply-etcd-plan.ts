@@ -32,6 +32,7 @@ export function applyEtcdPlan(
       : resumeWithEtcdAlone(saved, site, observed);
   };
   const job: Job = {
+    site,
     siteName: saved.site,
     summaryVerb: 'Applied',
     isReviewed: true,

@@ -18,6 +18,7 @@ import { type CheckFinding, Report } from './findings.ts';
 import { findFlanneldUnitName, nameFlanneldUnit } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
+import { describeCutOffs } from './fixes/remediation.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
 import { accountForUnreadParts } from './restricted-access.ts';
 
@@ -54,8 +55,9 @@ export function diagnose(input: Observations, options: DiagnosisOptions = {}): D
   for (const step of listCheckSteps({ ...basis, report })) runner.run(step);
 
   // `watch` retains its last diagnosis, which must not keep the plan in memory.
-  const { comparison: _, leases: __, extent: ___, ...diagnosed } = basis;
-  return concludeDiagnosis(diagnosed, reported, options);
+  const { comparison, leases: _, extent: __, ...diagnosed } = basis;
+  const applyImpact = comparison ? describeCutOffs(comparison.plan, basis) : 'nothing';
+  return concludeDiagnosis(diagnosed, reported, options, applyImpact);
 }
 
 /** Completes a diagnosis with the results that follow from the findings of its checks. */
@@ -63,13 +65,14 @@ export function concludeDiagnosis(
   basis: Omit<Diagnosis, 'checks' | 'verdict'>,
   findings: readonly CheckFinding[],
   { isSelected = () => true }: DiagnosisOptions,
+  applyImpact = 'nothing',
 ): Diagnosis<Advice> {
   const { localNode, isWatchPaused } = basis;
   const assessment = assessFindings(accountForUnreadParts(findings, basis), {
     ...basis,
     localNode: localNode?.lease?.name,
     isSelected,
-    renderFix: createFixRenderer(localNode, basis),
+    renderFix: createFixRenderer(localNode, basis, applyImpact),
   });
   const unitName = localNode && findFlanneldUnitName(localNode.host, basis.site);
   const checks = assessment.checks

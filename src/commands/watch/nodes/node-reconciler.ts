@@ -6,6 +6,7 @@ import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { listCutOffWarnings } from '../../../core/plan/lease-warnings.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
@@ -85,7 +86,10 @@ export class NodeReconciler implements Reconciler {
     this.#annotatedState = null;
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
-    this.logFindings(plan);
+    const unverifiedMacs = listCutOffWarnings(plan, observed, site).filter(
+      ({ rule }) => rule === 'vtep-mac-unverified',
+    );
+    this.logFindings({ ...plan, findings: [...unverifiedMacs, ...plan.findings] });
     if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
     return this.restoreBigipNodes(isSelected(provider.name) ? plan : EMPTY_PLAN, observed);
   }

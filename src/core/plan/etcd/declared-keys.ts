@@ -66,7 +66,7 @@ import {
   rewriteReservationsSharingMac,
   TTL_REMOVED_FIELD,
 } from './key-changes.ts';
-import { FLANNELD_RESTART_IMPACT, onlyRevertsVniToRunningValue } from './restart.ts';
+import { changesGbp, FLANNELD_RESTART_IMPACT, onlyRevertsVniToRunningValue } from './restart.ts';
 import {
   assessConfigRisks,
   assessNodeLeaseOverwriteRisks,
@@ -418,7 +418,8 @@ export function checkFlanneldRestartNeeded(
 
   const message =
     'Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup.';
-  const impact = risks.length > 0 ? '' : ` ${FLANNELD_RESTART_IMPACT}`;
+  const mayInterruptTraffic = risks.length > 0 || changesGbp(configChange, store);
+  const impact = mayInterruptTraffic ? '' : ` ${FLANNELD_RESTART_IMPACT}`;
   const fix = `After this change, restart flanneld on every node, one node at a time.${impact}`;
   // All flannel versions read the network config only at startup.
   return [liveWarning('flanneld-restart', configChange.object, message, fix)];

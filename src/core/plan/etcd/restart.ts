@@ -3,11 +3,17 @@
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
-import type { StoredLease } from '../../flannel/snapshot.ts';
+import { isVxlan } from '../../flannel/network-config.ts';
+import {
+  type DecodedSnapshot,
+  parseConfigForStore,
+  type StoredLease,
+} from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { checkLeases } from '../../leases/rules.ts';
 import type { Change } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
 
 /**
@@ -29,6 +35,30 @@ export function onlyRevertsVniToRunningValue(
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */
 export const FLANNELD_RESTART_IMPACT =
   'Restarting flanneld interrupts no traffic. However, if docker.service requires flanneld.service, as on RHEL, Docker restarts too.';
+
+/** Returns whether a change turns `GBP` on or off. A starting flanneld recreates a device whose setting differs from the config. */
+export function changesGbp(change: Change, { config, snapshot }: DecodedSnapshot): boolean {
+  if (change.kind !== 'config' || change.value === null || config === null) return false;
+  const desired = parseConfigForStore(change.value, snapshot.api);
+  return (
+    desired !== null &&
+    isVxlan(config) &&
+    isVxlan(desired) &&
+    desired.vxlan.gbp !== config.vxlan.gbp
+  );
+}
+
+export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedState): Finding[] {
+  const change =
+    etcd.state === 'read' && changes.find((candidate) => changesGbp(candidate, etcd.value.keys));
+  if (!change) return [];
+
+  const message =
+    "This plan changes GBP. On each node that has the old setting, a restart of flanneld recreates the VXLAN device with a new MAC. Traffic to that node's pods can stop until the BIG-IP has the new MAC.";
+  const fix =
+    "After each restart, update the Node's annotations and restart CIS. Without CIS, update the BIG-IP's FDB records and ARP entries. A rollback does not bring back the old MACs.";
+  return [{ ...liveWarning('gbp-changed', change.object, message, fix), place: 'etcd' }];
+}
 
 /** Returns the instruction to restart flanneld if the completed writes to etcd require it, and otherwise an empty list. */
 export function describeRequiredRestarts(

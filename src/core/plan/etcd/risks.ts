@@ -50,7 +50,7 @@ export function assessReservationPruneRisks(
   const leases = pruned.filter((lease) => podLeases.includes(lease));
   if (leases.length === 0) return [];
   const names = leases.map(({ name }) => name);
-  const message = `Pruning deletes reservations whose public IP matches no BIG-IP in the site file: ${truncatedList(names, 10)}. If one belongs to a node, that node's pods become unreachable.`;
+  const message = `Pruning deletes reservations whose public IP matches no BIG-IP in the site file: ${truncatedList(names, 10)}. If one belongs to a node, that node's pods become unreachable. If one belongs to another BIG-IP, that BIG-IP can no longer reach any pod.`;
   const objects = leases.map(({ object }) => object);
   return [{ id: 'reservation-pruned', place: 'etcd', objects, message }];
 }

@@ -12,7 +12,6 @@ import {
 import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
-import { checkRemovedBigipLeases } from '../lease-warnings.ts';
 import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
@@ -129,13 +128,7 @@ function planRecordedWrites(
   const changes = plan.changes.map((change) =>
     isEtcdChange(change) || isNodeDeletion(change) ? { ...change, needs } : change,
   );
-  const findings = [...plan.findings, ...checkRemovedBigipLeases(changes, observed, site)];
-  const finalPlan = keepAnnotationsForLaterBigips(
-    { ...plan, changes, findings },
-    backups,
-    site,
-    observed,
-  );
+  const finalPlan = keepAnnotationsForLaterBigips({ ...plan, changes }, backups, site, observed);
   return warnIfMacsDifferFromLeases(finalPlan, site, observed);
 }
 

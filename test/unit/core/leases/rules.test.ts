@@ -274,6 +274,8 @@ describe('the rules for leases in etcd', () => {
       'config-missing',
       'vtep-mac-unverified',
       'bigip-lease-removed',
+      'lease-redirected',
+      'gbp-changed',
       'still-declared',
       'not-in-backup',
       'node-lease-not-restored',

@@ -9,9 +9,10 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
+import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
-import type { FixCommand, FlanneldAction, Remediation } from '../check.ts';
+import type { FixCommand, FlanneldAction, Observations, Remediation } from '../check.ts';
 import type { CheckDetails } from '../findings.ts';
 
 export function createNonDisruptiveFix(...commands: readonly FixCommand[]): Remediation {
@@ -55,6 +56,12 @@ export function suggestApply(
   return siteEdits.length === 0
     ? { remediation }
     : { remediation, advice: joinAdvice(siteEdits, '\n') };
+}
+
+/** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
+export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
+  const warnings = listCutOffWarnings(plan, observed, site);
+  return warnings.map(({ message }) => message).join(' ') || 'nothing';
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

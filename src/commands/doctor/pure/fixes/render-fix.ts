@@ -25,9 +25,11 @@ export type FixRenderer = (
   advice: Advice | undefined,
 ) => Pick<Check<Advice>, 'remediation' | 'advice'>;
 
+/** @param applyImpact says whom `apply` may cut off. It applies to every fix that runs `apply`, whichever fault that fix is for. */
 export function createFixRenderer(
   localNode: HostNode | null,
   { site, observed }: Observations,
+  applyImpact: string,
 ): FixRenderer {
   const nodeName = storesSubnetsInKubernetes(site) ? localNode?.lease?.name : undefined;
   const render =
@@ -44,8 +46,16 @@ export function createFixRenderer(
       return 'verb' in command ? render(command) : asCommandLine(command);
     });
     const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
-    return { remediation: { ...addImpact(remediation, subnetLoss), commands }, advice };
+    const fix = runsApply(remediation) ? addImpact(remediation, applyImpact) : remediation;
+    return { remediation: { ...addImpact(fix, subnetLoss), commands }, advice };
   };
+}
+
+/** `apply --prune` does not count, because its fix has the impact of its own plan. */
+function runsApply({ commands }: Remediation): boolean {
+  return commands
+    .filter((command) => typeof command === 'object' && 'name' in command)
+    .some(({ name, args }) => name === 'apply' && !args.includes('--prune'));
 }
 
 /**

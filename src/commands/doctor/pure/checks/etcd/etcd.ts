@@ -52,7 +52,9 @@ import {
   type ProblemDetails,
 } from '../../findings.ts';
 import {
+  addImpact,
   appendFlanneldRestart,
+  describeCutOffs,
   formatExpectedAndFound,
   selectNodesForRestart,
   suggestApply,
@@ -310,8 +312,9 @@ function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string
 /** Suggests `apply --prune` for non-expiring leases that belong to no BIG-IP in the site file. Returns undefined if it would delete no lease. */
 function suggestPrune(
   violatedRules: ReadonlySet<RuleId>,
-  { site, observed }: CheckContext,
+  context: CheckContext,
 ): Remediation | undefined {
+  const { site, observed } = context;
   if (!violatedRules.has('undeclared-reservation')) return undefined;
 
   const plan = planApply(site, observed, () => true, { ...DEFAULT_APPLY_OPTIONS, prune: true });
@@ -321,13 +324,13 @@ function suggestPrune(
   if (!deletesLease) return undefined;
 
   const { remediation } = suggestApply(plan, '--prune');
-  if (!remediation || plan.risks.length > 0 || !violatedRules.has('vtep-mac-shared')) {
-    return remediation;
-  }
-  return {
-    ...remediation,
-    interrupts: 'Traffic from the nodes to the BIG-IP stops for one or two seconds.',
-  };
+  if (!remediation) return undefined;
+
+  const pausesTraffic = plan.risks.length === 0 && violatedRules.has('vtep-mac-shared');
+  const interrupts = pausesTraffic
+    ? 'Traffic from the nodes to the BIG-IP stops for one or two seconds.'
+    : remediation.interrupts;
+  return addImpact({ ...remediation, interrupts }, describeCutOffs(plan, context));
 }
 
 /** With etcd v3, flanneld drops all its routes when a malformed lease key is created, and again when the key is deleted. */

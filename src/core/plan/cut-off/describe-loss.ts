@@ -1,0 +1,77 @@
+import { addressToString, formatSubnet, subnetsOverlap } from '../../../util/net/address.ts';
+import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
+import { type Finding, liveWarning, type RuleId } from '../../model/finding.ts';
+import { type BigIp, MAC_FROM_DEVICE } from '../../site/site.ts';
+import { formatBigipName } from '../bigip-name.ts';
+import type { Destination, Loss } from './lost-packets.ts';
+
+/** Words the losses of one lease as a condition, because the plan may just as well repair a wrong lease. */
+export function describeLosses(
+  lease: Lease,
+  losses: readonly Loss[],
+  bigips: readonly BigIp[],
+): Finding {
+  // The subnet and the MAC do not identify the holder, because a site file may have copied them from another BIG-IP.
+  const name = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]))?.name;
+  const subject = name ? formatBigipName(name, 'The') : 'A BIG-IP or node';
+  const holder = name ? formatBigipName(name) : 'the BIG-IP or node that holds the lease now';
+  const subnets = lease.subnets.map(formatSubnet).join(' and ');
+  const publicIPs = leasePublicIPs(lease).map(addressToString).join(' and ');
+  const family =
+    losses.length < lease.subnets.length ? ` over IPv${losses[0]?.before.subnet.family}` : '';
+  const consequence = `${subject} may no longer reach any pod${family} if its current lease ${subnets} (public IP ${publicIPs}) is correct and in use.`;
+
+  const explanations = losses.map((loss) => explainLoss(loss, holder));
+  const causes = new Set(explanations.map(({ cause }) => cause));
+  const checks = new Set(explanations.map(({ check }) => check));
+  return liveWarning(
+    chooseRule(losses),
+    lease.object,
+    [consequence, ...causes].join(' '),
+    [...checks].join(' '),
+  );
+}
+
+function chooseRule(losses: readonly Loss[]): RuleId {
+  if (losses.every(({ after }) => after === null)) return 'bigip-lease-removed';
+  const changesOwnMac = ({ before, after }: Loss) =>
+    after?.lease.object === before.lease.object && after.mac !== before.mac;
+  return losses.some(changesOwnMac) ? 'vtep-mac-unverified' : 'lease-redirected';
+}
+
+function explainLoss(
+  { before, after }: Loss,
+  holder: string,
+): { readonly cause: string; readonly check: string } {
+  if (after === null) {
+    return {
+      cause: 'After this plan, nodes cannot send packets to that subnet.',
+      check: 'Continue only if no BIG-IP or node uses that subnet any more.',
+    };
+  }
+  if (after.lease.object === before.lease.object) {
+    return {
+      cause: `This plan changes the lease ${describeNewValues(before, after)}.`,
+      check: `Before you continue, check that the new values are those of the tunnel on ${holder}.`,
+    };
+  }
+  const reason = subnetsOverlap(before.subnet, after.subnet)
+    ? 'overlaps it'
+    : `has the same MAC ${after.mac}`;
+  return {
+    cause: `Nodes would send its packets to ${after.publicIP}, because the lease ${after.lease.name} ${reason}.`,
+    check: 'Before you continue, check that each BIG-IP has a subnet and a MAC of its own.',
+  };
+}
+
+function describeNewValues(before: Destination, after: Destination): string {
+  const newMac = after.mac === MAC_FROM_DEVICE ? 'that of the new tunnel' : after.mac;
+  return [
+    before.publicIP !== after.publicIP &&
+      `from the public IP ${before.publicIP} to ${after.publicIP}`,
+    before.mac !== after.mac && `from the MAC ${before.mac ?? 'none'} to ${newMac ?? 'none'}`,
+  ]
+    .filter(Boolean)
+    .join(', and ');
+}

@@ -1,0 +1,85 @@
+/** Presents the changes of a plan as flanneld sees them: as leases that are written or deleted, in etcd or on Nodes. */
+
+import { parseSubnet } from '../../../util/net/address.ts';
+import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
+import { buildUnreadKey, type DecodedSnapshot, decodeSnapshot } from '../../flannel/snapshot.ts';
+import { isMachineNode, parseFlannelAnnotations } from '../../leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import type { Change, EtcdChange, NodeChange } from '../../model/change.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { MAC_FROM_DEVICE, type Site } from '../../site/site.ts';
+
+export interface LeaseWrites {
+  readonly place: 'etcd' | 'nodes';
+  /** The leases before the plan. */
+  readonly leases: readonly Lease[];
+  /** The writes in their order. `after` is undefined for a deletion. */
+  readonly writes: readonly { readonly object: string; readonly after: Lease | undefined }[];
+  /** The backend of the network config. It is undefined if the config is unknown. */
+  readonly backendType?: string | undefined;
+}
+
+/** Returns null if no lease that flanneld reads is known. */
+export function listLeaseWrites(
+  changes: readonly Change[],
+  { etcd, nodes }: ObservedState,
+  site: Site | null,
+): LeaseWrites | null {
+  const mayUseNodes = site ? storesSubnetsInKubernetes(site) : etcd.state !== 'read';
+  if (mayUseNodes) return listNodeWrites(changes, getKnownNodes(nodes));
+  if (etcd.state !== 'read' || etcd.value.enclosingPrefix !== undefined) return null;
+  return listKeyWrites(changes, etcd.value.keys);
+}
+
+function listKeyWrites(changes: readonly Change[], store: DecodedSnapshot): LeaseWrites {
+  const { snapshot, config } = store;
+  const writes = changes.flatMap((change) => {
+    if (change.kind !== 'lease') return [];
+    const keys = change.value === null ? [] : [buildUnreadKey(change.object, change.value)];
+    const [after] = decodeSnapshot({ ...snapshot, config: null, leases: keys }).leases;
+    return { object: change.object, after: after && keepPendingMac(after, change) };
+  });
+
+  // A key in a subfolder is misplaced. Without a config, the subfolder may hold a network of its own.
+  const leases = store.leases.filter(({ name }) => config === null || !name.includes('/'));
+  return { place: 'etcd', leases, writes, backendType: config?.backendType.toLowerCase() };
+}
+
+function listNodeWrites(changes: readonly Change[], nodes: readonly KubeNode[]): LeaseWrites {
+  const bigipNodes = nodes.filter((node) => !isMachineNode(node));
+  const writes = changes
+    .filter((change) => change.kind === 'node')
+    .map((change) => {
+      const { object, action } = change;
+      if (action === 'delete') return { object, after: undefined };
+
+      const node = bigipNodes.find(({ name }) => name === object);
+      const annotations = Object.entries({ ...node?.annotations, ...change.after });
+      const after = convertToReservation({
+        name: object,
+        podCIDR: change.podCIDR ?? node?.podCIDR ?? null,
+        annotations: Object.fromEntries(annotations.map(([key, value]) => [key, value ?? ''])),
+      });
+      return { object, after: keepPendingMac(after, change) };
+    });
+  return { place: 'nodes', leases: bigipNodes.map(convertToReservation), writes };
+}
+
+function convertToReservation(node: Pick<KubeNode, 'name' | 'podCIDR' | 'annotations'>): Lease {
+  const subnet = parseSubnet(node.podCIDR ?? '');
+  return {
+    name: node.name,
+    object: node.name,
+    subnets: subnet ? [subnet] : [],
+    value: parseFlannelAnnotations(node),
+    holder: 'reservation',
+    addresses: [],
+  };
+}
+
+/** Decoding drops the placeholder for the MAC of a tunnel that the plan creates, which would make the lease look unusable. */
+function keepPendingMac(lease: Lease, { awaits }: EtcdChange | NodeChange): Lease {
+  if (awaits === undefined || !isReadableLeaseValue(lease.value)) return lease;
+  return { ...lease, value: { ...lease.value, vtepMAC: lease.value.vtepMAC ?? MAC_FROM_DEVICE } };
+}
