@@ -307,7 +307,6 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
     [`${WRONG_PREFIX}-old`, api === 'v3'],
     [`${ETCD_PREFIX}-old`, false],
   ])('warns of flanneld reading a new network under %s: %s', async (prefix, isWarned) => {
-    await putKeys(clusterKeys());
     const result = await run(...ADD, '--etcd-api', api, '--prefix', prefix, '--dry-run');
     expect(result).toEndWith(0);
     expect(joinLines(result).includes('can cut its nodes off')).toBe(isWarned);

@@ -84,6 +84,12 @@ export const ETCD_SCENARIOS = [
     ],
   },
   {
+    name: 'etcd-watched-prefix',
+    files: SITE_FILES,
+    etcd: { api: 'v3', keys: ETCD_KEYS },
+    steps: [{ run: 'apply --prefix /coreos.com/network/subnets-old --yes', status: 1 }],
+  },
+  {
     name: 'etcd-migrate',
     files: SITE_FILES,
     etcd: { api: 'v2', keys: ETCD_KEYS },

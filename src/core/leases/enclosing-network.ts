@@ -19,7 +19,16 @@ export function listEnclosingPrefixes(prefix: string): string[] {
 }
 
 /**
- * Returns whether the keys under an enclosing prefix belong to a flannel network.
+ * Lists each prefix whose `subnets` folder this prefix only starts like, such as `/a` for `/a/subnets-old`. In the v3 store, flanneld
+ * watches `PREFIX/subnets` without a final slash (`pkg/subnet/etcd/registry.go`), so it reads those keys too.
+ */
+export function listNeighborPrefixes({ api, prefix }: Snapshot): string[] {
+  if (api !== 'v3') return [];
+  return [...prefix.matchAll(/\/subnets[^/]/g)].map(({ index }) => prefix.slice(0, index));
+}
+
+/**
+ * Returns whether the keys under an enclosing or neighboring prefix belong to a flannel network.
  *
  * @param inner the keys under the prefix that the user has selected
  */
@@ -56,12 +65,9 @@ export function adviseDeletingMisplacedKeys(
   return advise`Unless a flanneld uses the prefix ${prefix}, run this command, and then restart flanneld on every node. Pod traffic can stop until that restart.${onOwnLine(remove)}`;
 }
 
-/**
- * Warns about a new network in the v3 store whose prefix only starts like a `subnets` folder, such as `/a/subnets-old`. flanneld watches
- * `PREFIX/subnets` there without a final slash (`pkg/subnet/etcd/registry.go`). Returns an empty text for any other prefix.
- */
-export function describeWatchedNeighbor({ api, prefix }: Snapshot): string {
-  const [, neighbor] = /^(.*?)\/subnets[^/]/s.exec(prefix) ?? [];
-  if (api !== 'v3' || neighbor === undefined) return '';
+/** Warns about a new network beside one that the user may have no permission to read. Returns an empty text for an ordinary prefix. */
+export function describeWatchedNeighbor(snapshot: Snapshot): string {
+  const [neighbor] = listNeighborPrefixes(snapshot);
+  if (neighbor === undefined) return '';
   return ` If ${formatEnclosingPrefix(neighbor)} has a flannel network, choose another prefix. That network reads these keys as leases, which can cut its nodes off.`;
 }

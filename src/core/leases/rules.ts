@@ -39,6 +39,7 @@ import {
   isBigipLease,
 } from './bigip-lease.ts';
 import { checkLeasesForConflicts } from './conflicts.ts';
+import { findNestedNetwork, isNestedNodeLease } from './nested-network.ts';
 
 /** The fix for a node that has a BIG-IP's subnet, if the site's allocation range includes that subnet. */
 export const OTHER_SUBNET_FIX =
@@ -115,8 +116,16 @@ function buildRemoveLeaseCommand(lease: StoredLease) {
 function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
   const { api } = store.snapshot;
   if (lease.subnets.length === 0) {
+    const nested = lease.name === 'config' ? findNestedNetwork(store) : null;
+    if (nested !== null)
+      return [liveError('key-unreadable', undefined, nested.message, nested.fix)];
+
     const message = `The etcd key ${lease.name} is not a valid subnet lease. Because of this key, ${describeInvalidLeaseImpact(api)}.`;
-    const remediation = advise`Run ${buildRemoveLeaseCommand(lease)} to delete the key.`;
+    const remove = buildRemoveLeaseCommand(lease);
+    const mayBeInUse = lease.name === 'config' && store.leases.some(isNestedNodeLease);
+    const remediation = mayBeInUse
+      ? advise`Unless a flanneld uses the prefix ${store.snapshot.prefix}/subnets, run ${remove} to delete the key.`
+      : advise`Run ${remove} to delete the key.`;
     // The impact in this message applies to flannel v0.12.0 to v0.28.9.
     return [createFlanneldBreakingError('key-unreadable', message, remediation, 'every-node')];
   }

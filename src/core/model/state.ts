@@ -210,6 +210,8 @@ export interface ObservedEtcd {
   readonly kubeSubnetManagerKey?: string;
   /** The prefix of another flannel network, if the selected prefix lies among that network's leases. */
   readonly enclosingPrefix?: string | undefined;
+  /** The prefix of another flannel network whose flanneld watches the selected prefix, although it lies outside its `subnets/`. */
+  readonly neighborPrefix?: string | undefined;
 }
 
 /** An etcd key that contains a network config. flanneld reads the key only if it ends with `/config`. */

@@ -10,6 +10,7 @@ import { describeKeyRemovalRisk } from '../flannel/unreadable-entry.ts';
 import { filterNodeLeases, findBigipForLease } from '../leases/bigip-lease.ts';
 import { checkClusterId } from '../leases/cluster-id.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
+import { findNestedNetwork } from '../leases/nested-network.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { checkLeases, filterFindingsThatNeedRestart } from '../leases/rules.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../model/advice.ts';
@@ -220,13 +221,15 @@ function planLeaseRemoval(
     ...(force || !nodeLeases.includes(lease) ? [] : [createNodeLeaseError(lease, forceFix)]),
     ...filterFindingsThatNeedRestart(findingsByKey.get(lease.stored.key) ?? []),
   ]);
+  const nested = findNestedNetwork(keys);
   const invalidKeyRisks = leases
     .filter(({ subnets }) => subnets.length === 0)
     .flatMap(({ name, object }): Risk[] => {
-      const message = describeKeyRemovalRisk(name, keys.snapshot.api);
-      return message
-        ? [{ id: 'invalid-key-deleted', place: 'etcd', objects: [object], message }]
-        : [];
+      const impact = describeKeyRemovalRisk(name, keys.snapshot.api);
+      if (impact === null) return [];
+      const message =
+        object === nested?.configKey ? `Deleting ${object} keeps flanneld from starting.` : impact;
+      return [{ id: 'invalid-key-deleted', place: 'etcd', objects: [object], message }];
     });
   const nodeRisks = nodeLeases.map(({ name, object }): Risk => {
     const message = `${name} is the lease of a node that may be running. Deleting it makes that node's pods unreachable.`;

@@ -13,11 +13,20 @@ import { StoreError } from './errors.ts';
  *
  * @throws StoreError if etcd is temporarily unavailable
  */
-export async function findEnclosingPrefix(
+export function findEnclosingPrefix(
   store: KeyStore,
   keys: DecodedSnapshot,
 ): Promise<string | undefined> {
-  for (const prefix of listEnclosingPrefixes(keys.snapshot.prefix)) {
+  return findPrefixWithNetwork(listEnclosingPrefixes(keys.snapshot.prefix), store, keys);
+}
+
+/** Finds the first of the prefixes that has a flannel network. `keys` are those under the selected prefix. */
+export async function findPrefixWithNetwork(
+  prefixes: readonly string[],
+  store: KeyStore,
+  keys: DecodedSnapshot,
+): Promise<string | undefined> {
+  for (const prefix of prefixes) {
     // These are two requests, because an account may be allowed only one of them.
     const [config = null] = await readKeysIfAllowed(store, configKey(prefix));
     const leases = await readKeysIfAllowed(store, subnetsFolder(prefix));

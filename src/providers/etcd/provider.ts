@@ -9,6 +9,7 @@ import {
   formatEtcdPrefix,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
+import { listNeighborPrefixes } from '../../core/leases/enclosing-network.ts';
 import { type Advice, advise, SHOW_STATE_COMMAND } from '../../core/model/advice.ts';
 import type { Change, EtcdChange } from '../../core/model/change.ts';
 import { CliError, ignoreCliError } from '../../core/model/errors.ts';
@@ -22,7 +23,7 @@ import type {
 } from '../../core/model/state.ts';
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { EtcdConnection } from './connection.ts';
-import { findEnclosingPrefix } from './enclosing-network.ts';
+import { findEnclosingPrefix, findPrefixWithNetwork } from './enclosing-network.ts';
 import { StoreError, V2UnavailableError } from './errors.ts';
 import {
   type OpenStore,
@@ -169,9 +170,13 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       // A migration selects both stores, and its target may still be empty.
       if (isOtherRequired && other && otherKeys)
         enclosingPrefix ??= await findEnclosingPrefix(other.store, otherKeys);
+      // Before a migration, only its source has the nodes' leases.
+      const keysInUse = keys.leases.some(isNodeLease) ? keys : (otherKeys ?? keys);
+      const neighbors = listNeighborPrefixes(keys.snapshot);
 
       return {
         enclosingPrefix,
+        neighborPrefix: await findPrefixWithNetwork(neighbors, store, keysInUse),
         other: otherKeys,
         ttls: await readLeaseTtls({ store, snapshot: keys.snapshot }),
         otherTtls: await readLeaseTtls(other),

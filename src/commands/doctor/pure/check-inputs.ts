@@ -3,6 +3,7 @@
 import { isCisAbsent } from '../../../core/cis/known-deployments.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
+import { findNestedNetwork } from '../../../core/leases/nested-network.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
 import { explainFailedReading } from '../../../core/model/reading.ts';
 import type { ObservedBigip, ReadResult } from '../../../core/model/state.ts';
@@ -134,7 +135,9 @@ function requireNetworkConfig({ observed: { etcd } }: DiagnosisBasis): Input<nul
   const report = (target: Report) =>
     target.problem('etcd-config', {
       message: `There is no valid flannel network config in ${etcd.at}.`,
-      advice: 'Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api.',
+      advice:
+        findNestedNetwork(etcd.value.keys)?.fix ??
+        'Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api.',
       impact: BREAKS_CHECKS,
     });
   return {

@@ -28,6 +28,7 @@ import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
 import { describeWatchedNeighbor } from '../../leases/enclosing-network.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
 import { addRestoreAdviceForV2, RESTORE_LOST_KEYS } from '../../leases/lost-keys.ts';
+import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { suggestParentPrefix } from '../../leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
@@ -287,10 +288,9 @@ function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSna
 }
 
 /** After a snapshot was restored, running nodes may renew their leases in the v2 store, but none writes the network config. */
-function checkLostConfig(
-  configChange: EtcdChange | undefined,
-  { snapshot, leases }: DecodedSnapshot,
-): Finding[] {
+function checkLostConfig(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
+  if (findNestedNetwork(store) !== null) return [];
+  const { snapshot, leases } = store;
   const hasOnlyLeases = snapshot.config === null && leases.some(isNodeLease);
   if (configChange === undefined || !hasOnlyLeases || snapshot.api !== 'v2') return [];
   const message = 'etcd has node leases, but no network config, so flanneld cannot start.';

@@ -11,6 +11,7 @@ import {
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
+import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases } from '../../leases/rules.ts';
 import type { Change } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -72,11 +73,13 @@ export function describeRequiredRestarts(
     .map(({ change }) => change);
   const changedKeys = new Set(appliedChanges.map(({ object }) => object));
 
+  const nested = findNestedNetwork(store);
   const scopes = [...checkLeases(store)]
     .filter(([key]) => changedKeys.has(key))
     .flatMap(([, findings]) => findings.flatMap(({ restarts }) => restarts ?? []));
   // Deleting the network config needs no restart, because it is deleted only from an etcd store that flanneld no longer uses.
   const hasNewConfig =
+    nested === null &&
     store.leases.length > 0 &&
     appliedChanges.some(
       (change) =>
@@ -91,6 +94,7 @@ export function describeRequiredRestarts(
   const instruction = `restart flanneld ${RESTART_SCOPE_TEXT[scope]}`;
   const remainingInvalidKeys = store.leases
     .filter(({ subnets, stored }) => subnets.length === 0 && !changedKeys.has(stored.key))
+    .filter(({ object }) => object !== nested?.configKey)
     .map(({ name }) => escapeUnprintable(name));
   if (remainingInvalidKeys.length === 0) return [`To complete the change, ${instruction}.`];
   return [

@@ -12,7 +12,7 @@ import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '..
 import type { Approval, UnattendedApproval } from './approval.ts';
 import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
 import { createRiskExceptionPredicate, isErrorToleratedByWatch } from './exceptions.ts';
-import { refuseWritesAmongLeases } from './misplaced-prefix.ts';
+import { refuseWritesAmongLeases, warnAboutOtherNetwork } from './misplaced-prefix.ts';
 import { selectUnattendedChanges } from './unattended-changes.ts';
 
 declare const passedTheGate: unique symbol;
@@ -50,7 +50,9 @@ export function decideWrites(
   approval: Approval,
   readOnlyProviders: readonly string[] = [],
 ): WriteDecision {
-  const allowedPlan = refuseWritesAmongLeases(proposedPlan, observed);
+  const checkedPlan = refuseWritesAmongLeases(proposedPlan, observed);
+  const allowedPlan =
+    approval.level === 'unattended' ? checkedPlan : warnAboutOtherNetwork(checkedPlan, observed);
   const blockingErrors = allowedPlan.findings
     .filter(isBlocking)
     .filter((error) => approval.level !== 'unattended' || !isErrorToleratedByWatch(error));

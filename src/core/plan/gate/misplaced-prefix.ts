@@ -4,9 +4,10 @@ import {
   adviseDeletingMisplacedKeys,
   formatEnclosingPrefix,
 } from '../../leases/enclosing-network.ts';
+import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { advise, ifSiteFile, joinAdvice } from '../../model/advice.ts';
 import { EMPTY_PLAN, isEtcdChange, type Plan } from '../../model/change.ts';
-import { type Finding, liveError } from '../../model/finding.ts';
+import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { ObservedEtcd, ObservedState } from '../../model/state.ts';
 
 const RULE = 'prefix-among-leases';
@@ -37,10 +38,13 @@ export function refuseWritesAmongLeases(plan: Plan, { etcd }: ObservedState): Pl
   return { ...plan, changes, findings: [...plan.findings, { ...warning, severity: 'warning' }] };
 }
 
-/** Returns an error if the selected prefix lies among the leases of another network, or null. */
-export function checkPrefixAmongLeases({ keys, enclosingPrefix }: ObservedEtcd): Finding | null {
-  if (enclosingPrefix === undefined) return null;
+/** Returns an error if no key may be written under the selected prefix, because another network would read it as a lease. */
+export function checkPrefixAmongLeases(etcd: ObservedEtcd): Finding | null {
+  const { keys, enclosingPrefix } = etcd;
   const { snapshot } = keys;
+  // A network that already runs beside its neighbor must remain manageable.
+  if (enclosingPrefix === undefined) return hasFlannelKeys(snapshot) ? null : checkNeighbor(etcd);
+
   const { prefix, config, leases } = snapshot;
   const rightPrefix = formatEnclosingPrefix(enclosingPrefix);
   const message = `The prefix ${prefix} is in the folder that holds the leases of the flannel network under ${rightPrefix}. A key there can cut nodes off the pod network.`;
@@ -55,4 +59,38 @@ export function checkPrefixAmongLeases({ keys, enclosingPrefix }: ObservedEtcd):
       )
     : prefixFix;
   return { ...liveError(RULE, undefined, message, fix), place: 'etcd' };
+}
+
+/** Reports that another network watches the selected prefix: as an error while the prefix is empty, and otherwise as a warning. */
+function checkNeighbor({ keys: { snapshot }, neighborPrefix }: ObservedEtcd): Finding | null {
+  if (neighborPrefix === undefined) return null;
+  const network = `network under ${formatEnclosingPrefix(neighborPrefix)}`;
+  const message = `In etcd's v3 store, the flannel ${network} reads the keys under ${snapshot.prefix} as its own leases. Writing or deleting a key there can stop all pod traffic of that network.`;
+  const restartFix = `After this change, restart flanneld on every node of the ${network}.`;
+  const prefixFix = `Choose a prefix that does not start with ${neighborPrefix}/subnets.`;
+  const finding = hasFlannelKeys(snapshot)
+    ? liveWarning(RULE, undefined, message, restartFix)
+    : liveError(RULE, undefined, message, prefixFix);
+  return { ...finding, place: 'etcd' };
+}
+
+/** Adds a warning to a plan that is allowed, but concerns the network of another prefix. */
+export function warnAboutOtherNetwork(plan: Plan, { etcd }: ObservedState): Plan {
+  if (etcd.state !== 'read') return plan;
+  const neighborWarning = plan.changes.some(isEtcdChange) ? checkNeighbor(etcd.value) : null;
+  const warning = neighborWarning ?? checkNestedNetwork(plan, etcd.value);
+  if (warning === null || plan.findings.some(({ message }) => message === warning.message))
+    return plan;
+  return { ...plan, findings: [...plan.findings, warning] };
+}
+
+function checkNestedNetwork({ changes }: Plan, { keys, other }: ObservedEtcd): Finding | null {
+  // The selected store of a migration is its target, which may be empty.
+  const network = findNestedNetwork(hasFlannelKeys(keys.snapshot) ? keys : (other ?? keys));
+  if (network === null) return null;
+  const deletesConfig = changes.some(({ object }) => object === network.configKey);
+  const message = deletesConfig
+    ? `This plan deletes the config of the flannel network under ${network.prefix}, which has node leases. Without that config, flanneld cannot start on any node.`
+    : network.message;
+  return { ...liveWarning(RULE, undefined, message, network.fix), place: 'etcd' };
 }

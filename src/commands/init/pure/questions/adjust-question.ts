@@ -2,6 +2,7 @@
 
 import { describeConfigLimit } from '../../../../core/flannel/exceeded-limits.ts';
 import type { DecodedSnapshot } from '../../../../core/flannel/snapshot.ts';
+import { findNestedNetwork } from '../../../../core/leases/nested-network.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Answers, InitFacts } from '../answers.ts';
 import type { Question } from './question.ts';
@@ -65,10 +66,8 @@ export function acceptDefaultForLiveImport(
   return { ...question, initial, isSettled: true, note: undefined };
 }
 
-function createNoConfigError(
-  { snapshot: { config, prefix } }: DecodedSnapshot,
-  { endpoints }: InitFacts['etcd'],
-): CliError {
+function createNoConfigError(keys: DecodedSnapshot, { endpoints }: InitFacts['etcd']): CliError {
+  const { config, prefix } = keys.snapshot;
   const exceededLimit = describeConfigLimit({ config });
   if (exceededLimit !== null) return new CliError(`Nothing to import. ${exceededLimit}`);
 
@@ -77,5 +76,6 @@ function createNoConfigError(
     config === null
       ? `Nothing to import. ${etcd} has no flannel network config under ${prefix}.`
       : `Nothing to import. flannel rejects the network config at ${config.key} in etcd.`;
-  return new CliError(message, { fix: 'Check --prefix and --etcd-api, or omit --from-live.' });
+  const fix = findNestedNetwork(keys)?.fix ?? 'Check --prefix and --etcd-api, or omit --from-live.';
+  return new CliError(message, { fix });
 }

@@ -7,6 +7,7 @@ import {
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
+import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig } from '../../../../../core/site/site.ts';
@@ -100,8 +101,17 @@ export function reportEmptyPrefix(
     });
   }
 
+  skipLeaseChecks('No leases found', report);
+}
+
+export function reportNestedNetwork({ message, fix }: NestedNetwork, report: Report): void {
+  report.problem('etcd-config', { message, advice: fix, impact: MAY_BREAK_ALL_PATHS });
+  skipLeaseChecks('Requires the network config', report);
+}
+
+function skipLeaseChecks(message: string, report: Report): void {
   const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
-  report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
+  report.skip(dependentIds, { message, causedBy: [failureOf(['etcd-config'])] });
 }
 
 /**

@@ -16,6 +16,7 @@ import {
   hasReservationKey,
 } from '../../../../../core/leases/bigip-lease.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
+import { findNestedNetwork } from '../../../../../core/leases/nested-network.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
   affectsBigips,
@@ -62,7 +63,7 @@ import {
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
-import { reportEmptyPrefix, reportNoNodeLeases } from './etcd-prefix.ts';
+import { reportEmptyPrefix, reportNestedNetwork, reportNoNodeLeases } from './etcd-prefix.ts';
 import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
 import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
@@ -80,6 +81,11 @@ export function checkEtcd(
   if (!hasFlannelKeys(keys.snapshot) && !hasLeasesOfSite(otherStore, site)) {
     const etcdDescription = observed.etcd.state === 'read' ? observed.etcd.at : '';
     reportEmptyPrefix(keys, etcdDescription, otherStore !== null, networks, context);
+    return;
+  }
+  const nested = findNestedNetwork(keys);
+  if (nested !== null) {
+    reportNestedNetwork(nested, report);
     return;
   }
 
