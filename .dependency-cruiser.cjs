@@ -21,7 +21,7 @@ const LAYERS = {
 };
 
 /** The only commands that each of these commands may import. */
-const COMMAND_USES = { watch: ['doctor'], doctor: ['init'], add: ['init'] };
+const COMMAND_USES = { watch: ['doctor'], doctor: ['init'], add: ['init'], diff: ['add'] };
 
 /** The only libraries that pure code may import. None of them does I/O. */
 const PURE_LIBRARIES = ['ajv', 'dequal', 'ip-num', 'jsonc-parser', 'unbash', 'yaml'];

@@ -30,7 +30,7 @@ const WITHOUT_ETCD_FLAGS: FlagOverrides = Object.fromEntries(
 
 /** Creates the `Runtime.formatAdvice` of a run, which prints only those alternatives that the user of this command can follow. */
 export function createAdviceFormatter(
-  { usage, options }: Command,
+  { usage, options, listUnusableOptions }: Command,
   flags: Readonly<Record<string, unknown>>,
   cwd: string,
   kubectl: KubectlSelection,
@@ -42,7 +42,9 @@ export function createAdviceFormatter(
     if (prerequisite === 'cluster access') return !kubectl.getTarget().hasNodeCredentials;
     if (prerequisite === 'site file')
       return readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null;
-    return options[prerequisite.slice('--'.length)]?.describe !== undefined;
+    const option = prerequisite.slice('--'.length);
+    if (listUnusableOptions?.(flags as never).includes(option)) return false;
+    return options[option]?.describe !== undefined;
   };
   return (advice) => {
     const text = formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);

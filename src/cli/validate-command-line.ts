@@ -38,14 +38,18 @@ export function validateCommandLine({
 
   if (words === 'apply') rejectFlagsOfAdd(options);
   if (words === 'validate') rejectEndpointsFlag(options);
-  if (words === 'add') rejectSubnetFlag(options);
-  if (words === 'add') rejectSelfIpFlag(options);
+  if (words === 'add' || words === 'diff') rejectSubnetFlag(options, words);
+  if (words === 'add' || words === 'diff') rejectSelfIpFlag(options);
   if (words === 'add') rejectFileFlag(options);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
   if (takesNoArguments && remainingArgs[0]) {
     throw createUnexpectedArgumentError(remainingArgs[0], command, words, helpHint);
+  }
+  if (words === 'diff' && remainingArgs[0] && !isMeantAsSubnet(remainingArgs[0], options)) {
+    const siteFileForm = { ...command, usage: words, arguments: {} };
+    throw createUnexpectedArgumentError(remainingArgs[0], siteFileForm, words, helpHint);
   }
 
   const knownOptions = { ...command.options, ...GLOBAL_OPTIONS, help: {}, version: {} };
@@ -92,12 +96,15 @@ function rejectEndpointsFlag(flags: Readonly<Record<string, unknown>>): void {
   );
 }
 
-function rejectSubnetFlag({ subnet }: Readonly<Record<string, unknown>>): void {
+function rejectSubnetFlag(
+  { subnet }: Readonly<Record<string, unknown>>,
+  command: 'add' | 'diff',
+): void {
   if (subnet === undefined) return;
   const argument = typeof subnet === 'string' && subnet !== '' ? quoteShellWord(subnet) : 'SUBNET';
   throw usageError(
-    'Unknown option --subnet. add takes the subnet as an argument.',
-    `Run ${nameCommand('add', argument)} with the other flags.`,
+    `Unknown option --subnet. ${command} takes the subnet as an argument.`,
+    `Run ${nameCommand(command, argument)} with the other flags.`,
   );
 }
 
@@ -222,7 +229,7 @@ function createUnexpectedArgumentError(
 ): CliError {
   const word = maskPasswordInAddress(argument);
   const takesFile = options['file'] !== undefined && Object.keys(argumentTable).length === 0;
-  const isSiteFile = takesFile && /\.(ya?ml|json)$/i.test(word);
+  const isSiteFile = takesFile && SITE_FILE_NAME.test(word);
   if (words === 'doctor' && !isSiteFile && looksLikeAddress(word)) {
     return usageError(
       `Unexpected argument ${word} after \`${usage}\`.`,
@@ -240,6 +247,14 @@ function createUnexpectedArgumentError(
     `Unexpected argument ${word} after \`${usage}\`.`,
     isSiteFile ? `To use it as the site file, pass ${formatShellOption('file', word)}.` : helpHint,
   );
+}
+
+const SITE_FILE_NAME = /\.(ya?ml|json)$/i;
+
+/** A mistyped subnet counts too, so that the command can say what is wrong with it. */
+function isMeantAsSubnet(word: string, flags: Readonly<Record<string, unknown>>): boolean {
+  if (SITE_FILE_NAME.test(word)) return false;
+  return /^\d+\./.test(word) || Object.keys(flags).some((name) => BIGIP_VALUE_FLAG.test(name));
 }
 
 /** Returns whether a word is a URL, an IP address or a domain name. The last two may have a port. */

@@ -46,19 +46,22 @@ describe('apply', () => {
   it('does not name --only nodes without a kubeconfig, which that command needs', async () => {
     const result = await runCliFast(['apply', ...ETCD_FLAGS]);
     expect(result).toEndWith(3, { stderr: ['flannel-bigip init'] });
-    expect(result.stderr).not.toMatch(/--only nodes|--dry-run/);
+    expect(result.stderr).not.toMatch(/--only nodes|--public-ip/);
   });
 });
 
 describe('diff', () => {
-  it('names add --dry-run, and --only nodes if it has a kubeconfig', async () => {
+  it('names the arguments of add, and --only nodes if it has a kubeconfig', async () => {
     const { run, kubeconfigFlags } = await startSite();
     const { stderr } = await run('diff', ...ETCD_FLAGS, ...kubeconfigFlags);
     expect(await run(...(findAdvisedArgs('diff', stderr) ?? []))).toEndWith(2);
 
     const values = { SUBNET: '10.244.200.0/24', IP: '10.1.10.250', MAC: '00:0c:29:2e:db:50' };
-    const add = findAdvisedArgs('add', stderr)?.map((word) => values[word as 'IP'] ?? word);
-    expect(await run(...(add ?? []))).toEndWith(0, { stdout: ['Dry run: nothing was written.'] });
+    const withoutKubeconfig = await run('diff', ...ETCD_FLAGS);
+    const diff = findAdvisedArgs('diff', withoutKubeconfig.stderr)?.map(
+      (word) => values[word as 'IP'] ?? word,
+    );
+    expect(await run(...(diff ?? []))).toEndWith(2, { stdout: ['+ subnets/10.244.200.0-24'] });
   });
 
   it.each([[['--tmsh']], [['--save', 'plan.json']]])(

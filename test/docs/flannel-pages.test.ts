@@ -96,6 +96,7 @@ describe(FLANNEL_GUIDE, () => {
       'add 0',
       'list 0',
       'list 0',
+      'diff 0',
       'validate 0',
       'remove 0',
       'remove 0',

@@ -31,7 +31,7 @@ it("the README's first example is add, whose output it shows, and whose rollback
   cpSync('examples/quick-start/store.json', path.join(folder, 'store.json'));
   const env = { ETCDCTL_ENDPOINTS: 'file:store.json', XDG_STATE_HOME: folder };
   const run = (...args: string[]) => runCliFast(args, { cwd: folder, env });
-  const [add = [], list = []] = callsIn(EXAMPLE);
+  const [add = [], diff = [], list = []] = callsIn(EXAMPLE);
   expect(SCRIPTS.flatMap((script) => callsIn(script))[0]).toEqual(add);
 
   const { stdout, stderr } = await run(...add, '--yes');
@@ -42,7 +42,9 @@ it("the README's first example is add, whose output it shows, and whose rollback
 
   const reservation = /^10\.244\.100\.0\/24 .* never .* no /m;
   expect((await run(...list)).stdout).toMatch(reservation);
+  expect(await run(...diff)).toMatchObject({ code: 0 });
   expect(await run('restore', runId, '--yes')).toMatchObject({ code: 0 });
+  expect(await run(...diff)).toMatchObject({ code: 2 });
   expect((await run(...list)).stdout).not.toMatch(reservation);
 });
 

@@ -51,6 +51,7 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
   'command-uses-only-listed-commands': [
     ['commands/apply/job.ts', 'commands/doctor/pure/check.ts'],
     ['commands/add/job.ts', 'commands/doctor/pure/check.ts'],
+    ['commands/diff/job.ts', 'commands/doctor/pure/check.ts'],
     ['commands/init/options.ts', 'commands/doctor/pure/check.ts'],
     ['commands/doctor/ping.ts', 'commands/watch/log.ts'],
     ['commands/watch/page.ts', 'commands/init/pure/answers.ts'],

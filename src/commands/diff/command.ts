@@ -1,3 +1,4 @@
+import { Parser } from 'yargs/helpers';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
@@ -15,17 +16,23 @@ import { showPlan } from '../../engine/run.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import {
   ADOPT_OPTION_TYPE,
-  CONNECTION_OPTIONS,
+  assignHelpGroup,
+  BIGIP_OPTIONS,
   defineOnlyOption,
   defineOutputOption,
+  ETCD_OPTIONS,
+  KUBERNETES_OPTIONS,
   LEGACY_UNCHANGED_OPTION,
+  NODE_LIST_OPTION,
   SITE_FILE_OPTION,
 } from '../../io/command-line/options.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
+import { formatAddArguments, LEASE_OPTIONS, type LeaseFlags } from '../add/options.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { diffSite } from './job.ts';
 
-const OPTIONS = {
+/** These options cannot be combined with the arguments of `add`. */
+const SITE_OPTIONS = {
   ...SITE_FILE_OPTION,
   ...defineOnlyOption('Compare'),
   prune: { type: 'boolean', describe: 'Also show what apply --prune would delete' },
@@ -46,22 +53,38 @@ const OPTIONS = {
     describe:
       'Save the plan to this file, for apply --plan. If leases are in etcd, the plan covers only etcd unless you pass --only',
   },
-  ...defineOutputOption('table', 'json', 'yaml'),
-  ...CONNECTION_OPTIONS,
+  ...NODE_LIST_OPTION,
+  ...BIGIP_OPTIONS,
   // `--from-nothing` prints the tmsh commands for an empty BIG-IP, as `bigip apply --tmsh` did in release 0.1.
   'from-nothing': { type: 'boolean' },
+} as const;
+
+const OPTIONS = {
+  ...KUBERNETES_OPTIONS,
+  ...SITE_OPTIONS,
+  ...defineOutputOption('table', 'json', 'yaml'),
+  ...ETCD_OPTIONS,
+  ...assignHelpGroup(LEASE_OPTIONS, 'Without a site file, as for add:'),
   ...LEGACY_UNCHANGED_OPTION,
 } as const;
 
-const ADD_DRY_RUN = citeCommand('add', 'SUBNET --public-ip IP --vtep-mac MAC --dry-run');
-const OFFER_DRY_RUN = advise`To check a BIG-IP's lease in etcd without a site file, run:${onOwnLine(ADD_DRY_RUN)}`;
+const LEASE_DIFF = citeCommand('diff', 'SUBNET --public-ip IP --vtep-mac MAC');
+const OFFER_LEASE_DIFF = advise`To check a BIG-IP's lease in etcd without a site file, run:${onOwnLine(LEASE_DIFF)}`;
 
 export const diffCommand = defineCommand({
-  usage: 'diff',
+  usage: 'diff [subnet]',
   describe: COMMAND_DESCRIPTIONS.diff,
+  arguments: {
+    subnet: { type: 'string', describe: "The BIG-IP's subnet, to compare without a site file" },
+  },
   options: OPTIONS,
+  listUnusableOptions: (flags) => (hasAddArguments(flags) ? Object.keys(SITE_OPTIONS) : []),
   examples: [
     ['flannel-bigip diff', 'Compare the live state with the site file'],
+    [
+      'flannel-bigip diff 10.244.100.0/24 \\\n  --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e',
+      'Show what add would change',
+    ],
     ['flannel-bigip diff --save plan.json', 'Save the plan for review, and for apply --plan'],
     [
       'tmsh list net route | flannel-bigip diff --tmsh',
@@ -73,6 +96,11 @@ export const diffCommand = defineCommand({
     ],
   ],
   async run(flags, { runtime }) {
+    if (hasAddArguments(flags)) {
+      rejectSiteOptions(flags);
+      const { runLeaseDiff } = await import('./lease.ts');
+      return runLeaseDiff(flags, runtime);
+    }
     await validateSaveFlag(flags, runtime);
 
     const needsSiteFile = flags.tmsh || flags.save !== undefined;
@@ -82,7 +110,9 @@ export const diffCommand = defineCommand({
       return (await withProviders(nodesOnly.access, runtime, show)).code;
     }
 
-    const alternatives = needsSiteFile ? [] : [...offerNodesOnlyJob('diff', flags), OFFER_DRY_RUN];
+    const alternatives = needsSiteFile
+      ? []
+      : [...offerNodesOnlyJob('diff', flags), OFFER_LEASE_DIFF];
     const loaded = await loadSite(flags, runtime, alternatives);
     const { site } = loaded;
     const defaultScope = flags.save && !storesSubnetsInKubernetes(site) ? 'etcd' : undefined;
@@ -104,6 +134,17 @@ export const diffCommand = defineCommand({
     });
   },
 });
+
+const hasAddArguments = (flags: LeaseFlags) => formatAddArguments(flags).length > 0;
+
+function rejectSiteOptions(flags: Readonly<Record<string, unknown>>): void {
+  const option = Object.keys(SITE_OPTIONS).find((name) => Parser.camelCase(name) in flags);
+  if (option === undefined) return;
+  throw usageError(
+    `--${option} cannot be used with the arguments of add.`,
+    `Omit --${option}, or describe the BIG-IP in a site file instead.`,
+  );
+}
 
 /**
  * Validates `--save` before the command connects to any system.

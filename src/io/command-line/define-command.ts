@@ -34,6 +34,8 @@ export interface Command {
   readonly describe: string;
   readonly arguments: OptionTable;
   readonly options: OptionTable;
+  /** Lists the options that the command would reject together with these flags, so that advice does not name them. */
+  readonly listUnusableOptions?: (flags: never) => readonly string[];
   /** Each line must fit into 80 columns of the help. Continue a longer command with a backslash and a line break. */
   readonly examples: readonly (readonly [command: string, explanation: string])[];
   readonly subcommands: readonly Command[];
@@ -49,6 +51,7 @@ export function defineCommand<
   readonly describe: string;
   readonly arguments?: A;
   readonly options: O;
+  readonly listUnusableOptions?: (flags: ParsedFlags<O & A>) => readonly string[];
   readonly examples: Command['examples'];
   readonly subcommands?: readonly Command[];
   /** Runs the command. A command that only groups subcommands omits this function. */

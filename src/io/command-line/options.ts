@@ -21,6 +21,12 @@ export function sortOptionsByGroup(options: OptionTable): OptionTable {
   return Object.fromEntries(sorted);
 }
 
+/** Makes `--help` list the options under a heading of their own. */
+export function assignHelpGroup<O extends OptionTable>(options: O, group: string): O {
+  const entries = Object.entries(options).map(([name, option]) => [name, { ...option, group }]);
+  return Object.fromEntries(entries);
+}
+
 /** Marks an option as advanced, so that `--help` lists it only with `--show-hidden`. */
 export const ADVANCED = { hidden: true } as const;
 

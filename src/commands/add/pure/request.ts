@@ -76,7 +76,7 @@ export function findRouteDomainProblem(address: string): string | null {
  *
  * @throws CliError (exit 64) with the missing flags
  */
-export function requireCompleteRequest(request: PartialAddRequest): AddRequest {
+export function requireCompleteRequest(request: PartialAddRequest, command = 'add'): AddRequest {
   const { publicIP, vtepMAC } = request;
   if (publicIP !== undefined && vtepMAC !== undefined) return { ...request, publicIP, vtepMAC };
 
@@ -84,7 +84,7 @@ export function requireCompleteRequest(request: PartialAddRequest): AddRequest {
     .filter((field) => request[field] === undefined)
     .map((field) => BIGIP_VALUES[field]);
   throw usageError(
-    `add requires ${missingValues.map(({ flag }) => flag).join(' and ')}.`,
+    `${command} requires ${missingValues.map(({ flag }) => flag).join(' and ')}.`,
     missingValues.map(({ whereToFind }) => whereToFind).join('\n'),
   );
 }

@@ -1,0 +1,62 @@
+import { hasFlannelKeys } from '../../core/flannel/snapshot.ts';
+import type { AdvisedCommand } from '../../core/model/advice.ts';
+import { CliError, EXIT, type ExitCode, ignoreCliError } from '../../core/model/errors.ts';
+import { isBlocking, type RuleId } from '../../core/model/finding.ts';
+import type { ObservedState } from '../../core/model/state.ts';
+import type { Job } from '../../engine/job.ts';
+import { getKubernetesProvider, type ProviderSet } from '../../engine/providers.ts';
+import { type RunOptions, showPlan } from '../../engine/run.ts';
+import { printNextStep } from '../../io/output/next-step.ts';
+import { planAdd } from '../add/pure/plan-add.ts';
+import type { AddRequest } from '../add/pure/request.ts';
+
+/** These refusals of `add` count as drift, because they concern the lease or the config that it writes. */
+const DRIFT_RULES: readonly RuleId[] = [
+  'subnet-held-by-node',
+  'subnets-overlap',
+  'range-includes-bigip',
+  'config-missing',
+];
+
+/** Shows what `add` would change. */
+export async function diffLease(
+  request: AddRequest,
+  addCommand: AdvisedCommand,
+  providers: ProviderSet,
+  options: Pick<RunOptions, 'output'>,
+): Promise<ExitCode> {
+  // If the kubeconfig is unusable, the read of the Nodes reports that.
+  const daemonSet = await getKubernetesProvider(providers.access)
+    ?.findKubeSubnetManager()
+    .catch(ignoreCliError);
+  let notes: readonly string[] = [];
+  const job: Job = {
+    siteName: null,
+    summaryVerb: 'Applied',
+    noChangesMessage: 'etcd already has this lease.',
+    plan(observed) {
+      const result = planAdd(request, observed, daemonSet ?? null);
+      notes = [...describeEmptyStores(observed), ...(result.notes ?? [])];
+      return result.plan;
+    },
+    listPlanNotes: () => notes,
+  };
+  const { plan } = await showPlan(job, providers, options);
+
+  const refusals = plan.findings.filter(isBlocking);
+  const failure = refusals.find(({ rule }) => !DRIFT_RULES.includes(rule));
+  if (failure) throw new CliError(`add would fail. See the error ${failure.rule} in the plan.`);
+  if (refusals.length > 0) return EXIT.found;
+  if (plan.changes.length === 0) return EXIT.done;
+
+  printNextStep(providers.runtime, options.output, addCommand);
+  return EXIT.found;
+}
+
+/** The plan's heading names one store, which could suggest that the keys are in the other store. */
+function describeEmptyStores({ etcd }: ObservedState): string[] {
+  if (etcd.state !== 'read') return [];
+  const { keys, other } = etcd.value;
+  if (!other || hasFlannelKeys(keys.snapshot) || hasFlannelKeys(other.snapshot)) return [];
+  return ["Neither etcd's v2 store nor its v3 store has flannel's keys under this prefix."];
+}
