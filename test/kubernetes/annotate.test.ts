@@ -115,7 +115,9 @@ Plan: 0 to add, 2 to change, 0 to remove.
     expect(await remove('nod-21')).toEndWith(1, {
       stderr: ['Node nod-21 does not exist. Nothing was changed.', 'Did you mean'],
     });
-    expect(await remove('node-21')).toEndWith(0);
+    expect(await remove('node-21')).toEndWith(0, {
+      stdout: ['A BIG-IP may no longer reach the pods on node-21 if CIS still uses the tunnel.'],
+    });
     expect(cluster.annotations()).toEqual({
       'node-21': INITIAL_NODE_ANNOTATIONS,
       'node-22': expectedNodeAnnotations(22),
@@ -126,7 +128,10 @@ Plan: 0 to add, 2 to change, 0 to remove.
       'node-22': INITIAL_NODE_ANNOTATIONS,
     });
     expect(await remove()).toEndWith(0, {
-      stdout: ['No changes. No Node has flannel annotations.'],
+      stdout: [
+        'No changes. No Node has flannel annotations.',
+        expect.not.stringContaining('warning'),
+      ],
     });
   });
 });

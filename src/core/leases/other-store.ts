@@ -86,3 +86,7 @@ function listNodesWithOtherMac(leases: readonly Lease[], otherLeases: readonly L
     .filter(([ip, mac]) => macByIp.has(ip) && macByIp.get(ip) !== mac)
     .map(([ip]) => ip);
 }
+
+/** The fix for leases that may be a stale copy. */
+export const CHECK_FLANNELD_STORE =
+  'Before you continue, check that --endpoints, --prefix and --etcd-api select the keys that flanneld uses. flannel v0.18 and later uses the v3 store.';

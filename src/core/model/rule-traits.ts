@@ -145,6 +145,8 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'bigip-lease-removed': { ...ORDINARY, isRepeatedInPrompt: true },
   'lease-redirected': { ...ORDINARY, isRepeatedInPrompt: true },
   'gbp-changed': { ...ORDINARY, isRepeatedInPrompt: true },
+  'annotations-removed': { ...ORDINARY, isRepeatedInPrompt: true },
+  'lease-maybe-stale': { ...ORDINARY, isRepeatedInPrompt: true },
   'still-declared': ORDINARY,
   'not-in-backup': ORDINARY,
   'node-lease-not-restored': ORDINARY,

@@ -15,7 +15,7 @@ import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { StoreError, type StoreFailure } from '../../../providers/etcd/errors.ts';
 import type { EtcdProvider } from '../../../providers/etcd/provider.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
-import { readLocalVtep } from './local-vtep.ts';
+import { readLocalDeviceMac, readLocalVtep } from './local-vtep.ts';
 
 interface AnnotateOptions extends RunOptions {
   /** How long to wait for flanneld: the value of `--wait` as text and in milliseconds. Null to not wait. */
@@ -48,20 +48,26 @@ export function annotateLocalNode(
       vtep = await showWhileWaiting(runtime, label, waiting);
     }
 
-    const job = buildJob(site, options.node === undefined ? vtep : null);
-    if (options.check) return (await showPlan(job, providers, options)).code;
-    return executeJob(job, providers, options);
+    const isLocalNode = options.node === undefined;
+    const localVtep = isLocalNode ? vtep : null;
+    if (options.check)
+      return (await showPlan(buildJob(site, localVtep, null), providers, options)).code;
+
+    const observed = await providers.read();
+    // Waiting has already compared the device with its lease.
+    const deviceMac = isLocalNode && waitLimit === null ? await readLocalDeviceMac(observed) : null;
+    return executeJob(buildJob(site, localVtep, deviceMac), providers, options, observed);
   });
 }
 
-function buildJob(site: Site | null, vtep: LocalVtep | null): Job {
+function buildJob(site: Site | null, vtep: LocalVtep | null, deviceMac: string | null): Job {
   return {
     siteName: site?.name ?? null,
     summaryVerb: 'Annotated',
     commandName: 'node annotate',
     describeNoChanges: (_, { findings }) =>
       findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
-    plan: (observed) => planLocalNodeAnnotations(observed, site, vtep),
+    plan: (observed) => planLocalNodeAnnotations(observed, site, vtep, deviceMac),
     adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
   };
 }

@@ -1,7 +1,9 @@
 import { findLastFlagValue } from '../../../core/flannel/flanneld-start.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { listNodeIps } from '../../../core/leases/node-addresses.ts';
+import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { ObservedState } from '../../../core/model/state.ts';
 import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.ts';
 import { type LocalVtep, listLeasesWithMac } from '../../../core/plan/nodes/local-node.ts';
 import { findLocalFlanneld } from '../../../io/files/flanneld-environment.ts';
@@ -49,6 +51,19 @@ export async function readLocalVtep(
 
   const pendingStep = `No lease has the IP ${local} and the MAC ${mac} of ${name}.`;
   return { vtep: null, pendingStep, hasDevice: true };
+}
+
+/** Returns the MAC of this host's VXLAN device, or null if the device or the network config is missing or unreadable. */
+export async function readLocalDeviceMac({ etcd }: ObservedState): Promise<string | null> {
+  const config = etcd.state === 'read' ? etcd.value.keys.config : null;
+  if (config === null) return null;
+  try {
+    const device = await readVxlanDevice(formatFlannelDeviceName('ipv4', config.vxlan.vni));
+    return device?.mac ?? null;
+  } catch (error) {
+    if (error instanceof CliError) return null;
+    throw error;
+  }
 }
 
 /** Returns whether an address is flanneld's `--public-ip`, or one of the Node's addresses. */

@@ -25,10 +25,12 @@ import {
 } from '../../../providers/host/vxlan.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { buildLocalMac } from '../../../util/net/mac.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
 import { type PinnedState, writePinnedState } from '../files/pinned-state.ts';
 import {
   explainReplacedMacs,
   formatPinResults,
+  listPinWarnings,
   type PinResult,
   pinResultsToJson,
 } from '../output/pin.ts';
@@ -62,6 +64,9 @@ export async function pinMacs(
     const result = await planVxlanDevice(family, request, runtime.clock);
     if (result !== null) results.push(result);
   }
+
+  for (const { message } of listPinWarnings(results))
+    writeLine(runtime.stderr, escapeUnprintable(`warning: ${message}`));
 
   const isDryRun = options.dryRun ?? false;
   const rejection = results.map(({ step }) => step).find((step) => step.do === 'refuse');
@@ -137,6 +142,7 @@ async function readDeviceAndDecideStep(
     vni,
     configured: network?.device ?? null,
     leaseMac: network?.findLeaseMac(family, addresses ?? []) ?? null,
+    leasesWithRequestedMac: network?.listLeasesWithMac(flags.mac) ?? [],
     flags,
   });
 }

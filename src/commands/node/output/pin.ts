@@ -1,5 +1,6 @@
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../core/cis/restart.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
+import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { FamilyName, PinStep, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
 import { DEFAULT_STATE_FOLDER } from '../../../core/plan/host/systemd-units.ts';
 import { buildLegacyPinFields } from '../../../io/output/plan/legacy-json.ts';
@@ -43,6 +44,12 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
       // No `${name}:` prefix is needed, because this text already names the device.
       return step.why;
   }
+}
+
+export function listPinWarnings(results: readonly PinResult[]): Finding[] {
+  return results.flatMap(({ name, step }) =>
+    step.do === 'set-mac' && step.warning ? liveWarning('vtep-mac-shared', name, step.warning) : [],
+  );
 }
 
 /** A VXLAN device whose MAC is not the saved one. */
@@ -107,7 +114,7 @@ export function pinResultsToJson(
       status: isDryRun ? 'pending' : 'done',
       error: null,
     })),
-    problems: [],
+    problems: listPinWarnings(results).map((warning) => ({ place: 'host', fix: null, ...warning })),
     dangers: [],
     backups: [],
     ...buildLegacyPinFields(results, stateFile, isDryRun),

@@ -11,6 +11,8 @@ export interface EntryState {
   readonly is: 'right' | 'missing' | 'wrong' | 'not compared';
   /** The kernel's actual route, ARP entry or FDB entry as text, if `is` is `wrong`. */
   readonly found?: string;
+  /** True for an ARP entry whose MAC differs from the lease's. */
+  readonly hasOtherMac?: true;
 }
 
 /** A lease's route, ARP entry and FDB entry, compared with what flanneld would write. */
@@ -109,7 +111,7 @@ function compareNeighbour(entry: Neighbour | undefined, expectedMac: string): En
   // A neighbour entry has no MAC if the kernel failed to resolve the address.
   if (entry?.mac == null) return MISSING;
   const entryText = `${entry.dst} lladdr ${entry.mac} dev ${entry.dev}`;
-  if (entry.mac !== expectedMac) return { is: 'wrong', found: entryText };
+  if (entry.mac !== expectedMac) return { is: 'wrong', found: entryText, hasOtherMac: true };
   return entry.isPermanent ? RIGHT : { is: 'wrong', found: `${entryText}, not permanent` };
 }
 

@@ -2,6 +2,8 @@ import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import { listLeasesWithMac } from '../nodes/local-node.ts';
+import type { ValidVxlanLease } from '../nodes/match-nodes.ts';
 import type { ConfiguredDevice, FamilyName } from './pinned-device.ts';
 
 /** The settings from etcd that `node pin-mac` needs to create a node's VXLAN device. */
@@ -10,6 +12,7 @@ export interface PinNetwork {
   readonly device: ConfiguredDevice;
   /** Returns the VTEP MAC of the lease whose public IP is one of the addresses, or null if there is no such lease. */
   findLeaseMac(family: FamilyName, addresses: readonly string[]): string | null;
+  listLeasesWithMac(mac: string | null): readonly ValidVxlanLease[];
 }
 
 /** The VXLAN overhead in bytes. flanneld subtracts it from the config's MTU to get the device's MTU. */
@@ -29,6 +32,7 @@ export function extractPinMacSettings({
   return {
     vni,
     device: { port: effectiveVxlanPort(config), gbp, mtu: hasMtu ? mtu - VXLAN_OVERHEAD : null },
+    listLeasesWithMac: (mac) => (mac === null ? [] : listLeasesWithMac(leases, mac)),
     findLeaseMac(family, addresses) {
       for (const { value } of leases) {
         if (!isReadableLeaseValue(value)) continue;

@@ -55,6 +55,8 @@ export interface PinFacts {
   readonly configured: ConfiguredDevice | null;
   /** The VTEP MAC in this host's lease, which is the lease whose public IP is on the underlay interface. Null if there is none. */
   readonly leaseMac: string | null;
+  /** The leases that have the MAC in `--mac`. */
+  readonly leasesWithRequestedMac: readonly { readonly name: string; readonly publicIP: string }[];
   readonly flags: PinFlags;
 }
 
@@ -83,7 +85,12 @@ export type PinStep =
   /** The VXLAN device exists, and only its settings must be saved to the state file. */
   | { readonly do: 'remember'; readonly device: VxlanDevice }
   /** The VXLAN device's MAC must be changed, and its settings must be saved to the state file. */
-  | { readonly do: 'set-mac'; readonly device: VxlanDevice; readonly from: string }
+  | {
+      readonly do: 'set-mac';
+      readonly device: VxlanDevice;
+      readonly from: string;
+      readonly warning?: string;
+    }
   | PinCreation
   /** An interface or address is missing, as during boot. `otherwise` is the fallback if it does not appear in time. */
   | { readonly do: 'wait'; readonly what: string; readonly otherwise: PinCreation | null }
@@ -97,7 +104,7 @@ export function decidePinStep(facts: PinFacts): PinStep {
 }
 
 function decidePinStepForExistingDevice(
-  { name, stored, vni, configured, flags }: PinFacts,
+  { name, stored, vni, configured, leasesWithRequestedMac, flags }: PinFacts,
   current: ExistingVxlanDevice,
 ): PinStep {
   const { port } = current;
@@ -117,7 +124,17 @@ function decidePinStepForExistingDevice(
       : { do: 'remember', device };
   }
   if (flags.adopt) return { do: 'remember', device: { ...device, mac: current.mac } };
-  if (flags.force) return { do: 'set-mac', device, from: current.mac };
+
+  const warning = describeLossOfOtherHost(leasesWithRequestedMac, device);
+  // `--force` is obeyed, because a node with a new address looks the same until its old lease expires.
+  if (flags.force) return { do: 'set-mac', device, from: current.mac, ...(warning && { warning }) };
+  if (warning) {
+    return {
+      do: 'refuse',
+      why: `Cannot change the MAC of ${name}. ${warning} Nothing was changed.`,
+      fix: 'Choose a MAC that no other lease has, or pass --adopt to pin the current MAC.',
+    };
+  }
 
   if (flags.mac === null && stored !== null && stored.local !== current.local) {
     return {
@@ -136,6 +153,16 @@ function decidePinStepForExistingDevice(
     why: `${mismatch} flanneld has recreated the device. Nothing was changed.`,
     fix: `Pass --force to change the device's MAC to ${desiredMac}, or --adopt to pin its current MAC. In future, run this command before flanneld starts.`,
   };
+}
+
+/** Says whom the device would cut off. Returns null unless only the leases of other addresses have its MAC. */
+function describeLossOfOtherHost(
+  leases: PinFacts['leasesWithRequestedMac'],
+  { mac, local }: VxlanDevice,
+): string | null {
+  const [lease] = leases;
+  if (lease === undefined || leases.some(({ publicIP }) => publicIP === local)) return null;
+  return `The lease ${lease.name} (${lease.publicIP}) already has the MAC ${mac}. If another node or a BIG-IP holds that lease, it may no longer reach the pods on other hosts, because nodes send all packets for one MAC to one address.`;
 }
 
 const DEFAULTS = { port: DEFAULT_VXLAN_PORT, learning: false, gbp: false, mtu: null };

@@ -1,16 +1,19 @@
 import { formatAddress } from '../../../util/net/address.ts';
-import { pluralize } from '../../../util/wording.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { CHECK_FLANNELD_STORE } from '../../leases/other-store.ts';
 import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
-import { describeUnreadTable, type HostState } from '../../model/host.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import { describeUnreadTable, type FdbEntry, type HostState } from '../../model/host.ts';
 import type { BigIp } from '../../site/site.ts';
 import {
   buildFdbRemovalCommand,
+  type ComparedEntries,
   compareKernelEntries,
   type EntryState,
   isEntryFaulty,
@@ -62,7 +65,35 @@ export function planHostRepair(
   const networkRoute = routeCommand
     ? planCommandUnlessCorrect({ is: 'missing' }, routeCommand, null)
     : [];
-  return { ...EMPTY_PLAN, changes: [...addressChanges, ...repairs, ...networkRoute, ...removals] };
+  return {
+    ...EMPTY_PLAN,
+    changes: [...addressChanges, ...repairs, ...networkRoute, ...removals],
+    findings: warnOfReplacedMacs(compared, stale.fdb),
+  };
+}
+
+/** A stale copy of the leases, as after `migrate`, looks like a host that has missed a new MAC. */
+function warnOfReplacedMacs(
+  compared: readonly ComparedEntries[],
+  staleFdb: readonly FdbEntry[],
+): Finding[] {
+  // flannel before v0.9 has no ARP entries, so only the FDB shows its earlier MAC for a node.
+  const staleDestinations = new Set(staleFdb.map(({ dst }) => dst));
+  const leases = compared
+    .filter(
+      ({ arp, fdb, entries }) =>
+        arp.hasOtherMac || (fdb.is === 'missing' && staleDestinations.has(entries.publicIP)),
+    )
+    .map(({ entries }) => `${entries.subnet} (${entries.publicIP})`);
+  if (leases.length === 0) return [];
+
+  const message = `This plan replaces the MAC for ${truncatedList(leases)} with the one in the lease. If flanneld does not use this etcd store, that can cut off each such node or BIG-IP from this host's pods.`;
+  return [
+    {
+      ...liveWarning('lease-maybe-stale', undefined, message, CHECK_FLANNELD_STORE),
+      place: 'host',
+    },
+  ];
 }
 
 /** Says what a repair without changes has compared. */

@@ -3,7 +3,8 @@
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
-import type { Plan } from '../../model/change.ts';
+import { CHECK_FLANNELD_STORE } from '../../leases/other-store.ts';
+import { mergePlans, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -37,12 +38,14 @@ export function listLeasesWithMac(leases: readonly Lease[], mac: string): ValidV
  * Plans the annotations of this host's Node, which must be the only Node in the observed state.
  *
  * @param vtep if set, the Node gets the values of no other lease than this host's
+ * @param deviceMac if set, the plan warns unless the Node's lease has this MAC of the local VXLAN device
  * @throws CliError if etcd or the Node could not be read, if the Node has no lease, or if it still shows another address
  */
 export function planLocalNodeAnnotations(
   observed: ObservedState,
   site: Site | null,
   vtep: LocalVtep | null,
+  deviceMac: string | null = null,
 ): Plan {
   const { leases } = unwrapReadResult(observed.etcd).keys;
   const nodes = unwrapReadResult(observed.nodes);
@@ -53,6 +56,13 @@ export function planLocalNodeAnnotations(
   }
 
   const plan = planAnnotations(observed, site, true);
+  if (match && deviceMac !== null && deviceMac !== match.lease.mac) {
+    const message = `The BIG-IP may no longer reach this node's pods. The annotation comes from the lease ${match.lease.name}, which has the MAC ${match.lease.mac}, but this host's VXLAN device has ${deviceMac}.`;
+    const fix = `${CHECK_FLANNELD_STORE} If the store is right, restart flanneld first, so that it updates its lease.`;
+    const warning = liveWarning('lease-maybe-stale', match.node.name, message, fix);
+    return mergePlans([buildNodesPlan([], [warning]), plan]);
+  }
+
   const missingLease = plan.findings.find(({ rule }) => rule === 'node-without-lease');
   if (missingLease === undefined) return plan;
 

@@ -1,8 +1,9 @@
 import { didYouMean } from '../../../util/suggest.ts';
+import { truncatedList } from '../../../util/wording.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { mergePlans, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
-import type { Finding } from '../../model/finding.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { planAnnotationsRemoval } from './annotations.ts';
@@ -35,9 +36,20 @@ export function planAnnotationsRemovalByNodeName(
     names.length === 0
       ? filterManagedNodes(nodes, site)
       : nodes.filter(({ name }) => names.includes(name));
-  const plan = planAnnotationsRemoval(selectedNodes);
-  if (subnetManagerFinding === null || plan.changes.length === 0) return plan;
+  const removalPlan = planAnnotationsRemoval(selectedNodes);
+  if (removalPlan.changes.length === 0) return removalPlan;
+
+  const plan = { ...removalPlan, findings: [warnOfRemovedAnnotations(removalPlan)] };
+  if (subnetManagerFinding === null) return plan;
 
   const findingPlan = planNoChanges('nodes', subnetManagerFinding);
   return subnetManagerFinding.severity === 'error' ? findingPlan : mergePlans([plan, findingPlan]);
+}
+
+function warnOfRemovedAnnotations({ changes }: Plan): Finding {
+  const names = changes.map(({ object }) => object);
+  const message = `A BIG-IP may no longer reach the pods on ${truncatedList(names)} if CIS still uses the tunnel. CIS needs these annotations for its FDB records and ARP entries.`;
+  const fix =
+    'Continue only if no CIS runs with --flannel-name any more, or if no pool needs those pods.';
+  return { ...liveWarning('annotations-removed', names[0], message, fix), place: 'nodes' };
 }

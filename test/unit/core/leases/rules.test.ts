@@ -276,6 +276,8 @@ describe('the rules for leases in etcd', () => {
       'bigip-lease-removed',
       'lease-redirected',
       'gbp-changed',
+      'annotations-removed',
+      'lease-maybe-stale',
       'still-declared',
       'not-in-backup',
       'node-lease-not-restored',

@@ -33,6 +33,7 @@ const decide = ({ flags, ...parts }: Partial<Omit<PinFacts, 'flags'>> & { flags?
     vni: 1,
     configured: null,
     leaseMac: null,
+    leasesWithRequestedMac: [],
     flags: { ...NO_FLAGS, ...flags },
     ...parts,
   });

@@ -1,0 +1,133 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
+import { runCli } from '../support/cli/process.ts';
+import { buildFlannelKeys, formatLeaseKey } from '../support/etcd/etcd-site.ts';
+import { createEtcdTestClient } from '../support/etcd/test-client.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { type NamespaceHost, startHost } from '../support/network/host.ts';
+import { nodeLease } from '../support/sites.ts';
+
+const [IP, MAC] = ['10.1.10.151', '5a:7d:2e:91:00:97'];
+const [PEER_IP, PEER_MAC] = ['10.1.10.152', '5a:7d:2e:91:00:98'];
+const OLD_MAC = '5a:7d:2e:91:ff:01';
+const PEER_LEASE = `10.244.21.0-24 (${PEER_IP})`;
+
+const etcd = useEtcd();
+const client = createEtcdTestClient(etcd, 'v3');
+let host: NamespaceHost;
+
+beforeEach(async () => {
+  await client.fill(buildFlannelKeys({ 20: 151, 21: 152 }));
+  host = await startHost();
+  host.addFlannelInterface(MAC);
+  host.ip('addr', 'add', '10.244.20.0/32', 'dev', 'flannel.1');
+  host.ip('link', 'set', 'flannel.1', 'up');
+  // The commands need etcd on this loopback interface, so only their iproute2 runs on the host.
+  for (const program of ['ip', 'bridge']) {
+    const realProgram = host.exec('sh', '-c', `command -v ${program}`).trim();
+    replaceProgram(program, `exec ${host.commandPrefix.join(' ')} ${realProgram} "$@"`);
+  }
+});
+
+function replaceProgram(name: string, script: string): void {
+  writeFileSync(path.join(host.folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
+const run = (...args: string[]) =>
+  runCli(['node', ...args, '--yes', '--endpoints', etcd.endpoints.join()], {
+    cwd: host.folder,
+    env: { PATH: `${host.folder}:${process.env['PATH']}` },
+  });
+const without = (text: string) => expect.not.stringContaining(text);
+
+describe('node pin-mac --mac', () => {
+  const pin = (...args: string[]) => run('pin-mac', '--state-dir', 'state', '--mac', ...args);
+
+  it("refuses another host's MAC, and names its lease instead of --force", async () => {
+    expect(await pin(PEER_MAC)).toEndWith(1, {
+      stderr: [PEER_LEASE, 'may no longer reach', without('--force')],
+    });
+    expect(host.ip('link', 'show', 'flannel.1')).toContain(MAC);
+  });
+
+  it('warns and obeys with --force', async () => {
+    const result = await pin(PEER_MAC, '--force', '-o', 'json');
+    expect(result).toEndWith(0, { stderr: ['warning:', PEER_LEASE] });
+    expect(JSON.parse(result.stdout).problems).toMatchObject([
+      { rule: 'vtep-mac-shared', severity: 'warning' },
+    ]);
+    expect(host.ip('link', 'show', 'flannel.1')).toContain(PEER_MAC);
+  });
+
+  it.each([
+    ['no lease has', MAC, OLD_MAC],
+    ["this host's lease has too", PEER_MAC, PEER_MAC],
+  ])('advises --force for a MAC that %s', async (_, leaseMac, requestedMac) => {
+    await client.put(formatLeaseKey(20), nodeLease(IP, leaseMac), 3600);
+    expect(await pin(requestedMac)).toEndWith(1, { stderr: ['Pass --force'] });
+    expect(await pin(requestedMac, '--force')).toEndWith(0, { stderr: '' });
+  });
+
+  it("creates a missing device with another lease's MAC, as for a renumbered node", async () => {
+    host.ip('link', 'del', 'flannel.1');
+    expect(await pin(PEER_MAC, '--interface', 'eth0')).toEndWith(0, { stderr: '' });
+  });
+});
+
+describe('node annotate', () => {
+  const LOSS = "may no longer reach this node's pods";
+
+  /** Runs the command, which must copy the lease's MAC to the Node, and returns its output. */
+  async function annotate(leaseMac: string, nodeMac: string, ...args: string[]) {
+    await client.put(formatLeaseKey(20), nodeLease(IP, leaseMac), 3600);
+    const api = await startApiServer([
+      nodeObject(151, { annotations: buildFlannelAnnotations(IP, nodeMac) }),
+    ]);
+    onTestFinished(() => api.stop());
+    const result = await run(
+      'annotate',
+      '--kubeconfig',
+      api.kubeconfig('system:node:node-151'),
+      ...args,
+    );
+    expect(result).toEndWith(0);
+    expect(api.store.get('node-151').metadata.annotations).toEqual(
+      buildFlannelAnnotations(IP, leaseMac),
+    );
+    return result.stdout;
+  }
+
+  it('warns if the local device has another MAC than the lease', async () => {
+    expect(await annotate(OLD_MAC, MAC)).toContain(LOSS);
+  });
+
+  it('does not warn after a reboot, when only the Node is outdated', async () => {
+    expect(await annotate(MAC, OLD_MAC)).not.toContain(LOSS);
+  });
+
+  it('does not compare the device with a Node that --node names', async () => {
+    expect(await annotate(OLD_MAC, MAC, '--node', 'node-151')).not.toContain(LOSS);
+  });
+
+  it('does not warn or fail if the device is unreadable', async () => {
+    replaceProgram('ip', 'exit 1');
+    expect(await annotate(OLD_MAC, MAC)).not.toContain(LOSS);
+  });
+});
+
+describe('node repair', () => {
+  it('warns only if it replaces a MAC', async () => {
+    expect(await run('repair')).toEndWith(0, { stdout: ['Repaired', without('warning')] });
+    host.ip(...`neigh replace 10.244.21.0 lladdr ${PEER_MAC} dev flannel.1 nud stale`.split(' '));
+    expect(await run('repair')).toEndWith(0, { stdout: ['Repaired', without('warning')] });
+
+    await client.put(formatLeaseKey(21), nodeLease(PEER_IP, OLD_MAC), 3600);
+    expect(await run('repair')).toEndWith(0, {
+      stdout: [`10.244.21.0/24 (${PEER_IP})`, 'If flanneld does not use this etcd store'],
+    });
+  });
+});
