@@ -1,7 +1,7 @@
 /** A prefix can harm a network without lying among its leases: beside its `subnets` folder, or above its own prefix. */
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BIGIP_FLAGS, clusterKeys, NODE_LEASES, PEER_FLAGS, WIDE_CONFIG } from '../add/keys.ts';
-import { runCliFast } from '../support/cli/built-cli.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import {
@@ -18,7 +18,7 @@ import {
 } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { DEFAULT_SITE_YAML, ETCD_PREFIX, nodeLease } from '../support/sites.ts';
+import { DEFAULT_SITE_YAML, ETCD_PREFIX, HA_PAIR_SITE_YAML, nodeLease } from '../support/sites.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 
 const RULE = 'prefix-among-leases';
@@ -33,7 +33,7 @@ const { startWatch } = useWatchedSites();
 
 let folder: string;
 beforeEach(async () => {
-  folder = temporaryFolder({ 'site.yaml': DEFAULT_SITE_YAML });
+  folder = temporaryFolder({ 'site.yaml': DEFAULT_SITE_YAML, 'pair.yaml': HA_PAIR_SITE_YAML });
   await emptyBothStores(etcd);
 });
 
@@ -90,6 +90,14 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
       await expectRefusal('apply', ...SITE, ...TARGET, '--yes');
       await expectRefusal('apply', '--plan', 'plan.json', ...TARGET, '--yes');
       expect(await run('diff', ...SITE, ...TARGET)).toEndWith(2, { stdout: [RULE] });
+    });
+
+    it('is refused before add asks for a value', async () => {
+      await putNetwork('v3', ETCD_PREFIX);
+      const args = ['add', ...TARGET, '--endpoints', etcd.endpoints.join()];
+      const { code, screen } = await runWithPromptsInProcess(args, folder, []);
+      expect(code).toBe(1);
+      expect(screen).toContain(`[${RULE}]`);
     });
 
     it('is refused by restore', async () => {
@@ -170,6 +178,20 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
       expectWriteWithWarning(await run(...migrate, '--retire', 'v3'));
     });
 
+    it("has the loss in the impact of doctor's fix", async () => {
+      const { stdout } = await run(
+        'doctor',
+        '--file',
+        'pair.yaml',
+        '--only',
+        'etcd',
+        ...TARGET,
+        '-o',
+        'json',
+      );
+      expect(stdout).toMatch(/"interrupts": ".*can stop all pod traffic of that network/);
+    });
+
     it('gets no warning from a plan without changes', async () => {
       const result = await run(...ADD, ...TARGET, '--yes');
       expect(result).toEndWith(0);
@@ -247,6 +269,17 @@ describe.each(['v2', 'v3'] as const)(
       expect(joinLines(await run('list', ...TARGET))).toContain(
         'Unless a flanneld uses the prefix /kube/subnets, run `flannel-bigip remove config',
       );
+      const diagnosis = await run(
+        'doctor',
+        ...SITE,
+        '--prefix',
+        '/kube',
+        '--etcd-api',
+        api,
+        '-o',
+        'json',
+      );
+      expect(diagnosis.stdout).toContain('Unless a flanneld uses the prefix /kube/subnets, run');
     });
 
     it('lets remove delete the config, and say what that breaks', async () => {

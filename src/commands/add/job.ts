@@ -5,6 +5,7 @@ import { CliError, EmptyEtcdError, type ExitCode } from '../../core/model/errors
 import type { Finding } from '../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
+import { checkPrefixAmongLeases } from '../../core/plan/gate/misplaced-prefix.ts';
 import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import { skipsPrompt } from '../../engine/ask-approval.ts';
 import type { Job } from '../../engine/job.ts';
@@ -51,7 +52,7 @@ export async function addBigip(
   // The user is not asked for values if the plan would be refused with any of them.
   const etcd = observed.etcd.value;
   const isRefused =
-    etcd.enclosingPrefix !== undefined ||
+    checkPrefixAmongLeases(etcd) !== null ||
     leaseStoreFinding?.severity === 'error' ||
     checkEtcdSupportsAdd(etcd) !== null;
   if (isRefused || !canPrompt(runtime)) return execute(given, observed);
@@ -116,6 +117,9 @@ function createAddJob(
   let latest: AddPlan = { plan: EMPTY_PLAN };
   return {
     siteName: null,
+    get site() {
+      return latest.site ?? null;
+    },
     summaryVerb: 'Applied',
     commandName: 'add',
     noChangesMessage: 'etcd already has this lease.',

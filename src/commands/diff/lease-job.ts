@@ -1,5 +1,6 @@
 import { hasFlannelKeys } from '../../core/flannel/snapshot.ts';
 import type { AdvisedCommand } from '../../core/model/advice.ts';
+import { EMPTY_PLAN } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode, ignoreCliError } from '../../core/model/errors.ts';
 import { isBlocking, type RuleId } from '../../core/model/finding.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -7,7 +8,7 @@ import type { Job } from '../../engine/job.ts';
 import { getKubernetesProvider, type ProviderSet } from '../../engine/providers.ts';
 import { type RunOptions, showPlan } from '../../engine/run.ts';
 import { printNextStep } from '../../io/output/next-step.ts';
-import { planAdd } from '../add/pure/plan-add.ts';
+import { type AddPlan, planAdd } from '../add/pure/plan-add.ts';
 import type { AddRequest } from '../add/pure/request.ts';
 
 /** These refusals of `add` count as drift, because they concern the lease or the config that it writes. */
@@ -29,15 +30,19 @@ export async function diffLease(
   const daemonSet = await getKubernetesProvider(providers.access)
     ?.findKubeSubnetManager()
     .catch(ignoreCliError);
+  let latest: AddPlan = { plan: EMPTY_PLAN };
   let notes: readonly string[] = [];
   const job: Job = {
     siteName: null,
+    get site() {
+      return latest.site ?? null;
+    },
     summaryVerb: 'Applied',
     noChangesMessage: 'etcd already has this lease.',
     plan(observed) {
-      const result = planAdd(request, observed, daemonSet ?? null);
-      notes = [...describeEmptyStores(observed), ...(result.notes ?? [])];
-      return result.plan;
+      latest = planAdd(request, observed, daemonSet ?? null);
+      notes = [...describeEmptyStores(observed), ...(latest.notes ?? [])];
+      return latest.plan;
     },
     listPlanNotes: () => notes,
   };

@@ -14,7 +14,12 @@ export interface NestedNetwork {
   readonly fix: string;
 }
 
-export function isNestedNodeLease(lease: Lease): boolean {
+/** Returns whether a key among the leases may be the config of a running network. */
+export function mayBeNestedConfig({ name }: Lease, { leases }: DecodedSnapshot): boolean {
+  return name === 'config' && leases.some(isNestedNodeLease);
+}
+
+function isNestedNodeLease(lease: Lease): boolean {
   return isNodeLease(lease) && lease.name.startsWith('subnets/') && lease.subnets.length > 0;
 }
 

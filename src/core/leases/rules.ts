@@ -39,7 +39,7 @@ import {
   isBigipLease,
 } from './bigip-lease.ts';
 import { checkLeasesForConflicts } from './conflicts.ts';
-import { findNestedNetwork, isNestedNodeLease } from './nested-network.ts';
+import { findNestedNetwork, mayBeNestedConfig } from './nested-network.ts';
 
 /** The fix for a node that has a BIG-IP's subnet, if the site's allocation range includes that subnet. */
 export const OTHER_SUBNET_FIX =
@@ -122,8 +122,7 @@ function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
 
     const message = `The etcd key ${lease.name} is not a valid subnet lease. Because of this key, ${describeInvalidLeaseImpact(api)}.`;
     const remove = buildRemoveLeaseCommand(lease);
-    const mayBeInUse = lease.name === 'config' && store.leases.some(isNestedNodeLease);
-    const remediation = mayBeInUse
+    const remediation = mayBeNestedConfig(lease, store)
       ? advise`Unless a flanneld uses the prefix ${store.snapshot.prefix}/subnets, run ${remove} to delete the key.`
       : advise`Run ${remove} to delete the key.`;
     // The impact in this message applies to flannel v0.12.0 to v0.28.9.

@@ -12,6 +12,7 @@ import { planApply } from '../../../core/plan/apply.ts';
 import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
+import type { Site } from '../../../core/site/site.ts';
 import { draftAddedSite } from './added-site.ts';
 import { checkEtcdSupportsAdd, checkPrefixEnding, suggestOtherPrefixes } from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
@@ -25,6 +26,8 @@ export interface AddPlan {
   readonly plan: Plan;
   /** Set if `add` refuses to write. `plan` then has no changes, and the same error as a finding. */
   readonly refusal?: CliError;
+  /** The site that was drafted for the BIG-IP. */
+  readonly site?: Site;
   readonly notes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
   /** The text that ends the output, after the rollback command. */
@@ -72,6 +75,7 @@ export function planAdd(
   };
   return {
     plan,
+    site: draft.site,
     notes: draft.notes,
     remainingSteps: listRemainingSteps(draft, applyPlan, progress),
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),

@@ -130,13 +130,13 @@ async function readDeviceAndDecideStep(
     current || underlay === null ? null : await readInterfaceAddresses(underlay, family);
   const interfaceReading =
     current || stored === null ? null : await findInterfaceWithAddress(stored.local);
-  const addresses = addressReading === UNREADABLE ? null : addressReading;
+  const addresses = nullIfUnreadable(addressReading);
   return decidePinStep({
     name,
     stored,
     current,
     addresses,
-    interfaceWithSavedAddress: interfaceReading === UNREADABLE ? null : interfaceReading,
+    interfaceWithSavedAddress: nullIfUnreadable(interfaceReading),
     hasUnreadableAddresses: addressReading === UNREADABLE || interfaceReading === UNREADABLE,
     randomMac: buildLocalMac(randomBytes(5)),
     vni,
@@ -145,6 +145,10 @@ async function readDeviceAndDecideStep(
     leasesWithRequestedMac: network?.listLeasesWithMac(flags.mac) ?? [],
     flags,
   });
+}
+
+function nullIfUnreadable<T>(reading: T | typeof UNREADABLE): T | null {
+  return reading === UNREADABLE ? null : reading;
 }
 
 /** Decides what `node pin-mac` does if the underlay interface or its address did not appear in time: use another address, or fail. */

@@ -9,6 +9,7 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
+import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
@@ -60,7 +61,8 @@ export function suggestApply(
 
 /** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
 export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
-  const warnings = listCutOffWarnings(plan, observed, site);
+  const findings = listCutOffWarnings(plan, observed, site);
+  const warnings = warnAboutOtherNetwork({ ...plan, findings }, observed).findings;
   return warnings.map(({ message }) => message).join(' ') || 'nothing';
 }
 

@@ -16,7 +16,7 @@ import {
   hasReservationKey,
 } from '../../../../../core/leases/bigip-lease.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
-import { findNestedNetwork } from '../../../../../core/leases/nested-network.ts';
+import { findNestedNetwork, mayBeNestedConfig } from '../../../../../core/leases/nested-network.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
   affectsBigips,
@@ -351,14 +351,15 @@ const UNREADABLE_KEY_REMOVAL_IMPACT =
 function suggestLeaseRemovalAndFlanneldRestart(
   { rule, restarts: restartScope }: Finding,
   leases: readonly StoredLease[],
-  { snapshot }: DecodedSnapshot,
+  keys: DecodedSnapshot,
 ): Remediation | null {
   if (restartScope === undefined || leases.some(isNodeLease)) return null;
   // The finding's own advice says that the BIG-IP may need a new lease.
   if (rule === 'prefix-among-leases') return null;
+  if (leases.some((lease) => mayBeNestedConfig(lease, keys))) return null;
 
   const command = citeCommand('remove', ...leases.map(formatLeaseArgument));
-  const dropsRoutes = rule === 'key-unreadable' && snapshot.api === 'v3';
+  const dropsRoutes = rule === 'key-unreadable' && keys.snapshot.api === 'v3';
   const interrupts = dropsRoutes ? UNREADABLE_KEY_REMOVAL_IMPACT : 'nothing';
   return appendFlanneldRestart(
     { commands: [command], interrupts },
