@@ -9,6 +9,7 @@ import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
+import { freePorts } from '../support/network/ports.ts';
 import { DEFAULT_SITE_YAML, ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../support/sites.ts';
 import {
   BIGIP_FLAGS,
@@ -146,9 +147,17 @@ describe.each(['v2', 'v3'] as const)('diff with the arguments of add, on etcd %s
 it('exits with 2 if both stores are empty, and says how to restore the keys', async () => {
   await fillStores({});
   const { text, report } = await expectStatus(2);
-  expect(text).toMatch(/Neither.*config-missing.*restore BACKUP/s);
+  expect(text).toMatch(/Neither.*needs --etcd-api.*config-missing.*restore BACKUP/s);
   expect(report.outcome).toBe('differs');
   await expectStatus(2, '--network', '10.244.0.0/16');
+});
+
+it.each(['table', 'json', 'yaml'])('exits with 1 if etcd is unreachable (%s)', async (format) => {
+  const [port] = await freePorts(1);
+  const args = ['diff', ...VALUES, '--endpoints', `http://127.0.0.1:${port}`, '-o', format];
+  expect(await runCliFast(args, { cwd: temporaryFolder() })).toEndWith(1, {
+    stderr: [`127.0.0.1:${port}`],
+  });
 });
 
 it('exits with 1 if both stores have keys', async () => {

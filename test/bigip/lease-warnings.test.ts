@@ -84,12 +84,13 @@ describe('changing vtepMAC', () => {
 it("gives each warning for a BIG-IP's Node", async () => {
   const api = await startApiServer([leaseNode(151, 23)]);
   onTestFinished(() => api.stop());
+  let subnet = SUBNET;
   let publicIP = '10.1.10.245';
   const run = (mac: string, ...args: readonly string[]) => {
     const text = `${siteFileHeader('site-b')}subnetManager: kubernetes
 kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
 network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
-bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${SUBNET}, vtepMAC: "${mac}" }]
+bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${subnet}, vtepMAC: "${mac}" }]
 `;
     return runCliFast([...args, '--yes'], { cwd: temporaryFolder({ 'flannel-bigip.yaml': text }) });
   };
@@ -112,6 +113,10 @@ bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${SUBNET}, vtepMAC: "${
   ];
   expect(await runCliFast(restore, { cwd: temporaryFolder() })).toEndWith(0, {
     stdout: ['(public IP 10.1.10.254)', '[lease-redirected]'],
+  });
+  subnet = '10.244.105.0/24';
+  expect(await run(OTHER_MAC, 'apply', '--confirm', 'site-b')).toEndWith(0, {
+    stdout: [`${MAY_LOSE_PODS} if its current lease ${SUBNET}`],
   });
   expect(await run(OTHER_MAC, 'remove', 'bigip-1')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
 });

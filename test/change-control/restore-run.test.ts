@@ -64,8 +64,8 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const restored = await restore(applied);
     expect(restored).toEndWith(0, { stdout: ['Restored and verified: 2 changes.'], stderr: '' });
     expect(restored.stdout.match(/(?<=\[)[a-z-]+(?=\])/g)).toEqual([
-      'flanneld-restart',
       'bigip-lease-removed',
+      'flanneld-restart',
       'still-declared',
     ]);
     expect(await client.all()).toEqual(ORIGINAL_KEYS);

@@ -200,6 +200,19 @@ describe('the warning about a lease', () => {
     },
   );
 
+  it('is followed by the cure for the first unit when a copied MAC is corrected', async () => {
+    editSiteFile([OTHER_NAME, OTHER_IP, OTHER_SUBNET]);
+    await write('apply');
+    editSiteFile([OTHER_MAC]);
+    expect(await run('apply', '--yes')).toEndWith(0, {
+      stdout: [
+        'packets for the lease 10.244.100.0-24',
+        'apply --rewrite',
+        expect.not.stringContaining('harmless'),
+      ],
+    });
+  });
+
   it('is omitted if a wider subnet of the same BIG-IP replaces the lease', async () => {
     editSiteFile([['100.0/24', '100.0/23']]);
     expect(await write('apply', '--prune')).toEqual([]);
@@ -216,7 +229,7 @@ describe('the warning about a lease', () => {
     const failures = checks.filter(({ status }: { status: string }) => status === 'fail');
     expect(failures).toHaveLength(1);
     expect(/"interrupts":"(.*?)"/.exec(JSON.stringify(failures))?.[1]).toContain(impact);
-    expect(JSON.stringify(checks)).not.toMatch(/lease-redirected|gbp-changed/);
+    expect(JSON.stringify(checks)).not.toMatch(/lease-redirected|gbp-changed|tunnel settings/);
   });
 
   it("is the impact of doctor's fix that prunes a lease", async () => {

@@ -18,7 +18,13 @@ import {
 } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { DEFAULT_SITE_YAML, ETCD_PREFIX, HA_PAIR_SITE_YAML, nodeLease } from '../support/sites.ts';
+import {
+  DEFAULT_SITE_YAML,
+  ETCD_PREFIX,
+  HA_PAIR_SITE_YAML,
+  LEASE_VALUE,
+  nodeLease,
+} from '../support/sites.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 
 const RULE = 'prefix-among-leases';
@@ -280,6 +286,14 @@ describe.each(['v2', 'v3'] as const)(
         'json',
       );
       expect(diagnosis.stdout).toContain('Unless a flanneld uses the prefix /kube/subnets, run');
+    });
+
+    it("advises no prune of that network's BIG-IP, and names the loss of a prune", async () => {
+      await stores[api].put('/kube/subnets/subnets/10.244.100.0-24', LEASE_VALUE);
+      expect(joinLines(await run('diff', ...SITE, ...TARGET))).not.toMatch(/--prune|reach any pod/);
+      expect(joinLines(await run('diff', ...SITE, ...TARGET, '--prune'))).toContain(
+        'bigip-1 may no longer reach any pod',
+      );
     });
 
     it('lets remove delete the config, and say what that breaks', async () => {

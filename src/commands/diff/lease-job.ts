@@ -63,5 +63,7 @@ function describeEmptyStores({ etcd }: ObservedState): string[] {
   if (etcd.state !== 'read') return [];
   const { keys, other } = etcd.value;
   if (!other || hasFlannelKeys(keys.snapshot) || hasFlannelKeys(other.snapshot)) return [];
-  return ["Neither etcd's v2 store nor its v3 store has flannel's keys under this prefix."];
+  return [
+    "Neither etcd's v2 store nor its v3 store has flannel's keys under this prefix. To create a network, add needs --etcd-api.",
+  ];
 }

@@ -112,5 +112,6 @@ function namesLoss({ id, objects, message }: Risk, lease: Lease, site: Site | nu
   // A saved plan stores only the messages of its risks.
   if (id === 'saved-with-plan') return message.includes(lease.name);
   if (id === 'routes-unknown') return hasBigipPublicIP(lease, site ? routedBigips(site) : []);
-  return objects.includes(lease.object);
+  // The risk of recreating a Node names only the gap until the new Node exists.
+  return id !== 'bigip-node-recreated' && objects.includes(lease.object);
 }

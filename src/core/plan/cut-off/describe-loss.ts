@@ -15,14 +15,13 @@ export function describeLosses(
   // The subnet and the MAC do not identify the holder, because a site file may have copied them from another BIG-IP.
   const name = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]))?.name;
   const subject = name ? formatBigipName(name, 'The') : 'A BIG-IP or node';
-  const holder = name ? formatBigipName(name) : 'the BIG-IP or node that holds the lease now';
   const subnets = lease.subnets.map(formatSubnet).join(' and ');
   const publicIPs = leasePublicIPs(lease).map(addressToString).join(' and ');
   const family =
     losses.length < lease.subnets.length ? ` over IPv${losses[0]?.before.subnet.family}` : '';
   const consequence = `${subject} may no longer reach any pod${family} if its current lease ${subnets} (public IP ${publicIPs}) is correct and in use.`;
 
-  const explanations = losses.map((loss) => explainLoss(loss, holder));
+  const explanations = losses.map((loss) => explainLoss(loss, name));
   const causes = new Set(explanations.map(({ cause }) => cause));
   const checks = new Set(explanations.map(({ check }) => check));
   return liveWarning(
@@ -42,25 +41,28 @@ function chooseRule(losses: readonly Loss[]): RuleId {
 
 function explainLoss(
   { before, after }: Loss,
-  holder: string,
+  bigipName: string | undefined,
 ): { readonly cause: string; readonly check: string } {
+  const subnet = formatSubnet(before.subnet);
   if (after === null) {
     return {
-      cause: 'After this plan, nodes cannot send packets to that subnet.',
+      cause: `Nodes would have no path to ${subnet}.`,
       check: 'Continue only if no BIG-IP or node uses that subnet any more.',
     };
   }
   if (after.lease.object === before.lease.object) {
     return {
-      cause: `This plan changes the lease ${describeNewValues(before, after)}.`,
-      check: `Before you continue, check that the new values are those of the tunnel on ${holder}.`,
+      cause: `The lease would change ${describeNewValues(before, after)}.`,
+      check: bigipName
+        ? `Before you continue, compare the new values with the tunnel on ${formatBigipName(bigipName)}.`
+        : `Before you continue, check that the host at ${before.publicIP} has moved to the new values, or is out of service.`,
     };
   }
   const reason = subnetsOverlap(before.subnet, after.subnet)
-    ? 'overlaps it'
+    ? 'overlaps that subnet'
     : `has the same MAC ${after.mac}`;
   return {
-    cause: `Nodes would send its packets to ${after.publicIP}, because the lease ${after.lease.name} ${reason}.`,
+    cause: `Nodes would send the packets for ${subnet} to ${after.publicIP}, because the lease ${after.lease.name} ${reason}.`,
     check: 'Before you continue, check that each BIG-IP has a subnet and a MAC of its own.',
   };
 }

@@ -2,9 +2,15 @@
 
 import { parseSubnet } from '../../../util/net/address.ts';
 import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
-import { buildUnreadKey, type DecodedSnapshot, decodeSnapshot } from '../../flannel/snapshot.ts';
+import {
+  buildUnreadKey,
+  type DecodedSnapshot,
+  decodeSnapshot,
+  subnetsFolder,
+} from '../../flannel/snapshot.ts';
 import { isMachineNode, parseFlannelAnnotations } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { findNestedNetwork } from '../../leases/nested-network.ts';
 import type { Change, EtcdChange, NodeChange } from '../../model/change.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
@@ -34,8 +40,9 @@ export function listLeaseWrites(
 
 function listKeyWrites(changes: readonly Change[], store: DecodedSnapshot): LeaseWrites {
   const { snapshot, config } = store;
+  const usedFolder = subnetsFolder(findNestedNetwork(store)?.prefix ?? snapshot.prefix);
   const writes = changes.flatMap((change) => {
-    if (change.kind !== 'lease') return [];
+    if (change.kind !== 'lease' || !change.object.startsWith(usedFolder)) return [];
     const keys = change.value === null ? [] : [buildUnreadKey(change.object, change.value)];
     const [after] = decodeSnapshot({ ...snapshot, config: null, leases: keys }).leases;
     return { object: change.object, after: after && keepPendingMac(after, change) };

@@ -41,7 +41,7 @@ import {
   reportWrongVni,
 } from '../../leases/rules.ts';
 import { checkUnmanagedConfig } from '../../leases/unmanaged-config.ts';
-import { advise, citeCommand } from '../../model/advice.ts';
+import { advise, citeCommand, nameCommand } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -249,7 +249,7 @@ function checkEtcdAfterChanges(
     ...checkPlannedDuplicates(changes, store),
     ...checkNodesFitConfig(store, site),
     ...checkFreeSubnetCount(store.leases, site.network.config),
-    ...undeclared
+    ...(findNestedNetwork(store) === null ? undeclared : [])
       .filter(({ stored }) => !changedKeys.has(stored.key))
       .map((lease) => reportReservationNotInSiteFile(lease, podLeases, bigipsNeedingOldLease)),
     ...checkStaleFdbEntries(site, store),
@@ -386,8 +386,8 @@ function checkStaleFdbEntries(site: Site, store: DecodedSnapshot): Finding[] {
 
     const { vtepMAC, vtepMACv6 } = lease.value;
     return [
-      ...checkMacChange(lease, vtepMAC, bigip.ipv4.vtepMAC),
-      ...(bigip.ipv6 ? checkMacChange(lease, vtepMACv6, bigip.ipv6.vtepMAC) : []),
+      ...checkMacChange(lease, vtepMAC, bigip.ipv4.vtepMAC, store),
+      ...(bigip.ipv6 ? checkMacChange(lease, vtepMACv6, bigip.ipv6.vtepMAC, store) : []),
     ];
   });
 }
@@ -396,8 +396,21 @@ function checkMacChange(
   lease: StoredLease,
   currentMac: string | null,
   desiredMac: string | null,
+  { leases }: DecodedSnapshot,
 ): Finding[] {
   if (currentMac === null || desiredMac === null || currentMac === desiredMac) return [];
+
+  const otherHolder = leases.find(
+    (other) =>
+      listLeaseMacs(other).includes(currentMac) &&
+      formatLeasePublicIP(other) !== formatLeasePublicIP(lease),
+  );
+  if (otherHolder) {
+    const message = `Nodes may still send the packets for the lease ${otherHolder.name} to the wrong host, because they keep the FDB entry for the shared MAC ${currentMac}.`;
+    const fix = `After this change, write that lease again. For a BIG-IP, run ${nameCommand('apply', '--rewrite')} with a site file that declares it. For a node, restart its flanneld.`;
+    return [liveWarning('stale-fdb-entry', lease.stored.key, message, fix)];
+  }
+
   const message = `Every node will keep an unused FDB entry for the old VTEP MAC ${currentMac}. The entry is harmless.`;
   // flannel v0.12 and v0.20 do not delete the old FDB entry when the MAC of a lease changes.
   return [liveWarning('stale-fdb-entry', lease.stored.key, message)];

@@ -55,7 +55,7 @@ export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedSta
   if (!change) return [];
 
   const message =
-    "This plan changes GBP. On each node that has the old setting, a restart of flanneld recreates the VXLAN device with a new MAC. Traffic to that node's pods can stop until the BIG-IP has the new MAC.";
+    "GBP would change in the network config. On each node that has the old setting, a restart of flanneld recreates the VXLAN device with a new MAC. Traffic to that node's pods can stop until the BIG-IP has the new MAC.";
   const fix =
     "After each restart, update the Node's annotations and restart CIS. Without CIS, update the BIG-IP's FDB records and ARP entries. A rollback does not bring back the old MACs.";
   return [{ ...liveWarning('gbp-changed', change.object, message, fix), place: 'etcd' }];

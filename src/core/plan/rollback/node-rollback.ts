@@ -176,7 +176,7 @@ function createOtherSubnetWarning({ name, podCIDR }: KubeNode): Finding {
 }
 
 function createDeletedNodeWarning(name: string): Finding {
-  const message = `The placeholder Node ${name} was deleted or replaced after the backup. \`restore\` cannot bring back the original Node.`;
+  const message = `The placeholder Node ${name} was deleted or replaced after the backup. \`restore\` cannot bring back the original Node. Its BIG-IP may reach no pod until a Node matches the tunnel's address, MAC and subnet.`;
   const fix = advise`To recreate the Node, declare its BIG-IP in the site file as before, and run ${citeWithSiteFile('apply')}.`;
   return liveWarning('object-differs', name, message, fix);
 }

@@ -28,7 +28,11 @@ import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
-import type { ObservedEtcd, ObservedState } from '../../../../../core/model/state.ts';
+import {
+  getObservedDevice,
+  type ObservedEtcd,
+  type ObservedState,
+} from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
@@ -278,7 +282,7 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext)
   const name = bigipName ?? '';
   const straySelfIp = action === 'create' ? describeSelfIpOutsideLease(name, context) : null;
   const details = {
-    ...describeLeaseDrift(change, name),
+    ...describeLeaseDrift(change, name, context),
     subjects: [name],
     expected: value ?? undefined,
     found: liveValue ?? 'no such key',
@@ -292,7 +296,11 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext)
   report.problem('etcd-bigip-lease', { ...details, causedBy });
 }
 
-function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string): ProblemDetails {
+function describeLeaseDrift(
+  { action, before, fields }: EtcdChange,
+  name: string,
+  { observed }: CheckContext,
+): ProblemDetails {
   if (action === 'create') {
     const message = `${name} has no flannel lease, so nodes cannot send traffic to it.`;
     return { message, rule: 'bigip-lease-missing', impact: BREAKS_ALL_PATHS };
@@ -309,8 +317,10 @@ function describeLeaseDrift({ action, before, fields }: EtcdChange, name: string
     const message = `The lease of ${name} has a TTL and will expire, because no flanneld renews it.`;
     return { message, rule: 'lease-expires', impact: BREAKS_LATER };
   }
+  const isDeviceRead = getObservedDevice(observed, name) !== null;
+  const source = isDeviceRead ? "the BIG-IP's tunnel settings" : 'the site file';
   return {
-    message: `The lease of ${name} does not match the BIG-IP's tunnel settings.`,
+    message: `The lease of ${name} does not match ${source}.`,
     impact: MAY_BREAK_ALL_PATHS,
   };
 }
