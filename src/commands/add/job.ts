@@ -50,11 +50,11 @@ export async function addBigip(
   }
 
   // The user is not asked for values if the plan would be refused with any of them.
-  const etcd = observed.etcd.value;
+  const { etcd } = observed;
   const isRefused =
-    checkPrefixAmongLeases(etcd) !== null ||
+    checkPrefixAmongLeases(etcd.value) !== null ||
     leaseStoreFinding?.severity === 'error' ||
-    checkEtcdSupportsAdd(etcd) !== null;
+    checkEtcdSupportsAdd(etcd.value) !== null;
   if (isRefused || !canPrompt(runtime)) return execute(given, observed);
 
   const prefixRefusal = given.network === undefined ? checkPrefixEnding(etcd) : null;

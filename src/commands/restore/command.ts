@@ -122,7 +122,7 @@ async function openRestoreProviders(
     ...NO_PROVIDERS,
     ...(etcdAccess && { etcd: openForWriting(new EtcdProvider(etcdAccess)) }),
     ...(providers.has('nodes') && {
-      nodes: openForWriting(openClusterWithoutSite(flags, runtime, true)),
+      nodes: openForWriting(openClusterWithoutSite(flags, runtime, { mustWrite: true })),
     }),
     selectedByBackupFile: byFile,
   };

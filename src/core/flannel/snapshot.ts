@@ -52,6 +52,11 @@ export function hasFlannelKeys({ config, leases }: Snapshot): boolean {
   return config !== null || leases.length > 0;
 }
 
+/** Returns a prefix as the user types it. The root prefix is stored without its slash. */
+export function formatPrefixArgument(prefix: string): string {
+  return prefix || '/';
+}
+
 /**
  * Formats a key prefix for messages, and adds a hint if it has no leading slash. etcd's v3 store treats `a/b` and
  * `/a/b` as different prefixes. The v2 store does not, and its snapshots always have the slash.

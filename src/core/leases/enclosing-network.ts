@@ -1,12 +1,14 @@
 // A prefix that was copied from a lease's key, such as /coreos.com/network/subnets, lies among the leases of the network above it. That
 // network's flanneld reads every key there as a lease, and a key that it cannot parse, such as `config`, cuts its node off.
 
+import { dequal } from 'dequal';
 import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import { isNodeLease } from '../flannel/lease.ts';
 import { isSubnetKey } from '../flannel/lease-key.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
+  formatPrefixArgument,
   type Snapshot,
   type StoredKey,
   subnetsFolder,
@@ -42,9 +44,12 @@ export function isEnclosingNetwork(outer: Snapshot, inner: DecodedSnapshot): boo
   return !isUsedByNodes || decodeSnapshot({ ...outer, leases: [] }).config !== null;
 }
 
-/** The root prefix is stored without its slash. */
-export function formatEnclosingPrefix(enclosingPrefix: string): string {
-  return enclosingPrefix || '/';
+/** Returns whether to look for an enclosing network again after a change. A renewed lease gives `watch` nothing to write. */
+export function needsEnclosingCheck(before: Snapshot, after: Snapshot): boolean {
+  if (listEnclosingPrefixes(after.prefix).length === 0) return false;
+  const listContents = ({ config, leases }: Snapshot) =>
+    [config, ...leases].map((stored) => stored && [stored.key, stored.value, stored.expires]);
+  return !dequal(listContents(before), listContents(after));
 }
 
 /** Advises how to delete keys that lie among the leases of the network under `enclosingPrefix`. */
@@ -59,15 +64,15 @@ export function adviseDeletingMisplacedKeys(
     ...keys.map(({ key }) => quoteShellWord(key.slice(folderLength))),
     // `restore --include-nodes` has copied the nodes' leases with a TTL.
     ...(keys.some(({ expires }) => expires) ? ['--force'] : []),
-    formatShellOption('prefix', formatEnclosingPrefix(enclosingPrefix)),
+    formatShellOption('prefix', formatPrefixArgument(enclosingPrefix)),
     ...(api === 'file' ? [] : ['--etcd-api', api]),
   );
   return advise`Unless a flanneld uses the prefix ${prefix}, run this command, and then restart flanneld on every node. Pod traffic can stop until that restart.${onOwnLine(remove)}`;
 }
 
-/** Warns about a new network beside one that the user may have no permission to read. Returns an empty text for an ordinary prefix. */
-export function describeWatchedNeighbor(snapshot: Snapshot): string {
+/** Warns about a new network beside one that the user may have no permission to read. Returns null for an ordinary prefix. */
+export function describeHarmToNeighborNetwork(snapshot: Snapshot): string | null {
   const [neighbor] = listNeighborPrefixes(snapshot);
-  if (neighbor === undefined) return '';
-  return ` If ${formatEnclosingPrefix(neighbor)} has a flannel network, choose another prefix. That network reads these keys as leases, which can cut its nodes off.`;
+  if (neighbor === undefined) return null;
+  return `If ${formatPrefixArgument(neighbor)} has a flannel network, choose another prefix. That network reads these keys as leases, which can cut its nodes off.`;
 }

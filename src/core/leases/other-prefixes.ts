@@ -1,5 +1,5 @@
 import { formatShellOption } from '../../util/shell-quote.ts';
-import { configKey } from '../flannel/snapshot.ts';
+import { configKey, formatPrefixArgument } from '../flannel/snapshot.ts';
 import type { NetworkConfigLocation } from '../model/state.ts';
 
 /** Matches a key that flanneld can read as its network config. flanneld removes repeated slashes from its prefix. */
@@ -18,7 +18,7 @@ export function suggestPrefixes(configs: readonly NetworkConfigLocation[]): stri
       : `${prefixes.size} other prefixes have a network config. To use one of those networks, pass its prefix, such as:`;
   const optionLines = [...prefixes]
     .slice(0, MAX_SUGGESTED_PREFIXES)
-    .map((prefix) => `  ${formatShellOption('prefix', prefix || '/')}`);
+    .map((prefix) => `  ${formatShellOption('prefix', formatPrefixArgument(prefix))}`);
   return [introduction, ...optionLines].join('\n');
 }
 
@@ -36,7 +36,7 @@ export function suggestParentPrefix(
   const { parent, ending } = KEY_AS_PREFIX.exec(prefix)?.groups ?? {};
   if (parent === undefined) return null;
 
-  const advice = `flannel appends ${ending} to the prefix itself, so pass:\n  ${formatShellOption('prefix', parent || '/')}`;
+  const advice = `flannel appends ${ending} to the prefix itself, so pass:\n  ${formatShellOption('prefix', formatPrefixArgument(parent))}`;
   const otherPrefixAdvice = suggestPrefixes(configs.filter(({ key }) => key !== configKey(parent)));
   return otherPrefixAdvice === null ? advice : `${advice}\n${otherPrefixAdvice}`;
 }

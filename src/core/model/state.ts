@@ -196,8 +196,6 @@ export function listFailedProviders(observed: ObservedState): string[] {
 }
 
 export interface ObservedEtcd {
-  /** The store's type and location, such as `etcd v3 at https://10.1.10.151:2379`. Support bundles omit it. */
-  readonly description?: string;
   readonly keys: DecodedSnapshot;
   /** flannel's keys in etcd's other store (v2 or v3). Null if that store was not read or does not exist. */
   readonly other: DecodedSnapshot | null;

@@ -90,20 +90,24 @@ export function getKubeconfigFromEnvironment({ env: { KUBECONFIG } }: Runtime): 
   return KUBECONFIG || undefined;
 }
 
+interface NodeNeeds {
+  /** How many pods to read along with the Nodes. */
+  readonly pods?: NodesAccess['pods'];
+  /** True if the command cannot do its work with a node list, which is read-only. */
+  readonly mustWrite?: boolean;
+}
+
 /**
  * Opens the Nodes of a site whose pod subnets are stored in Kubernetes. They come from a node list
  * file, from the configured cluster, or from the cluster in which this pod runs.
  *
- * @param pods how many pods to read along with the Nodes
- * @param mustWrite true if the command cannot do its work with a node list, which is read-only
  * @throws CliError (exit 64) if none of these sources is available
  */
 export function openNodesAsLeaseSource(
   flags: KubernetesFlags,
   loaded: LoadedSite,
   runtime: Runtime,
-  pods?: NodesAccess['pods'],
-  mustWrite = false,
+  { pods, mustWrite }: NodeNeeds = {},
 ): KubernetesProvider | NodeListProvider {
   const { kubernetes, cni } = loaded.site;
   const { nodeList } = kubernetes;
@@ -158,13 +162,12 @@ export function hasClusterWithoutSite(
 /**
  * Opens the cluster in `--node-list` or `--kubeconfig`, or else the one that kubectl would use. The CNI plugin is not detected.
  *
- * @param mustWrite true if the command cannot do its work with a node list, which is read-only
  * @throws CliError (exit 64) if there is no such cluster
  */
 export function openClusterWithoutSite(
   flags: KubernetesFlags & { readonly nodeList?: string | undefined },
   runtime: Runtime,
-  mustWrite = false,
+  { mustWrite }: Pick<NodeNeeds, 'mustWrite'> = {},
 ): KubernetesProvider | NodeListProvider {
   if (flags.nodeList !== undefined) return new NodeListProvider(flags.nodeList, runtime);
 

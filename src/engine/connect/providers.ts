@@ -198,11 +198,11 @@ function openNodesWithPodSubnets(
   runtime: Runtime,
   { pods, nodesRole }: ProviderOverrides,
 ): ProviderAccess['nodes'] {
-  const mustWrite = nodesRole === 'write';
+  const nodeNeeds = { pods: pods ?? 'sample', mustWrite: nodesRole === 'write' } as const;
   return role === 'look' && loaded.site.kubernetes.nodeList === undefined
     ? openNodesForAnnotations(flags, loaded, role, runtime)
     : {
-        provider: openNodesAsLeaseSource(flags, loaded, runtime, pods ?? 'sample', mustWrite),
+        provider: openNodesAsLeaseSource(flags, loaded, runtime, nodeNeeds),
         role,
       };
 }

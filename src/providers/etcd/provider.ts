@@ -9,7 +9,7 @@ import {
   formatEtcdPrefix,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
-import { listNeighborPrefixes } from '../../core/leases/enclosing-network.ts';
+import { listNeighborPrefixes, needsEnclosingCheck } from '../../core/leases/enclosing-network.ts';
 import { type Advice, advise, SHOW_STATE_COMMAND } from '../../core/model/advice.ts';
 import type { Change, EtcdChange } from '../../core/model/change.ts';
 import { CliError, ignoreCliError } from '../../core/model/errors.ts';
@@ -127,7 +127,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       : await this.open();
     this.#store = store;
     const keys = decodeSnapshot(snapshot);
-    return { description: store.description, keys, ...(await this.readOptionalState(store, keys)) };
+    return { keys, ...(await this.readOptionalState(store, keys)) };
   }
 
   private async open(): Promise<OpenStore> {
@@ -204,8 +204,12 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     yield latestResult;
     for await (const event of watchStore(this.store, value.keys.snapshot, signal)) {
       if (event.kind === 'changed') {
+        const previous = keys.snapshot;
         keys = decodeSnapshot(event.snapshot, keys);
-        enclosingPrefix = await findEnclosingPrefix(this.store, keys).catch(() => enclosingPrefix);
+        if (enclosingPrefix !== undefined || needsEnclosingCheck(previous, keys.snapshot))
+          enclosingPrefix = await findEnclosingPrefix(this.store, keys).catch(
+            () => enclosingPrefix,
+          );
         const origin = event.isContinuation ? ({ isFromEvent: true } as const) : {};
         const latestValue = { ...value, keys, enclosingPrefix };
         latestResult = { state: 'read', at: this.at, value: latestValue, ...origin };

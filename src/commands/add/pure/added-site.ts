@@ -9,7 +9,6 @@ import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
-import type { ObservedEtcd } from '../../../core/model/state.ts';
 import { PLACEHOLDER_BIGIP_NAME } from '../../../core/plan/bigip-name.ts';
 import {
   MAC_FROM_DEVICE,
@@ -21,7 +20,7 @@ import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
 import { checkSubnetIsExcluded, getRequestedBounds, proposeBounds } from './allocation-range.ts';
-import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
+import { checkConfigSupportsAdd, checkRequestedNetwork, type EtcdRead } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
 import { chooseSubnet, explainSelfIpAsSubnet, findSelfIpProblem } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
@@ -44,13 +43,13 @@ export interface AddedSite {
  */
 export function draftAddedSite(
   request: AddRequest,
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
   nodes: readonly KubeNode[],
 ): AddedSite | Finding {
   const networkRefusal = checkRequestedNetwork(request.network, etcd);
   if (networkRefusal) return networkRefusal;
 
-  const keys = assignReservationsToNodes(etcd.keys, nodes).etcdState ?? etcd.keys;
+  const keys = assignReservationsToNodes(etcd.value.keys, nodes).etcdState ?? etcd.value.keys;
   const network = { ...selectNetwork(request.network, keys), ...getRequestedBounds(request) };
   const siteWithoutBigip = readDraft(buildDraft(network)).site;
   const configRefusal = checkConfigSupportsAdd(siteWithoutBigip.network.config);

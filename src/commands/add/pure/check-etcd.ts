@@ -9,9 +9,12 @@ import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/other
 import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import type { ObservedEtcd } from '../../../core/model/state.ts';
+import type { ObservedEtcd, ObservedState } from '../../../core/model/state.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
+
+/** A successful read of etcd, with the address that messages name. */
+export type EtcdRead = Extract<ObservedState['etcd'], { state: 'read' }>;
 
 /** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
 export function checkEtcdSupportsAdd(etcd: ObservedEtcd): Finding | null {
@@ -56,9 +59,9 @@ export function checkConfigSupportsAdd(config: NetworkConfig): Finding | null {
 /** Checks that `--network` is given if etcd has no network config, and that it does not contradict an existing one. */
 export function checkRequestedNetwork(
   requestedCidr: string | undefined,
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
 ): Finding | null {
-  const { snapshot, config } = etcd.keys;
+  const { snapshot, config } = etcd.value.keys;
   if (!config?.ipv4) {
     if (requestedCidr !== undefined) return null;
     const prefixRefusal = checkPrefixEnding(etcd);
@@ -81,17 +84,21 @@ export function checkRequestedNetwork(
 }
 
 /** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */
-export function checkPrefixEnding(etcd: ObservedEtcd): Finding | null {
-  const { snapshot } = etcd.keys;
-  const fix = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, etcd.networks);
+export function checkPrefixEnding(etcd: EtcdRead): Finding | null {
+  const { keys, networks } = etcd.value;
+  const { snapshot } = keys;
+  const fix = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, networks);
   return fix === null
     ? null
     : createRefusal('config-missing', describeMissingConfig(etcd).message, fix);
 }
 
-export function describeMissingConfig(etcd: ObservedEtcd): { message: string; fix: string } {
+export function describeMissingConfig({ address, value: etcd }: EtcdRead): {
+  message: string;
+  fix: string;
+} {
   return {
-    message: `${etcd.description ?? 'etcd'} has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
+    message: `${address ?? 'etcd'} has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
     fix:
       suggestOtherPrefixes(etcd) ??
       'If flanneld already runs, compare --endpoints and --prefix with its settings.',

@@ -7,14 +7,19 @@ import { type Advice, advise } from '../../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
 import type { CliError } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import { getKnownNodes, type ObservedEtcd, type ObservedState } from '../../../core/model/state.ts';
+import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { draftAddedSite } from './added-site.ts';
-import { checkEtcdSupportsAdd, checkPrefixEnding, suggestOtherPrefixes } from './check-etcd.ts';
+import {
+  checkEtcdSupportsAdd,
+  checkPrefixEnding,
+  type EtcdRead,
+  suggestOtherPrefixes,
+} from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
@@ -43,10 +48,10 @@ export function planAdd(
   observed: ObservedState,
   daemonSet: KubeSubnetManager | null,
 ): AddPlan {
-  if (observed.etcd.state !== 'read') return { plan: EMPTY_PLAN };
-  const etcd = observed.etcd.value;
+  const { etcd } = observed;
+  if (etcd.state !== 'read') return { plan: EMPTY_PLAN };
   // The gate would refuse any plan for this prefix, so other causes and their advice would mislead.
-  const prefixError = checkPrefixAmongLeases(etcd);
+  const prefixError = checkPrefixAmongLeases(etcd.value);
   if (prefixError !== null) return refuse(prefixError, []);
 
   const nodes = getKnownNodes(observed.nodes);
@@ -54,7 +59,7 @@ export function planAdd(
   const warnings = leaseStoreFinding?.severity === 'warning' ? [leaseStoreFinding] : [];
 
   const refusal =
-    leaseStoreFinding?.severity === 'error' ? leaseStoreFinding : checkEtcdSupportsAdd(etcd);
+    leaseStoreFinding?.severity === 'error' ? leaseStoreFinding : checkEtcdSupportsAdd(etcd.value);
   const draft = refusal ?? draftAddedSite(requireCompleteRequest(request), etcd, nodes);
   if ('rule' in draft) return refuse(draft, warnings);
 
@@ -67,7 +72,7 @@ export function planAdd(
   const plan = adaptPlan(applyPlan, [...draft.warnings, ...warnings], etcd, isNewCluster);
   if (isNewCluster) return { plan, notes: draft.notes, conclusion: START_NEW_CLUSTER };
 
-  const { leases } = etcd.keys;
+  const { leases } = etcd.value.keys;
   const progress = {
     nodes,
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
@@ -93,7 +98,7 @@ function refuse(error: Finding, warnings: readonly Finding[]): AddPlan {
 function adaptPlan(
   plan: Plan,
   warnings: readonly Finding[],
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
   isNewCluster: boolean,
 ): Plan {
   const applyFindings = plan.findings
@@ -110,7 +115,7 @@ function adaptPlan(
   return {
     ...plan,
     findings: [...applyFindings, ...warnings.map((warning) => ({ ...warning, place: 'etcd' }))],
-    risks: [...plan.risks, ...assessLeaseReplacement(plan.changes, etcd.keys.leases)],
+    risks: [...plan.risks, ...assessLeaseReplacement(plan.changes, etcd.value.keys.leases)],
   };
 }
 
@@ -130,16 +135,12 @@ function adaptFinding(finding: Finding): Finding {
 }
 
 /** Names other prefixes. A new cluster gets no remaining steps, so this warning has their advice about lost keys. */
-function adaptNewNetworkWarning(
-  finding: Finding,
-  etcd: ObservedEtcd,
-  isNewCluster: boolean,
-): Finding {
+function adaptNewNetworkWarning(finding: Finding, etcd: EtcdRead, isNewCluster: boolean): Finding {
   const prefixFix = checkPrefixEnding(etcd)?.fix;
   if (prefixFix) return { ...finding, fix: prefixFix };
 
   const prefixAdvice =
-    suggestOtherPrefixes(etcd) ??
+    suggestOtherPrefixes(etcd.value) ??
     'If you meant to use an existing network, check --prefix and --endpoints.';
   const fix = isNewCluster ? advise`${prefixAdvice}\n${RESTORE_EMPTY_ETCD}` : prefixAdvice;
   return { ...finding, fix };

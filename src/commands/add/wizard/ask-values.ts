@@ -2,7 +2,6 @@ import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts'
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
-import type { ObservedEtcd } from '../../../core/model/state.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
@@ -15,7 +14,7 @@ import {
   validateDraftBigipField,
 } from '../../init/pure/site-draft.ts';
 import { draftAddedSite } from '../pure/added-site.ts';
-import { describeMissingConfig } from '../pure/check-etcd.ts';
+import { describeMissingConfig, type EtcdRead } from '../pure/check-etcd.ts';
 import { findLeasedSubnet, findSelfIpProblem } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
 import {
@@ -32,15 +31,15 @@ import {
  */
 export async function askRequiredValues(
   given: PartialAddRequest,
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
   leaseStoreWarning: Finding | null,
   runtime: Runtime,
 ): Promise<AddRequest> {
-  const hasConfig = etcd.keys.snapshot.config !== null;
+  const hasConfig = etcd.value.keys.snapshot.config !== null;
   const network =
     given.network ?? (hasConfig ? undefined : await askNetwork(etcd, leaseStoreWarning, runtime));
 
-  const draft = buildDraft(selectNetwork(network, etcd.keys));
+  const draft = buildDraft(selectNetwork(network, etcd.value.keys));
   const publicIP = given.publicIP ?? (await askBigipValue('publicIP', draft, runtime));
   const vtepMAC = given.vtepMAC ?? (await askBigipValue('vtepMAC', draft, runtime));
   return { ...given, network, publicIP, vtepMAC };
@@ -49,7 +48,7 @@ export async function askRequiredValues(
 /** Asks for the self IP if no value selects the subnet, and whether to keep a range that cannot exclude the subnet. */
 export async function askOptionalValues(
   given: AddRequest,
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
   nodes: readonly KubeNode[],
   runtime: Runtime,
 ): Promise<AddRequest> {
@@ -83,7 +82,7 @@ export function askEtcdApi(runtime: Runtime): Promise<'v2' | 'v3'> {
 }
 
 function askNetwork(
-  etcd: ObservedEtcd,
+  etcd: EtcdRead,
   leaseStoreWarning: Finding | null,
   runtime: Runtime,
 ): Promise<string> {
@@ -93,7 +92,7 @@ function askNetwork(
     message: 'Cluster CIDR of the new flannel network, such as 10.244.0.0/16:',
     check: async (cidr) => {
       if (cidr === '') return 'A value is required.';
-      const draft = buildDraft(selectNetwork(cidr, etcd.keys));
+      const draft = buildDraft(selectNetwork(cidr, etcd.value.keys));
       return findDraftErrorAt(draft, '/network', '/network/Network');
     },
   });
@@ -118,7 +117,7 @@ async function askBigipValue(
 
 async function askSelfIp(
   { network, publicIP }: AddRequest,
-  { keys }: ObservedEtcd,
+  { value: { keys } }: EtcdRead,
   runtime: Runtime,
 ): Promise<string | undefined> {
   const range = parseDraftNetworkConfig(buildDraft(selectNetwork(network, keys)))?.ipv4;

@@ -25,7 +25,7 @@ import {
   matchesReservation,
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
-import { describeWatchedNeighbor } from '../../leases/enclosing-network.ts';
+import { describeHarmToNeighborNetwork } from '../../leases/enclosing-network.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
 import { addRestoreAdviceForV2, RESTORE_LOST_KEYS } from '../../leases/lost-keys.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
@@ -277,7 +277,9 @@ function checkWidenedRange(
 /** Warns before a network config is written under an etcd prefix that has no keys yet, because the prefix may be misspelled. */
 function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
   if (configChange === undefined || hasFlannelKeys(store.snapshot)) return [];
-  const message = `This plan creates a new flannel network, because etcd has no keys under ${formatEtcdPrefix(store.snapshot.prefix)}.${describeWatchedNeighbor(store.snapshot)}`;
+  const creation = `This plan creates a new flannel network, because etcd has no keys under ${formatEtcdPrefix(store.snapshot.prefix)}.`;
+  const harm = describeHarmToNeighborNetwork(store.snapshot);
+  const message = harm === null ? creation : `${creation} ${harm}`;
   const fix =
     suggestParentPrefix(store.snapshot.prefix, []) ??
     addRestoreAdviceForV2(

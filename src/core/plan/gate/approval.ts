@@ -1,3 +1,5 @@
+import { formatPrefixArgument } from '../../flannel/snapshot.ts';
+
 /** How the writes of a plan were approved, which determines the risks that the safety gate accepts. */
 export type Approval =
   /** `--confirm`, or the site's name typed at a prompt. It accepts every risk. */
@@ -44,6 +46,5 @@ export interface SubnetFact {
 
 /** Returns the value that `--confirm` requires: the site's name, or the etcd prefix without a site file. */
 export function getConfirmationValue(siteName: string | null, etcdPrefix: string): string {
-  // The root prefix is stored without its slash.
-  return siteName ?? (etcdPrefix || '/');
+  return siteName ?? formatPrefixArgument(etcdPrefix);
 }

@@ -1,9 +1,6 @@
 import { formatShellOption } from '../../../util/shell-quote.ts';
-import { hasFlannelKeys } from '../../flannel/snapshot.ts';
-import {
-  adviseDeletingMisplacedKeys,
-  formatEnclosingPrefix,
-} from '../../leases/enclosing-network.ts';
+import { formatPrefixArgument, hasFlannelKeys } from '../../flannel/snapshot.ts';
+import { adviseDeletingMisplacedKeys } from '../../leases/enclosing-network.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { advise, ifSiteFile, joinAdvice } from '../../model/advice.ts';
 import { EMPTY_PLAN, isEtcdChange, type Plan } from '../../model/change.ts';
@@ -46,7 +43,7 @@ export function checkPrefixAmongLeases(etcd: ObservedEtcd): Finding | null {
   if (enclosingPrefix === undefined) return hasFlannelKeys(snapshot) ? null : checkNeighbor(etcd);
 
   const { prefix, config, leases } = snapshot;
-  const rightPrefix = formatEnclosingPrefix(enclosingPrefix);
+  const rightPrefix = formatPrefixArgument(enclosingPrefix);
   const message = `The prefix ${prefix} is in the folder that holds the leases of the flannel network under ${rightPrefix}. A key there can cut nodes off the pod network.`;
 
   const prefixFix = advise`flannel appends /subnets to the prefix itself, so ${ifSiteFile('correct etcd.prefix in the site file, or ')}pass:\n  ${formatShellOption('prefix', rightPrefix)}`;
@@ -64,7 +61,7 @@ export function checkPrefixAmongLeases(etcd: ObservedEtcd): Finding | null {
 /** Reports that another network watches the selected prefix: as an error while the prefix is empty, and otherwise as a warning. */
 function checkNeighbor({ keys: { snapshot }, neighborPrefix }: ObservedEtcd): Finding | null {
   if (neighborPrefix === undefined) return null;
-  const network = `network under ${formatEnclosingPrefix(neighborPrefix)}`;
+  const network = `network under ${formatPrefixArgument(neighborPrefix)}`;
   const message = `In etcd's v3 store, the flannel ${network} reads the keys under ${snapshot.prefix} as its own leases. Writing or deleting a key there can stop all pod traffic of that network.`;
   const restartFix = `After this change, restart flanneld on every node of the ${network}.`;
   const prefixFix = `Choose a prefix that does not start with ${neighborPrefix}/subnets.`;

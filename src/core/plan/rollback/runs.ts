@@ -24,7 +24,7 @@ import {
   reportReturnedValues,
 } from './earlier-rollbacks.ts';
 import { decodeEtcdBackup, moveKeyToPrefix } from './etcd/decode-backup.ts';
-import { reportUnusedConfig, skipMisplacedConfig } from './etcd/kept-config.ts';
+import { reportUnusedConfig } from './etcd/kept-config.ts';
 import { planEtcdRunRollback } from './etcd/run-rollback.ts';
 import { keepAnnotationsForLaterBigips } from './later-bigips.ts';
 import { planBigipNodeRollback } from './node-rollback.ts';
@@ -135,14 +135,12 @@ function planRecordedWrites(
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {
   if (etcdBackups.length === 0) return EMPTY_PLAN;
   const etcd = unwrapReadResult(observed.etcd);
-  const { keys } = etcd;
-  const { prefix } = keys.snapshot;
+  const { prefix } = etcd.keys.snapshot;
   const runs = sortBackupsByAge(etcdBackups).map((backup) => ({
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
-  const plan = planEtcdRunRollback(runs, keys, listMacsOfChangedTunnels(objects, observed));
-  return skipMisplacedConfig(plan, etcd);
+  return planEtcdRunRollback(runs, etcd, listMacsOfChangedTunnels(objects, observed));
 }
 
 /** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */

@@ -1,10 +1,7 @@
 import { isNodeLease } from '../../../flannel/lease.ts';
-import {
-  adviseDeletingMisplacedKeys,
-  formatEnclosingPrefix,
-} from '../../../leases/enclosing-network.ts';
+import { formatPrefixArgument } from '../../../flannel/snapshot.ts';
+import { adviseDeletingMisplacedKeys } from '../../../leases/enclosing-network.ts';
 import { advise, citeCommand, onOwnLine } from '../../../model/advice.ts';
-import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedEtcd } from '../../../model/state.ts';
 import { assignFindingToEtcd } from '../../etcd/copy-leases.ts';
@@ -17,14 +14,15 @@ export function reportUnusedConfig(etcd: ObservedEtcd): Finding | null {
   return reportMisplacedConfig(etcd) ?? reportConfigInUnusedStore(etcd);
 }
 
-function reportMisplacedConfig({
+/** Returns null unless the config lies among the leases of another network. */
+export function reportMisplacedConfig({
   keys: { snapshot },
   enclosingPrefix,
 }: ObservedEtcd): Finding | null {
   const { config } = snapshot;
   if (config === null || enclosingPrefix === undefined) return null;
 
-  const message = `The rollback keeps ${config.key} as it is. The flannel network under ${formatEnclosingPrefix(enclosingPrefix)} reads that key as an invalid lease, so you must delete it.`;
+  const message = `The rollback keeps ${config.key} as it is. The flannel network under ${formatPrefixArgument(enclosingPrefix)} reads that key as an invalid lease, so you must delete it.`;
   const fix = adviseDeletingMisplacedKeys([config], enclosingPrefix, snapshot);
   return assignFindingToEtcd(liveWarning('not-in-backup', config.key, message, fix));
 }
@@ -37,23 +35,4 @@ function reportConfigInUnusedStore({ keys, other }: ObservedEtcd): Finding | nul
   const message = `The rollback keeps the network config in etcd's ${api} store, although the nodes have their leases in the ${other.snapshot.api} store.`;
   const fix = advise`Unless the nodes are about to move to the ${api} store, delete flannel's keys there:${onOwnLine(citeCommand('migrate', '--retire', api))}`;
   return assignFindingToEtcd(liveWarning('not-in-backup', config.key, message, fix));
-}
-
-/** Omits the rollback of a config that lies among another network's leases. With that write, the gate would refuse the deletions too. */
-export function skipMisplacedConfig(plan: Plan<EtcdChange>, etcd: ObservedEtcd): Plan<EtcdChange> {
-  const warning = reportMisplacedConfig(etcd);
-  if (warning === null || plan.changes.every(({ kind }) => kind !== 'config')) return plan;
-
-  const otherFindings = plan.findings.filter(({ object }) => object !== warning.object);
-  // Every rollback keeps a config that its runs created. Skipping the change of an older config makes the rollback incomplete.
-  const isCreated = plan.findings.some(
-    ({ rule, object }) => rule === warning.rule && object === warning.object,
-  );
-  return {
-    ...plan,
-    changes: plan.changes.filter(({ kind }) => kind !== 'config'),
-    findings: [...otherFindings, isCreated ? warning : { ...warning, rule: 'rollback-incomplete' }],
-    // Only a change of the config has risks.
-    risks: [],
-  };
 }

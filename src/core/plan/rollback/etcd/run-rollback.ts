@@ -22,6 +22,7 @@ import {
 import { advise, citeCommand, ifSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
+import type { ObservedEtcd } from '../../../model/state.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
 import { checkFlanneldRestartNeeded } from '../../etcd/declared-keys.ts';
 import {
@@ -40,6 +41,7 @@ import {
   planConfigRestore,
   reportConflict,
 } from './file-restore.ts';
+import { reportMisplacedConfig } from './kept-config.ts';
 
 type KeyWrite = NonNullable<BackupDocument['changes']>[number];
 
@@ -63,9 +65,10 @@ interface RecordedWrite extends KeyWrite {
  */
 export function planEtcdRunRollback(
   runs: readonly RecordedRun[],
-  store: DecodedSnapshot,
+  etcd: ObservedEtcd,
   tunnelMacs: readonly string[],
 ): Plan<EtcdChange> {
+  const store = etcd.keys;
   const writes = runs.flatMap(({ before, writes }) =>
     writes.map((write) => ({ ...write, before })),
   );
@@ -92,6 +95,7 @@ export function planEtcdRunRollback(
   const configPlan = planConfigRollback(
     configWrites,
     simulateKeyChanges(remaining, copies.changes),
+    reportMisplacedConfig(etcd),
   );
   const [configChange] = configPlan.changes;
   const { config: configAfter } = simulateKeyChanges(remaining, configPlan.changes);
@@ -238,21 +242,20 @@ function haveSameValue(a: StoredLease | undefined, b: StoredLease | undefined): 
   return a?.stored.value === b?.stored.value;
 }
 
-/** @param store the keys in etcd once the leases have been rolled back */
-function planConfigRollback(history: readonly RecordedWrite[], store: DecodedSnapshot): KeyPlan {
+/**
+ * @param store the keys in etcd once the leases have been rolled back
+ * @param misplacedWarning set if the config lies among another network's leases
+ */
+function planConfigRollback(
+  history: readonly RecordedWrite[],
+  store: DecodedSnapshot,
+  misplacedWarning: Finding | null,
+): KeyPlan {
   const [firstWrite] = history;
   if (firstWrite === undefined) return EMPTY_KEY_PLAN;
   const { key, before: original } = firstWrite;
   const currentText = store.snapshot.config?.value ?? null;
-
-  let desiredText = currentText;
-  for (const { value, before } of history.toReversed()) {
-    const previousText = before.snapshot.config?.value;
-    if (previousText === undefined) continue;
-    // An earlier rollback may have reverted everything but the range.
-    if ([value, copyRangeBounds(value ?? '', previousText)].includes(desiredText))
-      desiredText = previousText;
-  }
+  const desiredText = traceConfig(history, currentText);
 
   const findings: Finding[] = [];
   if (original.snapshot.config === null) {
@@ -265,7 +268,25 @@ function planConfigRollback(history: readonly RecordedWrite[], store: DecodedSna
   if (desiredText === null || desiredText === currentText) return { changes: [], findings };
 
   const plan = planConfigWithSafeRange(desiredText, store);
+  if (misplacedWarning && plan.changes.length > 0) {
+    // With this write, the gate would refuse the deletions too. Every rollback keeps a config that its runs created.
+    const rule = original.snapshot.config === null ? 'not-in-backup' : 'rollback-incomplete';
+    return planSkippingKey({ ...misplacedWarning, rule });
+  }
   return { changes: plan.changes, findings: [...findings, ...plan.findings] };
+}
+
+/** Follows the writes to the config backwards from its current text. */
+function traceConfig(history: readonly RecordedWrite[], currentText: string | null): string | null {
+  let desiredText = currentText;
+  for (const { value, before } of history.toReversed()) {
+    const previousText = before.snapshot.config?.value;
+    if (previousText === undefined) continue;
+    // An earlier rollback may have reverted everything but the range.
+    if ([value, copyRangeBounds(value ?? '', previousText)].includes(desiredText))
+      desiredText = previousText;
+  }
+  return desiredText;
 }
 
 /** Plans writing an earlier config. The current range stays if the earlier one would let flannel allocate a reserved subnet. */
