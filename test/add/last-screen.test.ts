@@ -67,7 +67,7 @@ describe('the remaining steps', () => {
   const RESTART_CIS = 'Restart F5 Container';
   const PINGS = ['Ping a pool', 'If that ping'];
   const PIN_MACS = "A node's next";
-  const CREATE_SITE_FILE = 'To use diff';
+  const CREATE_SITE_FILE = 'To use apply';
   const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, ...PINGS, PIN_MACS, CREATE_SITE_FILE];
 
   const listSteps = (text: string) => [...text.matchAll(STEP_PATTERN)].map(([, start]) => start);

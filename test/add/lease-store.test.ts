@@ -315,7 +315,8 @@ describe('if no node has a lease in etcd', () => {
     expect(result).toEndWith(0, {
       stdout: [
         /1\. .* restore BACKUP .* before you restart any flanneld/,
-        'again with --kubeconfig',
+        'again once the nodes have leases',
+        expect.not.stringContaining('again with --kubeconfig'),
         DOUBT,
       ],
     });

@@ -184,7 +184,8 @@ export const WRITE_OPTIONS = {
   ...YES_OPTION,
   confirm: {
     type: 'string',
-    describe: 'Confirm a disruptive change. The value must be the site name',
+    describe:
+      'Confirm a disruptive change with the site name, or with the etcd prefix if there is no site file',
   },
   ...DRY_RUN_OPTION,
   'backup-dir': {

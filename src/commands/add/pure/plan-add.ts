@@ -75,6 +75,7 @@ export function planAdd(
   const { leases } = etcd.value.keys;
   const progress = {
     nodes,
+    hasKubeconfig: observed.nodes.state !== 'skipped',
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
   };

@@ -22,16 +22,15 @@ export const START_NEW_CLUSTER = advise`Next, start flanneld on the nodes.\nOnce
 
 const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`;
 const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
-const ANNOTATE_AND_START_CIS =
-  'For F5 Container Ingress Services (CIS), run this command again with --kubeconfig to annotate the Nodes. Then start CIS, and publish a Service.';
 const RESTART_CIS =
   "Restart F5 Container Ingress Services (CIS), which still has a node's old MAC.";
 const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
-const CREATE_SITE_FILE = advise`To use diff and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
+const CREATE_SITE_FILE = advise`To use apply and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
 
 interface ClusterProgress {
   /** The Nodes before the plan is applied. Empty if they were not read. */
   readonly nodes: readonly KubeNode[];
+  readonly hasKubeconfig: boolean;
   readonly hasNodeLeases: boolean;
   /** True if Nodes have flannel's annotations once the plan is applied. False if the Nodes were not read. */
   readonly hasAnnotatedNodes: boolean;
@@ -72,7 +71,7 @@ interface CisStep {
 function chooseCisStep(
   { site }: AddedSite,
   plan: Plan,
-  { nodes, hasAnnotatedNodes }: ClusterProgress,
+  { nodes, hasKubeconfig, hasAnnotatedNodes }: ClusterProgress,
 ): CisStep {
   // Only a Node without a lease stays unannotated. The plan's warning names it, and the last screen has no room to repeat that.
   if (warnsAboutStaleArpEntries(plan))
@@ -82,7 +81,11 @@ function chooseCisStep(
     const text = `${START_CIS} If CIS already publishes pods on a newly annotated Node, restart it. ${describeRestartPrice(UNKNOWN_CIS)}`;
     return { text, isRestart: true };
   }
-  return { text: hasAnnotatedNodes ? START_CIS : ANNOTATE_AND_START_CIS, isRestart: false };
+  if (hasAnnotatedNodes) return { text: START_CIS, isRestart: false };
+
+  const condition = hasKubeconfig ? 'once the nodes have leases,' : 'with --kubeconfig';
+  const text = `For F5 Container Ingress Services (CIS), run this command again ${condition} to annotate the Nodes. Then start CIS, and publish a Service.`;
+  return { text, isRestart: false };
 }
 
 function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): Advice[] {
