@@ -89,12 +89,15 @@ function outlineChangeDuring(fault: RandomEvent): Situation {
 }
 
 export const SITUATIONS = {
+  // The leases come from another cluster, which shares one or all pod IPs with the site's cluster.
   'shared-pod-ips': outlineWrongCluster(
     fc.record({ sharedPodIps: oneOf('one', 'all'), podPort: oneOf(8080, 80) }),
   ),
+  // The leases come from another cluster, which has its own pool on the BIG-IP.
   'other-cluster-pool': outlineWrongCluster(
     fc.record({ hasPool: fc.constant(true), podPort: oneOf(8080, 80) }),
   ),
+  // The leases come from a cluster with another ID, which has only some of the site's subnets, and may have others.
   'smaller-cluster': {
     typicalEvent: anyOtherCluster,
     site: workingSite({
@@ -110,6 +113,7 @@ export const SITUATIONS = {
       [anyDelay, anyWriter],
     ],
   },
+  // The site's own cluster gets a new ID, and its nodes then change. The user may update `clusterId` later.
   'new-cluster-id': {
     typicalEvent: anyNewId,
     site: workingSite({ hasClusterId: fc.constant(true) }),
@@ -121,6 +125,7 @@ export const SITUATIONS = {
       [{ seconds: 70 }, fc.oneof(anyApply, fc.record({ type: oneOf('site-file-accepts-id') }))],
     ],
   },
+  // A machine rejoins under a new name. Its old Node stays NotReady, with the same address or subnet.
   'leftover-node': {
     typicalEvent: anyRejoin,
     site: workingSite({ leases: oneOf('kubernetes', 'calico') }),
@@ -130,6 +135,7 @@ export const SITUATIONS = {
       [anyDelay, anyWatch],
     ],
   },
+  // `watch` reloads the site file while the pools are slow or unreadable.
   'site-file-reload': {
     typicalEvent: reload,
     site: anySiteWithOtherPath,
@@ -139,6 +145,7 @@ export const SITUATIONS = {
       [SOON, reload],
     ],
   },
+  // Listing the pools takes 5 to 20 s when `watch` starts.
   'slow-first-read': {
     typicalEvent: anySlowPoolList,
     site: anySiteWithOtherPath,
@@ -148,6 +155,8 @@ export const SITUATIONS = {
       [anyDelay, { type: 'node-joins' }],
     ],
   },
+  // A BIG-IP ends all sessions, and rejects the correct password for up to 30 s.
   'refused-login': outlineChangeDuring(anyLoginRefusal),
+  // A BIG-IP ends all sessions, and responds with HTTP 503 for up to 90 s.
   'rest-restart': outlineChangeDuring(anyRestRestart),
 } satisfies Record<string, Situation>;
