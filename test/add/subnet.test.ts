@@ -275,7 +275,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       'Docker',
       'Apply these changes?',
       'Applied and verified',
-      '1. To complete the change, restart flanneld',
+      '1. To complete the change, restart flanneld on every node, one node at a time.',
       '2. On the BIG-IP',
       'start CIS',
       'doctor ping',

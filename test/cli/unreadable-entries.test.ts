@@ -72,6 +72,19 @@ describe.each([
     expect(await program('apply', '--yes')).toEndWith(0, { stdout: [afterBadValue] });
   });
 
+  it('need no gradual restart, even if the config changes too', async () => {
+    const config = JSON.stringify({ ...JSON.parse(CONFIG_VALUE), SubnetMax: '10.244.50.0' });
+    await client.put(`${ETCD_PREFIX}/config`, config);
+    expect(await program('apply', '--yes')).toEndWith(0, {
+      stdout: ['SubnetMax', 'first: bigip. Then restart flanneld on every node.'],
+    });
+
+    await client.remove(`${SUBNETS}/bigip`);
+    await client.put(`${ETCD_PREFIX}/config`, config);
+    await client.put(`${SUBNETS}/10.244.100.0-24`, '{broken');
+    expect(await program('apply', '--yes')).toEndWith(0, { stdout: ['SubnetMax', RESTART_ALL] });
+  });
+
   it('with a bad key must all be removed before flanneld is restarted', async () => {
     const { stdout } = await program('remove', '10.244.120.0/24', '--yes');
     expect(stdout).toContain(

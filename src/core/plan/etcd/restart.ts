@@ -91,11 +91,13 @@ export function describeRequiredRestarts(
     hasNewConfig || scopes.includes('every-node') ? 'every-node' : scopes[0];
   if (scope === undefined) return [];
 
-  const instruction = `restart flanneld ${RESTART_SCOPE_TEXT[scope]}`;
   const remainingInvalidKeys = store.leases
     .filter(({ subnets, stored }) => subnets.length === 0 && !changedKeys.has(stored.key))
     .filter(({ object }) => object !== nested?.configKey)
     .map(({ name }) => escapeUnprintable(name));
+  // An invalid key or lease can cut off each node until its flanneld restarts, so a gradual restart would prolong the outage.
+  const isUrgent = scopes.length > 0 || remainingInvalidKeys.length > 0;
+  const instruction = `restart flanneld ${RESTART_SCOPE_TEXT[scope]}${isUrgent ? '' : ', one node at a time'}`;
   if (remainingInvalidKeys.length === 0) return [`To complete the change, ${instruction}.`];
   return [
     `Delete the remaining invalid keys first: ${truncatedList(remainingInvalidKeys)}. Then ${instruction}.`,
