@@ -51,8 +51,11 @@ interface ConditionalPart {
   readonly fallback: Advice;
 }
 
+/** Writes text that depends on the name of flanneld's systemd unit, without `.service`. The name is null if no unit may be used. */
+type UnitText = (unitName: string | null) => string;
+
 type ResolvedPart = string | AdvisedCommand | typeof SITE_EDIT;
-type AdvicePart = ResolvedPart | ConditionalPart;
+type AdvicePart = ResolvedPart | ConditionalPart | UnitText;
 
 class StructuredAdvice {
   constructor(readonly parts: readonly AdvicePart[]) {}
@@ -141,6 +144,15 @@ export function inFullReport(advice: Advice, abridged: Advice = ''): Advice {
   return ifAvailable('full report', advice, abridged);
 }
 
+/** Creates advice that names flanneld's unit. The name is `flanneld`, unless `withFlanneldUnit` supplies another. */
+export function forFlanneldUnit(write: (unitName: string) => string, withoutUnit = ''): Advice {
+  return joinAdvice([(unitName) => (unitName === null ? withoutUnit : write(unitName))]);
+}
+
+export function withFlanneldUnit(advice: Advice, unitName: string | null): Advice {
+  return mapParts(advice, (part) => (typeof part === 'function' ? part(unitName) : part));
+}
+
 /** Cites a command that needs a site file. A run without one is told to create it first. */
 export function citeWithSiteFile(name: CommandName, ...args: string[]): Advice {
   const command = citeCommand(name, ...args);
@@ -163,7 +175,7 @@ export function resolveAdviceParts(
           isAvailable(part.prerequisite) ? part.advice : part.fallback,
           isAvailable,
         )
-      : [part],
+      : [typeof part === 'function' ? part('flanneld') : part],
   );
 }
 

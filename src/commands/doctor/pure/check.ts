@@ -148,6 +148,8 @@ export interface Remediation<Command = FixCommand> {
   readonly commands: readonly Command[];
   /** Describes in complete sentences what the commands disrupt. It is the word `nothing` for a safe fix. */
   readonly interrupts: string;
+  /** Present if `interrupts` omits the impact of restarting flanneld. `boundUnits` lists the units that the fix stops too, if they are known. */
+  readonly flanneldRestart?: { readonly boundUnits: readonly string[] | undefined };
   /** True if restarting flanneld has the same effect as the commands. */
   readonly isFixedByFlanneldRestart?: true;
 }

@@ -4,6 +4,7 @@ import {
   type FlagOverrides,
   mapCommands,
   mapTexts,
+  withFlanneldUnit,
   withoutPrerequisite,
 } from '../../../core/model/advice.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
@@ -15,7 +16,7 @@ import { StepRunner } from './check-steps.ts';
 import { listCheckSteps } from './check-table.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
-import { findFlanneldUnitName, nameFlanneldUnit } from './fixes/flanneld-unit.ts';
+import { findFlanneldUnitName } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
 import { describeCutOffs } from './fixes/remediation.ts';
@@ -68,20 +69,18 @@ export function concludeDiagnosis(
   applyImpact = 'nothing',
 ): Diagnosis<Advice> {
   const { localNode, isWatchPaused } = basis;
+  const unitName = (localNode && findFlanneldUnitName(localNode.host, basis.site)) ?? 'flanneld';
   const assessment = assessFindings(accountForUnreadParts(findings, basis), {
     ...basis,
     localNode: localNode?.lease?.name,
     isSelected,
-    renderFix: createFixRenderer(localNode, basis, applyImpact),
+    renderFix: createFixRenderer(localNode, basis, applyImpact, unitName),
   });
-  const unitName = localNode && findFlanneldUnitName(localNode.host, basis.site);
-  const checks = assessment.checks
-    .map((check) => (isWatchPaused ? withholdApply(check) : check))
-    .map((check) => (unitName ? nameFlanneldUnit(check, unitName) : check));
+  const checks = assessment.checks.map((check) => (isWatchPaused ? withholdApply(check) : check));
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
   return mapDiagnosisAdvice(diagnosis, (advice) => {
     const applicable = basis.isSiteDerived ? withoutPrerequisite(advice, 'site file') : advice;
-    return mapTexts(applicable, (text) => addKubectlFlags(text, basis));
+    return mapTexts(withFlanneldUnit(applicable, unitName), (text) => addKubectlFlags(text, basis));
   });
 }
 

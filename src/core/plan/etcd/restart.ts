@@ -34,8 +34,11 @@ export function onlyRevertsVniToRunningValue(
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */
-export const FLANNELD_RESTART_IMPACT =
-  'Restarting flanneld interrupts no traffic. However, if docker.service requires flanneld.service, as on RHEL, Docker restarts too.';
+export function describeFlanneldRestart(unitName: string): string {
+  return `Restarting flanneld interrupts no traffic. However, if docker.service requires ${unitName}.service, as on RHEL, Docker restarts too.`;
+}
+
+export const FLANNELD_RESTART_IMPACT = describeFlanneldRestart('flanneld');
 
 /** Returns whether a change turns `GBP` on or off. A starting flanneld recreates a device whose setting differs from the config. */
 export function changesGbp(change: Change, { config, snapshot }: DecodedSnapshot): boolean {

@@ -24,13 +24,14 @@ import {
   advise,
   citeCommand,
   citeNodeCommand,
+  forFlanneldUnit,
   joinAdvice,
   onOwnLine,
 } from '../../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { BigIp } from '../../site/site.ts';
-import { FLANNELD_RESTART_IMPACT } from '../etcd/restart.ts';
+import { describeFlanneldRestart } from '../etcd/restart.ts';
 
 export interface MatchedNode {
   readonly node: KubeNode;
@@ -222,14 +223,16 @@ function suggestNewMacs(group: DuplicateGroup): Advice {
     diffFlannelAnnotations(node.annotations, lease.publicIP, lease.mac).length === 0;
   // CIS already knows the MAC of an annotated Node.
   const original = group.find(isAnnotated) ?? group[0];
-  const restartOn = ({ node }: MatchedNode) => `\n  systemctl restart flanneld  # on ${node.name}`;
+  const restartOn = ({ node }: MatchedNode) =>
+    forFlanneldUnit((unit) => `\n  systemctl restart ${unit}  # on ${node.name}`);
+  const impact = forFlanneldUnit((unit) => `\n${describeFlanneldRestart(unit)}`);
   const cloneCommands = group
     .filter((match) => match !== original)
     .map((clone) => {
       const pin = citeNodeCommand('node pin-mac', '--force', '--mac', deriveUniqueMac(clone.lease));
       return advise`${onOwnLine(pin)}  # on ${clone.node.name}${restartOn(clone)}`;
     });
-  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}\n${FLANNELD_RESTART_IMPACT}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
+  return advise`Run these commands as root, in this order and without a pause:${joinAdvice(cloneCommands)}${restartOn(original)}${impact}\nThen update the Nodes' annotations with ${citeCommand('apply', '--only', 'nodes')}, and restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 }
 
 /** Warns about node leases that match no Node. Reservations are exempt, because they can belong to other devices. */

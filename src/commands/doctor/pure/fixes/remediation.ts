@@ -8,7 +8,6 @@ import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
-import { FLANNELD_RESTART_IMPACT } from '../../../../core/plan/etcd/restart.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
@@ -71,16 +70,13 @@ export function describeImpact({ interrupts }: Pick<Remediation, 'interrupts'>):
   return interrupts === 'nothing' ? 'No traffic is interrupted.' : interrupts;
 }
 
-const DOCKER_RESTART_IMPACT = 'If docker.service requires flanneld.service, Docker restarts too.';
-
 export const NEW_SUBNET_IMPACT = 'The node may get a new subnet. Its pods must then be recreated.';
 
 /** Puts another impact before that of a fix, which then no longer says that it interrupts no traffic. */
-export function addImpact(fix: Remediation, impact: string): Remediation {
+export function addImpact<Step>(fix: Remediation<Step>, impact: string): Remediation<Step> {
   if (impact === 'nothing') return fix;
   if (fix.interrupts === 'nothing') return { ...fix, interrupts: impact };
-  const ownImpact = fix.interrupts.replace(FLANNELD_RESTART_IMPACT, DOCKER_RESTART_IMPACT);
-  return { ...fix, interrupts: `${impact} ${ownImpact}` };
+  return { ...fix, interrupts: `${impact} ${fix.interrupts}` };
 }
 
 /** Creates a fix that runs the commands and then restarts flanneld, by default on the local node. */
@@ -90,7 +86,7 @@ export function createFlanneldRestartFix(
 ): Remediation {
   return {
     ...createFlanneldStartupFix(...commands, { verb: 'restart', ...nodes }),
-    interrupts: FLANNELD_RESTART_IMPACT,
+    flanneldRestart: { boundUnits: [] },
   };
 }
 
@@ -113,17 +109,7 @@ export function createFlanneldStopFix(
   boundUnits: readonly string[] | undefined,
 ): Remediation {
   const fix = createFlanneldRestartFix([{ verb: 'stop' }, ...commands]);
-  if (boundUnits === undefined) {
-    const interrupts = `${FLANNELD_RESTART_IMPACT} If Docker has BindsTo=flanneld.service, you must start Docker and the kubelet again afterwards.`;
-    return { ...fix, interrupts };
-  }
-  if (boundUnits.length === 0) return fix;
-
-  return {
-    ...fix,
-    commands: [...fix.commands, `systemctl start ${boundUnits.map(quoteShellWord).join(' ')}`],
-    interrupts: `Stopping flanneld also stops these units until the last command starts them: ${boundUnits.join(', ')}. A restart of Docker may restart this node's pods.`,
-  };
+  return { ...fix, flanneldRestart: { boundUnits } };
 }
 
 /** Returns the nodes on which to restart flanneld after a malformed lease is deleted from etcd. */

@@ -6,6 +6,7 @@ import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, asCommandLine } from '../../../../core/model/advice.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
+import { describeFlanneldRestart } from '../../../../core/plan/etcd/restart.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
@@ -30,10 +31,14 @@ export function createFixRenderer(
   localNode: HostNode | null,
   { site, observed }: Observations,
   applyImpact: string,
+  unitName: string,
 ): FixRenderer {
   const nodeName = storesSubnetsInKubernetes(site) ? localNode?.lease?.name : undefined;
+  const renderSystemdAction = createSystemdRenderer(unitName);
   const render =
-    nodeName === undefined ? chooseFlanneldRenderer(localNode, observed) : renderSystemdAction;
+    nodeName === undefined
+      ? chooseFlanneldRenderer(localNode, observed, renderSystemdAction)
+      : renderSystemdAction;
 
   return (id, remediation, advice) => {
     // If flannel stores its leases in Kubernetes, a restart of its pod takes the place of `node repair`.
@@ -47,8 +52,31 @@ export function createFixRenderer(
     });
     const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
     const fix = runsApply(remediation) ? addImpact(remediation, applyImpact) : remediation;
-    return { remediation: { ...addImpact(fix, subnetLoss), commands }, advice };
+    const rendered = { ...addImpact(fix, subnetLoss), commands };
+    return { remediation: addRestartEffects(rendered, unitName), advice };
   };
+}
+
+/** Adds what a restart of flanneld does to other units, and the command that starts them again. */
+function addRestartEffects(
+  { flanneldRestart, ...fix }: Remediation<Advice>,
+  unitName: string,
+): Remediation<Advice> {
+  if (flanneldRestart === undefined) return fix;
+
+  const { boundUnits } = flanneldRestart;
+  if (boundUnits?.length) {
+    const start = `systemctl start ${boundUnits.map(quoteShellWord).join(' ')}`;
+    const interrupts = `Stopping flanneld also stops these units until the last command starts them: ${boundUnits.join(', ')}. A restart of Docker may restart this node's pods.`;
+    return addImpact({ ...fix, commands: [...fix.commands, start], interrupts }, fix.interrupts);
+  }
+
+  const impact =
+    fix.interrupts === 'nothing'
+      ? describeFlanneldRestart(unitName)
+      : `${fix.interrupts} If docker.service requires ${unitName}.service, Docker restarts too.`;
+  const bindingImpact = ` If Docker has BindsTo=${unitName}.service, you must start Docker and the kubelet again afterwards.`;
+  return { ...fix, interrupts: boundUnits === undefined ? impact + bindingImpact : impact };
 }
 
 /** `apply --prune` does not count, because its fix has the impact of its own plan. */
@@ -96,6 +124,7 @@ function suggestFlannelRestart(nodeName: string, { nodes }: ObservedState): Reme
 function chooseFlanneldRenderer(
   localNode: HostNode | null,
   { nodes }: ObservedState,
+  renderSystemdAction: FlanneldRenderer,
 ): FlanneldRenderer {
   const { flanneld, hostname } = localNode?.host ?? {};
   if (typeof flanneld !== 'object' || !flanneld.isPod) return renderSystemdAction;
@@ -103,7 +132,7 @@ function chooseFlanneldRenderer(
   const knownNodes = nodes.state === 'read' ? nodes.value : [];
   const localIP = localNode?.publicIP ?? '';
   const node = knownNodes.find(({ internalIPs }) => internalIPs.includes(localIP));
-  return createKubectlRenderer(node?.name ?? hostname ?? '', knownNodes);
+  return createKubectlRenderer(node?.name ?? hostname ?? '', knownNodes, renderSystemdAction);
 }
 
 /** These label selectors for flannel pods are mutually exclusive, so that no pod is restarted twice. */
@@ -119,18 +148,23 @@ function buildPodRestartCommands(nodeName: string | undefined): string[] {
 /** Converts a start, stop or restart of flanneld to shell commands. */
 type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
 
-/** Renders a flanneld action as a systemctl command, with the affected nodes in a trailing comment. */
-function renderSystemdAction({ verb, on, where }: FlanneldAction): readonly string[] {
-  const comment = on === undefined ? where : `on ${[on].flat().join(', ')}`;
-  // A plain stop also stops the units that require flanneld, such as Docker and the kubelet, and no start of flanneld brings them back.
-  const jobMode = verb === 'stop' ? ' --job-mode=ignore-dependencies' : '';
-  return [`systemctl ${verb} flanneld${jobMode}${comment === undefined ? '' : `   # ${comment}`}`];
+/** Creates a renderer that writes systemctl commands, with the affected nodes in a trailing comment. */
+function createSystemdRenderer(unitName: string): FlanneldRenderer {
+  return ({ verb, on, where }) => {
+    const comment = on === undefined ? where : `on ${[on].flat().join(', ')}`;
+    // A plain stop also stops the units that require flanneld, such as Docker and the kubelet, and no start of flanneld brings them back.
+    const jobMode = verb === 'stop' ? ' --job-mode=ignore-dependencies' : '';
+    return [
+      `systemctl ${verb} ${unitName}${jobMode}${comment === undefined ? '' : `   # ${comment}`}`,
+    ];
+  };
 }
 
 /** Creates a renderer for clusters in which flanneld runs as a pod. That is possible even if the leases are in etcd. */
 function createKubectlRenderer(
   localNodeName: string,
   nodes: readonly KubeNode[],
+  renderSystemdAction: FlanneldRenderer,
 ): FlanneldRenderer {
   return (action) => {
     const { verb, on = [], where } = action;

@@ -3,7 +3,7 @@ import { DEFAULT_FLANNELD_UNIT } from '../../../../../core/flannel/flanneld-unit
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { nameCommand } from '../../../../../core/model/advice.ts';
+import { forFlanneldUnit, nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import {
@@ -145,8 +145,10 @@ function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void
       ...createFlanneldStartupFix({ verb: 'start' }),
       interrupts: describeNewMacImpact(node, site) ?? 'nothing',
     },
-    advice:
-      'If Docker and the kubelet have stopped with flanneld, start them too. If flanneld stops again, run `journalctl -u flanneld` to see why.',
+    advice: forFlanneldUnit(
+      (unit) =>
+        `If Docker and the kubelet have stopped with flanneld, start them too. If flanneld stops again, run \`journalctl -u ${unit}\` to see why.`,
+    ),
     impact: MAY_BREAK_LOCAL_NODE,
   });
 }
@@ -199,7 +201,9 @@ function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, repor
     publicIP === null
       ? `flanneld is running, but no lease contains an IP of this host, and ${deviceName} does not exist.`
       : `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`;
-  const advice = 'If the restart does not help, run `journalctl -u flanneld` to see why.';
+  const advice = forFlanneldUnit(
+    (unit) => `If the restart does not help, run \`journalctl -u ${unit}\` to see why.`,
+  );
   const cause = failureOf(['linux-flanneld']);
   report.problem('linux-node', {
     message,
