@@ -85,7 +85,7 @@ function suggestCisRepair(
     context,
   );
   const mayBeLate = id === 'bigip-fdb' && mayNextPollWriteRecords(lostPaths, traffic, context);
-  if (mayBeLate && misreading === null) return suggestWaitingForPoll(traffic);
+  if (mayBeLate && misreading === null) return suggestWaitingForPoll(traffic, context);
 
   const contestedPartition = findContestedPartitionOnSite(context);
   if (contestedPartition !== null)

@@ -2,8 +2,6 @@
 
 import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { isUnavailable } from '../../../../core/cis/deployment.ts';
-import { listCisDeploymentsUsingTunnel } from '../../../../core/cis/known-deployments.ts';
-import { filterCisOfUnit } from '../../../../core/cis/partitions.ts';
 import { getCisBehavior } from '../../../../core/cis/releases.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import {
@@ -13,13 +11,18 @@ import {
 } from '../../../../core/flannel/annotations.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../core/model/advice.ts';
-import { listReadItems } from '../../../../core/model/reading.ts';
 import { getKnownNodes } from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import {
+  explainOutsideEndpoints,
+  guardAgainstOutsideEndpoints,
+} from '../causes/outside-endpoint.ts';
 import type { CheckContext } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
+import { nameCisToRestart, selectCisDeployments } from './cis-restart.ts';
+import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
 import { createNonDisruptiveFix } from './remediation.ts';
 
 /** The default of `--node-poll-interval`. */
@@ -27,19 +30,33 @@ const POLL_INTERVAL_MS = 30_000;
 
 const POLL_DELAY = 'CIS up to 2.11.0 reads the Nodes only every 30 seconds.';
 
-export function suggestWaitingForPoll({
-  needsPodPaths,
-}: Traffic): Pick<CheckDetails, 'remediation' | 'advice'> {
-  if (needsPodPaths) {
+export function suggestWaitingForPoll(
+  traffic: Traffic,
+  context: CheckContext,
+): Pick<CheckDetails, 'remediation' | 'advice'> {
+  const advice = adviseRestartAfterWait(traffic, context);
+  if (traffic.needsPodPaths) {
     const purpose = `${POLL_DELAY} Wait for its next read.`;
-    return {
-      remediation: { purpose, ...createNonDisruptiveFix(citeCommand('doctor', '--wait 1m')) },
-    };
+    const wait = createNonDisruptiveFix(citeCommand('doctor', '--wait 1m'));
+    return { remediation: { purpose, ...wait }, advice };
   }
   // If no pool needs the tunnel, a missing record is only a warning, for which `doctor --wait` does not wait.
-  return {
-    advice: `${POLL_DELAY} Run doctor again in a minute. If the record is still missing, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING}`,
-  };
+  return { advice: `${POLL_DELAY} Run doctor again in a minute. ${advice}` };
+}
+
+/** CIS may hang, and `doctor` cannot always wait to find that out, for example with a support bundle. */
+function adviseRestartAfterWait(traffic: Traffic, context: CheckContext): string {
+  const instruction = `If the record is then still missing, restart ${nameCisToRestart(traffic)}`;
+  const partition = findContestedPartitionOnSite(context);
+  const obstacle =
+    partition === null
+      ? explainOutsideEndpoints('bigip-fdb', traffic)
+      : describeContestedPartition(partition);
+  if (obstacle !== null) return `${instruction}, but resolve the following first. ${obstacle}`;
+
+  const advice = `${instruction}. ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING}`;
+  const isCisKnown = selectCisDeployments(traffic, context).tunnelDeployments.length > 0;
+  return isCisKnown ? advice : guardAgainstOutsideEndpoints(advice, traffic);
 }
 
 /** Returns whether the next poll of CIS may write the FDB records that these paths are missing. */
@@ -53,18 +70,16 @@ export function mayNextPollWriteRecords(
   return mayCisPoll(traffic, context) && areAnnotationsRight(lostPaths, traffic);
 }
 
-function mayCisPoll(
-  { bigip, device }: Traffic,
-  { cisVersion, cisDeployments }: CheckContext,
-): boolean {
+function mayCisPoll(traffic: Traffic, context: CheckContext): boolean {
   const mayPoll = (version: string | null) =>
-    getCisBehavior(cisVersion ?? version)?.pollsNodes ?? true;
-  const allDeployments = listReadItems(cisDeployments);
+    getCisBehavior(context.cisVersion ?? version)?.pollsNodes ?? true;
+  const { allDeployments, tunnelDeployments, unitDeployments } = selectCisDeployments(
+    traffic,
+    context,
+  );
   if (allDeployments.length === 0) return mayPoll(null);
 
-  const deployments = listCisDeploymentsUsingTunnel(device.tunnel?.path ?? '', allDeployments);
-  const ownDeployments = filterCisOfUnit(deployments, bigip, device);
-  const candidates = ownDeployments.length > 0 ? ownDeployments : deployments;
+  const candidates = unitDeployments.length > 0 ? unitDeployments : tunnelDeployments;
   return candidates.some((cis) => !isUnavailable(cis) && mayPoll(cis.version));
 }
 

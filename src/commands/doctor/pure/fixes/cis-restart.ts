@@ -26,42 +26,56 @@ import type { CheckContext } from '../check-context.ts';
 import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
 import type { CheckDetails } from '../findings.ts';
 
+/** Narrows the CIS Deployments down to those of the BIG-IP's tunnel, and then to those of this unit of an HA pair. */
+export function selectCisDeployments({ bigip, device }: Traffic, context: CheckContext) {
+  const allDeployments = listReadItems(context.cisDeployments);
+  const tunnelDeployments = listCisDeploymentsUsingTunnel(
+    device.tunnel?.path ?? '',
+    allDeployments,
+  );
+  const unitDeployments = filterCisOfUnit(tunnelDeployments, bigip, device);
+  return { allDeployments, tunnelDeployments, unitDeployments };
+}
+
+export function nameCisToRestart({ bigip, device }: Traffic): string {
+  return device.peers.length === 0 ? 'CIS' : `only the CIS of ${bigip.name}`;
+}
+
 /** The fix has commands only if the Deployment is known, and if no Node is known to need its annotations first. */
 export function suggestCisRestart(
   traffic: Traffic,
-  { cisVersion, cisDeployments }: CheckContext,
+  context: CheckContext,
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const { bigip, device } = traffic;
-  const tunnel = device.tunnel?.path ?? '';
-  const allDeployments = listReadItems(cisDeployments);
-  const tunnelDeployments = listCisDeploymentsUsingTunnel(tunnel, allDeployments);
+  const tunnel = traffic.device.tunnel?.path ?? '';
+  const { allDeployments, tunnelDeployments, unitDeployments } = selectCisDeployments(
+    traffic,
+    context,
+  );
   if (allDeployments.length > 0 && tunnelDeployments.length === 0) {
     return {
       advice: `Run CIS with --flannel-name=${quoteShellWord(tunnel)}. This BIG-IP needs that flag, but no CIS Deployment has it. To list the CIS Deployments, run:\n  ${FIND_CIS_COMMAND}\n${CIS_START_WARNING}`,
     };
   }
 
-  const deployments = filterCisOfUnit(tunnelDeployments, bigip, device);
   const restart: CisRestart = {
-    cisVersion: cisVersion ?? selectCostliestRelease(deployments),
+    cisVersion: context.cisVersion ?? selectCostliestRelease(unitDeployments),
     unannotatedNodes: listUnannotatedNodesWithMembers(traffic),
   };
   const deletion = mayKeepStaleEntries(restart) ? adviseDeletingStaleEntries(traffic) : null;
   const lastSteps = deletion === null ? '' : `\n${deletion}`;
-  const instruction =
-    device.peers.length === 0 ? 'Restart CIS.' : `Restart only the CIS of ${bigip.name}.`;
-  if (tunnelDeployments.length > 0 && deployments.length === 0) {
+  const instruction = `Restart ${nameCisToRestart(traffic)}.`;
+  if (tunnelDeployments.length > 0 && unitDeployments.length === 0) {
     const names = tunnelDeployments.map(formatDeploymentName).join(', ');
     return {
       advice: `${instruction} These Deployments have the tunnel ${tunnel}, but none has a --bigip-url that is known to lead to this unit: ${names}. ${describeRestartPrice(restart)} ${CIS_START_WARNING}${lastSteps}`,
     };
   }
   const manualRestart = `${instruction} ${explainHowToRestart(restart)}${lastSteps}`;
-  if (deployments.length === 0)
+  if (unitDeployments.length === 0)
     return { advice: guardAgainstOutsideEndpoints(manualRestart, traffic) };
   if (restart.unannotatedNodes.length > 0) return { advice: manualRestart };
 
-  const commands = deployments.map(
+  const commands = unitDeployments.map(
     ({ namespace = 'kube-system', name }) =>
       `kubectl -n ${quoteShellWord(namespace)} rollout restart deployment/${quoteShellWord(name)}`,
   );

@@ -69,6 +69,7 @@ describe('a missing FDB record of an annotated Node', () => {
     expect(findResult(WITHOUT_RECORD, parts)).toMatchObject({
       status: 'fail',
       remediation: { commands: [WAIT], interrupts: 'nothing' },
+      advice: expect.stringMatching(/still missing, restart CIS\..*may interrupt.*whole partition/),
     });
   });
 
@@ -103,6 +104,7 @@ describe('a missing FDB record of an annotated Node', () => {
   it('is waited for if no CIS is known to be that of this HA unit', () => {
     const peers = [{ hostname: 'lb-2', failoverState: 'active' }];
     expect(listFixCommands({ ...WITHOUT_RECORD, peers })).toEqual([WAIT]);
+    expect(findResult({ ...WITHOUT_RECORD, peers })?.advice).toContain('restart only the CIS of');
   });
 
   it('is not waited for if CIS misreads the annotations', () => {
@@ -163,6 +165,10 @@ describe('a pool member that is an endpoint outside the cluster', () => {
   it('prevents the restart for an FDB record, but not the wait, and is not called its cause', () => {
     const state = { ...WITHOUT_RECORD, ...withMember() };
     expect(listFixCommands(state, withEndpoint())).toEqual([WAIT]);
+    expect(findResult(state, withEndpoint())?.advice).toMatch(/still missing.*is not safe/);
+    expect(findResult(state, { ...withEndpoint(), cisDeployments: [] })?.advice).toMatch(
+      /Do not restart CIS if.*still missing/s,
+    );
 
     const result = findResult(state, { ...withEndpoint(), waitedMs: 60_000 });
     expect(result?.remediation).toBeUndefined();
