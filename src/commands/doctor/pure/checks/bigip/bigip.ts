@@ -8,6 +8,10 @@ import {
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
+import {
+  buildDesiredDevice,
+  hasSameKeyAndLocalAddress,
+} from '../../../../../core/plan/bigip/desired.ts';
 import { listObjectsDeletedByOnboarding } from '../../../../../core/plan/bigip/routes/onboarding.ts';
 import { checkAzureRouteTable } from '../../../../../core/plan/nodes/azure-route-table.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
@@ -80,7 +84,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
     const backendError = checkNodesRunVxlan(bigip, context.site, context.observed);
-    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, plan, report);
+    if (needsReplacement) reportTunnelMustBeReplaced(bigip, needsReplacement, analysis, context);
     else if (backendError)
       report.planFinding('bigip-tunnel', backendError, {
         subjects: [name],
@@ -232,11 +236,17 @@ function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
 }
 
 function reportTunnelMustBeReplaced(
-  name: string,
+  bigip: TunnelBigIp,
   { rule, message }: Finding,
-  { risks }: Plan,
-  report: Report,
+  { device, plan: { risks } }: PathAnalysis,
+  { site, report }: CheckContext,
 ): void {
+  const { name } = bigip;
+  const desired = buildDesiredDevice(bigip, site.network.config);
+  const mayCarryTraffic =
+    device.tunnel !== null &&
+    hasSameKeyAndLocalAddress(device.tunnel, desired.tunnel) &&
+    (device.tunnelProfile ?? device.profile)?.port === desired.profile.port;
   const remediation = {
     commands: [citeCommand('apply', '--replace')],
     interrupts: `All traffic through the tunnel of ${name} stops until the nodes learn its new MAC.`,
@@ -247,7 +257,7 @@ function reportTunnelMustBeReplaced(
     message,
     remediation,
     advice: joinAdvice(listSiteEdits(risks), '\n') || undefined,
-    impact: BREAKS_ALL_PATHS,
+    impact: mayCarryTraffic ? MAY_BREAK_ALL_PATHS : BREAKS_ALL_PATHS,
   });
 }
 

@@ -16,6 +16,7 @@ import {
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { RISK_TRAITS } from '../../../../../core/model/risk-traits.ts';
 import { findArpAndFdbDeletionsOfRoutes } from '../../../../../core/plan/bigip/vxlan/entries-only.ts';
+import { includesTunnelCreation } from '../../../../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
@@ -172,7 +173,7 @@ function groupChangesByCheck(changes: readonly DeviceChange[], defaultId: CheckI
 }
 
 function describeDrift(
-  { bigip: { name }, device }: PathAnalysis,
+  { bigip: { name }, device, plan }: PathAnalysis,
   changes: readonly DeviceChange[],
 ): CheckDetails {
   // Show only the routes if there are any, because other changes, such as a new folder, merely support them.
@@ -193,8 +194,8 @@ function describeDrift(
   return {
     message: `${name}: ${subject} ${objects.length === 1 ? 'is' : 'are'} ${state}.`,
     subjects: [name],
-    expected,
-    found: areAllMissing ? undefined : found,
+    // Recreating a tunnel starts with deletions, whose empty values are not what is expected.
+    ...(!includesTunnelCreation(plan) && { expected, found: areAllMissing ? undefined : found }),
   };
 }
 

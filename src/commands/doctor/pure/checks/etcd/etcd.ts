@@ -67,6 +67,7 @@ import {
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
+import { compareWithExistingTunnel, skipUncomparedLease } from '../bigip/pending-tunnel.ts';
 import { reportEmptyPrefix, reportNestedNetwork, reportNoNodeLeases } from './etcd-prefix.ts';
 import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
@@ -255,19 +256,16 @@ function isConfigDriftHarmless(
   return !isAnyBigipAffected && findBigipInAllocationRange(site, config) === undefined;
 }
 
-function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext): void {
+function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext): void {
   const { report } = context;
-  const { about: bigipName, awaits: awaitedBigip, action, object, value, liveValue } = change;
-  if (awaitedBigip !== undefined && action !== 'create') {
-    const message = `The lease of ${awaitedBigip} must contain the MAC of its tunnel, but the tunnel is not ready yet`;
-    report.skip('etcd-bigip-lease', {
-      message,
-      subjects: [awaitedBigip],
-      causedBy: [failureOf(['bigip-tunnel'])],
-    });
-    return;
-  }
+  const name = planned.about ?? '';
+  const updatesForNewTunnel = planned.awaits !== undefined && planned.action !== 'create';
+  const changes = updatesForNewTunnel ? compareWithExistingTunnel(name, context) : [planned];
+  if (changes === null) skipUncomparedLease('etcd-bigip-lease', name, context);
+  const change = changes?.[0];
+  if (change?.kind !== 'lease') return;
 
+  const { awaits, action, object, value, liveValue } = change;
   // Some invalid leases stop flanneld from processing changes until it restarts.
   const restartScope = plan.findings.find(
     (finding) => finding.object === object && finding.restarts,
@@ -279,12 +277,13 @@ function reportLeaseDrift(change: EtcdChange, plan: Plan, context: CheckContext)
       ? { remediation: appendFlanneldRestart(remediation, selectNodesForRestart(restartScope)) }
       : applyFix;
 
-  const name = bigipName ?? '';
   const straySelfIp = action === 'create' ? describeSelfIpOutsideLease(name, context) : null;
   const details = {
     ...describeLeaseDrift(change, name, context),
     subjects: [name],
-    expected: value ?? undefined,
+    // `bigip-tunnel` fails for a tunnel that must be recreated, unless that tunnel carries traffic.
+    ...(updatesForNewTunnel && { impact: BREAKS_NOTHING }),
+    expected: awaits === undefined ? (value ?? undefined) : undefined,
     found: liveValue ?? 'no such key',
     ...fix,
     ...(straySelfIp && {

@@ -3,10 +3,11 @@ import { FLANNEL_ANNOTATION_PREFIX } from '../../../../../core/flannel/annotatio
 import type { FieldChange } from '../../../../../core/flannel/compare-config.ts';
 import { advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Change, Plan } from '../../../../../core/model/change.ts';
-import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { MAC_FROM_DEVICE, vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS, type ProblemDetails } from '../../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
+import { compareWithExistingTunnel, skipUncomparedLease } from '../bigip/pending-tunnel.ts';
 import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
@@ -28,8 +29,14 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
 
   const fix = suggestApply(plan);
   for (const { name } of bigips) {
-    const changes = plan.changes.filter(({ about }) => about === name);
-    if (changes.length === 0) continue;
+    const planned = plan.changes.filter(({ about }) => about === name);
+    const updatesForNewTunnel = planned.some(
+      (change) => 'awaits' in change && change.action !== 'create',
+    );
+    const changes = updatesForNewTunnel ? compareWithExistingTunnel(name, context) : planned;
+    if (changes === null) skipUncomparedLease('nodes-annotations', name, context);
+    if (!changes?.length) continue;
+
     const isMissing = changes.every(({ action }) => action === 'create');
     const message = isMissing
       ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
@@ -88,6 +95,7 @@ function listMismatches(changes: readonly Change[]): readonly FieldChange[] {
     deletion.fields.find(({ field }) => field === name)?.before ??
     deletion.before?.[`${FLANNEL_ANNOTATION_PREFIX}${name}`];
   return desiredFields
+    .filter(({ after }) => !String(after).includes(`"${MAC_FROM_DEVICE}"`))
     .map((change) => ({ ...change, before: findCurrentValue(change.field) }))
     .filter(({ before, after }) => before !== after);
 }

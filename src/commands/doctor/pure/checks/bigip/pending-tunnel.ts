@@ -1,0 +1,40 @@
+// If `apply` would create or recreate a tunnel, it plans the BIG-IP's lease or Node for a MAC that does not exist yet. Such a change does
+// not show that today's lease or Node is wrong.
+
+import { getLeaseProviderName } from '../../../../../core/leases/leases.ts';
+import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
+import type { Change } from '../../../../../core/model/change.ts';
+import { getObservedDevice } from '../../../../../core/model/state.ts';
+import { planApply } from '../../../../../core/plan/apply.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { addressToString } from '../../../../../util/net/address.ts';
+import type { CheckId } from '../../check.ts';
+import type { CheckContext } from '../../check-context.ts';
+import { failureOf } from '../../findings.ts';
+
+/**
+ * Returns the changes that a BIG-IP's lease or Node needs for the tunnel that exists. Returns null if they cannot be planned, or if the
+ * tunnel has another address or MAC than the site file, because either of the two may then be wrong.
+ */
+export function compareWithExistingTunnel(
+  name: string,
+  { site, observed }: CheckContext,
+): readonly Change[] | null {
+  const declared = vxlanBigips(site).find((bigip) => bigip.name === name)?.ipv4;
+  const { tunnel, mac } = getObservedDevice(observed, name) ?? {};
+  if (!declared || !tunnel) return null;
+  if (stripRouteDomainAndMask(tunnel.localAddress) !== addressToString(declared.publicIP))
+    return null;
+  if (declared.vtepMAC !== null && declared.vtepMAC !== mac) return null;
+
+  const plan = planApply(site, observed, (provider) => provider === getLeaseProviderName(site));
+  const hasError = plan.findings.some(
+    ({ severity, about, place }) => severity === 'error' && [about, place].includes(name),
+  );
+  return hasError ? null : plan.changes.filter(({ about }) => about === name);
+}
+
+export function skipUncomparedLease(id: CheckId, name: string, { report }: CheckContext): void {
+  const message = `The lease of ${name} was not compared with its tunnel, which is missing or has other settings than expected`;
+  report.skip(id, { message, subjects: [name], causedBy: [failureOf(['bigip-tunnel'])] });
+}
