@@ -15,7 +15,11 @@ export default defineConfig(({ mode }) => ({
   test: {
     include: mode === 'quick' ? QUICK_TESTS : ['test/**/*.test.ts'],
     globalSetup: ['test/support/vitest/global-setup.ts'],
-    setupFiles: ['test/support/vitest/to-end-with.ts', 'test/support/network/fast-key-exchange.ts'],
+    setupFiles: [
+      'test/support/vitest/default-seed.ts',
+      'test/support/vitest/to-end-with.ts',
+      'test/support/network/fast-key-exchange.ts',
+    ],
     reporters: [
       'default',
       './test/support/vitest/slow-test-reporter.ts',
