@@ -17,7 +17,8 @@ const COMPLETION_PATHS = {
 /** The documentation is installed with every file that it links to, so that it can be read offline. */
 const DOCUMENTATION_PATTERNS = [
   ...packageJson.files.filter((pattern) => !/^(?:bin|dist)\//.test(pattern)),
-  ...['README.md', 'LICENSE', 'CONTRIBUTING.md', 'action.yml'],
+  'README.md',
+  'LICENSE',
 ];
 
 function generateCompletionScript(shell) {

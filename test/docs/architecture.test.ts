@@ -1,12 +1,12 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
+import { listTrackedFiles } from '../support/repository-files.ts';
 
 /** Paths that the build creates, that stand for a new file, or that are in etcd. */
 const UNTRACKED_PATHS = ['generated/', 'core/cni/NAME.ts', 'subnets/'];
 
 it('docs/development/architecture.md names only files and folders that exist', () => {
-  const files = execFileSync('git', ['ls-files'], { encoding: 'utf8' }).split('\n');
+  const files = listTrackedFiles();
   const paths = [
     ...readFileSync('docs/development/architecture.md', 'utf8').matchAll(
       /`([\w./-]+(?:\/|\.(?:ts|mjs|json|yaml|md)))`/g,

@@ -13,6 +13,7 @@ const OTHER_PROGRAM_WORDS = [
   '--agent',
   '--all',
   '--allocate-node-cidrs',
+  '--allow-git',
   '--bigip-partition',
   '--bigip-url',
   '--bip',

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
@@ -27,3 +28,13 @@ it('the commands in docs/guides/install.md install the npm tarball without a clo
   expect(output).toContain(`flannel-bigip ${packageJson.version} `);
   expect(output).toContain(path.join(prefix, 'bin/flannel-bigip'));
 });
+
+it.each(['docs/guides/install.md', 'examples/ci/gitlab-ci.yml'])(
+  '%s installs from a Git URL with the flag that npm 12 requires',
+  (file) => {
+    const commands = readFileSync(file, 'utf8').match(/npm install .*git\+/g) ?? [];
+
+    expect(commands).not.toEqual([]);
+    for (const command of commands) expect(command).toContain(' --allow-git=root ');
+  },
+);

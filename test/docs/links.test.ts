@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { RULE_TEXTS } from '../../src/generated/rule-texts.ts';
+import { listWorkingTreeFiles } from '../support/repository-files.ts';
 import { anchorsOf, linksOf, pages, proseOf, readPage } from './markdown.ts';
 
 const LINKS = pages().flatMap((page) =>
@@ -19,8 +19,7 @@ const PUBLISHED = published();
 
 /** Files that a clone has (or will have, once they are added), and the folders that they are in. */
 function published(): Set<string> {
-  const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const files = execFileSync('git', args, { encoding: 'utf8' }).split('\0').filter(existsSync);
+  const files = listWorkingTreeFiles();
   const parents = files.flatMap((file) => {
     const words = path.dirname(file).split('/');
     return words.map((_, index) => words.slice(0, index + 1).join('/'));

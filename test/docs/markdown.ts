@@ -1,4 +1,5 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
 /** A heading of a Markdown page and what stands below it, up to the next heading. */
 export interface Section {
@@ -90,4 +91,18 @@ export function linksOf(sections: readonly Section[]): string[] {
   return proseOf(sections)
     .flatMap((text) => [...text.matchAll(/\]\(\s*<?([^)>\s]+)>?[^)]*\)/g)])
     .flatMap(([, target]) => target ?? []);
+}
+
+/** Returns the links to missing files in all pages below a folder, each as `PAGE: TARGET`. */
+export function findDeadLinks(folder: string): string[] {
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const installedPages = files.filter((file) => file.endsWith('.md'));
+  if (installedPages.length === 0) throw new Error(`${folder} contains no pages.`);
+
+  return installedPages.flatMap((page) =>
+    linksOf(readPage(join(folder, page)))
+      .filter((target) => !/^(?:[a-z]+:|#)/.test(target))
+      .filter((target) => !existsSync(join(folder, dirname(page), target.replace(/#.*/, ''))))
+      .map((target) => `${page}: ${target}`),
+  );
 }

@@ -12,6 +12,7 @@ import { parse, stringify } from 'yaml';
 import packageJson from '../../package.json' with { type: 'json' };
 import { runCli, temporaryFolder } from '../support/cli/process.ts';
 import { runHelm } from '../support/kubernetes/helm.ts';
+import { listTrackedFiles } from '../support/repository-files.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 
 interface Job {
@@ -158,11 +159,12 @@ describe('a tag that matches the checkout', requirePrograms('helm'), () => {
   });
 
   it('has a chart with every tracked file, and no stray file', () => {
-    const list = (command: string, ...args: string[]) =>
-      execFileSync(command, args, { cwd: 'deploy/helm', encoding: 'utf8' }).trim().split('\n');
-    const expected = list('git', 'ls-files').map((file) => `flannel-bigip/${file}`);
+    const listing = execFileSync('tar', ['--list', '--file', chartFile], { encoding: 'utf8' });
+    const expected = listTrackedFiles('deploy/helm').map((file) =>
+      file.replace('deploy/helm', 'flannel-bigip'),
+    );
 
-    expect(list('tar', '--list', '--file', chartFile).sort()).toEqual(expected.sort());
+    expect(listing.trim().split('\n').sort()).toEqual(expected.sort());
   });
 
   const pushChart = (host: string) =>

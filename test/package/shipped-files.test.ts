@@ -5,13 +5,11 @@ import { cpSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { findDeadLinks } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
+import { listPackedFiles, packNpmTarball } from '../support/npm-tarball.ts';
+import { listTrackedFiles } from '../support/repository-files.ts';
 import { plantKubeconfigs } from '../support/stray-kubeconfigs.ts';
-
-const listTrackedFiles = (...pathspecs: string[]) =>
-  execFileSync('git', ['ls-files', '-z', ...pathspecs], { encoding: 'utf8' })
-    .split('\0')
-    .filter(Boolean);
 
 describe('a checkout with stray kubeconfigs', () => {
   const checkout = temporaryFolder();
@@ -23,12 +21,7 @@ describe('a checkout with stray kubeconfigs', () => {
   });
 
   it('packs every tracked manifest, example and page, and no stray file', () => {
-    // Some releases of npm run the prepare script despite --ignore-scripts.
-    const env = { ...process.env, npm_config_script_shell: '/bin/true' };
-    const args = ['pack', '--dry-run', '--json', '--ignore-scripts'];
-    const output = execFileSync('npm', args, { cwd: checkout, env, encoding: 'utf8' });
-    const [{ files }] = JSON.parse(output) as [{ files: { path: string }[] }];
-    const packed = files.map((file) => file.path);
+    const packed = listPackedFiles(checkout);
     const folders = ['bin', 'deploy', 'docs', 'examples', 'schemas'];
     const expected = listTrackedFiles(...folders, ':!deploy/Dockerfile');
 
@@ -50,6 +43,13 @@ describe('a checkout with stray kubeconfigs', () => {
     expect(context.filter((file) => strayFiles.includes(file))).toEqual([]);
     expect(sources.filter((file) => !context.includes(file))).toEqual([]);
   });
+});
+
+it('the npm package includes every file that its pages link to', () => {
+  const folder = temporaryFolder();
+  execFileSync('tar', ['--extract', '--file', packNpmTarball(), '--directory', folder]);
+
+  expect(findDeadLinks(path.join(folder, 'package'))).toEqual([]);
 });
 
 it.each([

@@ -247,7 +247,16 @@ describe('installed from a git URL', () => {
   }
 
   function installGlobally(prefix: string, ...flags: string[]) {
-    const args = ['install', '--global', '--prefix', prefix, ...flags, '--silent', URL];
+    const args = [
+      'install',
+      '--global',
+      '--prefix',
+      prefix,
+      '--allow-git=root',
+      ...flags,
+      '--silent',
+      URL,
+    ];
     execFileSync('npm', args, { env: INSTALL_ENV, cwd: prefix, stdio: 'ignore' });
     expectWorkingCommand(prefix);
   }

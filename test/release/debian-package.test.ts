@@ -14,7 +14,7 @@ import { gunzipSync } from 'node:zlib';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../docs/markdown.ts';
+import { findDeadLinks } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 
 const UNIT = 'flannel-bigip-watch.service';
@@ -91,17 +91,11 @@ describe('the Debian package', () => {
   it('includes the unmodified documentation and every file that it links to', () => {
     const doc = path.join(root, 'usr/share/doc/flannel-bigip');
     const pages = filesBelow(doc).filter((file) => file.endsWith('.md'));
-    const missing = pages.flatMap((page) =>
-      linksOf(readPage(path.join(doc, page)))
-        .filter((target) => !/^(?:[a-z]+:|#)/.test(target))
-        .map((target) => path.join(doc, path.dirname(page), target.replace(/#.*/, '')))
-        .filter((file) => !existsSync(file)),
-    );
 
     expect(pages).toEqual(
       expect.arrayContaining(['README.md', 'docs/guides/install.md', 'docs/zh/quick-start.md']),
     );
-    expect(missing).toEqual([]);
+    expect(findDeadLinks(doc)).toEqual([]);
     for (const file of ['README.md', 'docs/pictures/list.svg']) {
       expect(readFileSync(path.join(doc, file)).equals(readFileSync(file))).toBe(true);
     }

@@ -12,8 +12,9 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
-import { linksOf, readPage } from '../docs/markdown.ts';
+import { findDeadLinks } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
+import { listTrackedFiles } from '../support/repository-files.ts';
 import { plantKubeconfigs } from '../support/stray-kubeconfigs.ts';
 
 const { version } = packageJson;
@@ -68,9 +69,6 @@ describe('a release', () => {
     const example = path.join(doc, 'examples/site.yaml');
     const [, schema = ''] = /\$schema=(\S+)/.exec(readFileSync(example, 'utf8')) ?? [];
     const program = path.join(root, 'usr/bin/flannel-bigip');
-    const broken = linksOf(readPage(path.join(root, 'README.md')))
-      .filter((target) => !/^(?:[a-z]+:|#)/.test(target))
-      .filter((target) => !existsSync(path.join(root, target.replace(/#.*/, ''))));
 
     expect(readdirSync(root).sort()).toEqual(['INSTALL', 'LICENSE', 'README.md', 'usr']);
     expect(spawnSync(program, ['validate', example], { encoding: 'utf8' }).stdout).toBe(
@@ -80,7 +78,7 @@ describe('a release', () => {
     expect(readdirSync(doc)).toEqual(
       expect.arrayContaining(['LICENSE', 'THIRD-PARTY-LICENSES.txt', 'flannel-bigip.cdx.json']),
     );
-    expect(broken).toEqual([]);
+    expect(findDeadLinks(root)).toEqual([]);
   });
 
   it('has an npm package with only the required files and no executable', () => {
@@ -88,9 +86,11 @@ describe('a release', () => {
 
     expect(namesIn(files, 'package')).toEqual([
       'CHANGELOG.md',
+      'CONTRIBUTING.md',
       'LICENSE',
       'README.md',
       'SECURITY.md',
+      'action.yml',
       'bin',
       'deploy',
       'dist',
@@ -143,8 +143,7 @@ describe('a release built in another directory, with restrictive permissions and
   const time = spawnSync('rpm', query, { encoding: 'utf8' });
   const env = { ...process.env, SOURCE_DATE_EPOCH: time.stdout };
   beforeAll(() => {
-    const listed = execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' });
-    for (const file of listed.split('\0').filter(Boolean)) cpSync(file, path.join(copy, file));
+    for (const file of listTrackedFiles()) cpSync(file, path.join(copy, file));
     plantKubeconfigs(copy);
     execFileSync('chmod', ['--recursive', 'go=', copy]);
     // esbuild would resolve a symlink and record the original paths, so the copy uses hard links.

@@ -3,6 +3,7 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
+import { findDeadLinks } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 
 const UNIT = 'flannel-bigip-watch.service';
@@ -67,6 +68,13 @@ it('the RPM package installs, restarts a running service on upgrade, and uninsta
       .sort(),
   ).toEqual(before);
   expect(existsSync(path.join(root, 'usr/share/doc/flannel-bigip'))).toBe(false);
+});
+
+it('the RPM package includes every file that its pages link to', () => {
+  const { root, rpm } = createRootFolder();
+  rpm('--install', packageFor('x86_64'));
+
+  expect(findDeadLinks(path.join(root, 'usr/share/doc/flannel-bigip'))).toEqual([]);
 });
 
 it.each(['x86_64', 'aarch64'])(
