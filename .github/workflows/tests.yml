@@ -94,6 +94,8 @@ jobs:
         with:
           init-shell: none
       - run: chmod o+x "$HOME"
+      # Node.js 20 comes with npm 10.8, which cannot install from a Git URL over an existing copy, as one test does.
+      - run: npm install --global npm@11
       - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
       - run: sudo env "PATH=$PATH" npm run test:setup -- --all
       - run: sudo env "PATH=$PATH" CI=true npm run test:release
