@@ -38,6 +38,7 @@ const OTHER_PROGRAM_WORDS = [
   '--node-cidr-mask-size',
   '--node-ip',
   '--node-label-selector',
+  '--node-poll-interval',
   '--optimize-for-size',
   '--permanent',
   '--pool-member-type',

@@ -15,7 +15,7 @@ function runVitest(source: string, args: readonly string[], env: Record<string, 
   for (const folder of ['node_modules', 'test']) {
     symlinkSync(path.resolve(folder), path.join(cwd, folder));
   }
-  const command = [process.execPath, 'node_modules/vitest/vitest.mjs'];
+  const command = [process.execPath, 'node_modules/vitest/vitest.mjs'] as const;
   return runCli(['run', ...args], { command, cwd, env });
 }
 
