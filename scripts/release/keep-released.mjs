@@ -233,6 +233,7 @@ async function recordBigipAndNodeFiles() {
   await recordFilteredPod();
   await recordFirstDay(credentials);
   await recordBoundUnits();
+  await recordLeftoverUnit();
   await Promise.all([device.stop(), cluster.stop()]);
 }
 
@@ -307,6 +308,20 @@ case "$*" in *flanneld.service) echo BoundBy=docker.service ;; esac
   saveSample('bound-units.tar.gz');
   runShell('umount /run; ip link del eth0');
   createNodeInterfaces();
+}
+
+/** Records a support bundle of a node whose flanneld runs beside a unit with another prefix. A copy of the shell replaces flanneld. */
+async function recordLeftoverUnit() {
+  runShell(`mount -t tmpfs tmpfs /etc/systemd/system
+    printf '[Service]\\nExecStart=/usr/local/bin/flannel --etcd-prefix=/old\\n' > /etc/systemd/system/flannel.service
+    cp /bin/sh bin/flanneld`);
+  const flanneld = spawn('bin/flanneld', ['-s', '--', `--etcd-prefix=${PREFIX}`]);
+  await once(flanneld, 'spawn');
+  await runCli(0, 'doctor bundle leftover-unit.tar.gz --only host -f all.yaml');
+  saveSample('leftover-unit.tar.gz');
+  flanneld.kill('SIGKILL');
+  await once(flanneld, 'exit');
+  runShell('umount /etc/systemd/system');
 }
 
 /** Records the site files that `init` writes for static routes, with leases in Kubernetes and in etcd. */

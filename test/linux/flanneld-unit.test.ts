@@ -1,7 +1,15 @@
 import { spawn } from 'node:child_process';
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { findOwnCgroups } from '../release/boot/cgroups.ts';
 import { ETCD_BINARY } from '../support/etcd/server.ts';
 import { getTestCertificates } from '../support/network/certificates.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
@@ -41,13 +49,27 @@ function spawnOnHost(...command: string[]) {
   return child;
 }
 
-/** Starts a copy of the shell, which waits for input until the test ends. */
-async function startProgram(file: string, ...args: string[]): Promise<void> {
+/** Starts a copy of the shell, which waits for input until the test ends. Returns its process ID. */
+async function startProgram(file: string, ...args: string[]): Promise<string> {
   const program = path.join(host.folder, file);
   copyFileSync('/bin/sh', program);
   const { pid } = spawnOnHost(program, ...(args.length > 0 ? ['-s', '--', ...args] : []));
   const readName = () => readFileSync(`/proc/${pid}/comm`, 'utf8').trim();
   await waitUntil(file, () => readName() === path.basename(file));
+  return String(pid);
+}
+
+const [ownCgroup = ''] = findOwnCgroups();
+const NEEDS_CGROUP = ownCgroup ? {} : { skip: true, meta: { skipReason: 'no cgroup is writable' } };
+
+function moveToUnitCgroup(pid: string, unitName: string): void {
+  const cgroup = path.join(mkdtempSync(path.join(ownCgroup, 'test-')), unitName);
+  mkdirSync(cgroup);
+  onTestFinished(() => {
+    writeFileSync(path.join(ownCgroup, 'cgroup.procs'), pid);
+    for (const folder of [cgroup, path.dirname(cgroup)]) rmdirSync(folder);
+  });
+  writeFileSync(path.join(cgroup, 'cgroup.procs'), pid);
 }
 
 /** Starts etcd on its default port, which is free in the host's own network namespace. */
@@ -105,6 +127,86 @@ describe('a node whose unit and program are called flannel', () => {
     expect(await run('doctor', '--only', 'host')).toEndWith(0, {
       stdout: ['This host is node 10.1.10.152'],
       stderr: "Using flanneld's etcd settings from /etc/systemd/system/flannel.service.\n",
+    });
+  });
+
+  describe('with an old prefix in that unit', () => {
+    const RUNNING_FLAG = '--etcd-prefix=/coreos.com/network';
+    const BOTH_PREFIXES =
+      'flanneld runs outside flannel.service with the prefix /coreos.com/network, but that unit has the prefix /old.';
+    const expectRestartOfUnit = async (...args: string[]) =>
+      expect(await run('doctor', '--only', 'host', ...args)).toEndWith(2, {
+        stdout: ['systemctl restart flannel\n'],
+      });
+
+    beforeEach(async () => {
+      installUnit('flannel.service', '-etcd-prefix=/old');
+      await startDefaultEtcd();
+      host.exec('env', 'ETCDCTL_API=3', 'etcdctl', 'put', '/old/config', CONFIG);
+    });
+
+    it.each(['host', 'etcd'])(
+      'names both prefixes with --only %s if flanneld was started manually',
+      async (only) => {
+        await startProgram('opt/bin/flanneld', RUNNING_FLAG, '--etcd-password=hunter2');
+        const result = await run('doctor', '--only', only);
+
+        expect(result).toEndWith(2, { stdout: [BOTH_PREFIXES, '--prefix /coreos.com/network'] });
+        expect(result.stdout).not.toMatch(/systemctl|hunter2|cannot reach its pods/);
+      },
+    );
+
+    it('passes with the prefix of the running flanneld, and still names both', async () => {
+      await startProgram('opt/bin/flanneld', RUNNING_FLAG);
+      expect(await run('doctor', '--only', 'host', '--prefix', '/coreos.com/network')).toEndWith(
+        0,
+        { stdout: [BOTH_PREFIXES] },
+      );
+    });
+
+    it('names both prefixes if the old one has no keys', async () => {
+      host.exec('env', 'ETCDCTL_API=3', 'etcdctl', 'del', '/old/config');
+      await startProgram('opt/bin/flanneld', RUNNING_FLAG);
+      expect(await run('doctor', '--only', 'host')).toEndWith(2, { stdout: [BOTH_PREFIXES] });
+    });
+
+    it("takes flannel's default for the prefix of a unit that names none", async () => {
+      installUnit('flannel.service');
+      await startProgram('opt/bin/flanneld', '-etcd-prefix', '/new');
+      expect(await run('doctor', '--only', 'host')).toEndWith(0, {
+        stdout: ['/new, but that unit has the prefix /coreos.com/network.'],
+      });
+    });
+
+    it.each(['--etcd-prefix=/old', '--etcd-prefix=/old/', '--ip-masq'])(
+      'restarts the unit if flanneld runs with %s',
+      async (flag) => {
+        await startProgram('opt/bin/flanneld', flag);
+        await expectRestartOfUnit();
+      },
+    );
+
+    it('restarts a unit whose script may start flanneld in a container', async () => {
+      writeFileSync(
+        path.join(host.folder, 'units/flannel.service'),
+        '[Service]\nExecStart=/opt/bin/flannel-wrapper\n',
+      );
+      await startProgram('opt/bin/flanneld', '--etcd-prefix=/old');
+      await expectRestartOfUnit('--prefix', '/old');
+    });
+
+    it("restarts the unit if flanneld runs in the unit's cgroup", NEEDS_CGROUP, async () => {
+      moveToUnitCgroup(await startProgram('opt/bin/flanneld', RUNNING_FLAG), 'flannel.service');
+      await expectRestartOfUnit();
+    });
+
+    it('restarts the unit if a second flanneld serves another network', NEEDS_CGROUP, async () => {
+      await startProgram('opt/bin/flanneld', RUNNING_FLAG);
+      moveToUnitCgroup(
+        await startProgram('opt/bin/flannel', '--etcd-prefix=/old'),
+        'flannel.service',
+      );
+      await expectRestartOfUnit();
     });
   });
 

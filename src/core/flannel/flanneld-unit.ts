@@ -20,6 +20,13 @@ export interface InstalledFlanneldUnit extends FlanneldUnit {
   readonly program: string;
 }
 
+/** A unit whose etcd prefix differs from that of a flanneld that runs outside the unit. Support bundles store this type. */
+export interface LeftoverUnit {
+  readonly name: string;
+  readonly prefix: string;
+  readonly runningPrefix: string;
+}
+
 /** Returns null if the unit starts nothing, for example because it is masked. */
 export function parseInstalledUnit(
   name: string,

@@ -4,6 +4,7 @@
  */
 
 import type { BackupDocument } from '../../generated/documents.ts';
+import type { LeftoverUnit } from '../flannel/flanneld-unit.ts';
 import type { ReadableLease } from '../flannel/lease.ts';
 import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
 import type { RollbackRecord } from './backup.ts';
@@ -132,6 +133,8 @@ export interface ObservedState extends OptionalReadings {
   readonly cisDeployments?: readonly CisDeployment[];
   /** The kubeconfig's context through which the Nodes were read. Only `doctor` records it. */
   readonly kubeContext?: string;
+  /** This host's unit for flanneld, if no fix may start it. Only `doctor` records it, even if it does not check the host. */
+  readonly leftoverUnit?: LeftoverUnit;
   /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
   readonly kubernetesClusterId?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */

@@ -1,9 +1,14 @@
 import { readFile, readlink } from 'node:fs/promises';
 import path from 'node:path';
 import { findLastFlagValue } from '../../core/flannel/flanneld-start.ts';
-import { DEFAULT_FLANNELD_UNIT, type FlanneldUnit } from '../../core/flannel/flanneld-unit.ts';
+import {
+  DEFAULT_FLANNELD_UNIT,
+  type FlanneldUnit,
+  type LeftoverUnit,
+} from '../../core/flannel/flanneld-unit.ts';
+import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
-import { listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
+import { findLocalFlanneld, listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
 import type { Clock } from '../../util/clock.ts';
 import {
   type FlanneldCandidate,
@@ -88,6 +93,26 @@ export async function readFlanneldUnit(): Promise<FlanneldUnit | undefined> {
   return (await searchProcesses()).flanneldUnit;
 }
 
+/** Returns null unless flanneld is known to run outside its unit's cgroup, with another prefix than the unit has. */
+export async function readLeftoverUnit(): Promise<LeftoverUnit | null> {
+  if (listFlanneldUnits().length === 0) return null;
+  const { similarProcesses, flanneld, unit } = await searchProcesses();
+  if (!flanneld?.cgroup || !unit?.usesEtcd) return null;
+  const { name, program } = unit;
+  if (similarProcesses.some(({ cgroup }) => cgroup.includes(`/${name}`))) return null;
+
+  // A wrapper script may set the prefix itself, and start flanneld in a container's cgroup.
+  const defaultPrefix = /\/flanneld?$/.test(program) ? DEFAULT_ETCD_PREFIX : undefined;
+  const prefix = normalizePrefix(findLocalFlanneld(name)?.settings.prefix ?? defaultPrefix);
+  const runningPrefix = normalizePrefix(findLastFlagValue([flanneld.commandLine], 'etcd-prefix'));
+  if (!prefix || !runningPrefix || prefix === runningPrefix) return null;
+  return { name, prefix, runningPrefix };
+}
+
+function normalizePrefix(prefix: string | undefined): string | undefined {
+  return prefix && path.posix.normalize(prefix).replace(/\/$/, '');
+}
+
 async function findSubnetFile(flanneld: FlanneldCandidate): Promise<string> {
   const file = findLastFlagValue([flanneld.commandLine], 'subnet-file') ?? DEFAULT_SUBNET_FILE;
   return path.resolve(await readWorkingDirectory(flanneld), file);
@@ -121,7 +146,7 @@ async function searchProcesses() {
 
   const unit = selectFlanneldUnit(units, flanneld, processes?.map(({ name }) => name) ?? []);
   const flanneldUnit = unit && { name: unit.name, usesEtcd: unit.usesEtcd };
-  return { processes, ownNetns, candidates, flanneld, flanneldUnit };
+  return { processes, ownNetns, similarProcesses, candidates, flanneld, unit, flanneldUnit };
 }
 
 async function addProcessDetails(entry: ProcessEntry): Promise<ProcessEntry & FlanneldCandidate> {

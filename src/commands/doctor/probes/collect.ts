@@ -22,6 +22,7 @@ import {
   type ProviderSet,
   withProviders,
 } from '../../../engine/providers.ts';
+import { readLeftoverUnit } from '../../../providers/host/processes.ts';
 import { HostProvider } from '../../../providers/host/provider.ts';
 import type { TraceTarget } from '../../../providers/host/trace.ts';
 import { addressToString } from '../../../util/net/address.ts';
@@ -123,6 +124,7 @@ export async function diagnoseLive(
       // `doctor ping` needs the error, because it has to fail without the host.
       ...(pingOptions.targets ? scopedState : skipHostWithUnknownOutput(scopedState)),
       ...(kubeContext ? { kubeContext } : {}),
+      ...(await observeLeftoverUnit(state)),
       webRoutes: needsWebRoutes ? await readWebRoutes(providers, state) : NOT_REQUESTED,
     };
 
@@ -285,4 +287,10 @@ export async function openDoctorProviders(
   const needsNodes = pingOptions.targets === undefined || storesSubnetsInKubernetes(site);
   if (needsNodes || 'skipped' in access.nodes) return access;
   return { ...access, nodes: { ...access.nodes, isOnlyForAdvice: true } };
+}
+
+/** The checks of etcd and the Nodes also restart flanneld in their fixes, so the unit is read even if the host is not checked. */
+async function observeLeftoverUnit({ etcd }: ObservedState) {
+  const leftoverUnit = etcd.state === 'skipped' ? null : await readLeftoverUnit();
+  return leftoverUnit ? { leftoverUnit } : {};
 }

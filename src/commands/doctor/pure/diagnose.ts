@@ -18,6 +18,7 @@ import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
 import { findFlanneldUnitName } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
+import { warnAboutLeftoverUnit } from './fixes/leftover-unit.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
 import { describeCutOffs } from './fixes/remediation.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
@@ -68,7 +69,7 @@ export function concludeDiagnosis(
   { isSelected = () => true }: DiagnosisOptions,
   applyImpact = 'nothing',
 ): Diagnosis<Advice> {
-  const { localNode, isWatchPaused } = basis;
+  const { localNode, isWatchPaused, observed } = basis;
   const unitName = (localNode && findFlanneldUnitName(localNode.host, basis.site)) ?? 'flanneld';
   const assessment = assessFindings(accountForUnreadParts(findings, basis), {
     ...basis,
@@ -76,11 +77,16 @@ export function concludeDiagnosis(
     isSelected,
     renderFix: createFixRenderer(localNode, basis, applyImpact, unitName),
   });
-  const checks = assessment.checks.map((check) => (isWatchPaused ? withholdApply(check) : check));
+  const checks = assessment.checks
+    .map((check) => (isWatchPaused ? withholdApply(check) : check))
+    .map((check) => warnAboutLeftoverUnit(check, observed));
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
+  const usableUnit = observed.leftoverUnit ? null : unitName;
   return mapDiagnosisAdvice(diagnosis, (advice) => {
     const applicable = basis.isSiteDerived ? withoutPrerequisite(advice, 'site file') : advice;
-    return mapTexts(withFlanneldUnit(applicable, unitName), (text) => addKubectlFlags(text, basis));
+    return mapTexts(withFlanneldUnit(applicable, usableUnit), (text) =>
+      addKubectlFlags(text, basis),
+    );
   });
 }
 

@@ -224,7 +224,10 @@ function suggestNewMacs(group: DuplicateGroup): Advice {
   // CIS already knows the MAC of an annotated Node.
   const original = group.find(isAnnotated) ?? group[0];
   const restartOn = ({ node }: MatchedNode) =>
-    forFlanneldUnit((unit) => `\n  systemctl restart ${unit}  # on ${node.name}`);
+    forFlanneldUnit(
+      (unit) => `\n  systemctl restart ${unit}  # on ${node.name}`,
+      `\nManually restart flanneld on ${node.name}.`,
+    );
   const impact = forFlanneldUnit((unit) => `\n${describeFlanneldRestart(unit)}`);
   const cloneCommands = group
     .filter((match) => match !== original)

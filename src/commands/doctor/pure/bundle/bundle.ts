@@ -106,6 +106,8 @@ export interface SupportBundleRecord {
   readonly clusterWarning?: Finding;
   /** Holds the CIS Deployments and their arguments, or the reason why they were not read. */
   readonly cisCalls: readonly CisDeployment[] | string;
+  /** Bundles from flannel-bigip 0.13 and earlier omit this field. */
+  readonly leftoverUnit?: ObservedState['leftoverUnit'];
   readonly host: RecordedResult<HostState>;
   /** Lists the checks that cannot pass, because flannel-bigip 0.1 wrote the bundle and did not record all the data that they need. */
   readonly unread?: readonly CheckId[];
@@ -173,6 +175,7 @@ export function createBundleRecord(
     ...(observed.kubeContext ? { kubeContext: observed.kubeContext } : {}),
     ...(observed.kubernetesClusterId ? { kubernetesClusterId: observed.kubernetesClusterId } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
+    ...(observed.leftoverUnit ? { leftoverUnit: observed.leftoverUnit } : {}),
     host: encodeHost(observed.host),
   };
   return redactSecrets(record, secrets) as SupportBundleRecord;
@@ -286,6 +289,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(record.kubeContext ? { kubeContext: record.kubeContext } : {}),
     ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
+    ...(record.leftoverUnit ? { leftoverUnit: record.leftoverUnit } : {}),
     host: decodeReadResult(host, (value) => value),
   };
 }

@@ -3,7 +3,7 @@
 import { keepsSubnetOnRestart } from '../../../../core/flannel/allocation.ts';
 import { filterNodeLeases } from '../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
-import { type Advice, asCommandLine } from '../../../../core/model/advice.ts';
+import { type Advice, advise, asCommandLine, joinAdvice } from '../../../../core/model/advice.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
 import { describeFlanneldRestart } from '../../../../core/plan/etcd/restart.ts';
@@ -13,6 +13,7 @@ import { truncatedList } from '../../../../util/wording.ts';
 import {
   type Check,
   type CheckId,
+  type FixCommand,
   type FlanneldAction,
   getCheckTraits,
   type Observations,
@@ -52,9 +53,31 @@ export function createFixRenderer(
     });
     const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
     const fix = runsApply(remediation) ? addImpact(remediation, applyImpact) : remediation;
+    if (observed.leftoverUnit && fix.commands.some(isFlanneldAction))
+      return { advice: describeManualFix(addImpact(fix, subnetLoss), advice) };
+
     const rendered = { ...addImpact(fix, subnetLoss), commands };
     return { remediation: addRestartEffects(rendered, unitName), advice };
   };
+}
+
+function isFlanneldAction(command: FixCommand): command is FlanneldAction {
+  return typeof command === 'object' && 'verb' in command;
+}
+
+function describeNodes({ on, where }: Omit<FlanneldAction, 'verb'>): string | undefined {
+  return on === undefined ? where : `on ${[on].flat().join(', ')}`;
+}
+
+/** No command is known that restarts a flanneld without a unit, and the other commands must not be pasted without the restart. */
+function describeManualFix({ commands, interrupts }: Remediation, advice: Advice = ''): Advice {
+  const steps = commands.map((step) =>
+    isFlanneldAction(step)
+      ? `Manually ${step.verb} flanneld ${describeNodes(step) ?? 'on this host'}.`
+      : advise`Run:\n  ${typeof step === 'string' ? step : asCommandLine(step)}`,
+  );
+  const impact = interrupts === 'nothing' ? '' : `Impact of the fix: ${interrupts}`;
+  return joinAdvice([...steps, impact, advice].filter(Boolean), '\n');
 }
 
 /** Adds what a restart of flanneld does to other units, and the command that starts them again. */
@@ -95,7 +118,7 @@ function describeSubnetLoss(
   localNode: HostNode | null,
   { site, observed: { etcd } }: Pick<Observations, 'site' | 'observed'>,
 ): string {
-  const action = commands.find((command) => typeof command === 'object' && 'verb' in command);
+  const action = commands.find(isFlanneldAction);
   const { config = null, leases = [] } = etcd.state === 'read' ? etcd.value.keys : {};
   if (action === undefined || config === null || Array.isArray(action.on)) return 'nothing';
 
@@ -150,8 +173,8 @@ type FlanneldRenderer = (action: FlanneldAction) => readonly string[];
 
 /** Creates a renderer that writes systemctl commands, with the affected nodes in a trailing comment. */
 function createSystemdRenderer(unitName: string): FlanneldRenderer {
-  return ({ verb, on, where }) => {
-    const comment = on === undefined ? where : `on ${[on].flat().join(', ')}`;
+  return ({ verb, ...nodes }) => {
+    const comment = describeNodes(nodes);
     // A plain stop also stops the units that require flanneld, such as Docker and the kubelet, and no start of flanneld brings them back.
     const jobMode = verb === 'stop' ? ' --job-mode=ignore-dependencies' : '';
     return [

@@ -4,6 +4,7 @@ import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import { forFlanneldUnit, nameCommand } from '../../../../../core/model/advice.ts';
+import type { ObservedState } from '../../../../../core/model/state.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import {
@@ -30,6 +31,7 @@ import {
   type Report,
 } from '../../findings.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from '../../fixes/flanneld-unit.ts';
+import { describeLeftoverUnit, hasReadLeftoverPrefix } from '../../fixes/leftover-unit.ts';
 import {
   addImpact,
   createFlanneldRestartFix,
@@ -42,13 +44,16 @@ import { checkPodBridge } from './pod-bridge.ts';
 const IPV6_FORWARDING = 'net.ipv6.conf.all.forwarding';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
-export function checkHost(node: HostNode, { site, leases, report }: CheckContextWithLeases): void {
+export function checkHost(
+  node: HostNode,
+  { site, leases, observed, report }: CheckContextWithLeases,
+): void {
   const newHolder = storesSubnetsInKubernetes(site) ? undefined : findNewSubnetHolder(node, leases);
   if (newHolder) {
     reportReallocatedSubnet(node, newHolder, report);
   } else {
     checkFlanneld(node, site, report);
-    checkLocalNodeHasLease(node, report);
+    checkLocalNodeHasLease(node, observed, report);
   }
   checkSubnetEnv(node, site, report);
   checkPodBridge(node, report);
@@ -191,9 +196,16 @@ function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Rep
   });
 }
 
-function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, report: Report): void {
+function checkLocalNodeHasLease(
+  { lease, publicIP, deviceName }: HostNode,
+  observed: ObservedState,
+  report: Report,
+): void {
   if (lease !== undefined) {
-    report.pass('linux-node', `This host is node ${publicIP} with lease ${lease.name}`);
+    const unitNote = observed.leftoverUnit
+      ? `. ${describeLeftoverUnit(observed.leftoverUnit)}`
+      : '';
+    report.pass('linux-node', `This host is node ${publicIP} with lease ${lease.name}${unitNote}`);
     return;
   }
 
@@ -203,10 +215,13 @@ function checkLocalNodeHasLease({ lease, publicIP, deviceName }: HostNode, repor
       : `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`;
   const advice = forFlanneldUnit(
     (unit) => `If the restart does not help, run \`journalctl -u ${unit}\` to see why.`,
+    "If the restart does not help, see flanneld's output.",
   );
   const cause = failureOf(['linux-flanneld']);
   report.problem('linux-node', {
-    message,
+    message: hasReadLeftoverPrefix(observed)
+      ? 'This node has no lease under the checked prefix, but its flanneld uses another prefix.'
+      : message,
     remediation: addImpact(createFlanneldRestartFix([]), NEW_SUBNET_IMPACT),
     advice,
     impact: MAY_BREAK_LOCAL_NODE,
