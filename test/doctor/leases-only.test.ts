@@ -276,3 +276,23 @@ describe("pods in Docker's default network", () => {
     expect((await check('etcd,nodes')).output).not.toMatch(/^[!✗]/m);
   });
 });
+
+it.each(['198.51.100', '10.1.10'])(
+  'offers --iface on the last screen if the leases have other addresses in %s.0/24',
+  async (network) => {
+    const leases = [52, 53].map((n) => [
+      leaseKey(n),
+      { value: nodeLease(`${network}.${n}`, `5a:7d:2e:91:0c:${n}`), expires: true },
+    ]);
+    const { check } = await startCluster({
+      [CONFIG_KEY]: permanent(CONFIG_VALUE),
+      [leaseKey(100)]: permanent(LEASE_VALUE),
+      ...Object.fromEntries(leases),
+    });
+
+    const { code, screen } = await check('etcd,nodes');
+
+    expect(code).toBe(2);
+    expect(screen).toMatch(/kubernetes\.nodes.*--iface/);
+  },
+);

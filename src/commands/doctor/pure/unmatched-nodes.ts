@@ -18,6 +18,9 @@ import { breaksPathsTo } from './findings.ts';
 import { addImpact, createFlanneldRestartFix } from './fixes/remediation.ts';
 import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
+export const WRONG_INTERFACE_ADVICE =
+  "If flanneld uses the wrong interface, start it with --iface set to the interface that has the Node's IP instead. The node may then get a new subnet and MAC. With a new subnet, its pods must be recreated.";
+
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
 export interface UnmatchedNodes {
   readonly nodesWithoutLease: readonly KubeNode[];
@@ -124,7 +127,7 @@ export function reportAddressMismatch(
     : `No flannel lease matches the Node IP of ${truncatedList(names)}. The leases without a Node have these IPs: ${truncatedList(addresses)}.`;
   const advice = isLeaseShared
     ? "Start flanneld with --iface set to the interface that has the Node's IP. On Vagrant, the first interface has the same IP on every machine."
-    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.`;
+    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.\n${WRONG_INTERFACE_ADVICE}`;
   const details = { rule: 'node-without-lease', message, subjects: names, advice } as const;
   if (needsAnnotations || isLeaseShared) {
     const leaseNames = leasesInOtherNetwork.map(({ name }) => name);

@@ -36,6 +36,7 @@ import {
   reportAddressMismatch,
   reportChangedNodeAddresses,
   type UnmatchedNodes,
+  WRONG_INTERFACE_ADVICE,
 } from '../../unmatched-nodes.ts';
 
 /** Checks that each Kubernetes Node has a lease in etcd. If CIS manages a tunnel, it also checks the Node data that CIS reads. */
@@ -75,7 +76,14 @@ export function checkNodesAgainstEtcd(
   for (const finding of findings) {
     if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
-    reportNodeFinding(finding, impact, finding.object === localNodeName, snapshot, report);
+    reportNodeFinding(
+      finding,
+      impact,
+      finding.object === localNodeName,
+      snapshot,
+      unmatched,
+      report,
+    );
   }
 
   if (nodes.length === 0) {
@@ -149,6 +157,7 @@ function reportNodeFinding(
   impact: Impact,
   isLocalNode: boolean,
   snapshot: Snapshot,
+  { nodesWithoutLease, orphanedLeases }: UnmatchedNodes,
   report: Report,
 ): void {
   const { rule, object: nodeName = '' } = finding;
@@ -159,7 +168,17 @@ function reportNodeFinding(
     ...(isLocalNode ? [failureOf(['linux-flanneld', 'linux-node'])] : []),
   ];
   const fix = isLeaseMissing ? suggestLeaseRecovery(nodeName, snapshot) : {};
-  report.planFinding('nodes-lease', finding, { subjects: [nodeName], impact, causedBy, ...fix });
+
+  const mayUseWrongInterface =
+    (isLeaseMissing || rule === 'lease-without-node') &&
+    nodesWithoutLease.length > 0 &&
+    orphanedLeases.length > 0;
+  const usualAdvice = fix.advice ?? finding.fix ?? '';
+  const advice = mayUseWrongInterface
+    ? advise`${usualAdvice}\n${WRONG_INTERFACE_ADVICE}`
+    : usualAdvice;
+  const details = { subjects: [nodeName], impact, causedBy, ...fix, advice };
+  report.planFinding('nodes-lease', finding, details);
 }
 
 /**

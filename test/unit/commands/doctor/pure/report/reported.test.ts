@@ -51,6 +51,25 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
   const leases = [11, 12, 13].map((n) => node(n, { PublicIP: `10.1.40.${n}` }));
   const nodes = read([11, 12, 13].map((n) => kubeNode(n, NO_ANNOTATIONS)));
 
+  it.each(['10.1.40.', '10.1.10.1'])('are offered --iface if the leases start with %s', (start) => {
+    const otherLeases = [11, 12, 13].map((n) => node(n, { PublicIP: `${start}${n}` }));
+    const keys = buildSnapshot({ leases: [...otherLeases, BIGIP_RESERVATION] });
+    const offers = diagnoseSite({ keys, nodes }).checks.filter(({ advice }) =>
+      advice?.includes('kubernetes.nodes'),
+    );
+
+    expect(offers).not.toEqual([]);
+    for (const { advice } of offers) expect(advice).toContain('--iface');
+  });
+
+  it.each([
+    ['a lease has expired', [11, 12]],
+    ['a Node was deleted', [11, 12, 13, 14]],
+  ])('are not suspected if %s', (_, numbers) => {
+    const keys = buildSnapshot({ leases: [...numbers.map((n) => node(n)), BIGIP_RESERVATION] });
+    expect(JSON.stringify(diagnoseSite({ keys, nodes }).checks)).not.toContain('--iface');
+  });
+
   it('are one failure, with a site file edit that maps Nodes to leases', () => {
     const { failure, warnings } = diagnoseLeases([...leases, BIGIP_RESERVATION], { nodes });
     expect(failure?.message).toMatch(
