@@ -72,6 +72,9 @@ export function describeImpact({ interrupts }: Pick<Remediation, 'interrupts'>):
 
 export const NEW_SUBNET_IMPACT = 'The node may get a new subnet. Its pods must then be recreated.';
 
+export const LIVE_RESTORE_ADVICE =
+  'If Docker has live-restore enabled, stop its containers first, or the restart keeps the old bridge address.';
+
 /** Puts another impact before that of a fix, which then no longer says that it interrupts no traffic. */
 export function addImpact<Step>(fix: Remediation<Step>, impact: string): Remediation<Step> {
   if (impact === 'nothing') return fix;

@@ -37,6 +37,7 @@ import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
   LIST_FLANNEL_PODS_COMMAND,
+  LIVE_RESTORE_ADVICE,
   NEW_SUBNET_IMPACT,
 } from '../../fixes/remediation.ts';
 import { checkPodBridge } from './pod-bridge.ts';
@@ -108,8 +109,7 @@ function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: R
   report.problem('linux-node', {
     message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${formatLeasePublicIP(newHolder) ?? 'another node'}.`,
     remediation: createFlanneldRestartFix([`rm ${quoteShellWord(host.subnetEnv.path)}`]),
-    advice:
-      'Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet.',
+    advice: `Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet. ${LIVE_RESTORE_ADVICE}`,
     impact: MAY_BREAK_LOCAL_NODE,
   });
   report.problem('linux-flanneld', {
@@ -261,8 +261,7 @@ function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: R
       expected,
       found: `FLANNEL_SUBNET=${subnetText}`,
       remediation: createFlanneldRestartFix([]),
-      advice:
-        'Then restart Docker or the CNI plugin so that it rereads the file, and recreate the pods.',
+      advice: `Then restart Docker or the CNI plugin so that it rereads the file, and recreate the pods. ${LIVE_RESTORE_ADVICE}`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (mtu !== null && device && mtu > device.mtu) {

@@ -10,14 +10,13 @@ import {
 } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
-import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
+import { createNonDisruptiveFix, LIVE_RESTORE_ADVICE } from '../../fixes/remediation.ts';
 
 export const DOCKER_BRIDGE = 'docker0';
 
 const POD_BRIDGE_NAMES = [DOCKER_BRIDGE, 'cni0', 'cbr0'];
 
-const MISSING_BIP_ADVICE =
-  'If these containers are not pods and need no flannel address, change nothing. Otherwise, make dockerd start with that `--bip`, usually through the environment file that flannel writes for Docker. Then restart Docker, which stops all containers on this node, and recreate the pods that keep their old address.';
+const MISSING_BIP_ADVICE = `If these containers are not pods and need no flannel address, change nothing. Otherwise, make dockerd start with that \`--bip\`, usually through the environment file that flannel writes for Docker. Then restart Docker, which stops all containers on this node. ${LIVE_RESTORE_ADVICE} Finally, recreate the pods that keep their old address.`;
 
 /** Checks that the bridge of the local node's pods is up, and has an address in the node's subnet. */
 export function checkPodBridge(node: HostNode, report: Report): void {
@@ -62,8 +61,7 @@ export function checkPodBridge(node: HostNode, report: Report): void {
         ],
         interrupts: `Pods and other containers on ${name} lose connectivity and must be recreated.`,
       },
-      advice:
-        'If Docker reads subnet.env, restart Docker instead of running these commands. Then recreate the pods. Restarting flanneld does not change their addresses.',
+      advice: `If Docker reads subnet.env, restart Docker instead of running these commands. ${LIVE_RESTORE_ADVICE} Then recreate the pods. Restarting flanneld does not change their addresses.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (missingBip !== null) {

@@ -10,6 +10,7 @@ import { getKnownNodes } from '../../../../../core/model/state.ts';
 import type { Site } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails } from '../../findings.ts';
+import { LIVE_RESTORE_ADVICE } from '../../fixes/remediation.ts';
 
 const ROUTE_FIRST_ADVICE =
   "Before you restart anything, create the missing path to the node's subnet, as the BIG-IP checks in this report describe. These pods may still serve traffic through another route.";
@@ -67,5 +68,5 @@ export function suspectDockerDefaultNetwork(
 }
 
 function describeRuntimeFix(place: string, subnet: string): string {
-  return `On ${place}, first check that Docker's \`--bip\` or the CNI config has an address in ${subnet}. If it does not, correct it with the values in /run/flannel/subnet.env, and restart the container runtime. A restart of Docker stops all containers on the node.\nThen recreate the pods. A deleted pod returns only if it has a controller, such as a Deployment.`;
+  return `On ${place}, first check that Docker's \`--bip\` or the CNI config has an address in ${subnet}. If it does not, correct it with the values in /run/flannel/subnet.env, and restart the container runtime. A restart of Docker stops all containers on the node. ${LIVE_RESTORE_ADVICE}\nThen recreate the pods. A deleted pod returns only if it has a controller, such as a Deployment.`;
 }

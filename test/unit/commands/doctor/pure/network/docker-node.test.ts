@@ -348,6 +348,13 @@ describe("Docker's containers outside the node's subnet", () => {
     routes: [...host().routes, { dst, dev: 'other', gateway: null, metric: 0, type: 'unicast' }],
   });
 
+  it('must be stopped before the restart if Docker has live-restore', () => {
+    const condition = /If Docker has live-restore enabled, stop its containers first/;
+    expect(findCheck('linux-bridge', withoutBip)?.advice).toMatch(condition);
+    const withFormerSubnet = withBridges({ docker0: '10.244.77.1/24' });
+    expect(findCheck('linux-bridge', withFormerSubnet)?.advice).toMatch(condition);
+  });
+
   it('are a warning that names --bip, and says what a restart of Docker stops', () => {
     const { checks } = diagnoseNode(withoutBip);
     expect(idsOf(checks, 'fail')).toEqual([]);
