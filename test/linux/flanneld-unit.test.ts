@@ -60,9 +60,13 @@ async function startProgram(file: string, ...args: string[]): Promise<string> {
 }
 
 const [ownCgroup = ''] = findOwnCgroups();
-const NEEDS_CGROUP = ownCgroup ? {} : { skip: true, meta: { skipReason: 'no cgroup is writable' } };
+const NEEDS_CGROUP =
+  ownCgroup || process.env['CI'] === 'true'
+    ? {}
+    : { skip: true, meta: { skipReason: 'no cgroup is writable' } };
 
 function moveToUnitCgroup(pid: string, unitName: string): void {
+  if (!ownCgroup) throw new Error('This test needs a writable cgroup.');
   const cgroup = path.join(mkdtempSync(path.join(ownCgroup, 'test-')), unitName);
   mkdirSync(cgroup);
   onTestFinished(() => {

@@ -379,6 +379,16 @@ it.each(listReleasesWith('first-day.tar.gz'))(
   },
 );
 
+it.each(listReleasesWith('leftover-unit.tar.gz'))(
+  'the support bundle of version %s still names a leftover unit, and does not start it',
+  async (release) => {
+    const args = ['doctor', '--from', 'leftover-unit.tar.gz', '-o', 'json'];
+    const { stdout } = await runCliFast(args, { cwd: copyReleasedFiles(release) });
+    expect(stdout).toContain('flanneld runs outside flannel.service');
+    expect(stdout).not.toMatch(/systemctl (re)?start flannel/);
+  },
+);
+
 // Backups of earlier releases have no hostname.
 it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
   "a BIG-IP's backup of version %s is rejected on the HA peer",

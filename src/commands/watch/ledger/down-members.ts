@@ -1,4 +1,5 @@
-// A forgotten pool looks like the pool of another cluster whose pods are restarting. Only time tells them apart.
+// A forgotten pool looks like the pool of another cluster whose pods are restarting. Only time tells them apart, so this file records
+// since when each pool member has been down.
 
 import type { PoolMember } from '../../../core/model/bigip/objects.ts';
 import { formatMemberKey, isMarkedDown } from '../../../core/traffic/member-state.ts';

@@ -1,3 +1,5 @@
+// Records the nodes that have held each pod subnet, so that the log can give the cause of a change.
+
 import { isDeepStrictEqual } from 'node:util';
 import { getLeaseVtepMac, type Lease } from '../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
