@@ -8,9 +8,11 @@ import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts
 import { temporaryFolder } from '../support/cli/process.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { siteFileHeader } from '../support/sites.ts';
 
 const startDevice = useBigipSimulators();
+const { startWatch } = useWatchedSites();
 const [MAC = '', OTHER_MAC = ''] = TUNNEL_MACS;
 const SUBNET = '10.244.100.0/24';
 const MAY_LOSE_PODS = 'bigip-1 may no longer reach any pod';
@@ -81,17 +83,26 @@ describe('changing vtepMAC', () => {
   });
 });
 
+function renderNodeSite(
+  kubeconfig: string,
+  mac: string,
+  publicIP = '10.1.10.245',
+  subnet = SUBNET,
+) {
+  return `${siteFileHeader('site-b')}subnetManager: kubernetes
+kubernetes: { kubeconfig: "${kubeconfig}" }
+network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
+bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${subnet}, vtepMAC: "${mac}" }]
+`;
+}
+
 it("gives each warning for a BIG-IP's Node", async () => {
   const api = await startApiServer([leaseNode(151, 23)]);
   onTestFinished(() => api.stop());
   let subnet = SUBNET;
   let publicIP = '10.1.10.245';
   const run = (mac: string, ...args: readonly string[]) => {
-    const text = `${siteFileHeader('site-b')}subnetManager: kubernetes
-kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
-network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }
-bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${subnet}, vtepMAC: "${mac}" }]
-`;
+    const text = renderNodeSite(api.kubeconfig('admin'), mac, publicIP, subnet);
     return runCliFast([...args, '--yes'], { cwd: temporaryFolder({ 'flannel-bigip.yaml': text }) });
   };
 
@@ -119,4 +130,15 @@ bigips: [{ name: bigip-1, publicIP: ${publicIP}, subnet: ${subnet}, vtepMAC: "${
     stdout: [`${MAY_LOSE_PODS} if its current lease ${SUBNET}`],
   });
   expect(await run(OTHER_MAC, 'remove', 'bigip-1')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
+});
+
+it("makes watch log an unverified MAC for a BIG-IP's Node", async () => {
+  const api = await startApiServer([leaseNode(151, 23)]);
+  onTestFinished(() => api.stop());
+  const createNodeSite = (mac: string) =>
+    new BigIpSite([], { 'flannel-bigip.yaml': renderNodeSite(api.kubeconfig('admin'), mac) });
+  expect(await createNodeSite(MAC).run(['apply', '--yes'])).toEndWith(0);
+
+  const watch = await startWatch(createNodeSite(OTHER_MAC));
+  await watch.untilLogged(MAY_LOSE_PODS);
 });

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
+import { openTerminal } from '../support/cli/terminal.ts';
 import {
   BIGIP_LEASE_KEY,
   buildFlannelKeys,
@@ -213,6 +214,31 @@ describe('the warning about a lease', () => {
     });
   });
 
+  it('makes the command ask again if the loss appears during the prompt', async () => {
+    await client.remove(BIGIP_LEASE_KEY);
+    const terminal = openTerminal(withEndpoints(['apply']), cwd);
+    const firstPrompt = await terminal.waitForText('Apply these changes?');
+    await client.put(formatLeaseKey(101), LEASE_VALUE.replace(...OTHER_IP));
+    terminal.sendKeys('y\r');
+
+    const warning = await terminal.waitForText('[lease-redirected]', firstPrompt);
+    await terminal.waitForText('Apply these changes?', warning);
+    terminal.sendKeys('n\r');
+    expect(await terminal.ended).toMatchObject({ code: 1 });
+    expect(Object.keys(await client.all())).not.toContain(BIGIP_LEASE_KEY);
+  });
+
+  it('is omitted if a risk says that unchecked routes replace the tunnel', async () => {
+    const text = DEFAULT_SITE_YAML.replace(
+      / {4}subnet:.*/s,
+      '    mode: static-routes\n    publicIP: 10.1.10.245\n',
+    );
+    writeFileSync(path.join(cwd, 'flannel-bigip.yaml'), text);
+    const planned = await report(2, 'diff', '--prune');
+    expect(planned.dangers).toEqual([expect.stringContaining('disconnects the VXLAN tunnel')]);
+    expect(selectLosses(planned)).toEqual([]);
+  });
+
   it('is omitted if a wider subnet of the same BIG-IP replaces the lease', async () => {
     editSiteFile([['100.0/24', '100.0/23']]);
     expect(await write('apply', '--prune')).toEqual([]);
@@ -263,6 +289,21 @@ describe('a BIG-IP that was read', () => {
     const site = await createWorkingSite();
     await clients.v3.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...OTHER_IP).replace(...OTHER_MAC));
     expect((await site.run('apply', '--yes')).output).toContain('(public IP 10.1.10.246)');
+  });
+
+  it('does not vouch for taking the packets of another unit that has its MAC', async () => {
+    const site = await createWorkingSite();
+    await clients.v3.remove(BIGIP_LEASE_KEY);
+    await clients.v3.put(formatLeaseKey(101), LEASE_VALUE.replace(...OTHER_IP));
+    expect((await site.run('diff')).output).toContain('10.244.101.0/24 (public IP 10.1.10.246)');
+  });
+
+  it('gets no warning if its lost tunnel is recreated with a new MAC', async () => {
+    await clients.v3.fill(WORKING_KEYS);
+    await clients.v3.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...OTHER_MAC));
+    const site = await createSite({ etcd });
+    expect((await site.run('apply', '--yes')).output).not.toContain(LOSS);
+    expect((await clients.v3.all())[BIGIP_LEASE_KEY]?.value).toBe(LEASE_VALUE);
   });
 
   it('prints no MAC for a tunnel that does not exist yet', async () => {

@@ -120,6 +120,11 @@ describe('node annotate', () => {
 });
 
 describe('node repair', () => {
+  it("warns if only an FDB entry has a node's other MAC", async () => {
+    host.bridge(...`fdb add ${OLD_MAC} dev flannel.1 dst ${PEER_IP} self permanent`.split(' '));
+    expect(await run('repair')).toEndWith(0, { stdout: ['[lease-maybe-stale]'] });
+  });
+
   it('warns only if it replaces a MAC', async () => {
     expect(await run('repair')).toEndWith(0, { stdout: ['Repaired', without('warning')] });
     host.ip(...`neigh replace 10.244.21.0 lladdr ${PEER_MAC} dev flannel.1 nud stale`.split(' '));
