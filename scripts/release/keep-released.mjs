@@ -315,7 +315,7 @@ async function recordLeftoverUnit() {
   runShell(`mount -t tmpfs tmpfs /etc/systemd/system
     printf '[Service]\\nExecStart=/usr/local/bin/flannel --etcd-prefix=/old\\n' > /etc/systemd/system/flannel.service
     cp /bin/sh bin/flanneld`);
-  const flanneld = spawn('bin/flanneld', ['-s', '--', `--etcd-prefix=${PREFIX}`]);
+  const flanneld = spawn(path.resolve('bin/flanneld'), ['-s', '--', `--etcd-prefix=${PREFIX}`]);
   await once(flanneld, 'spawn');
   await runCli(0, 'doctor bundle leftover-unit.tar.gz --only host -f all.yaml');
   saveSample('leftover-unit.tar.gz');
