@@ -140,7 +140,13 @@ describe.each([
     it("expects the tunnel's MAC in a lease that has another", async () => {
       const result = await diagnose({ hasSiteFile, leaseMac: OTHER_MAC, members: 'down' });
       expect(result).toMatchObject({ code: 2, lease: { expected: expect.stringContaining(MAC) } });
-      expect(result.lease.status).toBe(store === 'etcd' ? 'warn' : 'fail');
+      expect(result.lease).toMatchObject({ status: 'fail', fix: [] });
+      expect(JSON.stringify(result.lease)).toContain('To keep the tunnel');
+    });
+
+    it('only warns about such a lease in etcd while the tunnel carries traffic', async () => {
+      const { lease } = await diagnose({ hasSiteFile, leaseMac: OTHER_MAC });
+      expect(lease.status).toBe(store === 'etcd' ? 'warn' : 'fail');
     });
 
     it('says that the MAC was not compared if the account cannot read it', async () => {

@@ -296,6 +296,12 @@ describe.each(['v2', 'v3'] as const)(
       );
     });
 
+    it('does not fail a run that only checks the range', async () => {
+      expect(
+        await run('doctor', '--file', 'site.yaml', '--only', 'etcd-range', ...TARGET),
+      ).toEndWith(0);
+    });
+
     it('lets remove delete the config, and say what that breaks', async () => {
       const approval = api === 'v3' ? ['--confirm', '/kube'] : ['--yes'];
       if (api === 'v3') expect(await run(...REMOVE_CONFIG, '--yes')).toEndWith(64);

@@ -106,6 +106,14 @@ Plan: 0 to add, 2 to change, 0 to remove.
     expect(cluster.verbs()).toEqual(['list']);
   });
 
+  it.each(['run', 'file'])('are removed with a warning by the restore of a %s', async (source) => {
+    const { run, backups } = JSON.parse((await apply('-o', 'json')).stdout);
+    const args = ['restore', source === 'run' ? run : backups[0], '--yes'];
+    expect(await cluster.runAs('annotator', args)).toEndWith(0, {
+      stdout: ['may no longer reach the pods on node-21, node-22'],
+    });
+  });
+
   it('are removed from the named Nodes, or from all Nodes', async () => {
     for (const n of [21, 22]) {
       cluster.api.store.update(nodeObject(n, { annotations: expectedNodeAnnotations(n) }));

@@ -182,6 +182,16 @@ describe('a node whose unit and program are called flannel', () => {
       });
     });
 
+    it("takes that default for a program that has a release's file name too", async () => {
+      writeFileSync(
+        path.join(host.folder, 'units/flannel.service'),
+        '[Service]\nExecStart=/opt/bin/flanneld-amd64\n',
+      );
+      await startProgram('opt/bin/flanneld', '--etcd-prefix=/new');
+      const { stdout } = await run('doctor', '--only', 'host');
+      expect(stdout).toContain('but that unit has the prefix /coreos.com/network.');
+    });
+
     it.each(['--etcd-prefix=/old', '--etcd-prefix=/old/', '--ip-masq'])(
       'restarts the unit if flanneld runs with %s',
       async (flag) => {
@@ -296,5 +306,24 @@ describe('a node whose unit and program are called flannel', () => {
     expect(await run('doctor', '--only', 'host')).toEndWith(3, {
       stderr: ['--endpoints or --file'],
     });
+  });
+});
+
+it("compares the MAC for an existing device with the leases in the etcd of flanneld's unit", async () => {
+  const storeFile = path.join(host.folder, 'etcd.json');
+  writeFileSync(storeFile, storeWith({ config: CONFIG }, OTHER_LEASE));
+  writeFileSync(
+    path.join(host.folder, 'units/flanneld.service'),
+    `[Service]\nExecStart=/opt/bin/flanneld -etcd-endpoints=file:${storeFile}\n`,
+  );
+  const pin = (mac: string, ...args: string[]) =>
+    run('node', 'pin-mac', '--state-dir', 'state', '--mac', mac, ...args);
+
+  expect(await pin(MAC, '--interface', 'eth0')).toEndWith(0, { stderr: '' });
+  expect(await pin('5a:7d:2e:91:0c:45')).toEndWith(1, { stderr: ['10.70.24.0-24 (10.1.10.153)'] });
+
+  writeFileSync(storeFile, 'unreadable');
+  expect(await pin('5a:7d:2e:91:0c:45', '--force', '--yes')).toEndWith(0, {
+    stderr: ['Continuing without etcd'],
   });
 });

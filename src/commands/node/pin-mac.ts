@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { MAX_VNI } from '../../core/flannel/backends.ts';
-import { usageError } from '../../core/model/errors.ts';
+import { ignoreCliError, usageError } from '../../core/model/errors.ts';
 import type { PinFlags } from '../../core/plan/host/pinned-device.ts';
 import { DEFAULT_STATE_FOLDER } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
@@ -16,7 +16,7 @@ import {
 import { isAssignableMac, parseMac } from '../../util/net/mac.ts';
 import { pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
 import { pinMacs } from './jobs/pin-mac.ts';
-import { tryReadNetworkForMacPinning } from './pin-network.ts';
+import { tryReadNetworkForMacPinning, tryReadNetworkOfFlanneld } from './pin-network.ts';
 
 export const STATE_DIR_OPTION = {
   'state-dir': {
@@ -91,8 +91,14 @@ export const nodePinMacCommand = defineCommand({
     const network = await tryReadNetworkForMacPinning(flags, runtime);
     const vni = parseVni(flags.vni) ?? network?.vni ?? null;
 
+    const readLeasesWithMac = async (mac: string) => {
+      const known =
+        network ?? (await tryReadNetworkOfFlanneld(flags, runtime).catch(ignoreCliError));
+      return known?.listLeasesWithMac(mac) ?? [];
+    };
+
     const request = { flags: pinFlags, stateFile, storedState, network, vni, deadline };
-    return pinMacs(request, flags, runtime);
+    return pinMacs({ ...request, readLeasesWithMac }, flags, runtime);
   },
 });
 

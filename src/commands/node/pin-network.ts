@@ -2,6 +2,7 @@ import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { extractPinMacSettings, type PinNetwork } from '../../core/plan/host/pin-network.ts';
 import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
+import { inheritFlanneldEtcdSettings } from '../../engine/connect/local-flanneld.ts';
 import { createLeasesNotInEtcdError, resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { loadOptionalSite, type SiteFlags } from '../../engine/connect/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -38,4 +39,13 @@ export async function tryReadNetworkForMacPinning(
       .finally(() => etcd.close());
   };
   return (await readNetwork().catch(warnAndContinue)) ?? null;
+}
+
+/** Reads the network with the etcd settings of this host's flanneld. Returns null if other settings apply, or etcd is unreachable. */
+export async function tryReadNetworkOfFlanneld(
+  flags: SiteFlags,
+  runtime: Runtime,
+): Promise<PinNetwork | null> {
+  const flanneldRuntime = inheritFlanneldEtcdSettings(flags, null, runtime);
+  return flanneldRuntime && (await tryReadNetworkForMacPinning(flags, flanneldRuntime));
 }

@@ -81,6 +81,12 @@ export function selectFlanneldUnit(
   return findStartingUnit(flanneld, possibleUnits) ?? possibleUnits[0];
 }
 
+/** Returns whether a unit's program is flanneld itself, and not a wrapper script. */
+export function isFlanneldProgram(program: string): boolean {
+  const fileName = path.basename(program);
+  return fileName === 'flannel' || RELEASE_NAME.test(fileName);
+}
+
 function hasReleaseName({ name, commandLine }: FlanneldCandidate): boolean {
   const fileName = commandLine
     .map((word) => path.basename(word))

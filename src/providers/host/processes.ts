@@ -12,6 +12,7 @@ import { findLocalFlanneld, listFlanneldUnits } from '../../io/files/flanneld-en
 import type { Clock } from '../../util/clock.ts';
 import {
   type FlanneldCandidate,
+  isFlanneldProgram,
   readFlanneldRelease,
   runsInPod,
   selectFlanneldProcesses,
@@ -102,7 +103,7 @@ export async function readLeftoverUnit(): Promise<LeftoverUnit | null> {
   if (similarProcesses.some(({ cgroup }) => cgroup.includes(`/${name}`))) return null;
 
   // A wrapper script may set the prefix itself, and start flanneld in a container's cgroup.
-  const defaultPrefix = /\/flanneld?$/.test(program) ? DEFAULT_ETCD_PREFIX : undefined;
+  const defaultPrefix = isFlanneldProgram(program) ? DEFAULT_ETCD_PREFIX : undefined;
   const prefix = normalizePrefix(findLocalFlanneld(name)?.settings.prefix ?? defaultPrefix);
   const runningPrefix = normalizePrefix(findLastFlagValue([flanneld.commandLine], 'etcd-prefix'));
   if (!prefix || !runningPrefix || prefix === runningPrefix) return null;

@@ -6,6 +6,7 @@ import {
   decidePinStep,
   type FamilyName,
   formatFlannelDeviceName,
+  type PinFacts,
   type PinFlags,
   type PinStep,
 } from '../../../core/plan/host/pinned-device.ts';
@@ -44,6 +45,8 @@ interface PinRequest {
   /** The VXLAN devices and MAC addresses that an earlier run of `node pin-mac` saved in the state file. */
   readonly storedState: PinnedState;
   readonly network: PinNetwork | null;
+  /** May connect to etcd, so it is called only if the MAC of an existing device would change. */
+  readLeasesWithMac(mac: string): Promise<PinFacts['leasesWithRequestedMac']>;
   readonly vni: number | null;
   /** When to stop waiting for the underlay interface, as a value of `Clock.monotonicMs`. */
   readonly deadline: number;
@@ -117,7 +120,7 @@ async function readDeviceAndDecideStep(
   family: FamilyName,
   name: string,
   vni: number,
-  { flags: requestedFlags, storedState, network }: PinRequest,
+  { flags: requestedFlags, storedState, network, readLeasesWithMac }: PinRequest,
 ): Promise<PinStep | null> {
   const stored = storedState[family] ?? null;
   const current = await readVxlanDevice(name);
@@ -142,9 +145,18 @@ async function readDeviceAndDecideStep(
     vni,
     configured: network?.device ?? null,
     leaseMac: network?.findLeaseMac(family, addresses ?? []) ?? null,
-    leasesWithRequestedMac: network?.listLeasesWithMac(flags.mac) ?? [],
+    leasesWithRequestedMac: isNewMac(flags.mac, current?.mac)
+      ? await readLeasesWithMac(flags.mac)
+      : [],
     flags,
   });
+}
+
+function isNewMac(
+  requestedMac: string | null,
+  currentMac: string | undefined,
+): requestedMac is string {
+  return requestedMac !== null && currentMac !== undefined && requestedMac !== currentMac;
 }
 
 function nullIfUnreadable<T>(reading: T | typeof UNREADABLE): T | null {

@@ -12,7 +12,7 @@ export interface PinNetwork {
   readonly device: ConfiguredDevice;
   /** Returns the VTEP MAC of the lease whose public IP is one of the addresses, or null if there is no such lease. */
   findLeaseMac(family: FamilyName, addresses: readonly string[]): string | null;
-  listLeasesWithMac(mac: string | null): readonly ValidVxlanLease[];
+  listLeasesWithMac(mac: string): readonly ValidVxlanLease[];
 }
 
 /** The VXLAN overhead in bytes. flanneld subtracts it from the config's MTU to get the device's MTU. */
@@ -32,7 +32,7 @@ export function extractPinMacSettings({
   return {
     vni,
     device: { port: effectiveVxlanPort(config), gbp, mtu: hasMtu ? mtu - VXLAN_OVERHEAD : null },
-    listLeasesWithMac: (mac) => (mac === null ? [] : listLeasesWithMac(leases, mac)),
+    listLeasesWithMac: (mac) => listLeasesWithMac(leases, mac),
     findLeaseMac(family, addresses) {
       for (const { value } of leases) {
         if (!isReadableLeaseValue(value)) continue;

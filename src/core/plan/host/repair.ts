@@ -73,7 +73,7 @@ export function planHostRepair(
 }
 
 /** A stale copy of the leases, as after `migrate`, looks like a host that has missed a new MAC. */
-function warnOfReplacedMacs(
+export function warnOfReplacedMacs(
   compared: readonly ComparedEntries[],
   staleFdb: readonly FdbEntry[],
 ): Finding[] {
@@ -87,7 +87,7 @@ function warnOfReplacedMacs(
     .map(({ entries }) => `${entries.subnet} (${entries.publicIP})`);
   if (leases.length === 0) return [];
 
-  const message = `This plan replaces the MAC for ${truncatedList(leases)} with the one in the lease. If flanneld does not use this etcd store, that can cut off each such node or BIG-IP from this host's pods.`;
+  const message = `This host's MAC for ${truncatedList(leases)} differs from the lease. If flanneld does not use this etcd store, replacing that MAC can cut off each such node or BIG-IP from this host's pods.`;
   return [
     {
       ...liveWarning('lease-maybe-stale', undefined, message, CHECK_FLANNELD_STORE),

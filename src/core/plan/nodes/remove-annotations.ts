@@ -36,20 +36,22 @@ export function planAnnotationsRemovalByNodeName(
     names.length === 0
       ? filterManagedNodes(nodes, site)
       : nodes.filter(({ name }) => names.includes(name));
-  const removalPlan = planAnnotationsRemoval(selectedNodes);
-  if (removalPlan.changes.length === 0) return removalPlan;
-
-  const plan = { ...removalPlan, findings: [warnOfRemovedAnnotations(removalPlan)] };
-  if (subnetManagerFinding === null) return plan;
+  const plan = warnOfRemovedAnnotations(planAnnotationsRemoval(selectedNodes));
+  if (subnetManagerFinding === null || plan.changes.length === 0) return plan;
 
   const findingPlan = planNoChanges('nodes', subnetManagerFinding);
   return subnetManagerFinding.severity === 'error' ? findingPlan : mergePlans([plan, findingPlan]);
 }
 
-function warnOfRemovedAnnotations({ changes }: Plan): Finding {
-  const names = changes.map(({ object }) => object);
+export function warnOfRemovedAnnotations(plan: Plan): Plan {
+  const names = plan.changes
+    .filter((change) => change.kind === 'node' && Object.values(change.after).includes(null))
+    .map(({ object }) => object);
+  if (names.length === 0) return plan;
+
   const message = `A BIG-IP may no longer reach the pods on ${truncatedList(names)} if CIS still uses the tunnel. CIS needs these annotations for its FDB records and ARP entries.`;
   const fix =
     'Continue only if no CIS runs with --flannel-name any more, or if no pool needs those pods.';
-  return { ...liveWarning('annotations-removed', names[0], message, fix), place: 'nodes' };
+  const warning = liveWarning('annotations-removed', names[0], message, fix);
+  return { ...plan, findings: [...plan.findings, { ...warning, place: 'nodes' }] };
 }

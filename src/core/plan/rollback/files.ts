@@ -3,6 +3,7 @@
 import { EMPTY_PLAN, mergePlans, type Plan } from '../../model/change.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
+import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
 import { planEtcdRestore } from './etcd/file-restore.ts';
@@ -39,7 +40,7 @@ export function planFileRestore(
     planEtcdBackup(request, observed),
     reportBigipNodes(objects, observed),
   ]);
-  return alignLeasesWithRestoredTunnels(plan, objects, site, observed);
+  return warnOfRemovedAnnotations(alignLeasesWithRestoredTunnels(plan, objects, site, observed));
 }
 
 function planEtcdBackup(

@@ -12,6 +12,7 @@ import {
 import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
+import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
 import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
@@ -129,7 +130,7 @@ function planRecordedWrites(
     isEtcdChange(change) || isNodeDeletion(change) ? { ...change, needs } : change,
   );
   const finalPlan = keepAnnotationsForLaterBigips({ ...plan, changes }, backups, site, observed);
-  return warnIfMacsDifferFromLeases(finalPlan, site, observed);
+  return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(finalPlan), site, observed);
 }
 
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {

@@ -60,8 +60,14 @@ export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext
     ),
     restoredByApply,
     doesCisWriteFdbAndArp: bigip.mode === 'vxlan' && (bigip.cis || tunnelDeployments.length > 0),
-    isTunnelVerified: paths.some(({ carriesPackets, usesTunnel }) => carriesPackets && usesTunnel),
+    isTunnelVerified: hasVerifiedTunnel(traffic),
   };
+}
+
+export function hasVerifiedTunnel(traffic: Traffic | undefined): boolean {
+  return (
+    traffic?.paths.some(({ carriesPackets, usesTunnel }) => carriesPackets && usesTunnel) ?? false
+  );
 }
 
 /** Today's monitor results say nothing about the state after a plan, so only the new configuration counts. */

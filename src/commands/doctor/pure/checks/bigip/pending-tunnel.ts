@@ -12,6 +12,13 @@ import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
 
+/** Replaces the usual fix, because `apply` writes such a lease or Node only together with a new tunnel. */
+export const KEEP_TUNNEL_FIX = {
+  remediation: undefined,
+  advice:
+    "`apply` would first recreate the tunnel, which interrupts its traffic. To keep the tunnel, write the expected values to the BIG-IP's lease or Node manually.",
+};
+
 /**
  * Returns the changes that a BIG-IP's lease or Node needs for the tunnel that exists. Returns null if they cannot be planned, or if the
  * tunnel has another address or MAC than the site file, because either of the two may then be wrong.

@@ -10,7 +10,7 @@ import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
 import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
-import { managesNetworkConfig } from '../../../../../core/site/site.ts';
+import { managesNetworkConfig, vxlanBigips } from '../../../../../core/site/site.ts';
 import { escapeUnprintable } from '../../../../../util/printable.ts';
 import { formatShellOption, quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
@@ -101,17 +101,19 @@ export function reportEmptyPrefix(
     });
   }
 
-  skipLeaseChecks('No leases found', report);
-}
-
-export function reportNestedNetwork({ message, fix }: NestedNetwork, report: Report): void {
-  report.problem('etcd-config', { message, advice: fix, impact: MAY_BREAK_ALL_PATHS });
-  skipLeaseChecks('Requires the network config', report);
-}
-
-function skipLeaseChecks(message: string, report: Report): void {
   const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
-  report.skip(dependentIds, { message, causedBy: [failureOf(['etcd-config'])] });
+  report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
+}
+
+export function reportNestedNetwork(network: NestedNetwork, { site, report }: CheckContext): void {
+  const { message, fix: advice } = network;
+  report.problem('etcd-config', { message, advice, impact: MAY_BREAK_ALL_PATHS });
+
+  const skip = { message: 'Requires the network config', causedBy: [failureOf(['etcd-config'])] };
+  // With a cause, the skip would fail a run that selects only the range.
+  report.skip('etcd-range', skip.message);
+  report.skip('etcd-leases', skip);
+  if (vxlanBigips(site).length > 0) report.skip('etcd-bigip-lease', skip);
 }
 
 /**

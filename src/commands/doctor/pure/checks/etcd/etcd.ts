@@ -64,10 +64,15 @@ import {
   selectNodesForRestart,
   suggestApply,
 } from '../../fixes/remediation.ts';
+import { hasVerifiedTunnel } from '../../paths/path-analysis.ts';
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
-import { compareWithExistingTunnel, skipUncomparedLease } from '../bigip/pending-tunnel.ts';
+import {
+  compareWithExistingTunnel,
+  KEEP_TUNNEL_FIX,
+  skipUncomparedLease,
+} from '../bigip/pending-tunnel.ts';
 import { reportEmptyPrefix, reportNestedNetwork, reportNoNodeLeases } from './etcd-prefix.ts';
 import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
@@ -90,7 +95,7 @@ export function checkEtcd(
   }
   const nested = findNestedNetwork(keys);
   if (nested !== null) {
-    reportNestedNetwork(nested, report);
+    reportNestedNetwork(nested, context);
     return;
   }
 
@@ -281,11 +286,10 @@ function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext
   const details = {
     ...describeLeaseDrift(change, name, context),
     subjects: [name],
-    // `bigip-tunnel` fails for a tunnel that must be recreated, unless that tunnel carries traffic.
-    ...(updatesForNewTunnel && { impact: BREAKS_NOTHING }),
     expected: awaits === undefined ? (value ?? undefined) : undefined,
     found: liveValue ?? 'no such key',
     ...fix,
+    ...(updatesForNewTunnel && adaptToExistingTunnel(name, context)),
     ...(straySelfIp && {
       message: straySelfIp.message,
       advice: joinAdvice([applyFix.advice ?? [], straySelfIp.advice].flat(), '\n'),
@@ -293,6 +297,15 @@ function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext
   };
   const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
   report.problem('etcd-bigip-lease', { ...details, causedBy });
+}
+
+/** Traffic through the tunnel outweighs a lease that differs from it. */
+function adaptToExistingTunnel(
+  name: string,
+  { trafficByBigip }: CheckContext,
+): Partial<ProblemDetails> {
+  const carriesTraffic = hasVerifiedTunnel(trafficByBigip.get(name));
+  return carriesTraffic ? { ...KEEP_TUNNEL_FIX, impact: BREAKS_NOTHING } : KEEP_TUNNEL_FIX;
 }
 
 function describeLeaseDrift(

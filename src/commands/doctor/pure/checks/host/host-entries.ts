@@ -1,5 +1,6 @@
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
+import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import { advise, citeCommand, citeWithSiteFile } from '../../../../../core/model/advice.ts';
 import { describeUnreadTable, type KernelTable } from '../../../../../core/model/host.ts';
 import {
@@ -14,6 +15,8 @@ import {
   type HostNode,
   writesOnlyFdbEntries,
 } from '../../../../../core/plan/host/host-node.ts';
+import { warnOfReplacedMacs } from '../../../../../core/plan/host/repair.ts';
+import type { Site } from '../../../../../core/site/site.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContextWithLeases } from '../../check-context.ts';
@@ -52,6 +55,7 @@ export function checkKernelEntries(
   }
 
   const { compared, stale } = compareKernelEntries(node, leases);
+  const repairImpact = describeRepair(compared, stale, site);
   const getOwnerName = (lease: Lease) => findBigipForLease(lease, site.bigips)?.name ?? lease.name;
   const listOwners = (comparisons: readonly ComparedEntries[]) => [
     ...new Set(comparisons.map(({ entries }) => getOwnerName(entries.lease))),
@@ -62,7 +66,7 @@ export function checkKernelEntries(
       supersededBy: [failureOf(['linux-flanneld'])],
       message: `${describeFlanneld(node)} has not processed the lease of ${truncatedList(missedOwners)}.`,
       subjects: missedOwners,
-      remediation: addImpact(createFlanneldRestartFix([REPAIR_COMMAND]), describeRemoval(stale)),
+      remediation: addImpact(createFlanneldRestartFix([REPAIR_COMMAND]), repairImpact),
       advice: advise`flannel v0.18 to v0.21.2 can miss etcd events. To make etcd resend the leases to every node, run ${citeWithSiteFile('apply', '--rewrite')}.`,
       impact: MAY_BREAK_LOCAL_NODE,
     });
@@ -92,7 +96,7 @@ export function checkKernelEntries(
         message,
         subjects,
         found: example.found,
-        ...suggestRepair(node, stale),
+        ...suggestRepair(node, repairImpact),
         impact: MAY_BREAK_LOCAL_NODE,
         causedBy: [cause],
       });
@@ -106,7 +110,7 @@ export function checkKernelEntries(
       report.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
     }
   }
-  reportStaleKernelEntries(stale, report);
+  reportStaleKernelEntries(stale, repairImpact, report);
 
   const status =
     compared.length > 0 && comparedTables.length > 0
@@ -117,9 +121,9 @@ export function checkKernelEntries(
 
 function suggestRepair(
   node: HostNode,
-  stale: StaleEntries,
+  repairImpact: string,
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
-  const remediation = addImpact(createFlanneldStartupFix(REPAIR_COMMAND), describeRemoval(stale));
+  const remediation = addImpact(createFlanneldStartupFix(REPAIR_COMMAND), repairImpact);
   if (!writesOnlyFdbEntries(node)) return { remediation };
   const advice =
     'If traffic still fails, restart flanneld. Before v0.9, it writes no ARP entries for a lease that it has missed.';
@@ -171,21 +175,32 @@ function describeFlanneld({ host: { flanneld } }: HostNode): string {
 
 type StaleEntries = Parameters<typeof buildStaleEntryRemovalCommands>[0];
 
-function reportStaleKernelEntries(stale: StaleEntries, report: Report): void {
+function reportStaleKernelEntries(stale: StaleEntries, repairImpact: string, report: Report): void {
   const commands = buildStaleEntryRemovalCommands(stale);
   if (commands.length === 0) return;
 
   report.warn(selectCheckForStaleEntries(stale), {
     message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases. Stale entries are harmless.`,
-    remediation: { commands, interrupts: describeRemoval(stale) },
+    remediation: { commands, interrupts: repairImpact },
   });
 }
 
 /** Describes the impact of deleting stale entries. A stale route and a stale FDB entry may still form a working path. */
-function describeRemoval({ routes, fdb }: StaleEntries): string {
-  if (routes.length === 0 || fdb.length === 0) return 'nothing';
+function describeRemoval({ routes, fdb }: StaleEntries): string | null {
+  if (routes.length === 0 || fdb.length === 0) return null;
   const subnets = truncatedList(routes.map(({ dst }) => dst));
   return `If a host still uses ${subnets} although its lease is gone, this node can no longer reach it there.`;
+}
+
+function describeRepair(
+  compared: readonly ComparedEntries[],
+  stale: StaleEntries,
+  site: Site,
+): string {
+  const [macWarning] = storesSubnetsInKubernetes(site)
+    ? []
+    : warnOfReplacedMacs(compared, stale.fdb);
+  return [macWarning?.message, describeRemoval(stale)].filter(Boolean).join(' ') || 'nothing';
 }
 
 function selectCheckForStaleEntries({ routes, neighbours }: StaleEntries) {

@@ -7,7 +7,11 @@ import { MAC_FROM_DEVICE, vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS, type ProblemDetails } from '../../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
-import { compareWithExistingTunnel, skipUncomparedLease } from '../bigip/pending-tunnel.ts';
+import {
+  compareWithExistingTunnel,
+  KEEP_TUNNEL_FIX,
+  skipUncomparedLease,
+} from '../bigip/pending-tunnel.ts';
 import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
 
 /** Checks the Node object that represents each VXLAN-mode BIG-IP when flannel stores its leases in Kubernetes. */
@@ -27,29 +31,7 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
     });
   }
 
-  const fix = suggestApply(plan);
-  for (const { name } of bigips) {
-    const planned = plan.changes.filter(({ about }) => about === name);
-    const updatesForNewTunnel = planned.some(
-      (change) => 'awaits' in change && change.action !== 'create',
-    );
-    const changes = updatesForNewTunnel ? compareWithExistingTunnel(name, context) : planned;
-    if (changes === null) skipUncomparedLease('nodes-annotations', name, context);
-    if (!changes?.length) continue;
-
-    const isMissing = changes.every(({ action }) => action === 'create');
-    const message = isMissing
-      ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
-      : `The Node object for ${name} has wrong values, so the nodes send its traffic to the wrong destination.`;
-    report.problem('nodes-annotations', {
-      message,
-      subjects: [name],
-      ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
-      impact: BREAKS_ALL_PATHS,
-      ...describeMisaddressedNode(name, plan),
-      ...fix,
-    });
-  }
+  for (const { name } of bigips) reportNodeDrift(name, plan, context);
   reportMatchingBigipLease(
     'nodes-annotations',
     bigips,
@@ -58,6 +40,29 @@ export function checkBigipNodes(plan: Plan, context: CheckContext): void {
   );
 
   if (bigips.some(({ cis }) => cis)) checkCisReadsMacs(context);
+}
+
+function reportNodeDrift(name: string, plan: Plan, context: CheckContext): void {
+  const planned = plan.changes.filter(({ about }) => about === name);
+  const updatesForNewTunnel = planned.some(
+    (change) => 'awaits' in change && change.action !== 'create',
+  );
+  const changes = updatesForNewTunnel ? compareWithExistingTunnel(name, context) : planned;
+  if (changes === null) skipUncomparedLease('nodes-annotations', name, context);
+  if (!changes?.length) return;
+
+  const isMissing = changes.every(({ action }) => action === 'create');
+  const message = isMissing
+    ? `${name} has no Node object in Kubernetes, so the nodes have no route to its tunnel.`
+    : `The Node object for ${name} has wrong values, so the nodes send its traffic to the wrong destination.`;
+  context.report.problem('nodes-annotations', {
+    message,
+    subjects: [name],
+    ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
+    impact: BREAKS_ALL_PATHS,
+    ...describeMisaddressedNode(name, plan),
+    ...(updatesForNewTunnel ? KEEP_TUNNEL_FIX : suggestApply(plan)),
+  });
 }
 
 /** Returns the details that replace the general ones if only the tunnel's MAC and subnet identify a BIG-IP's Node. */

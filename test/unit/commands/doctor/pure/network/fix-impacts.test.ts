@@ -110,6 +110,14 @@ describe('stale entries in the kernel', () => {
   });
 });
 
+it('says that a repair from a stale store can replace a right MAC', () => {
+  const neighbours = host().neighbours.map((entry) => ({ ...entry, mac: macOf(99) }));
+  expect(findFix('linux-arp', onHost({ neighbours }))?.interrupts).toContain(
+    'If flanneld does not use this etcd store',
+  );
+  expect(findFix('linux-arp', onHost({ neighbours: [] }))?.interrupts).toBe('nothing');
+});
+
 describe('enabling IP forwarding', () => {
   it('opens all interfaces of the node', () => {
     const fix = findFix('linux-ip-forward', onHost({ forwarding: { ipv4: false, ipv6: false } }));
