@@ -176,6 +176,13 @@ describe.each([
     expect(result.stdout).toContain('"lost"');
   });
 
+  it('does not advise keeping a tunnel with the wrong key for a wrong lease', async () => {
+    const result = await diagnose({ tunnel: { key: 7 }, leaseMac: OTHER_MAC, members: 'down' });
+    expect(result).toMatchObject({ code: 2, tunnel: { status: 'fail' } });
+    expect(result.lease.status).toBe(store === 'etcd' ? 'skip' : 'fail');
+    expect(result.stdout).not.toContain('To keep the tunnel');
+  });
+
   it('fails for a lease of another subnet, although the tunnel is missing', async () => {
     const declared = { subnet: '10.244.101.0/24', selfIP: '10.244.101.10' };
     const { lease } = await diagnose({ tunnel: null, members: 'down', declared });

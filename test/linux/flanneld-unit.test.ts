@@ -13,7 +13,7 @@ import { findOwnCgroups } from '../release/boot/cgroups.ts';
 import { ETCD_BINARY } from '../support/etcd/server.ts';
 import { getTestCertificates } from '../support/network/certificates.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
-import { nodeLease, storeWith } from '../support/sites.ts';
+import { DEFAULT_SITE_YAML, nodeLease, storeWith } from '../support/sites.ts';
 import { waitUntil } from '../support/wait.ts';
 import { createHostChecker, runAmongOwnProcesses } from './host-checks.ts';
 
@@ -325,5 +325,37 @@ it("compares the MAC for an existing device with the leases in the etcd of flann
   writeFileSync(storeFile, 'unreadable');
   expect(await pin('5a:7d:2e:91:0c:45', '--force', '--yes')).toEndWith(0, {
     stderr: ['Continuing without etcd'],
+  });
+});
+
+describe("node pin-mac beside a unit with etcd's default endpoint", () => {
+  async function pinLeasedMac(unitFlag: string, ...args: string[]) {
+    writeFileSync(
+      path.join(host.folder, 'units/flanneld.service'),
+      `[Service]\nExecStart=/opt/bin/flanneld ${unitFlag}\n`,
+    );
+    await startDefaultEtcd();
+    host.addFlannelInterface('5a:7d:2e:91:0c:01');
+    const result = await run('node', 'pin-mac', '--state-dir', 'state', '--mac', MAC, ...args);
+    expect(result).toEndWith(1);
+    return result.stderr;
+  }
+
+  it('names the lease that has the MAC', async () => {
+    expect(await pinLeasedMac('-ip-masq')).toContain('10.70.23.0-24 (10.1.10.152)');
+  });
+
+  it('does not read etcd if the leases are in Kubernetes', async () => {
+    expect(await pinLeasedMac('-kube-subnet-mgr')).not.toContain('etcd');
+  });
+
+  it("does not replace a site file's unreachable endpoint", async () => {
+    writeFileSync(
+      path.join(host.folder, 'site.yaml'),
+      `${DEFAULT_SITE_YAML}etcd: { endpoints: ["http://127.0.0.1:1"] }\n`,
+    );
+    expect(await pinLeasedMac('-ip-masq', '--file', 'site.yaml')).not.toContain(
+      "flanneld's etcd settings",
+    );
   });
 });

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import path from 'node:path';
 import { MAX_VNI } from '../../core/flannel/backends.ts';
-import { ignoreCliError, usageError } from '../../core/model/errors.ts';
+import { usageError } from '../../core/model/errors.ts';
 import type { PinFlags } from '../../core/plan/host/pinned-device.ts';
 import { DEFAULT_STATE_FOLDER } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
@@ -16,7 +16,7 @@ import {
 import { isAssignableMac, parseMac } from '../../util/net/mac.ts';
 import { pinnedStatePath, readPinnedState } from './files/pinned-state.ts';
 import { pinMacs } from './jobs/pin-mac.ts';
-import { tryReadNetworkForMacPinning, tryReadNetworkOfFlanneld } from './pin-network.ts';
+import { prepareNetworkReaders } from './pin-network.ts';
 
 export const STATE_DIR_OPTION = {
   'state-dir': {
@@ -88,12 +88,12 @@ export const nodePinMacCommand = defineCommand({
     const stateFile = pinnedStatePath(path.resolve(runtime.cwd, flags.stateDir));
     const storedState = readPinnedState(stateFile);
     const deadline = runtime.clock.monotonicMs() + parseDuration(flags.wait, 'wait');
-    const network = await tryReadNetworkForMacPinning(flags, runtime);
+    const readers = await prepareNetworkReaders(flags, runtime);
+    const network = await readers.readConfigured();
     const vni = parseVni(flags.vni) ?? network?.vni ?? null;
 
     const readLeasesWithMac = async (mac: string) => {
-      const known =
-        network ?? (await tryReadNetworkOfFlanneld(flags, runtime).catch(ignoreCliError));
+      const known = network ?? (await readers.readAsFlanneld());
       return known?.listLeasesWithMac(mac) ?? [];
     };
 

@@ -7,17 +7,25 @@ import { createLeasesNotInEtcdError, resolveEtcdAccess } from '../../engine/conn
 import { loadOptionalSite, type SiteFlags } from '../../engine/connect/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { readFlanneldUnit } from '../../providers/host/processes.ts';
 import { escapeUnprintable } from '../../util/printable.ts';
 
+/** Each reader returns null if its settings are missing, or if etcd is unreachable. */
+interface NetworkReaders {
+  /** Uses the flags, the environment and the site file. */
+  readConfigured(): Promise<PinNetwork | null>;
+  /** Uses the settings of this host's flanneld, unless the user has set the endpoints. */
+  readAsFlanneld(): Promise<PinNetwork | null>;
+}
+
 /**
- * Reads flannel's network config and leases from etcd for `node pin-mac`. Returns null if etcd is
- * not configured or unreachable. That is not an error, because at boot the command can use the MAC
- * address that it saved earlier.
+ * Prepares reading flannel's network config and leases from etcd for `node pin-mac`. An unreadable etcd is not an error, because at boot
+ * the command can use the MAC address that it saved earlier.
  */
-export async function tryReadNetworkForMacPinning(
+export async function prepareNetworkReaders(
   flags: SiteFlags,
   runtime: Runtime,
-): Promise<PinNetwork | null> {
+): Promise<NetworkReaders> {
   const warnAndContinue = (error: unknown): undefined => {
     if (!(error instanceof CliError)) throw error;
     runtime.stderr.write(`Continuing without etcd. ${escapeUnprintable(error.message)}\n`);
@@ -28,24 +36,26 @@ export async function tryReadNetworkForMacPinning(
     throw createLeasesNotInEtcdError(loaded.site);
 
   const isSiteFileUnusable = loaded === undefined;
-  if (isSiteFileUnusable) return null;
-  if (loaded === null && !isEtcdSettingOverridden('endpoints', flags, runtime)) return null;
+  if (isSiteFileUnusable)
+    return { readConfigured: async () => null, readAsFlanneld: async () => null };
 
-  const readNetwork = async () => {
-    const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
+  const readNetwork = async (etcdRuntime: Runtime) => {
+    const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, etcdRuntime));
     return etcd
       .read()
       .then(({ keys }) => extractPinMacSettings(keys))
       .finally(() => etcd.close());
   };
-  return (await readNetwork().catch(warnAndContinue)) ?? null;
-}
-
-/** Reads the network with the etcd settings of this host's flanneld. Returns null if other settings apply, or etcd is unreachable. */
-export async function tryReadNetworkOfFlanneld(
-  flags: SiteFlags,
-  runtime: Runtime,
-): Promise<PinNetwork | null> {
-  const flanneldRuntime = inheritFlanneldEtcdSettings(flags, null, runtime);
-  return flanneldRuntime && (await tryReadNetworkForMacPinning(flags, flanneldRuntime));
+  const readWithInheritedSettings = async () => {
+    if (!(await readFlanneldUnit())?.usesEtcd) return null;
+    const etcdRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
+    return etcdRuntime && (await readNetwork(etcdRuntime));
+  };
+  return {
+    async readConfigured() {
+      if (loaded === null && !isEtcdSettingOverridden('endpoints', flags, runtime)) return null;
+      return (await readNetwork(runtime).catch(warnAndContinue)) ?? null;
+    },
+    readAsFlanneld: async () => (await readWithInheritedSettings().catch(warnAndContinue)) ?? null,
+  };
 }

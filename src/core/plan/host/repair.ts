@@ -87,7 +87,7 @@ export function warnOfReplacedMacs(
     .map(({ entries }) => `${entries.subnet} (${entries.publicIP})`);
   if (leases.length === 0) return [];
 
-  const message = `This host's MAC for ${truncatedList(leases)} differs from the lease. If flanneld does not use this etcd store, replacing that MAC can cut off each such node or BIG-IP from this host's pods.`;
+  const message = `This host's MAC for ${truncatedList(leases)} differs from the lease. If flanneld does not use this etcd store, replacing or deleting that MAC can cut off each such node or BIG-IP from this host's pods.`;
   return [
     {
       ...liveWarning('lease-maybe-stale', undefined, message, CHECK_FLANNELD_STORE),

@@ -8,10 +8,6 @@ import {
 import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
-import {
-  buildDesiredDevice,
-  hasSameKeyAndLocalAddress,
-} from '../../../../../core/plan/bigip/desired.ts';
 import { listObjectsDeletedByOnboarding } from '../../../../../core/plan/bigip/routes/onboarding.ts';
 import { checkAzureRouteTable } from '../../../../../core/plan/nodes/azure-route-table.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
@@ -43,6 +39,7 @@ import {
   reportUnsavedConfig,
 } from './drift.ts';
 import { describeSelfIpFaults } from './existing-self-ips.ts';
+import { mayTunnelCarryTraffic } from './pending-tunnel.ts';
 import { reportPlanFindings } from './plan-findings.ts';
 import { reportUncheckedFailover } from './shared-tunnel.ts';
 import { checkStaticRouteSnat, checkTunnelSnat } from './snat.ts';
@@ -84,7 +81,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
     const backendError = checkNodesRunVxlan(bigip, context.site, context.observed);
-    if (needsReplacement) reportTunnelMustBeReplaced(bigip, needsReplacement, analysis, context);
+    if (needsReplacement) reportTunnelMustBeReplaced(name, needsReplacement, plan, context);
     else if (backendError)
       report.planFinding('bigip-tunnel', backendError, {
         subjects: [name],
@@ -236,17 +233,12 @@ function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
 }
 
 function reportTunnelMustBeReplaced(
-  bigip: TunnelBigIp,
+  name: string,
   { rule, message }: Finding,
-  { device, plan: { risks } }: PathAnalysis,
-  { site, report }: CheckContext,
+  { risks }: Plan,
+  context: CheckContext,
 ): void {
-  const { name } = bigip;
-  const desired = buildDesiredDevice(bigip, site.network.config);
-  const mayCarryTraffic =
-    device.tunnel !== null &&
-    hasSameKeyAndLocalAddress(device.tunnel, desired.tunnel) &&
-    (device.tunnelProfile ?? device.profile)?.port === desired.profile.port;
+  const { report } = context;
   const remediation = {
     commands: [citeCommand('apply', '--replace')],
     interrupts: `All traffic through the tunnel of ${name} stops until the nodes learn its new MAC.`,
@@ -257,7 +249,7 @@ function reportTunnelMustBeReplaced(
     message,
     remediation,
     advice: joinAdvice(listSiteEdits(risks), '\n') || undefined,
-    impact: mayCarryTraffic ? MAY_BREAK_ALL_PATHS : BREAKS_ALL_PATHS,
+    impact: mayTunnelCarryTraffic(name, context) ? MAY_BREAK_ALL_PATHS : BREAKS_ALL_PATHS,
   });
 }
 

@@ -6,6 +6,10 @@ import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/address
 import type { Change } from '../../../../../core/model/change.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
+import {
+  buildDesiredDevice,
+  hasSameKeyAndLocalAddress,
+} from '../../../../../core/plan/bigip/desired.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
 import type { CheckId } from '../../check.ts';
@@ -44,4 +48,18 @@ export function compareWithExistingTunnel(
 export function skipUncomparedLease(id: CheckId, name: string, { report }: CheckContext): void {
   const message = `The lease of ${name} was not compared with its tunnel, which is missing or has other settings than expected`;
   report.skip(id, { message, subjects: [name], causedBy: [failureOf(['bigip-tunnel'])] });
+}
+
+/** Returns whether a BIG-IP's tunnel has the right key, local address and port, whatever its other settings are. */
+export function mayTunnelCarryTraffic(name: string, { site, observed }: CheckContext): boolean {
+  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
+  const device = getObservedDevice(observed, name);
+  if (!bigip || !device?.tunnel) return false;
+
+  const desired = buildDesiredDevice(bigip, site.network.config);
+  const profile = device.tunnelProfile ?? device.profile;
+  return (
+    hasSameKeyAndLocalAddress(device.tunnel, desired.tunnel) &&
+    profile?.port === desired.profile.port
+  );
 }

@@ -71,6 +71,7 @@ import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
 import {
   compareWithExistingTunnel,
   KEEP_TUNNEL_FIX,
+  mayTunnelCarryTraffic,
   skipUncomparedLease,
 } from '../bigip/pending-tunnel.ts';
 import { reportEmptyPrefix, reportNestedNetwork, reportNoNodeLeases } from './etcd-prefix.ts';
@@ -296,16 +297,16 @@ function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext
     }),
   };
   const causedBy = action === 'create' ? [failureOf(['etcd-store'], name)] : [];
-  report.problem('etcd-bigip-lease', { ...details, causedBy });
+  report.problem('etcd-bigip-lease', { causedBy, ...details });
 }
 
-/** Traffic through the tunnel outweighs a lease that differs from it. */
-function adaptToExistingTunnel(
-  name: string,
-  { trafficByBigip }: CheckContext,
-): Partial<ProblemDetails> {
-  const carriesTraffic = hasVerifiedTunnel(trafficByBigip.get(name));
-  return carriesTraffic ? { ...KEEP_TUNNEL_FIX, impact: BREAKS_NOTHING } : KEEP_TUNNEL_FIX;
+function adaptToExistingTunnel(name: string, context: CheckContext): Partial<ProblemDetails> {
+  // Traffic through the tunnel outweighs a lease that differs from it.
+  if (hasVerifiedTunnel(context.trafficByBigip.get(name)))
+    return { ...KEEP_TUNNEL_FIX, impact: BREAKS_NOTHING };
+  if (mayTunnelCarryTraffic(name, context)) return KEEP_TUNNEL_FIX;
+  // Replacing the broken tunnel corrects the lease too.
+  return { impact: BREAKS_NOTHING, causedBy: [failureOf(['bigip-tunnel'])] };
 }
 
 function describeLeaseDrift(

@@ -179,8 +179,9 @@ function reportStaleKernelEntries(stale: StaleEntries, repairImpact: string, rep
   const commands = buildStaleEntryRemovalCommands(stale);
   if (commands.length === 0) return;
 
+  const reassurance = repairImpact === 'nothing' ? ' Stale entries are harmless.' : '';
   report.warn(selectCheckForStaleEntries(stale), {
-    message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases. Stale entries are harmless.`,
+    message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases.${reassurance}`,
     remediation: { commands, interrupts: repairImpact },
   });
 }

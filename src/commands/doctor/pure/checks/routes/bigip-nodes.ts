@@ -10,6 +10,7 @@ import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts
 import {
   compareWithExistingTunnel,
   KEEP_TUNNEL_FIX,
+  mayTunnelCarryTraffic,
   skipUncomparedLease,
 } from '../bigip/pending-tunnel.ts';
 import { reportMatchingBigipLease } from '../etcd/unread-mac.ts';
@@ -61,7 +62,9 @@ function reportNodeDrift(name: string, plan: Plan, context: CheckContext): void 
     ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
     impact: BREAKS_ALL_PATHS,
     ...describeMisaddressedNode(name, plan),
-    ...(updatesForNewTunnel ? KEEP_TUNNEL_FIX : suggestApply(plan)),
+    ...(updatesForNewTunnel && mayTunnelCarryTraffic(name, context)
+      ? KEEP_TUNNEL_FIX
+      : suggestApply(plan)),
   });
 }
 
