@@ -50,10 +50,14 @@ function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanD
   const { site, observed, flags } = origin;
   const { etcd } = observed;
   const selectsEtcd = flags.only?.split(',').includes('etcd') ?? true;
-  const changesOnlyEtcd = plan.changes.every(({ place }) => place === 'etcd');
+  const omitsTunnelChanges = plan.findings.some(
+    ({ rule, severity }) => rule === 'object-differs' && severity === 'warning',
+  );
+  const concernsOnlyEtcd =
+    !omitsTunnelChanges && plan.changes.every(({ place }) => place === 'etcd');
   // Only a `Plan` can store a blocking error.
   const recordsBigips = dependsOnBigip(plan, observed) && !plan.findings.some(isBlocking);
-  if (etcd.state !== 'read' || !selectsEtcd || !changesOnlyEtcd || recordsBigips) {
+  if (etcd.state !== 'read' || !selectsEtcd || !concernsOnlyEtcd || recordsBigips) {
     return buildSitePlanDocument(plan, origin, now);
   }
 

@@ -21,6 +21,7 @@ import { checkFormerSiteNameInUse } from './bigip/routes/former-name.ts';
 import { checkPublicIpsNearNodes } from './bigip/routes/off-link-nodes.ts';
 import { checkAssumedPort } from './bigip/vxlan/assumed-port.ts';
 import { splitChangesAwaitingSubnet } from './bigip/vxlan/awaited-subnet.ts';
+import { rejectsBackend } from './bigip/vxlan/rejected-backend.ts';
 import { computeEffectiveSite, type EffectiveSite } from './effective-site.ts';
 import { findPrunableReservations } from './etcd/declared-keys.ts';
 import { planLeaseStores } from './leases.ts';
@@ -46,7 +47,8 @@ export function planApply(
   const { site } = effective;
 
   const variants = planDevices(effective, observed, only, options);
-  const inSync = options.prune ? findBigipsInSync(site, observed, variants) : new Set<string>();
+  const mayPruneLeftovers = options.prune && !rejectsBackend(site, observed, only);
+  const inSync = mayPruneLeftovers ? findBigipsInSync(site, observed, variants) : new Set<string>();
   const devicePlans = new Map(
     [...variants]
       .filter(([name]) => only(name))
@@ -127,6 +129,8 @@ function planDevices(
     options.writesPeersTogether && only(name) && !skippedBigips.has(name);
   const isPartialRun = options.writesPeersTogether && !site.bigips.every(({ name }) => only(name));
   const isLeaseStoreUnreachable = observed[getLeaseProviderName(site)].state === 'failed';
+  const isBackendRejected =
+    !options.includesRejectedBackend && rejectsBackend(site, observed, only);
 
   const cluster = viewCluster(observed, site, leases);
 
@@ -149,6 +153,7 @@ function planDevices(
       pods,
       canMoveRoutes,
       isLeaseStoreUnreachable,
+      isBackendRejected,
       areLeasesUnknown: areLeasesUnknown(observed, site),
       otherClusterId: findUnexpectedClusterId(site, observed),
     };

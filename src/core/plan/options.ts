@@ -43,6 +43,8 @@ export interface ApplyOptions {
   readonly ignoreCisEntries: boolean;
   /** Adds the numbers of reachable nodes to the plan. Counting evaluates every pool, and no change or risk depends on the result. */
   readonly countsReachableNodes: boolean;
+  /** Plans a tunnel even if its port or VNI is rejected. Only `doctor` sets this, because it reports the changes as drift. */
+  readonly includesRejectedBackend: boolean;
 }
 
 /** Everything that the plan for one BIG-IP depends on: its desired state, its observed state and the options. */
@@ -59,6 +61,8 @@ export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, 
   readonly canMoveRoutes: boolean;
   /** True if reading the leases failed. The tunnel is then not recreated, because its new MAC could not be written to the lease. */
   readonly isLeaseStoreUnreachable?: boolean;
+  /** True if the plan rejects the site file's port or VNI. The tunnel and its profile then stay as they are. */
+  readonly isBackendRejected?: boolean;
   /** True if the read of the leases failed, is still pending or is outdated, so that `leases` cannot be trusted. */
   readonly areLeasesUnknown?: boolean;
   /** The ID of the connected cluster if it differs from the site's `clusterId`, and otherwise null. */
@@ -88,4 +92,5 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   checksLeaseStore: true,
   ignoreCisEntries: false,
   countsReachableNodes: true,
+  includesRejectedBackend: false,
 };

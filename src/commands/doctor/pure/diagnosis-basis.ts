@@ -75,7 +75,11 @@ function prepareSite(input: Observations): Omit<DiagnosisBasis, 'extent'> {
     : resolved;
   const { site, observed } = observations;
 
-  const planOptions = { ...DEFAULT_APPLY_OPTIONS, countsReachableNodes: false };
+  const planOptions = {
+    ...DEFAULT_APPLY_OPTIONS,
+    countsReachableNodes: false,
+    includesRejectedBackend: true,
+  };
   const sitePlan = planApply(site, observed, () => true, planOptions);
   const plan = addIgnoreNodesAdvice(sitePlan, observations);
 

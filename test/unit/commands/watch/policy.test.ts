@@ -58,6 +58,7 @@ const EVERYTHING = {
   checksLeaseStore: true,
   ignoreCisEntries: true,
   countsReachableNodes: true,
+  includesRejectedBackend: false,
   unfinishedDeletions: [],
 };
 const listSafeChanges = (observed: ObservedState) =>

@@ -1,5 +1,5 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { advise, citeCommand } from '../../../model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
@@ -23,15 +23,7 @@ import { planVtep, type VtepPlan } from './vtep.ts';
 
 /** Plans a BIG-IP in VXLAN mode: its tunnel, each node's FDB record, ARP entry and route, and any routes left from an earlier setup. */
 export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
-  const {
-    bigip,
-    site,
-    device,
-    unsaved,
-    leases,
-    disableConfigsync,
-    isLeaseStoreUnreachable = false,
-  } = task;
+  const { bigip, site, device, unsaved, leases, disableConfigsync } = task;
   const desired = buildDesiredDevice(bigip, site.network.config);
   const vtep = planVtep(desired, device, {
     disableConfigsync,
@@ -63,27 +55,32 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
     ...entries.steps,
     ...leftovers.steps,
   ];
-  const mayRecreate = task.replace && !isLeaseStoreUnreachable;
+  const mayRecreate = task.replace && !task.isLeaseStoreUnreachable && !task.isBackendRejected;
   const findings = [
     ...vtep.findings,
     ...checkAddingTunnelToRouteDomain(vtep.steps, device, task.canMoveRoutes),
     ...entries.findings,
     ...(vtep.recreateReason === null || mayRecreate
       ? []
-      : [
-          createTunnelMustBeRecreatedError(
-            desired,
-            device,
-            vtep.recreateReason,
-            isLeaseStoreUnreachable,
-          ),
-        ]),
+      : [createTunnelMustBeRecreatedError(desired, vtep.recreateReason, task)]),
     ...(steps.some(isTunnelCreation)
       ? checkMacReadable(desired, device)
       : checkMacMatchesSiteFile(bigip, device, desired)),
     ...leftovers.findings,
   ];
-  return { steps, findings, isWaitingForPeer: entries.isWaitingForPeer };
+  const plan = { steps, findings, isWaitingForPeer: entries.isWaitingForPeer };
+  return task.isBackendRejected ? omitTunnelChanges(plan, desired) : plan;
+}
+
+/** Omits the changes to the profile. If the plan creates a tunnel, all steps are omitted, because they depend on that tunnel. */
+function omitTunnelChanges(plan: StepPlan, { bigip, tunnel }: DesiredDevice): StepPlan {
+  const createsTunnel = plan.steps.some(isTunnelCreation);
+  const steps = createsTunnel ? [] : plan.steps.filter(({ target }) => target !== 'profile');
+  if (steps.length === plan.steps.length) return plan;
+
+  const message = `No tunnel is created or changed on ${bigip.name} while the site file's port or VNI differs from flannel's.`;
+  const warning = liveWarning('object-differs', tunnel.path, message);
+  return { ...plan, steps, findings: [...plan.findings, warning] };
 }
 
 /**
@@ -126,11 +123,15 @@ export function isTunnelCreation({
 
 function createTunnelMustBeRecreatedError(
   { bigip, tunnel }: DesiredDevice,
-  device: DeviceState,
   reason: string,
-  isLeaseStoreUnreachable: boolean,
+  { device, isLeaseStoreUnreachable, isBackendRejected }: DevicePlanTask,
 ): Finding {
   const message = `The tunnel ${tunnel.path} must be recreated, because ${reason}.`;
+  if (isBackendRejected) {
+    const fix = asSiteEdit("First copy flannel's Port and VNI to the site file.");
+    return liveError('object-differs', tunnel.path, message, fix);
+  }
+
   const replaceAdvice = isLeaseStoreUnreachable
     ? "Restore access to flannel's leases first, so that the new tunnel's MAC can be published to the nodes. Then pass --replace to recreate the tunnel."
     : advise`Run ${citeCommand('apply', '--replace')}. Impact of the fix: all traffic through the tunnel is interrupted, and its MAC may change.`;
