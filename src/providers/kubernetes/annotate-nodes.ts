@@ -63,11 +63,13 @@ async function patchOrDescribeConflict(
     const node = await client.getNode(name);
     if (node === null) return `Node ${name} was deleted after it was read.`;
 
-    // The kubelet constantly updates its Node's status. Only a change to these annotations is a conflict.
-    const hasAnnotations = (expected: NodeChange['after']) =>
-      keys.every((key) => (node.annotations[key] ?? null) === (expected[key] ?? null));
-    if (hasAnnotations(after)) return null;
-    if (!hasAnnotations(before ?? {})) break;
+    // The kubelet constantly updates its Node's status, and `watch` may have made a part of this change. Only an annotation that has
+    // neither its old nor its new value is a conflict.
+    const hasValue = (key: string, expected: NodeChange['after'] | null) =>
+      (node.annotations[key] ?? null) === (expected?.[key] ?? null);
+    const pendingKeys = keys.filter((key) => !hasValue(key, after));
+    if (pendingKeys.length === 0) return null;
+    if (!pendingKeys.every((key) => hasValue(key, before))) break;
     resourceVersion = node.resourceVersion;
   }
   return `Node ${name} was not updated, because another client changed it after it was read.`;
