@@ -1,8 +1,14 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
-import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
+import {
+  BigIpSite,
+  bigipSiteYaml,
+  bigipStoreJson,
+  DEFAULT_TEST_NODES,
+  TUNNEL_MACS,
+} from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -141,4 +147,39 @@ it("makes watch log an unverified MAC for a BIG-IP's Node", async () => {
 
   const watch = await startWatch(createNodeSite(OTHER_MAC));
   await watch.untilLogged(MAY_LOSE_PODS);
+});
+
+it("makes watch warn before it writes the leases of a pair that have each other's URL and IP", async () => {
+  const devices = [
+    await startDevice(),
+    await startDevice({ underlay: '10.1.10.246/24', macs: [OTHER_MAC] }),
+  ];
+  const site = new BigIpSite(devices);
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  const swapped = bigipSiteYaml(devices.toReversed()).replace(/10\.1\.10\.24[56]/g, (ip) =>
+    ip === '10.1.10.245' ? '10.1.10.246' : '10.1.10.245',
+  );
+  writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), swapped);
+
+  const watch = await startWatch(site);
+  await watch.untilLogged('Updated the lease of bigip-1');
+  await watch.untilLogged('Updated the lease of bigip-2');
+  for (const [index, subnet] of [SUBNET, '10.244.101.0/24'].entries()) {
+    const [logBeforeWrite] = watch.stderr().split(`Updated the lease of bigip-${index + 1}`);
+    expect(logBeforeWrite).toContain(`if its current lease ${subnet}`);
+    expect(watch.listRecords(`if its current lease ${subnet}`)).toHaveLength(1);
+  }
+});
+
+it.each([
+  ['was deleted', []],
+  ['a node took', [{ number: 153, subnet: '10.244.100.0', mac: '9e:11:42:7b:30:d5' }]],
+])('does not make watch warn before it puts back a lease that %s', async (_, newNodes) => {
+  const site = await createSite();
+  const store = bigipStoreJson({}, [...DEFAULT_TEST_NODES, ...newNodes]);
+  writeFileSync(path.join(site.folder, 'store.json'), store);
+
+  const watch = await startWatch(site);
+  await watch.untilLogged('"place":"etcd","action"');
+  expect(watch.listRecords('may no longer reach')).toEqual([]);
 });

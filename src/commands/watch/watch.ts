@@ -70,6 +70,7 @@ export async function watchSite(
     metrics: createWatchMetrics(),
     pause: new WritePause(pause, conditions),
     lastLeases: new Map(),
+    lastSuccessfulReads: new Map(),
     leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(runtime.clock, true),
     unsavedChanges: new UnsavedChanges(runtime, conditions),

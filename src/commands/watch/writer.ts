@@ -1,5 +1,6 @@
 import type { Advice } from '../../core/model/advice.ts';
 import type { CliError } from '../../core/model/errors.ts';
+import type { Finding } from '../../core/model/finding.ts';
 import type { ObservedState, WriteResult } from '../../core/model/state.ts';
 import type { ApprovedChanges } from '../../core/plan/gate/gate.ts';
 import type { ProviderSet } from '../../engine/providers.ts';
@@ -19,6 +20,8 @@ export interface ReconcileTask {
   readonly fix?: Advice | undefined;
   /** True if only some objects are blocked, while the others are still reconciled. */
   readonly isPartial?: boolean | undefined;
+  /** Say whom the changes may cut off. They are logged once, before the write, and do not prevent it. */
+  readonly warnings?: readonly Finding[];
 }
 
 interface TaskResult {
@@ -67,6 +70,11 @@ export class WatchWriter {
     task: ReconcileTask,
     options: WatchWriteOptions = {},
   ): Promise<TaskResult> {
+    const { conditions } = this.session.service;
+    const topic = `warnings about ${objectsLabel}`;
+    const warnings = conditions.selectNew(topic, task.warnings ?? [], ({ message }) => message);
+    for (const { message, rule, fix } of warnings) conditions.log('warn', message, { rule, fix });
+
     const results = await this.write(objectsLabel, task.changes, options);
     return {
       written: results?.filter(({ status }) => status === 'done') ?? null,

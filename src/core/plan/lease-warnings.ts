@@ -50,8 +50,9 @@ export function listCutOffWarnings(
   return warnings.filter((warning) => !isStored(warning));
 }
 
-function checkLostPackets(
-  { changes, risks }: Plan,
+/** Warns about each lease without TTL that would lose its packets through changes that the gate has approved, unless a risk names the loss. */
+export function checkLostPackets(
+  { changes, risks }: Pick<Plan, 'changes' | 'risks'>,
   observed: ObservedState,
   site: Site | null,
 ): Finding[] {

@@ -44,7 +44,9 @@ export function logWrites(
   for (const explanation of written) {
     const { change } = explanation;
     const backup = backups.find(({ place }) => place === change.place)?.file;
-    const fields = { ...buildLogFields(explanation), backup };
+    const isBigipNode = change.kind === 'node' && change.about !== null;
+    const after = isBigipNode ? formatLogValue(change.after) : undefined;
+    const fields = { ...buildLogFields(explanation), after, backup };
     service.conditions.log('info', describeChange(explanation, false), fields);
     countAppliedChange(service.metrics, change);
     changeExplainer.recordWrite(change);

@@ -19,7 +19,7 @@ import {
   isSubnetUnconfirmed,
 } from '../../../core/leases/unconfirmed-subnet.ts';
 import { listSubnetsInAllocationRange } from '../../../core/leases/unmanaged-config.ts';
-import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../core/model/change.ts';
 import { isBlocking, leavesPlanIncomplete } from '../../../core/model/finding.ts';
@@ -33,19 +33,19 @@ import { planApply } from '../../../core/plan/apply.ts';
 import { fillKnownTunnelMacs } from '../../../core/plan/etcd/macs.ts';
 import { assessForeignLeaseRisks } from '../../../core/plan/etcd/risks.ts';
 import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
+import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { type Address, addressToString, findByFamily } from '../../../util/net/address.ts';
 import type { ReconcileTask } from '../writer.ts';
-
-/** The reason why a change must not be made automatically, and how the user can proceed. */
-interface Blocker {
-  readonly objection: string;
-  readonly fix?: Advice | undefined;
-}
-
-const RUN_APPLY_FIX = advise`Run ${citeCommand('apply')}.`;
+import {
+  type Blocker,
+  describeMismatch,
+  describeMissingTunnel,
+  RUN_APPLY_FIX,
+  TUNNEL_ADDRESS,
+} from './tunnel-mismatch.ts';
 
 /** A task that restores the lease of one BIG-IP in etcd. */
 export interface LeaseTask extends ReconcileTask {
@@ -96,7 +96,10 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
       describePossibleNodeReservation(bigip, site, observed) ??
       findTunnelMismatch(bigip, observed) ??
       findBlockingError(leasePlan);
-    if (blocker === null) return { ...emptyTask, changes: decision.changes };
+    if (blocker === null) {
+      const warnings = checkLostPackets({ changes: decision.changes, risks }, observed, site);
+      return { ...emptyTask, changes: decision.changes, warnings };
+    }
     return {
       ...emptyTask,
       ...blocker,
@@ -150,8 +153,7 @@ function findTunnelMismatch(
 ): Blocker | null {
   const device = getObservedDevice(observed, name);
   const tunnel = device?.tunnel;
-  if (device !== null && !tunnel)
-    return { objection: `${name} has no VXLAN tunnel.`, fix: RUN_APPLY_FIX };
+  if (device !== null && !tunnel) return describeMissingTunnel(name);
 
   const format = (address: Address | null | undefined) =>
     address ? addressToString(address) : null;
@@ -169,23 +171,22 @@ function findTunnelMismatch(
 
   const comparisons = [
     {
-      source: tunnel ? "The tunnel's local address is" : "The lease's last known public IP is",
+      subject: tunnel ? TUNNEL_ADDRESS : "The lease's last known public IP",
       current: currentIPv4,
       desired: format(ipv4.publicIP),
     },
     {
-      source: "The lease's last known public IPv6 address is",
+      subject: "The lease's last known public IPv6 address",
       current: getLastIP(6),
       desired: format(ipv6?.publicIP),
     },
-    { source: "The tunnel's MAC is", current: device?.mac, desired: ipv4.vtepMAC },
+    { subject: "The tunnel's MAC", current: device?.mac, desired: ipv4.vtepMAC },
   ];
-  const mismatch = comparisons.find(
-    ({ current, desired }) => current && desired && current !== desired,
-  );
-  if (mismatch === undefined) return null;
-  const objection = `${mismatch.source} ${mismatch.current}, but the site file specifies ${mismatch.desired}.`;
-  return { objection, fix: RUN_APPLY_FIX };
+  for (const { subject, current, desired } of comparisons) {
+    if (current && desired && current !== desired)
+      return describeMismatch(subject, current, desired);
+  }
+  return null;
 }
 
 /** Returns the error in a plan that prevents restoring a BIG-IP's lease, or null if there is none. */

@@ -77,6 +77,7 @@ function blockIfRepeatedlyRestored(session: LeaseContext, task: LeaseTask): Leas
   return {
     ...task,
     changes: NO_CHANGES,
+    warnings: [],
     objection: `The lease is ${leaseState}, and was already restored three times in ten minutes.`,
     fix: 'Find and stop the client that changes the lease, then send SIGHUP to watch.',
   };

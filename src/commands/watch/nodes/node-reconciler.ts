@@ -1,16 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
 import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
-import { advise, citeCommand } from '../../../core/model/advice.ts';
-import { type Change, EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
+import type { Change, Plan } from '../../../core/model/change.ts';
+import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
-import { type ApprovedChanges, decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
-import { listCutOffWarnings } from '../../../core/plan/lease-warnings.ts';
+import { decideWrites } from '../../../core/plan/gate/gate.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
-import { groupBy } from '../../../util/group-by.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { Postponement } from '../postponement.ts';
 import {
@@ -19,12 +17,12 @@ import {
   type RoundResult,
   type WatchSession,
 } from '../session.ts';
-import type { ReconcileTask } from '../writer.ts';
 import {
   AnnotationGuard,
   type AnnotationGuardContext,
   describeWithheldAnnotations,
 } from './annotation-guard.ts';
+import { BigipNodeRestorer } from './bigip-node-restorer.ts';
 import type { NodeFeed } from './node-feed.ts';
 
 type NodeReconcilerContext = AnnotationGuardContext &
@@ -47,6 +45,7 @@ type NodeReconcilerContext = AnnotationGuardContext &
 export class NodeReconciler implements Reconciler {
   readonly #guard: AnnotationGuard;
   readonly #postponement: Postponement;
+  readonly #restorers: readonly BigipNodeRestorer[];
   /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
   #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
   /** The state of the last plan, with its annotations written. Null unless that plan had changes, and all of them succeeded. */
@@ -61,11 +60,15 @@ export class NodeReconciler implements Reconciler {
   ) {
     this.#guard = new AnnotationGuard(session, pollers);
     this.#postponement = new Postponement(session.activity);
+    this.#restorers = vxlanBigips(session.watched.site).map((bigip) => {
+      const poller = pollers.find(({ name }) => name === bigip.name);
+      return new BigipNodeRestorer(session, bigip, poller);
+    });
   }
 
   async runRound(): Promise<RoundResult> {
     const { session, feed } = this;
-    const { site, only: isSelected } = session.watched;
+    const { site } = session.watched;
     const { nodes, provider } = feed;
     if (nodes === null || session.observed[getLeaseProviderName(site)].state !== 'read') {
       return { conditions: [], isDone: true };
@@ -86,12 +89,9 @@ export class NodeReconciler implements Reconciler {
     this.#annotatedState = null;
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
-    const unverifiedMacs = listCutOffWarnings(plan, observed, site).filter(
-      ({ rule }) => rule === 'vtep-mac-unverified',
-    );
-    this.logFindings({ ...plan, findings: [...unverifiedMacs, ...plan.findings] });
-    if (!storesSubnetsInKubernetes(site)) return this.annotateNodes(plan, observed, nodes);
-    return this.restoreBigipNodes(isSelected(provider.name) ? plan : EMPTY_PLAN, observed);
+    if (storesSubnetsInKubernetes(site)) return this.restoreBigipNodes(plan, observed);
+    this.logFindings(plan.findings);
+    return this.annotateNodes(plan, observed, nodes);
   }
 
   getTimeUntilNextRoundMs(): number {
@@ -161,54 +161,22 @@ export class NodeReconciler implements Reconciler {
   }
 
   private async restoreBigipNodes(plan: Plan, observed: ObservedState): Promise<RoundResult> {
-    const { watched, service, writer } = this.session;
-    const changesByBigip = groupBy(plan.changes, ({ about }) => about ?? '');
-    for (const { name } of watched.site.bigips) {
-      const isInSync = !changesByBigip.has(name) && !this.session.isAwaitingFirstRead(name);
-      if (isInSync) service.leaseRestores.resume(name);
-    }
+    const { watched, metrics } = this.session;
+    await Promise.all(this.#restorers.map((restorer) => restorer.updateTask(plan, observed)));
 
+    const unverifiedMacs = this.#restorers.flatMap((restorer) => restorer.unverifiedMacs);
+    this.logFindings([...unverifiedMacs, ...plan.findings]);
+    if (!watched.only('nodes')) return { conditions: [], isDone: true };
+
+    const blockedRestorers = this.#restorers.filter(({ task }) => task.objection !== null);
+    metrics.unrestoredLeases.set(blockedRestorers.length);
     const results: RoundResult[] = [];
-    for (const [bigipName, nodeChanges] of changesByBigip) {
-      // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
-      if (this.session.isAwaitingFirstRead(bigipName)) continue;
-      const nodePlan = { ...plan, changes: nodeChanges };
-      const { changes } = decideWrites(nodePlan, observed, { level: 'unattended' });
-      const blocker = this.findRestoreBlocker(bigipName, nodeChanges, changes);
-      const task = blocker ? { changes: NO_CHANGES, ...blocker } : { changes, objection: null };
-      const { written, conditions } = await writer.runTask(`the Node of ${bigipName}`, task);
-
-      const writtenActions = (written ?? []).map(({ change }) => change.action);
-      if (writtenActions.includes('create')) service.leaseRestores.record(bigipName);
-      results.push({ conditions, isDone: blocker !== null || writtenActions.length > 0 });
-    }
+    for (const restorer of this.#restorers) results.push(await restorer.runTask());
     return combineRoundResults(results);
   }
 
-  /** Explains why `watch` must not restore the Node of a BIG-IP, and what the user can do. Returns null if it may be restored. */
-  private findRestoreBlocker(
-    bigipName: string,
-    plannedChanges: readonly Change[],
-    changes: ApprovedChanges,
-  ): Omit<ReconcileTask, 'changes'> | null {
-    // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
-    if (changes.length < plannedChanges.length) {
-      const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
-      return { objection, fix: advise`Run ${citeCommand('apply')}.` };
-    }
-
-    const wasDeleted = changes.some(({ action }) => action === 'create');
-    if (!wasDeleted || !this.session.service.leaseRestores.suspendIfRepeatedlyRestored(bigipName))
-      return null;
-    const objection = 'The Node was deleted three times in ten minutes.';
-    return {
-      objection,
-      fix: 'Find and stop the client that deletes the Node, then send SIGHUP to watch.',
-    };
-  }
-
   /** Counts the plan's findings in the metrics, and logs those that the previous round did not have. */
-  private logFindings({ findings }: Plan): void {
+  private logFindings(findings: readonly Finding[]): void {
     const { metrics, conditions } = this.session.service;
     metrics.findings.reset();
     for (const { rule } of findings) metrics.findings.inc({ rule });

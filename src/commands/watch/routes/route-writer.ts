@@ -11,8 +11,8 @@ import { listFactsFromLastPools } from '../ledger/unread-pools.ts';
 import type { ClusterSupportMonitor } from '../nodes/cluster-support.ts';
 import type { NodeFeed } from '../nodes/node-feed.ts';
 import { getPoolReadFailure } from '../pools/pool-cache.ts';
+import { RetryBackoff } from '../retry-backoff.ts';
 import type { WatchSession } from '../session.ts';
-import { RetryBackoff } from './retry-backoff.ts';
 import {
   listCreatedRouteNetworks,
   listSubnetsAwaitingPoolRead,

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../util/clock.ts';
-import { MAX_RETRY_INTERVAL_MS, RETRY_INTERVAL_MS } from '../timing.ts';
+import type { Clock } from '../../util/clock.ts';
+import { MAX_RETRY_INTERVAL_MS, RETRY_INTERVAL_MS } from './timing.ts';
 
 /**
  * Delays the repetition of a failed or reverted write, with exponential backoff. Every read wakes the reconcilers, so such a write would

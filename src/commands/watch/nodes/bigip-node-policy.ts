@@ -1,0 +1,143 @@
+// Decides what `watch` writes to a BIG-IP's Node. It never replaces an address that the tunnel confirms. Unlike a lease in etcd, a Node
+// that already differs from the tunnel follows the site file, because the BIG-IP may be behind NAT.
+
+import { BACKEND_DATA, MANAGED_ANNOTATIONS, PUBLIC_IP } from '../../../core/flannel/annotations.ts';
+import { parseBackendData } from '../../../core/flannel/lease.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import type { NodeChange, Plan } from '../../../core/model/change.ts';
+import { type Finding, liveWarning } from '../../../core/model/finding.ts';
+import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import { decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
+import {
+  type Blocker,
+  describeMismatch,
+  describeMissingTunnel,
+  RUN_APPLY_FIX,
+  TUNNEL_ADDRESS,
+} from '../leases/tunnel-mismatch.ts';
+import type { ReconcileTask } from '../writer.ts';
+
+export interface BigipNodeTask extends ReconcileTask {
+  /** True if the changes replace the Node's IP or MAC, rather than fill in a missing value. */
+  readonly replacesAddress: boolean;
+  readonly warnings: readonly Finding[];
+}
+
+export const EMPTY_NODE_TASK: BigipNodeTask = {
+  changes: NO_CHANGES,
+  objection: null,
+  replacesAddress: false,
+  warnings: [],
+};
+
+interface WithheldAnnotations extends Blocker {
+  readonly annotations: readonly string[];
+}
+
+/** Selects the changes to one BIG-IP's Node from a plan, without those that the BIG-IP contradicts. */
+export function createBigipNodeTask(
+  name: string,
+  plan: Plan,
+  observed: ObservedState,
+): BigipNodeTask {
+  const plannedChanges = plan.changes.filter(({ about }) => about === name);
+  const [change] = plannedChanges;
+  if (change?.kind !== 'node') return EMPTY_NODE_TASK;
+
+  const device = getObservedDevice(observed, name);
+  const withheld =
+    device && change.action === 'update' ? findWithheldAnnotations(name, change, device) : null;
+  const requestedChanges = withheld
+    ? omitAnnotations(change, withheld.annotations)
+    : plannedChanges;
+  const { changes } = decideWrites({ ...plan, changes: requestedChanges }, observed, {
+    level: 'unattended',
+  });
+
+  // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
+  if (changes.length < requestedChanges.length) {
+    const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
+    return { ...EMPTY_NODE_TASK, objection, fix: RUN_APPLY_FIX };
+  }
+
+  const nodeChanges = changes.filter((approved) => approved.kind === 'node');
+  return {
+    changes,
+    objection: withheld?.objection ?? null,
+    fix: withheld?.fix,
+    replacesAddress: nodeChanges.flatMap(listReplacedAddresses).length > 0,
+    warnings: nodeChanges.flatMap((approved) => warnIfNotTunnelAddress(approved, device)),
+  };
+}
+
+/** Lists the addresses (public IP and MAC) that the Node has, and to which the change gives another value. */
+function listReplacedAddresses({ before, after }: NodeChange) {
+  const parseMac = (annotations: NodeChange['after'] | null) =>
+    parseBackendData(annotations?.[BACKEND_DATA] ?? '').vtepMAC;
+  const addresses = [
+    { annotation: PUBLIC_IP, current: before?.[PUBLIC_IP], desired: after[PUBLIC_IP] },
+    { annotation: BACKEND_DATA, current: parseMac(before), desired: parseMac(after) },
+  ];
+  return addresses.flatMap(({ annotation, current, desired }) =>
+    current && desired && current !== desired ? { annotation, current, desired } : [],
+  );
+}
+
+function findWithheldAnnotations(
+  name: string,
+  change: NodeChange,
+  { tunnel }: DeviceState,
+): WithheldAnnotations | null {
+  const addresses = listReplacedAddresses(change);
+  if (addresses.length === 0) return null;
+
+  if (tunnel === null) {
+    const { objection, fix } = describeMissingTunnel(name);
+    const details = addresses.map(
+      ({ current, desired }) =>
+        `The Node keeps ${current}, although the site file specifies ${desired}.`,
+    );
+    const annotations = addresses.map(({ annotation }) => annotation);
+    return { annotations, objection: [objection, ...details].join(' '), fix };
+  }
+
+  const tunnelAddress = stripRouteDomainAndMask(tunnel.localAddress);
+  const confirmedIP = addresses.find(({ current }) => current === tunnelAddress);
+  if (confirmedIP === undefined) return null;
+  const { objection, fix } = describeMismatch(TUNNEL_ADDRESS, tunnelAddress, confirmedIP.desired);
+  return {
+    annotations: [PUBLIC_IP],
+    objection: `${objection} The Node keeps the tunnel's address.`,
+    fix,
+  };
+}
+
+/** Returns the change without some annotations, or an empty list if nothing else would change. */
+function omitAnnotations(change: NodeChange, omitted: readonly string[]): NodeChange[] {
+  const { object: name, resourceVersion, about, before, after } = change;
+  const remaining = MANAGED_ANNOTATIONS.filter(
+    (annotation) => annotation in after && !omitted.includes(annotation),
+  ).map((annotation) => ({
+    annotation,
+    before: before?.[annotation] ?? null,
+    after: after[annotation] ?? null,
+  }));
+  if (remaining.length === 0) return [];
+  return [{ ...buildNodeChange({ name, resourceVersion }, remaining), about }];
+}
+
+function warnIfNotTunnelAddress(
+  { object, after }: NodeChange,
+  device: DeviceState | null,
+): Finding[] {
+  const publicIP = after[PUBLIC_IP];
+  const tunnelAddress = device?.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress);
+  if (!publicIP || !tunnelAddress || publicIP === tunnelAddress) return [];
+
+  const { objection } = describeMismatch(TUNNEL_ADDRESS, tunnelAddress, publicIP);
+  const message = `${objection} Node ${object} would get ${publicIP}, which works only if that address leads to the tunnel, as behind NAT.`;
+  const fix = `If ${publicIP} does not lead to the tunnel, correct publicIP in the site file.`;
+  return [liveWarning('bigip-node-address', object, message, fix)];
+}

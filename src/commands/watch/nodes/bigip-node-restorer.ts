@@ -1,0 +1,160 @@
+import type { Plan } from '../../../core/model/change.ts';
+import type { Finding } from '../../../core/model/finding.ts';
+import type { KubeNode } from '../../../core/model/kube-node.ts';
+import {
+  getKnownNodes,
+  type ObservedBigip,
+  type ObservedState,
+  type ReadResult,
+} from '../../../core/model/state.ts';
+import { planApply } from '../../../core/plan/apply.ts';
+import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
+import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
+import type { TunnelBigIp } from '../../../core/site/site.ts';
+import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
+import type { BigipPoller } from '../bigip-poller.ts';
+import type { Condition } from '../log.ts';
+import { RetryBackoff } from '../retry-backoff.ts';
+import type { RoundResult, WatchSession } from '../session.ts';
+import { type BigipNodeTask, createBigipNodeTask, EMPTY_NODE_TASK } from './bigip-node-policy.ts';
+
+type RestorerContext = Pick<
+  WatchSession,
+  'clock' | 'hasEnded' | 'isAwaitingFirstRead' | 'observed' | 'service' | 'watched' | 'writer'
+>;
+
+/** Restores the Node of one BIG-IP. Each round calls `updateTask`, and then `runTask`. */
+export class BigipNodeRestorer {
+  /** The latest decision about the Node. */
+  task = EMPTY_NODE_TASK;
+  /** The task's warnings about a MAC. Unlike its other warnings, the caller logs them, and counts them in the metric `problems`. */
+  unverifiedMacs: readonly Finding[] = [];
+  /** False if the task dates from an earlier round, and must not be written in this one. */
+  #isTaskDue = false;
+  #conditions: readonly Condition[] = [];
+  /** The resource version that the last update has replaced. The cached Node has it until the watch event for that update arrives. */
+  #replacedVersion: string | null = null;
+  #lastSuccessfulRead: ReadResult<ObservedBigip> | undefined;
+  /** Identifies the tunnel across reloads, so that the last read of one device is never used for its successor. */
+  readonly #tunnelKey: string;
+  readonly #backoff: RetryBackoff;
+
+  constructor(
+    readonly session: RestorerContext,
+    readonly bigip: TunnelBigIp,
+    readonly poller: BigipPoller | undefined,
+  ) {
+    this.#backoff = new RetryBackoff(session.clock);
+    this.#tunnelKey = JSON.stringify([bigip.name, bigip.management?.url, bigip.names]);
+    this.#lastSuccessfulRead = session.service.lastSuccessfulReads.get(this.#tunnelKey);
+  }
+
+  /** Decides what to write. Before an IP or MAC is replaced, the BIG-IP is read again, because its tunnel may have moved since the poll. */
+  async updateTask(plan: Plan, observed: ObservedState): Promise<void> {
+    const { session, bigip } = this;
+    this.#isTaskDue = false;
+    this.rememberSuccessfulRead();
+    // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
+    if (session.isAwaitingFirstRead(bigip.name)) return;
+
+    let task = createBigipNodeTask(bigip.name, plan, observed);
+    if (this.isAwaitingEventOrRetry(task)) return;
+    if (task.replacesAddress) {
+      const isReadCurrent = await this.rereadBigip();
+      if (!isReadCurrent) return;
+      task = this.planWithLastSuccessfulRead(observed);
+    }
+
+    // The warnings use the current state, so that an old read cannot vouch for a write.
+    const writes = { changes: task.changes, risks: [] };
+    const losses = checkLostPackets(writes, session.observed, session.watched.site);
+    this.unverifiedMacs = losses.filter(({ rule }) => rule === 'vtep-mac-unverified');
+    const otherLosses = losses.filter((loss) => !this.unverifiedMacs.includes(loss));
+    const warnings = [...otherLosses, ...task.warnings];
+    this.task = this.blockIfRepeatedlyDeleted({ ...task, warnings });
+    this.#isTaskDue = true;
+  }
+
+  async runTask(): Promise<RoundResult> {
+    if (!this.#isTaskDue) return { conditions: this.#conditions, isDone: false };
+    const { task, bigip } = this;
+    const { writer, service } = this.session;
+    const { written, conditions } = await writer.runTask(`the Node of ${bigip.name}`, task);
+    this.#conditions = conditions;
+
+    const version = getPlannedVersion(task);
+    if (version === null) this.#backoff.reset();
+    else if (written !== null) this.#backoff.recordAttempt(version);
+
+    const writtenAction = written?.[0]?.change.action;
+    if (writtenAction === 'create') service.leaseRestores.record(bigip.name);
+    if (writtenAction === 'update') this.#replacedVersion = version;
+
+    // The replaced address may come from a move that `watch` could not see, so an old read must not overrule the next site file.
+    if (writtenAction && task.replacesAddress && task.objection === null && this.isUnreadable())
+      service.lastSuccessfulReads.delete(this.#tunnelKey);
+    return { conditions, isDone: written?.length === task.changes.length };
+  }
+
+  private isAwaitingEventOrRetry(task: BigipNodeTask): boolean {
+    const version = getPlannedVersion(task);
+    return version !== null && (version === this.#replacedVersion || !this.#backoff.isDue(version));
+  }
+
+  /** @returns false if the Node changed during the read, which may then have missed the cause of that change */
+  private async rereadBigip(): Promise<boolean> {
+    const { session } = this;
+    if (session.writer.areWritesDisabled || !session.watched.only('nodes')) return true;
+
+    const nodeBeforeRead = this.findNode();
+    await this.poller?.rereadConfiguration();
+    this.rememberSuccessfulRead();
+    const node = this.findNode();
+    return !session.hasEnded && node !== undefined && isNodeUnchanged(nodeBeforeRead, node);
+  }
+
+  private planWithLastSuccessfulRead(plannedState: ObservedState): BigipNodeTask {
+    const { session, bigip } = this;
+    const bigips = new Map(session.observed.bigips);
+    if (this.isUnreadable() && this.#lastSuccessfulRead)
+      bigips.set(bigip.name, this.#lastSuccessfulRead);
+
+    const observed = { ...plannedState, bigips };
+    const plan = planApply(session.watched.site, observed, (name) => name === 'nodes');
+    return createBigipNodeTask(bigip.name, plan, observed);
+  }
+
+  private rememberSuccessfulRead(): void {
+    const result = this.session.observed.bigips.get(this.bigip.name);
+    if (result?.state !== 'read') return;
+    this.#lastSuccessfulRead = result;
+    this.session.service.lastSuccessfulReads.set(this.#tunnelKey, result);
+  }
+
+  private blockIfRepeatedlyDeleted(task: BigipNodeTask): BigipNodeTask {
+    const { leaseRestores } = this.session.service;
+    const { name } = this.bigip;
+    if (task.changes.length === 0 && task.objection === null) leaseRestores.resume(name);
+
+    const wasDeleted = task.changes.some(({ action }) => action === 'create');
+    if (!wasDeleted || !leaseRestores.suspendIfRepeatedlyRestored(name)) return task;
+    return {
+      ...EMPTY_NODE_TASK,
+      objection: 'The Node was deleted three times in ten minutes.',
+      fix: 'Find and stop the client that deletes the Node, then send SIGHUP to watch.',
+    };
+  }
+
+  private isUnreadable(): boolean {
+    return this.session.observed.bigips.get(this.bigip.name)?.state === 'failed';
+  }
+
+  private findNode(): KubeNode | undefined {
+    return findBigipNode(this.bigip, getKnownNodes(this.session.observed.nodes));
+  }
+}
+
+/** Returns the resource version of the Node that a task would change. It is empty for a missing Node, and null without a change. */
+function getPlannedVersion({ changes: [change] }: BigipNodeTask): string | null {
+  return change?.kind === 'node' ? change.resourceVersion : null;
+}
