@@ -16,6 +16,7 @@ import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { siteFileHeader } from '../support/sites.ts';
+import { waitUntil } from '../support/wait.ts';
 
 const startDevice = useBigipSimulators();
 const { startWatch } = useWatchedSites();
@@ -182,4 +183,23 @@ it.each([
   const watch = await startWatch(site);
   await watch.untilLogged('"place":"etcd","action"');
   expect(watch.listRecords('may no longer reach')).toEqual([]);
+});
+
+it('makes watch wait for a slow BIG-IP before it replaces the MAC in a lease', async () => {
+  const device = await startDevice();
+  configureVxlanManually(device);
+  // The second BIG-IP has no lease, so that a write shows when `watch` has decided about both.
+  const otherBigip = `  - { name: bigip-2, subnet: 10.244.101.0/24, publicIP: 10.1.10.246, vtepMAC: "${TUNNEL_MACS[2]}" }\n`;
+  const site = new BigIpSite([device], {
+    'flannel-bigip.yaml': bigipSiteYaml([device], { vtepMAC: OTHER_MAC }) + otherBigip,
+    'store.json': bigipStoreJson({ '10.244.100.0': MAC }),
+  });
+  const readStore = () => readFileSync(path.join(site.folder, 'store.json'), 'utf8');
+  device.before(async () => {
+    await waitUntil('the other lease', () => readStore().includes('10.1.10.246'));
+  });
+
+  const watch = await startWatch(site);
+  await watch.untilLogged(`The tunnel's MAC is ${MAC}, but the site file specifies ${OTHER_MAC}.`);
+  expect(readStore()).not.toContain(OTHER_MAC);
 });

@@ -250,6 +250,17 @@ bigips: ${JSON.stringify(bigips)}
       expect(watch.listRecords(MAY_LOSE_PODS)).toEqual([]);
     });
 
+    it('does not write the old vtepMAC if the account cannot read the new MAC', async () => {
+      await applyCopy(MOVED);
+      device.fail({ path: 'util/bash', answer: 'role', times: Number.POSITIVE_INFINITY });
+      writeSite([{ vtepMAC: MAC }]);
+      await start();
+
+      await watch.untilLogged(WITHHELD);
+      await awaitRepair();
+      expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
+    });
+
     it('does not make apply fail by writing the new MAC first', async () => {
       await start();
       device.before(async ({ path: url }) => {
@@ -307,11 +318,11 @@ bigips: ${JSON.stringify(bigips)}
     it('follows the new site file after it has undone a move that it could not see', async () => {
       await start();
       await makeUnreadable();
-      await annotate({ [PUBLIC_IP]: NEW_IP });
-      await untilEndpoint(IP, MAC);
+      await annotate({ [PUBLIC_IP]: NEW_IP, [BACKEND_DATA]: JSON.stringify({ VtepMAC: NEW_MAC }) });
+      await untilEndpoint(IP, NEW_MAC);
       expect(watch.listRecords(MAY_LOSE_PODS)).toHaveLength(1);
 
-      writeSite([{ publicIP: NEW_IP, vtepMAC: NEW_MAC }]);
+      writeSite(MOVED);
       await untilEndpoint(NEW_IP, NEW_MAC);
     });
   });
@@ -388,6 +399,7 @@ bigips: ${JSON.stringify(bigips)}
 
       await makeUnreadable();
       await awaitRepair();
+      await watch.untilLogged(`last known MAC is ${MAC}, but the site file specifies ${OTHER_MAC}`);
       expect(await readEndpoint()).toEqual([IP, MAC]);
     });
 

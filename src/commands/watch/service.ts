@@ -1,5 +1,5 @@
 import type { ReadableLease } from '../../core/flannel/lease.ts';
-import type { ObservedBigip, ReadResult } from '../../core/model/state.ts';
+import type { ObservedBigip } from '../../core/model/state.ts';
 import type { RestoredObjects } from '../../core/model/watch-status.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -41,7 +41,7 @@ export interface WatchService {
   /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
   readonly lastLeases: Map<string, ReadableLease>;
   /** Holds the last successful read of each BIG-IP that has a Node. `BigipNodeRestorer` defines the keys. */
-  readonly lastSuccessfulReads: Map<string, ReadResult<ObservedBigip>>;
+  readonly lastSuccessfulReads: Map<string, ObservedBigip>;
   /** Counts the restores of each BIG-IP's lease or Node, by BIG-IP name. SIGHUP clears the history. */
   readonly leaseRestores: RestoreHistory;
   /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */

@@ -83,7 +83,7 @@ function describeCause(cause: Cause, { change, node, subnet }: Explanation): str
     case 'wrong-at-startup':
       // If a BIG-IP's lease or Node differs, the mistake may just as well be in the site file.
       if (change.kind !== 'device' && change.about !== null)
-        return `which differed from the site file or the tunnel when watch connected to ${system}`;
+        return 'which did not match the site file or the tunnel when watch loaded that file';
       return `${whichWas} already wrong when watch connected to ${system}`;
     case 'address-changed':
       return `because the node's address changed from ${cause.from}`;

@@ -43,13 +43,17 @@ export async function reconcileLeases(
 
   const tasks = planTasks(session)
     .map((task) => blockIfRepeatedlyRestored(session, task))
-    // Do not report a lease as blocked while its BIG-IP has not been read for the first time.
-    .filter(({ bigip, objection }) => objection === null || !session.isAwaitingFirstRead(bigip));
+    .filter((task) => !(session.isAwaitingFirstRead(task.bigip) && needsTunnelEvidence(task)));
   session.metrics.unrestoredLeases.set(tasks.filter(({ objection }) => objection !== null).length);
 
   const results: RoundResult[] = [];
   for (const task of tasks) results.push(await restoreLease(session, task));
   return combineRoundResults(results);
+}
+
+/** Returns whether a task is blocked, or may cut off traffic. Such a task waits until its BIG-IP has been read for the first time. */
+function needsTunnelEvidence({ objection, warnings = [] }: LeaseTask): boolean {
+  return objection !== null || warnings.length > 0;
 }
 
 /** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's subnet and IPs without the BIG-IP. */

@@ -7,9 +7,15 @@ import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts'
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { NodeChange, Plan } from '../../../core/model/change.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
-import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import {
+  getObservedDevice,
+  type ObservedBigip,
+  type ObservedState,
+} from '../../../core/model/state.ts';
+import { planApply } from '../../../core/plan/apply.ts';
 import { decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
 import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
+import type { Site } from '../../../core/site/site.ts';
 import {
   type Blocker,
   describeMismatch,
@@ -19,16 +25,22 @@ import {
 } from '../leases/tunnel-mismatch.ts';
 import type { ReconcileTask } from '../writer.ts';
 
+/** A public IP or MAC that a Node has, and to which a change gives another value. A missing value is not replaced, but filled in. */
+interface ReplacedAddress {
+  readonly annotation: string;
+  readonly current: string;
+  readonly desired: string;
+}
+
 export interface BigipNodeTask extends ReconcileTask {
-  /** True if the changes replace the Node's IP or MAC, rather than fill in a missing value. */
-  readonly replacesAddress: boolean;
+  readonly replacedAddresses: readonly ReplacedAddress[];
   readonly warnings: readonly Finding[];
 }
 
 export const EMPTY_NODE_TASK: BigipNodeTask = {
   changes: NO_CHANGES,
   objection: null,
-  replacesAddress: false,
+  replacedAddresses: [],
   warnings: [],
 };
 
@@ -67,13 +79,48 @@ export function createBigipNodeTask(
     changes,
     objection: withheld?.objection ?? null,
     fix: withheld?.fix,
-    replacesAddress: nodeChanges.flatMap(listReplacedAddresses).length > 0,
+    replacedAddresses: nodeChanges.flatMap(listReplacedAddresses),
     warnings: nodeChanges.flatMap((approved) => warnIfNotTunnelAddress(approved, device)),
   };
 }
 
-/** Lists the addresses (public IP and MAC) that the Node has, and to which the change gives another value. */
-function listReplacedAddresses({ before, after }: NodeChange) {
+/**
+ * Decides again about a task that would replace an address while the BIG-IP is unreadable. The last successful read can prevent a
+ * replacement, but adds none, because `apply` may have recreated the tunnel since then.
+ */
+export function reviseWithLastRead(
+  name: string,
+  task: BigipNodeTask,
+  lastRead: ObservedBigip,
+  site: Site,
+  observed: ObservedState,
+): BigipNodeTask {
+  const macChange = task.replacedAddresses.find(({ annotation }) => annotation === BACKEND_DATA);
+  const device = macChange ? lastRead.device : { ...lastRead.device, mac: null };
+  const result = { state: 'read', at: name, value: { ...lastRead, device } } as const;
+  const bigips = new Map(observed.bigips).set(name, result);
+  const revised = planBigipNodeTask(name, site, { ...observed, bigips });
+  if (revised.objection !== null || macChange?.current !== device.mac) return revised;
+
+  const { objection } = describeMismatch(
+    "The tunnel's last known MAC",
+    macChange.current,
+    macChange.desired,
+  );
+  const fix = `Restore the access to ${name}. To write vtepMAC without checking it, restart watch.`;
+  return { ...revised, objection, fix };
+}
+
+export function planBigipNodeTask(
+  name: string,
+  site: Site,
+  observed: ObservedState,
+): BigipNodeTask {
+  const plan = planApply(site, observed, (providerName) => providerName === 'nodes');
+  return createBigipNodeTask(name, plan, observed);
+}
+
+function listReplacedAddresses({ before, after }: NodeChange): ReplacedAddress[] {
   const parseMac = (annotations: NodeChange['after'] | null) =>
     parseBackendData(annotations?.[BACKEND_DATA] ?? '').vtepMAC;
   const addresses = [
@@ -88,10 +135,11 @@ function listReplacedAddresses({ before, after }: NodeChange) {
 function findWithheldAnnotations(
   name: string,
   change: NodeChange,
-  { tunnel }: DeviceState,
+  { tunnel, mac }: DeviceState,
 ): WithheldAnnotations | null {
   const addresses = listReplacedAddresses(change);
   if (addresses.length === 0) return null;
+  const annotations = addresses.map(({ annotation }) => annotation);
 
   if (tunnel === null) {
     const { objection, fix } = describeMissingTunnel(name);
@@ -99,7 +147,6 @@ function findWithheldAnnotations(
       ({ current, desired }) =>
         `The Node keeps ${current}, although the site file specifies ${desired}.`,
     );
-    const annotations = addresses.map(({ annotation }) => annotation);
     return { annotations, objection: [objection, ...details].join(' '), fix };
   }
 
@@ -108,7 +155,8 @@ function findWithheldAnnotations(
   if (confirmedIP === undefined) return null;
   const { objection, fix } = describeMismatch(TUNNEL_ADDRESS, tunnelAddress, confirmedIP.desired);
   return {
-    annotations: [PUBLIC_IP],
+    // If the tunnel's MAC is unknown, a new MAC comes from the same entry of the site file as the wrong IP.
+    annotations: mac === null ? annotations : [PUBLIC_IP],
     objection: `${objection} The Node keeps the tunnel's address.`,
     fix,
   };

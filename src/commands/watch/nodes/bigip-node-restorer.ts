@@ -5,9 +5,7 @@ import {
   getKnownNodes,
   type ObservedBigip,
   type ObservedState,
-  type ReadResult,
 } from '../../../core/model/state.ts';
-import { planApply } from '../../../core/plan/apply.ts';
 import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
@@ -16,7 +14,13 @@ import type { BigipPoller } from '../bigip-poller.ts';
 import type { Condition } from '../log.ts';
 import { RetryBackoff } from '../retry-backoff.ts';
 import type { RoundResult, WatchSession } from '../session.ts';
-import { type BigipNodeTask, createBigipNodeTask, EMPTY_NODE_TASK } from './bigip-node-policy.ts';
+import {
+  type BigipNodeTask,
+  createBigipNodeTask,
+  EMPTY_NODE_TASK,
+  planBigipNodeTask,
+  reviseWithLastRead,
+} from './bigip-node-policy.ts';
 
 type RestorerContext = Pick<
   WatchSession,
@@ -34,7 +38,7 @@ export class BigipNodeRestorer {
   #conditions: readonly Condition[] = [];
   /** The resource version that the last update has replaced. The cached Node has it until the watch event for that update arrives. */
   #replacedVersion: string | null = null;
-  #lastSuccessfulRead: ReadResult<ObservedBigip> | undefined;
+  #lastSuccessfulRead: ObservedBigip | undefined;
   /** Identifies the tunnel across reloads, so that the last read of one device is never used for its successor. */
   readonly #tunnelKey: string;
   readonly #backoff: RetryBackoff;
@@ -59,10 +63,10 @@ export class BigipNodeRestorer {
 
     let task = createBigipNodeTask(bigip.name, plan, observed);
     if (this.isAwaitingEventOrRetry(task)) return;
-    if (task.replacesAddress) {
+    if (task.replacedAddresses.length > 0) {
       const isReadCurrent = await this.rereadBigip();
       if (!isReadCurrent) return;
-      task = this.planWithLastSuccessfulRead(observed);
+      task = this.planAgain(task, { ...observed, bigips: session.observed.bigips });
     }
 
     // The warnings use the current state, so that an old read cannot vouch for a write.
@@ -91,7 +95,8 @@ export class BigipNodeRestorer {
     if (writtenAction === 'update') this.#replacedVersion = version;
 
     // The replaced address may come from a move that `watch` could not see, so an old read must not overrule the next site file.
-    if (writtenAction && task.replacesAddress && task.objection === null && this.isUnreadable())
+    const hasReplacedAddress = writtenAction === 'update' && task.replacedAddresses.length > 0;
+    if (hasReplacedAddress && task.objection === null && this.isUnreadable())
       service.lastSuccessfulReads.delete(this.#tunnelKey);
     return { conditions, isDone: written?.length === task.changes.length };
   }
@@ -113,22 +118,19 @@ export class BigipNodeRestorer {
     return !session.hasEnded && node !== undefined && isNodeUnchanged(nodeBeforeRead, node);
   }
 
-  private planWithLastSuccessfulRead(plannedState: ObservedState): BigipNodeTask {
-    const { session, bigip } = this;
-    const bigips = new Map(session.observed.bigips);
-    if (this.isUnreadable() && this.#lastSuccessfulRead)
-      bigips.set(bigip.name, this.#lastSuccessfulRead);
-
-    const observed = { ...plannedState, bigips };
-    const plan = planApply(session.watched.site, observed, (name) => name === 'nodes');
-    return createBigipNodeTask(bigip.name, plan, observed);
+  private planAgain(task: BigipNodeTask, observed: ObservedState): BigipNodeTask {
+    const { name } = this.bigip;
+    const { site } = this.session.watched;
+    return this.isUnreadable() && this.#lastSuccessfulRead
+      ? reviseWithLastRead(name, task, this.#lastSuccessfulRead, site, observed)
+      : planBigipNodeTask(name, site, observed);
   }
 
   private rememberSuccessfulRead(): void {
     const result = this.session.observed.bigips.get(this.bigip.name);
     if (result?.state !== 'read') return;
-    this.#lastSuccessfulRead = result;
-    this.session.service.lastSuccessfulReads.set(this.#tunnelKey, result);
+    this.#lastSuccessfulRead = result.value;
+    this.session.service.lastSuccessfulReads.set(this.#tunnelKey, result.value);
   }
 
   private blockIfRepeatedlyDeleted(task: BigipNodeTask): BigipNodeTask {
