@@ -8,6 +8,7 @@ import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { skipWithoutV2Store } from '../../support/vitest/required-programs.ts';
 import { COMMANDS, type CommandUnderTest, type Outcome } from './commands.ts';
 import { type LeaseEvent, recordLeaseEvents } from './lease-events.ts';
+import { LOSS_RULE, listMessages } from './messages.ts';
 import { Network } from './network.ts';
 import { type KnownLease, NodeTables } from './node-tables.ts';
 import { type Scenario, sampleScenarios } from './scenarios.ts';
@@ -20,16 +21,9 @@ const CASE_COUNT = COMMAND_BY_CASE.length * Number(process.env['FUZZ_RUNS'] || 1
 /** The cases of a batch run at once, because each deletion from the v2 store takes a second. */
 const BATCH_SIZE = 40;
 
-const LOSS_RULE = /\[(bigip-lease-removed|vtep-mac-unverified|lease-redirected)\]/;
 const LOSS_IN_RISK = /unreachable|traffic to its subnet is lost|no longer reach/;
 
 const etcd = useEtcd({ v2: true });
-
-/** Returns a plan's warnings and risks, each with its indented continuation lines. */
-function listMessages(output: string): string[] {
-  const messages = output.match(/^ {2}(! warning|x disruptive change):.*(\n {4}\S.*)*/gm) ?? [];
-  return messages.map((message) => message.trim().replace(/\s+/g, ' '));
-}
 
 function announcesLoss(message: string, { name, vteps }: KnownLease): boolean {
   if (message.startsWith('x disruptive change'))

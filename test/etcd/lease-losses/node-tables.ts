@@ -17,6 +17,8 @@ interface Vtep {
   readonly publicIP: string;
 }
 
+type Destination = Pick<Vtep, 'mac' | 'publicIP'>;
+
 export interface KnownLease {
   readonly name: string;
   readonly expires: boolean;
@@ -73,13 +75,22 @@ export class NodeTables {
 
   /** Returns whether packets to both ends of the VTEP's subnet are sent to its public IP, with its MAC. */
   reaches({ device, firstAddress, size, mac, publicIP }: Vtep): boolean {
-    return [firstAddress + 1n, firstAddress + size - 2n].every((address) => {
-      const nextHop = this.#findNextHop(device, address);
-      return (
-        this.#neighbours.get(`${device} ${nextHop}`) === mac &&
-        this.#fdb.get(`${device} ${mac}`) === publicIP
-      );
-    });
+    return [firstAddress + 1n, firstAddress + size - 2n].every((address) =>
+      this.#sendsTo(device, address, { mac, publicIP }),
+    );
+  }
+
+  /** Returns whether packets to an IPv4 address are sent to this public IP, with this MAC. */
+  delivers(address: string, destination: Destination): boolean {
+    return this.#sendsTo('flannel.1', parseAddress(address), destination);
+  }
+
+  #sendsTo(device: string, address: bigint, { mac, publicIP }: Destination): boolean {
+    const nextHop = this.#findNextHop(device, address);
+    return (
+      this.#neighbours.get(`${device} ${nextHop}`) === mac &&
+      this.#fdb.get(`${device} ${mac}`) === publicIP
+    );
   }
 
   #findNextHop(device: string, address: bigint): bigint | undefined {
