@@ -203,3 +203,21 @@ it('makes watch wait for a slow BIG-IP before it replaces the MAC in a lease', a
   await watch.untilLogged(`The tunnel's MAC is ${MAC}, but the site file specifies ${OTHER_MAC}.`);
   expect(readStore()).not.toContain(OTHER_MAC);
 });
+
+it.each([
+  ['is recreated', { publicIP: '10.1.10.246' }, ['--replace'], true],
+  ['gets another port', { backend: '{ Type: vxlan, Port: 4789 }' }, [], true],
+  ['needs no replacement', {}, ['--replace'], false],
+  ['may not be replaced', { publicIP: '10.1.10.246' }, [], false],
+])(
+  'says whether traffic is interrupted if the tunnel %s',
+  async (_, edit, flags, isInterrupted) => {
+    const device = await startDevice();
+    const site = new BigIpSite([device]);
+    expect((await site.run(['apply', '--yes'])).stdout).not.toContain('[tunnel-interrupted]');
+    writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), bigipSiteYaml([device], edit));
+
+    const { stdout } = await site.run(['apply', '--confirm', 'site-a', ...flags]);
+    expect(stdout.includes('[tunnel-interrupted]')).toBe(isInterrupted);
+  },
+);

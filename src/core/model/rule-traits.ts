@@ -178,6 +178,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   },
   'profile-shared': TUNNEL_DRIFT,
   'vxlan-port-assumed': ORDINARY,
+  'tunnel-interrupted': { ...ORDINARY, isRepeatedInPrompt: true },
   'tunnel-twin': ORDINARY,
   'self-ip-elsewhere': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },
   'self-ip-undeclared': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },

@@ -17,6 +17,7 @@ import { isTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { describeLosses } from './cut-off/describe-loss.ts';
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { findLosses, type Loss } from './cut-off/lost-packets.ts';
+import { checkTunnelInterruptions } from './cut-off/tunnel-interruptions.ts';
 import { checkGbpChange } from './etcd/restart.ts';
 import { decideWrites } from './gate/gate.ts';
 
@@ -31,23 +32,29 @@ export function addCutOffWarnings(plan: Plan, observed: ObservedState, site: Sit
   return { ...plan, findings: [...listCutOffWarnings(plan, observed, site), ...plan.findings] };
 }
 
-/** Warns about each lease without TTL that would lose its packets, and about a change of `GBP`, unless the plan already does. */
+/** Warns about each lease without TTL that would lose its packets, an interrupted tunnel, and a change of `GBP`, unless the plan already does. */
 export function listCutOffWarnings(
   plan: Plan,
   observed: ObservedState,
   site: Site | null,
 ): Finding[] {
-  if (plan.changes.every(({ kind }) => kind === 'device' || kind === 'host')) return [];
+  if (!plan.changes.some(mayNeedWarning)) return [];
 
   const { changes } = decideWrites(plan, observed, { level: 'confirm' });
   const warnings = [
     ...checkLostPackets({ ...plan, changes }, observed, site),
+    ...checkTunnelInterruptions(changes, observed),
     ...checkGbpChange(changes, observed),
   ];
   // A saved plan has the warnings of the run that saved it.
   const isStored = ({ rule, object }: Finding) =>
     plan.findings.some((finding) => finding.rule === rule && finding.object === object);
   return warnings.filter((warning) => !isStored(warning));
+}
+
+function mayNeedWarning(change: Change): boolean {
+  if (change.kind === 'device') return change.target === 'tunnel' || change.target === 'profile';
+  return change.kind !== 'host';
 }
 
 /** Warns about each lease without TTL that would lose its packets through changes that the gate has approved, unless a risk names the loss. */

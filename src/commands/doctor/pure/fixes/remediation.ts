@@ -60,7 +60,10 @@ export function suggestApply(
 
 /** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
 export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
-  const findings = listCutOffWarnings(plan, observed, site);
+  // The plans of `doctor` include changes to a tunnel that `apply` would reject.
+  const findings = listCutOffWarnings(plan, observed, site).filter(
+    ({ rule }) => rule !== 'tunnel-interrupted',
+  );
   const warnings = warnAboutOtherNetwork({ ...plan, findings }, observed).findings;
   return warnings.map(({ message }) => message).join(' ') || 'nothing';
 }
