@@ -251,10 +251,12 @@ bigips: ${JSON.stringify(bigips)}
     });
 
     it('does not write the old vtepMAC if the account cannot read the new MAC', async () => {
-      await applyCopy(MOVED);
       device.fail({ path: 'util/bash', answer: 'role', times: Number.POSITIVE_INFINITY });
       writeSite([{ vtepMAC: MAC }]);
       await start();
+      await runApply([{ publicIP: NEW_IP, vtepMAC: MAC }], '--only', 'bigip');
+      expect(device.macOf('/Common/fl-tunnel')).toBe(NEW_MAC);
+      await applyCopy([{ publicIP: NEW_IP, vtepMAC: NEW_MAC }]);
 
       await watch.untilLogged(WITHHELD);
       await awaitRepair();

@@ -92,7 +92,7 @@ export class BigipNodeRestorer {
 
     const writtenAction = written?.[0]?.change.action;
     if (writtenAction === 'create') service.leaseRestores.record(bigip.name);
-    if (writtenAction === 'update') this.#replacedVersion = version;
+    this.#replacedVersion = writtenAction === 'update' ? version : null;
 
     // The replaced address may come from a move that `watch` could not see, so an old read must not overrule the next site file.
     const hasReplacedAddress = writtenAction === 'update' && task.replacedAddresses.length > 0;
