@@ -85,8 +85,8 @@ export function createBigipNodeTask(
 }
 
 /**
- * Decides again about a task that would replace an address while the BIG-IP is unreadable. The last successful read can prevent a
- * replacement, but adds none, because `apply` may have recreated the tunnel since then.
+ * Decides again about a task that would replace an address while the BIG-IP is unreadable. The last successful read can prevent or correct
+ * a replacement. It replaces no further address, because `apply` may have recreated the tunnel since then.
  */
 export function reviseWithLastRead(
   name: string,
@@ -107,7 +107,7 @@ export function reviseWithLastRead(
     macChange.current,
     macChange.desired,
   );
-  const fix = `Restore the access to ${name}. To write vtepMAC without checking it, restart watch.`;
+  const fix = `Restore the access to ${name}. Unless its tunnel was recreated, also correct vtepMAC, because a restarted watch would write that MAC and cut off ${name}.`;
   return { ...revised, objection, fix };
 }
 

@@ -18,7 +18,7 @@ export function checkTunnelInterruptions(
     if (!device?.tunnel) return [];
 
     const deviceChanges = filterDeviceChanges(changes, name);
-    const oldPort = device.profile?.port;
+    const oldPort = (device.tunnelProfile ?? device.profile)?.port;
     const newPort = simulateChanges(device, deviceChanges).profile?.port;
     const changesPort = oldPort !== undefined && newPort !== undefined && oldPort !== newPort;
     // A tunnel that gets the port of the network config in etcd is being repaired.
