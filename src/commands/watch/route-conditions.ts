@@ -25,18 +25,25 @@ export function describePlanErrors(
   bigipName: string,
   { changes, findings }: Plan,
 ): Omit<ReconcileTask, 'changes'> {
-  const isTunnelMissing = needsNewTunnel(filterDeviceChanges(changes, bigipName));
+  const deviceChanges = filterDeviceChanges(changes, bigipName);
+  const needsTunnel = needsNewTunnel(deviceChanges);
+  const replacesTunnel = deviceChanges.some(
+    ({ target, action }) => target === 'tunnel' && action === 'delete',
+  );
+  const tunnelProblem = replacesTunnel
+    ? 'The VXLAN tunnel differs from the site file.'
+    : 'The VXLAN tunnel or its self IP is missing.';
   const errors = findings.filter(
     ({ severity, place }) => severity === 'error' && place === bigipName,
   );
   const reasons = new Set([
-    ...(isTunnelMissing ? ['The VXLAN tunnel or its self IP is missing.'] : []),
+    ...(needsTunnel ? [tunnelProblem] : []),
     ...errors.map(({ message }) => message),
   ]);
   return {
     objection: [...reasons].join(' ') || null,
-    fix: isTunnelMissing ? advise`Run ${citeCommand('apply')}.` : undefined,
-    isPartial: reasons.size > 0 && !isTunnelMissing && !errors.some(isBlocking),
+    fix: needsTunnel ? advise`Run ${citeCommand('apply')}.` : undefined,
+    isPartial: reasons.size > 0 && !needsTunnel && !errors.some(isBlocking),
   };
 }
 

@@ -139,6 +139,18 @@ describe('the task for the routes, FDB records and ARP entries of a BIG-IP', () 
     });
   });
 
+  it('does not call a tunnel missing that has another address', () => {
+    const tunnel = IN_SYNC_DEVICE.tunnel && {
+      ...IN_SYNC_DEVICE.tunnel,
+      localAddress: '10.1.10.247',
+    };
+    const { changes, objection } = taskOf({ ...IN_SYNC_DEVICE, tunnel });
+
+    expect(changes).toEqual([]);
+    expect(objection).toContain('The VXLAN tunnel differs from the site file.');
+    expect(objection).not.toContain('missing');
+  });
+
   it('is blocked while the self IP is missing, because the next hops would be unreachable', () => {
     const withoutTunnelSelfIp = { ...IN_SYNC_DEVICE, selfIps: UNCONFIGURED_DEVICE.selfIps };
     expect(taskOf(withoutTunnelSelfIp)).toMatchObject({ changes: [] });
