@@ -26,6 +26,7 @@ const MISTAKES = {
     message: 'curl sends the network config without value=, so etcd gets an empty value.',
     fix: `Send the JSON in the field named value: -d value='{"Network": ...}'.`,
   },
+  // curl's `-F` sends a multipart form, for which etcd 3.4 stores an empty value.
   multipart: {
     message:
       'curl sends the network config as a multipart form, so etcd 3.4 stores an empty value.',
