@@ -1,5 +1,6 @@
 // The run that adds a second BIG-IP finds the Nodes annotated, and so records nothing about them. Its CIS still needs the annotations.
-// The rollback of an earlier run therefore leaves them alone while the lease of a later BIG-IP remains.
+// The rollback of an earlier run therefore leaves them alone while the lease of a later BIG-IP remains. Any newer lease without
+// TTL counts as a BIG-IP's, unless its public IP belongs to a Node.
 
 import { truncatedList } from '../../../util/wording.ts';
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';

@@ -53,7 +53,10 @@ export function planAnnotationRollback(
   return buildNodesPlan(changes, reportModifiedNodes(modifiedNodes));
 }
 
-/** Plans the deletion of the placeholder Nodes that the runs created, and that are still as the runs left them. */
+/**
+ * Plans the deletion of the placeholder Nodes that the runs created, and that are still as the runs left them. A Node that has a kubelet
+ * stays, because a real machine has registered under that name.
+ */
 export function planBigipNodeRollback(
   records: readonly RollbackRecord[],
   observed: ObservedState,

@@ -80,6 +80,7 @@ export function planEtcdRunRollback(
   const remaining = simulateKeyChanges(store, removals);
   const { restorable, conflicts } = skipSupersededReservations(restored, remaining, runs);
   const restoredKeys = new Set(restorable.map(({ object }) => object));
+  // A deleted key that is not a valid lease is skipped with a warning. Its value remains only in the backup file.
   const copies = planLeaseCopies(restorable, EMPTY_KEY_PLAN, {
     target: remaining,
     getTtl: () => NODE_LEASE_TTL_SECONDS,
