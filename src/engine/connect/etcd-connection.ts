@@ -1,4 +1,3 @@
-import path from 'node:path';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import type { EtcdApi } from '../../core/flannel/snapshot.ts';
 import { type Advice, advise, ifAvailable } from '../../core/model/advice.ts';
@@ -16,6 +15,7 @@ import { readPasswordFile } from '../../io/files/password-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { promptForPassword } from '../../io/output/terminal/ask.ts';
 import type { EtcdConnection, HttpProxy } from '../../providers/etcd/connection.ts';
+import { normalizePrefix } from '../../providers/host/flanneld-prefix.ts';
 import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
 import { maskPasswordInAddress } from '../../util/redact.ts';
 import { SharedCredentials } from './shared-credentials.ts';
@@ -228,11 +228,6 @@ function findEnvironmentPassword(user: string, { env }: Runtime): string | undef
   const [, ...passwordParts] = user.split(':');
   if (passwordParts.length > 0) return passwordParts.join(':');
   return env['ETCDCTL_PASSWORD'] || env['FLANNELD_ETCD_PASSWORD'] || undefined;
-}
-
-/** Normalizes an etcd key prefix as flanneld does: Go's `path.Join` drops repeated and trailing slashes. */
-function normalizePrefix(prefix: string): string {
-  return path.posix.normalize(prefix).replace(/\/$/, '');
 }
 
 function parseEndpoints(

@@ -10,6 +10,7 @@ import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
 import { findLocalFlanneld, listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
 import type { Clock } from '../../util/clock.ts';
+import { normalizePrefix } from './flanneld-prefix.ts';
 import {
   type FlanneldCandidate,
   isFlanneldProgram,
@@ -104,14 +105,12 @@ export async function readLeftoverUnit(): Promise<LeftoverUnit | null> {
 
   // A wrapper script may set the prefix itself, and start flanneld in a container's cgroup.
   const defaultPrefix = isFlanneldProgram(program) ? DEFAULT_ETCD_PREFIX : undefined;
-  const prefix = normalizePrefix(findLocalFlanneld(name)?.settings.prefix ?? defaultPrefix);
-  const runningPrefix = normalizePrefix(findLastFlagValue([flanneld.commandLine], 'etcd-prefix'));
+  const [prefix, runningPrefix] = [
+    findLocalFlanneld(name)?.settings.prefix ?? defaultPrefix,
+    findLastFlagValue([flanneld.commandLine], 'etcd-prefix'),
+  ].map((text) => text && normalizePrefix(text));
   if (!prefix || !runningPrefix || prefix === runningPrefix) return null;
   return { name, prefix, runningPrefix };
-}
-
-function normalizePrefix(prefix: string | undefined): string | undefined {
-  return prefix && path.posix.normalize(prefix).replace(/\/$/, '');
 }
 
 async function findSubnetFile(flanneld: FlanneldCandidate): Promise<string> {
