@@ -1,10 +1,11 @@
 import { addressToString, formatSubnet, subnetsOverlap } from '../../../util/net/address.ts';
+import type { Destination } from '../../flannel/destinations.ts';
 import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { type Finding, liveWarning, type RuleId } from '../../model/finding.ts';
 import { type BigIp, MAC_FROM_DEVICE } from '../../site/site.ts';
 import { formatBigipName } from '../bigip-name.ts';
-import type { Destination, Loss } from './lost-packets.ts';
+import type { Loss } from './lost-packets.ts';
 
 /** Words the losses of one lease as a condition, because the plan may just as well repair a wrong lease. */
 export function describeLosses(

@@ -4,25 +4,11 @@
 // an FDB entry with that MAC's public IP. Leases can share these entries, and the last write or deletion then decides for all of them.
 // An entry that the plan does not touch is assumed to be right for every lease.
 
-import {
-  addressToString,
-  findByFamily,
-  formatSubnet,
-  type Subnet,
-  subnetContains,
-} from '../../../util/net/address.ts';
+import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
+import { type Destination, listLeaseDestinations } from '../../flannel/destinations.ts';
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { MAC_FROM_DEVICE } from '../../site/site.ts';
 import type { LeaseWrites } from './lease-writes.ts';
-
-/** Where nodes send the packets for one subnet of a lease. */
-export interface Destination {
-  readonly lease: Lease;
-  readonly subnet: Subnet;
-  readonly publicIP: string;
-  /** Null for a backend other than vxlan. */
-  readonly mac: string | null;
-}
 
 export interface Loss {
   readonly before: Destination;
@@ -75,18 +61,8 @@ function createDestinationReader({
   const nodeLeases = leases.filter(isNodeLease).filter(isReadableLease);
   const backends = new Set([backendType, ...nodeLeases.map(({ value }) => value.backendType)]);
 
-  return (lease) => {
-    if (!isReadableLease(lease) || lease.hasHostBits) return [];
-    const { value, subnets } = lease;
-    if (backendType !== undefined && !backends.has(value.backendType)) return [];
-
-    return subnets.flatMap((subnet) => {
-      const address = findByFamily(subnet.family, value.publicIPs);
-      const mac = subnet.family === 4 ? value.vtepMAC : value.vtepMACv6;
-      if (!address?.value || (value.backendType === 'vxlan' && mac === null)) return [];
-      return { lease, subnet, publicIP: addressToString(address), mac };
-    });
-  };
+  return (lease) =>
+    listLeaseDestinations(lease, (type) => backendType === undefined || backends.has(type));
 }
 
 function replayWrites(

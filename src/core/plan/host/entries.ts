@@ -1,11 +1,7 @@
-import {
-  findByFamily,
-  formatAddress,
-  formatSubnet,
-  parseSubnet,
-} from '../../../util/net/address.ts';
+import { formatAddress, formatSubnet, parseSubnet } from '../../../util/net/address.ts';
 import { isAssignableMac } from '../../../util/net/mac.ts';
-import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
+import { listLeaseDestinations } from '../../flannel/destinations.ts';
+import type { Lease } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import { findLink, type HostState } from '../../model/host.ts';
@@ -31,16 +27,11 @@ export function buildLeaseEntries(
   config: NetworkConfig,
   host: Pick<HostState, 'links'>,
 ): LeaseEntries[] {
-  const { value, subnets } = lease;
-  if (!isReadableLeaseValue(value) || value.backendType !== 'vxlan') return [];
-  return subnets.flatMap((subnet) => {
+  const destinations = listLeaseDestinations(lease, (backendType) => backendType === 'vxlan');
+  return destinations.flatMap(({ subnet, mac, publicIP }) => {
+    if (mac === null || !isAssignableMac(mac)) return [];
     const { family } = subnet;
-    const mac = family === 4 ? value.vtepMAC : value.vtepMACv6;
-    const ip = findByFamily(family, value.publicIPs)?.value;
-    if (mac === null || !ip) return [];
-    if (lease.hasHostBits || !isAssignableMac(mac)) return [];
     const dev = formatFlannelDeviceName(family === 4 ? 'ipv4' : 'ipv6', config.vxlan.vni);
-    const publicIP = formatAddress(family, ip);
     return [
       {
         lease,
