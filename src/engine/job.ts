@@ -22,8 +22,11 @@ export interface Rollback {
 export interface Job {
   /** Null if the command runs without a site file. */
   readonly siteName: string | null;
-  /** Tells the warnings about leases where the leases are stored, and which BIG-IPs hold them. */
-  readonly site?: Site | null;
+  /**
+   * Tells the warnings about leases where the leases are stored, and which BIG-IPs hold them. It is called after `plan`, because `add`
+   * has no site file, and derives this state from its flags and from etcd.
+   */
+  getDesiredState?(): Site | null;
   /** Returns true if no flanneld reads the etcd store that the job writes to, so that no write can cut off traffic. */
   isStoreUnused?(observed: ObservedState): boolean;
   /** Plans the changes. It is called again to verify the writes, and must then not return any change that was written. */

@@ -16,7 +16,7 @@ import {
 } from '../core/model/state.ts';
 import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
-import { decideWrites, previewWriteOrder, type WriteDecision } from '../core/plan/gate/gate.ts';
+import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
 import { addCutOffWarnings, listPromptWarnings } from '../core/plan/lease-warnings.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
@@ -72,16 +72,18 @@ export interface RunOptions extends ApprovalFlags {
  * Prints a job's plan without writing anything. The exit code is 2 if there is drift or an error
  * finding.
  *
+ * @param freshState the result of a read that the caller has just made
  * @throws CliError after printing, if a provider could not be read
  */
 export async function showPlan(
   job: Job,
   providers: ProviderSet,
   { output, unchanged }: Pick<RunOptions, 'output' | 'unchanged'>,
+  freshState?: ObservedState,
 ): Promise<{ readonly code: ExitCode; readonly plan: Plan; readonly observed: ObservedState }> {
   const { runtime } = providers;
-  const observed = await providers.read();
-  const plan = previewWriteOrder(planJob(job, observed), observed);
+  const observed = freshState ?? (await providers.read());
+  const plan = warnAboutWrites(job, previewWrites(job.plan(observed), observed), observed);
   const readError = summarizeReadFailures(observed, providers.access, plan.changes);
 
   if (output !== 'table') {
@@ -104,10 +106,10 @@ export async function showPlan(
   return { code: isInSync(plan) ? EXIT.done : EXIT.found, plan, observed };
 }
 
-/** Makes the plan that the user sees, which says whom its writes may cut off. */
-function planJob(job: Job, observed: ObservedState): Plan {
-  const plan = job.plan(observed);
-  return job.isStoreUnused?.(observed) ? plan : addCutOffWarnings(plan, observed, job.site ?? null);
+/** Returns the plan that the user sees, which says whom its writes may cut off. */
+function warnAboutWrites(job: Job, decision: WriteDecision, observed: ObservedState): Plan {
+  if (job.isStoreUnused?.(observed)) return decision.plan;
+  return addCutOffWarnings(decision, observed, job.getDesiredState?.() ?? null);
 }
 
 /** Chooses the `outcome` in the JSON or YAML report of a run that only compares. */
@@ -145,8 +147,9 @@ export async function executeJob(
 
   let exitCode: ExitCode = EXIT.failed;
   try {
-    report.plan = planJob(job, observed);
-    exitCode = await new JobRun(job, providers, options, runtime, report).run();
+    const jobRun = new JobRun(job, providers, options, runtime, report);
+    jobRun.plan(observed);
+    exitCode = await jobRun.run();
   } finally {
     if (job.isKnownComplete)
       report.complete = exitCode === EXIT.done && job.isKnownComplete(report.plan);
@@ -168,8 +171,11 @@ export async function executeJob(
   return finalExitCode;
 }
 
-/** One execution of a planned job. It records its progress in `report`. */
+/** One execution of a job. It records its progress in `report`. */
 class JobRun {
+  /** The changes of the latest plan that may be written once the user has confirmed them. */
+  #changes: readonly Change[] = [];
+
   constructor(
     readonly job: Job,
     readonly providers: ProviderSet,
@@ -178,13 +184,19 @@ class JobRun {
     readonly report: RunReport,
   ) {}
 
+  plan(observed: ObservedState): void {
+    const { job, report } = this;
+    const decision = this.decideAllowedWrites(job.plan(observed), observed, { level: 'confirm' });
+    report.observed = observed;
+    report.plan = warnAboutWrites(job, decision, observed);
+    this.#changes = decision.changes;
+  }
+
   /** Shows the plan, obtains approval and writes. If the plan changes while the user is at the prompt, the user is asked again. */
   async run(): Promise<ExitCode> {
     const { report, options, runtime, job } = this;
-    const { plan, changes } = this.decideAllowedWrites(report.plan, report.observed, {
-      level: 'confirm',
-    });
-    report.plan = plan;
+    const { plan } = report;
+    const changes = this.#changes;
     const flags = job.isReviewed ? { ...options, yes: plan.risks.length === 0 } : options;
 
     if (hasSuccessfulRead(report.observed)) this.printPlan(changes.length > 0, flags);
@@ -242,18 +254,14 @@ class JobRun {
 
   /** Reads and plans again. Returns true if the new plan has exactly the changes that the user approved, and no new risk or loss. */
   private async replanAndCompare(approvedChanges: readonly Change[]): Promise<boolean> {
-    const { report, job, providers } = this;
+    const { report, providers } = this;
     const { risks: approvedRisks } = report.plan;
     const approvedWarnings = listPromptWarnings(report.plan.findings);
-    const observed = await providers.read(report.observed);
-    const { plan, changes } = this.decideAllowedWrites(planJob(job, observed), observed, {
-      level: 'confirm',
-    });
-    report.observed = observed;
-    report.plan = plan;
+    this.plan(await providers.read(report.observed));
+    const { plan } = report;
 
     return (
-      isDeepStrictEqual(changes.map(identifyWrite), approvedChanges.map(identifyWrite)) &&
+      isDeepStrictEqual(this.#changes.map(identifyWrite), approvedChanges.map(identifyWrite)) &&
       plan.risks.every((risk) => isRiskCoveredBy(risk, approvedRisks)) &&
       listPromptWarnings(plan.findings).every((warning) => approvedWarnings.includes(warning))
     );

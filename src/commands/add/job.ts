@@ -10,12 +10,13 @@ import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import { skipsPrompt } from '../../engine/ask-approval.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
-import { getKubernetesProvider, type ProviderSet } from '../../engine/providers.ts';
+import type { ProviderSet } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
 import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
+import { findDaemonSetIfNeeded } from './probes/daemon-set.ts';
 import { checkEtcdSupportsAdd, checkPrefixEnding } from './pure/check-etcd.ts';
-import { checkLeaseStore, isEtcdUsedByNodes, wouldReplaceNodeMac } from './pure/lease-store.ts';
+import { checkLeaseStore } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import { convertRefusalToError } from './pure/refusal.ts';
 import type { PartialAddRequest } from './pure/request.ts';
@@ -65,19 +66,6 @@ export async function addBigip(
   return execute(await askOptionalValues(request, etcd, getKnownNodes(observed.nodes), runtime));
 }
 
-/** Looks for flannel's DaemonSet if etcd does not show that nodes use it, or if its leases would replace a Node's MAC. */
-async function findDaemonSetIfNeeded(
-  given: PartialAddRequest,
-  observed: ObservedState,
-  { access }: ProviderSet,
-): Promise<KubeSubnetManager | null> {
-  const { etcd, nodes } = observed;
-  if (nodes.state !== 'read') return null;
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  if (isEtcdUsedByNodes(leases, nodes.value, given) && !wouldReplaceNodeMac(observed)) return null;
-  return (await getKubernetesProvider(access)?.findKubeSubnetManager()) ?? null;
-}
-
 /** Returns whether a new network is requested, and only the choice between two empty stores keeps it from being planned. */
 function needsChoiceOfStore(
   { network }: PartialAddRequest,
@@ -117,9 +105,7 @@ function createAddJob(
   let latest: AddPlan = { plan: EMPTY_PLAN };
   return {
     siteName: null,
-    get site() {
-      return latest.site ?? null;
-    },
+    getDesiredState: () => latest.site ?? null,
     summaryVerb: 'Applied',
     commandName: 'add',
     noChangesMessage: 'etcd already has this lease.',

@@ -61,7 +61,7 @@ function createApplyJob(
   const finishesDeletions = planOptions.prune && only('etcd') && restrictToSavedPlan === undefined;
   let unfinishedDeletions: readonly StoredLease[] = [];
   return {
-    site,
+    getDesiredState: () => site,
     siteName: site.name,
     summaryVerb: 'Applied',
     ...(entries

@@ -27,7 +27,7 @@ export function diffSite(
 ): Promise<ExitCode> {
   const { save } = flags;
   const job = {
-    site,
+    getDesiredState: () => site,
     siteName: site.name,
     summaryVerb: 'Applied',
     coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),

@@ -1,13 +1,14 @@
 import { hasFlannelKeys } from '../../core/flannel/snapshot.ts';
 import type { AdvisedCommand } from '../../core/model/advice.ts';
 import { EMPTY_PLAN } from '../../core/model/change.ts';
-import { CliError, EXIT, type ExitCode, ignoreCliError } from '../../core/model/errors.ts';
+import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { isBlocking, type RuleId } from '../../core/model/finding.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 import type { Job } from '../../engine/job.ts';
-import { getKubernetesProvider, type ProviderSet } from '../../engine/providers.ts';
+import type { ProviderSet } from '../../engine/providers.ts';
 import { type RunOptions, showPlan } from '../../engine/run.ts';
 import { printNextStep } from '../../io/output/next-step.ts';
+import { findDaemonSetIfNeeded } from '../add/probes/daemon-set.ts';
 import { type AddPlan, planAdd } from '../add/pure/plan-add.ts';
 import type { AddRequest } from '../add/pure/request.ts';
 
@@ -26,27 +27,23 @@ export async function diffLease(
   providers: ProviderSet,
   options: Pick<RunOptions, 'output'>,
 ): Promise<ExitCode> {
-  // If the kubeconfig is unusable, the read of the Nodes reports that.
-  const daemonSet = await getKubernetesProvider(providers.access)
-    ?.findKubeSubnetManager()
-    .catch(ignoreCliError);
+  const freshState = await providers.read();
+  const daemonSet = await findDaemonSetIfNeeded(request, freshState, providers);
   let latest: AddPlan = { plan: EMPTY_PLAN };
   let notes: readonly string[] = [];
   const job: Job = {
     siteName: null,
-    get site() {
-      return latest.site ?? null;
-    },
+    getDesiredState: () => latest.site ?? null,
     summaryVerb: 'Applied',
     noChangesMessage: 'etcd already has this lease.',
     plan(observed) {
-      latest = planAdd(request, observed, daemonSet ?? null);
+      latest = planAdd(request, observed, daemonSet);
       notes = [...describeEmptyStores(observed), ...(latest.notes ?? [])];
       return latest.plan;
     },
     listPlanNotes: () => notes,
   };
-  const { plan } = await showPlan(job, providers, options);
+  const { plan } = await showPlan(job, providers, options, freshState);
 
   const refusals = plan.findings.filter(isBlocking);
   const failure = refusals.find(({ rule }) => !DRIFT_RULES.includes(rule));

@@ -6,7 +6,7 @@ import { type CliError, EXIT, type ExitCode, usageError } from '../../core/model
 import type { ObservedBigip, ObservedState, ReadResult } from '../../core/model/state.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../core/plan/bigip/tmsh-advice.ts';
-import { previewWriteOrder } from '../../core/plan/gate/gate.ts';
+import { previewWrites } from '../../core/plan/gate/gate.ts';
 import { addCutOffWarnings } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -110,7 +110,7 @@ export async function showTmshDiff(
   // The user pastes all commands for one BIG-IP before the next, so the changes cannot alternate between the units of an HA pair.
   const options = { ...planOptions, writesPeersTogether: false };
   const applyPlan = planApply(site, observed, isPlanned, options);
-  const plan = previewWriteOrder(addCutOffWarnings(applyPlan, observed, site), observed);
+  const plan = addCutOffWarnings(previewWrites(applyPlan, observed), observed, site);
   if (planOptions.adopt !== null) warnThatTmshCannotAdoptOnHaPairs(observed, runtime);
 
   // Without the output of `tmsh list`, the self IPs of an offline BIG-IP are unknown rather than missing.

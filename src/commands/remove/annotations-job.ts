@@ -30,7 +30,7 @@ export async function removeAnnotations(
 ): Promise<ExitCode> {
   const subnetManagerFinding = await detectLeasesInAnnotations(access, site, runtime);
   const job: Job = {
-    site,
+    getDesiredState: () => site,
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',

@@ -62,7 +62,7 @@ export async function removeBigipsAndLeases(
   let latestState: ObservedState | null = null;
   let unfinishedDeletions: readonly StoredLease[] = [];
   const job = {
-    site,
+    getDesiredState: () => site,
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',

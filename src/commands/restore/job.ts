@@ -43,7 +43,7 @@ export function restoreBackups(
   const { runtime, options, formatRollback } = context;
   const trackedBigips = findBigipsRestoredFromThisHost(request.objects, runtime);
   const sharedParts = {
-    site,
+    getDesiredState: () => site,
     siteName: site?.name ?? null,
     summaryVerb: 'Restored',
     commandName: 'restore',

@@ -19,7 +19,7 @@ import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { findLosses, type Loss } from './cut-off/lost-packets.ts';
 import { checkTunnelInterruptions } from './cut-off/tunnel-interruptions.ts';
 import { checkGbpChange } from './etcd/restart.ts';
-import { decideWrites } from './gate/gate.ts';
+import type { WriteDecision } from './gate/gate.ts';
 
 /** Lists the warnings that the confirmation prompt repeats. */
 export function listPromptWarnings(findings: readonly Finding[]): string[] {
@@ -28,19 +28,24 @@ export function listPromptWarnings(findings: readonly Finding[]): string[] {
     .map(({ message }) => message);
 }
 
-export function addCutOffWarnings(plan: Plan, observed: ObservedState, site: Site | null): Plan {
-  return { ...plan, findings: [...listCutOffWarnings(plan, observed, site), ...plan.findings] };
+/** Returns the plan of a decision, with the warnings about its approved changes. */
+export function addCutOffWarnings(
+  decision: WriteDecision,
+  observed: ObservedState,
+  site: Site | null,
+): Plan {
+  const { plan } = decision;
+  return { ...plan, findings: [...listCutOffWarnings(decision, observed, site), ...plan.findings] };
 }
 
 /** Warns about each lease without TTL that would lose its packets, an interrupted tunnel, and a change of `GBP`, unless the plan already does. */
 export function listCutOffWarnings(
-  plan: Plan,
+  { plan, changes }: WriteDecision,
   observed: ObservedState,
   site: Site | null,
 ): Finding[] {
-  if (!plan.changes.some(mayNeedWarning)) return [];
+  if (!changes.some(mayNeedWarning)) return [];
 
-  const { changes } = decideWrites(plan, observed, { level: 'confirm' });
   const warnings = [
     ...checkLostPackets({ ...plan, changes }, observed, site),
     ...checkTunnelInterruptions(changes, observed),

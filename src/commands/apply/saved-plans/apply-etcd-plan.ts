@@ -32,7 +32,7 @@ export function applyEtcdPlan(
       : resumeWithEtcdAlone(saved, site, observed);
   };
   const job: Job = {
-    site,
+    getDesiredState: () => site,
     siteName: saved.site,
     summaryVerb: 'Applied',
     isReviewed: true,

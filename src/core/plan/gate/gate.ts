@@ -77,9 +77,9 @@ export function decideWrites(
   return { plan, changes: markApproved(changes), withheld };
 }
 
-/** Returns a plan with its changes in the order in which `apply` would write them, for commands that only show or save the plan. */
-export function previewWriteOrder(plan: Plan, observed: ObservedState): Plan {
-  return decideWrites(plan, observed, { level: 'confirm' }).plan;
+/** Decides what a confirmed `apply` would write, for commands that only show or save the plan. */
+export function previewWrites(plan: Plan, observed: ObservedState): WriteDecision {
+  return decideWrites(plan, observed, { level: 'confirm' });
 }
 
 /** Reorders consecutive BIG-IP changes so that standby units come first. Changes to etcd and to Nodes keep their positions. */

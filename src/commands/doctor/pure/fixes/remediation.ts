@@ -8,6 +8,7 @@ import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
+import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
@@ -61,7 +62,7 @@ export function suggestApply(
 /** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
 export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.
-  const findings = listCutOffWarnings(plan, observed, site).filter(
+  const findings = listCutOffWarnings(previewWrites(plan, observed), observed, site).filter(
     ({ rule }) => rule !== 'tunnel-interrupted',
   );
   const warnings = warnAboutOtherNetwork({ ...plan, findings }, observed).findings;

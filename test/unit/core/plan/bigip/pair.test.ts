@@ -6,7 +6,7 @@ import type { Named, StaticRoute } from '../../../../../src/core/model/bigip/obj
 import type { Change, DeviceChange, Plan } from '../../../../../src/core/model/change.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
-import { previewWriteOrder } from '../../../../../src/core/plan/gate/gate.ts';
+import { previewWrites } from '../../../../../src/core/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
 import { read } from '../../../commands/doctor/pure/observations.ts';
@@ -125,7 +125,7 @@ function listReachableNodes(world: World): readonly string[] {
 function planWorld(world: World, only: string | null): Plan {
   const observed = observeWorld(world);
   const isSelected = (place: string) => only === null || place === only;
-  return previewWriteOrder(planApply(buildWorldSite(world), observed, isSelected), observed);
+  return previewWrites(planApply(buildWorldSite(world), observed, isSelected), observed).plan;
 }
 
 function afterWrite(world: World, change: DeviceChange): World {
@@ -334,7 +334,7 @@ it.each([
   const options = { ...DEFAULT_APPLY_OPTIONS, adopt };
   const observed = observeWorld(before);
   const plan = planApply(buildWorldSite(before), observed, () => true, options);
-  const { changes } = previewWriteOrder(plan, observed);
+  const { changes } = previewWrites(plan, observed).plan;
   // What a run has made that was interrupted follows the nodes.
   const cut = changes.findIndex(({ action }) => action === 'delete');
   const interrupted = written(before, changes.slice(0, cut));

@@ -8,7 +8,7 @@ import type { Change, DeviceChange, Plan } from '../../../../../src/core/model/c
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { getObjectAttributes } from '../../../../../src/core/plan/bigip/step.ts';
-import { previewWriteOrder } from '../../../../../src/core/plan/gate/gate.ts';
+import { previewWrites } from '../../../../../src/core/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
 import { planObjectRollback } from '../../../../../src/core/plan/rollback/objects.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
@@ -78,11 +78,11 @@ export class RouteLab {
 
   planApply(adopt: string | null): Plan {
     const plan = planApply(this.site, this.live(), () => true, { ...DEFAULT_APPLY_OPTIONS, adopt });
-    return previewWriteOrder(plan, this.live());
+    return previewWrites(plan, this.live()).plan;
   }
 
   planRollback(backups = this.backups): Plan {
-    return previewWriteOrder(planObjectRollback(backups, this.site, this.live()), this.live());
+    return previewWrites(planObjectRollback(backups, this.site, this.live()), this.live()).plan;
   }
 
   /** Runs `apply`, which backs up each device before its first write. */

@@ -21,7 +21,7 @@ import { type Finding, isBlocking } from '../../../../../src/core/model/finding.
 import { planApply } from '../../../../../src/core/plan/apply.ts';
 import { stepToChange } from '../../../../../src/core/plan/bigip/step.ts';
 import { renderTmshCommands } from '../../../../../src/core/plan/bigip/tmsh.ts';
-import { previewWriteOrder } from '../../../../../src/core/plan/gate/gate.ts';
+import { previewWrites } from '../../../../../src/core/plan/gate/gate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
 import { ClusterView } from '../../../../../src/core/traffic/cluster-view.ts';
 import { isReached } from '../../../../../src/core/traffic/routing/reachability.ts';
@@ -98,10 +98,10 @@ export function planWorld(world: World, { prune = false, adopt, only }: ApplyReq
   const isSelected = (place: string) => only === undefined || place === only;
   const options = { ...DEFAULT_APPLY_OPTIONS, prune, adopt: adopt ?? null };
   const observed = observeWorld(world);
-  const { changes, ...plan } = previewWriteOrder(
+  const { changes, ...plan } = previewWrites(
     planApply(buildWorldSite(world), observed, isSelected, options),
     observed,
-  );
+  ).plan;
   const blockedTargets = plan.findings.filter(isBlocking).map(({ place }) => place);
   const isUnblocked = ({ place, needs = [] }: Change) =>
     ![place, ...needs].some((target) => blockedTargets.includes(target));
