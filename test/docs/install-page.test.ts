@@ -35,6 +35,6 @@ it.each(['docs/guides/install.md', 'examples/ci/gitlab-ci.yml'])(
     const commands = readFileSync(file, 'utf8').match(/npm install .*git\+/g) ?? [];
 
     expect(commands).not.toEqual([]);
-    for (const command of commands) expect(command).toContain(' --allow-git=root ');
+    for (const command of commands) expect(command).toContain(' --allow-git=all ');
   },
 );

@@ -252,7 +252,7 @@ describe('installed from a git URL', () => {
       '--global',
       '--prefix',
       prefix,
-      '--allow-git=root',
+      '--allow-git=all',
       ...flags,
       '--silent',
       URL,
