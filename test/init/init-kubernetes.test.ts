@@ -103,6 +103,26 @@ describe('init when flannel stores its leases in Kubernetes', () => {
     ).toEndWith(130);
   });
 
+  it("offers the subnet of a typed self IP, unless that subnet is a Node's", async () => {
+    const entry = `${bigip.url},ca=${bigip.ca},name=f5,subnet=10.244.23.0/24`;
+    const line = ['init', '--kubeconfig', api.kubeconfig('admin'), '--name', 'a', '--bigip', entry];
+    const clearLine = '\u0015';
+    const { screen } = await runWithPromptsInProcess(
+      line,
+      site.folder,
+      [
+        ['f5: pod subnet to reserve:', ENTER],
+        ['f5: overlay self IP', `10.244.23.10${ENTER}`],
+        ['10.244.23.0/24, which cannot be reserved.', `${clearLine}10.244.200.10${ENTER}`],
+        ['Reserve 10.244.200.0/24 instead?', ENTER],
+        ['run in the cluster?', INTERRUPT],
+      ],
+      { env: site.env },
+    );
+    expect(screen).toContain('subnet=10.244.200.0/24');
+    expect(screen).not.toContain('If the tunnel already has a self IP');
+  });
+
   it("warns if kubectl's context is a different cluster than the site file's", async () => {
     await init('--kubeconfig', api.kubeconfig('admin'));
     const otherApi = await startApiServer([]);

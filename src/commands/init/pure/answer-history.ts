@@ -9,7 +9,7 @@ export interface AnsweredQuestion {
 
 /** Records the answers of `init` in order, so that the user can return to an earlier question. */
 export class AnswerHistory {
-  readonly #current: AnsweredQuestion[] = [];
+  #current: AnsweredQuestion[] = [];
   /** While the user changes one value, these are its old answer and the answers that followed it, by question id. */
   #setAside = new Map<string, AnsweredQuestion>();
   #changedId: string | undefined;
@@ -51,6 +51,21 @@ export class AnswerHistory {
         this.#setAside.delete(otherId);
     }
     this.#current.push(answer);
+  }
+
+  /** Returns whether the user has accepted the free subnet that a prompt proposed. */
+  hasAcceptedFreeSubnet(questionId: string): boolean {
+    return this.changeable.some(
+      ({ question, value }) =>
+        question.id === questionId && question.proposesFreeSubnet && value === question.initial,
+    );
+  }
+
+  /** Changes the answer to a question, and retains all later answers. */
+  replace(questionId: string, value: string): void {
+    this.#current = this.#current.map((answer) =>
+      answer.question.id === questionId ? { ...answer, value } : answer,
+    );
   }
 
   /** Discards the answer to a question, and all later answers. If the question was not asked, it discards the last answer. */

@@ -8,6 +8,7 @@ import { type AnsweredQuestion, AnswerHistory } from '../pure/answer-history.ts'
 import type { Answers } from '../pure/answers.ts';
 import { findPlaceholderError } from '../pure/questions/placeholders.ts';
 import type { Question } from '../pure/questions/question.ts';
+import type { SelfIpSubnet } from '../pure/questions/self-ip-subnet.ts';
 import { validateChoice } from '../pure/questions/validate-answer.ts';
 
 /** Supplies an `Interview` with its questions, and validates the input for them. */
@@ -20,6 +21,12 @@ export interface InterviewScript {
   findConflict(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Returns a warning if valid input is probably a mistake or would disrupt nodes, otherwise null. */
   findWarning(question: Question, input: string, answers: Answers): Promise<string | null>;
+  /** Returns the subnet of a typed self IP that is outside the BIG-IP's subnet, otherwise null. */
+  findSelfIpSubnet(
+    question: Question,
+    input: string,
+    answers: Answers,
+  ): Promise<SelfIpSubnet | null>;
   /** Formats the flag for a question, with the value that was passed or else with a placeholder. */
   formatFlag(question: Question, value?: string): string;
   /** Returns whether a flag such as `--bigip-name` can replace this prompt. */
@@ -196,6 +203,8 @@ export class Interview {
     const value = question.confirmsCertificate
       ? await this.confirmFingerprint(question)
       : await this.prompt(question);
+    const offer = await this.findSubnetOffer(question, value);
+    if (offer !== null) return this.offerSubnet(question, value, offer);
     const answer = { question, value, source: 'prompt' } as const;
 
     // An accepted default is not stored as earlier input, because the default may change when the user goes back and edits
@@ -203,6 +212,32 @@ export class Interview {
     if (value === question.initial) this.#previousInput.delete(question.id);
     else if (!isBackRequest(answer)) this.#previousInput.set(question.id, value);
     return answer;
+  }
+
+  private async findSubnetOffer(question: Question, input: string): Promise<SelfIpSubnet | null> {
+    const offer = await this.script.findSelfIpSubnet(question, input, this.#answers);
+    return offer && this.#history.hasAcceptedFreeSubnet(offer.id) ? offer : null;
+  }
+
+  /** Offers to replace the proposed subnet with that of the typed self IP. If the user declines, it asks for the self IP again. */
+  private async offerSubnet(
+    question: Question,
+    selfIP: string,
+    { id, subnet }: SelfIpSubnet,
+  ): Promise<AnsweredQuestion> {
+    const message = `${selfIP} is outside ${this.#answers.get(id)}. Reserve ${subnet} instead?`;
+    const choices = [
+      { value: 'yes', name: 'Yes' },
+      { value: 'no', name: 'No, enter another self IP' },
+    ];
+    const choice = await askChoice(this.runtime, message, choices, 'yes');
+    if (choice === 'no') return this.obtainAnswer(question);
+
+    this.#history.replace(id, subnet);
+    this.#previousInput.set(id, subnet).set(question.id, selfIP);
+    // The default self IP has changed with the subnet, and the history reuses an answer only if its default is current.
+    const updatedQuestion = await this.script.findNextQuestion(this.#answers);
+    return { question: updatedQuestion ?? question, value: selfIP, source: 'prompt' };
   }
 
   private async canSkipPrompt(question: Question): Promise<boolean> {
@@ -277,6 +312,9 @@ export class Interview {
     if (input === GO_BACK) {
       return this.#history.lastPromptId ? null : 'Cannot go back from the first prompt.';
     }
+    const offer = await this.findSubnetOffer(question, input);
+    if (offer !== null) return offer.error && escapeUnprintable(offer.error);
+
     const error = findPlaceholderError(input) ?? (await this.findError(question, input));
     if (error !== null) return escapeUnprintable(error);
     const warning = await this.findNewWarning(question, input);

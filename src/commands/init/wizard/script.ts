@@ -33,6 +33,7 @@ import {
   findRangeWarning,
   validateRange,
 } from '../pure/questions/range-question.ts';
+import { findSelfIpSubnet, type SelfIpSubnet } from '../pure/questions/self-ip-subnet.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../pure/questions/validate-answer.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
@@ -187,6 +188,15 @@ class InitScript implements InterviewScript {
     return id === 'network'
       ? describeNetworkChangeRisks(new Map(answers).set(id, input), facts)
       : findUnlikelyPublicIPWarning(question, input, answers, facts);
+  }
+
+  async findSelfIpSubnet(
+    question: Question,
+    input: string,
+    answers: Answers,
+  ): Promise<SelfIpSubnet | null> {
+    if (!question.id.includes('.selfIP')) return null;
+    return findSelfIpSubnet(question, input, answers, await this.gatherFacts(answers));
   }
 
   formatFlag(question: Question, value?: string): string {

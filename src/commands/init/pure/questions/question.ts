@@ -13,6 +13,8 @@ export interface Question {
   readonly enterHint?: string;
   /** True if the default is only a guess that the user has to confirm. A non-interactive run cannot use such a default. */
   readonly isGuess?: boolean;
+  /** True if the default is merely a free subnet, as opposed to the subnet of the BIG-IP's lease or tunnel. */
+  readonly proposesFreeSubnet?: boolean;
   readonly isOptional?: boolean;
   /** True if the default is used without prompting, unless it is invalid. The user can still change it before the file is written. */
   readonly isSettled?: boolean;

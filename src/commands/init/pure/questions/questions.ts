@@ -78,6 +78,9 @@ const CIS_QUESTION: Question = {
 const NO_FREE_SUBNET_WARNING =
   'No subnet is free for this BIG-IP, because every subnet of the cluster CIDR is in use. Pass a larger --network with the current --subnet-len, or use static routes, which need no subnet.';
 
+const EXISTING_SELF_IP_NOTE =
+  'If the tunnel already has a self IP, reserve the subnet that contains it.\nTo see the self IPs, run on the BIG-IP:\n  tmsh list net self address vlan';
+
 /** The prompt for each field of a BIG-IP entry, in the order in which the fields are asked for. */
 const FIELD_PROMPTS = {
   name: 'name',
@@ -315,22 +318,33 @@ function* generateFieldQuestion(
   const suggestion = suggestBigipField(field, bigip, precedingDraft, facts);
   const tunnelValue = tunnel && readFieldFromTunnel(field, tunnel, bigip, draft, suggestion);
 
-  const routedPrompt = isRouted ? STATIC_ROUTES_FIELD_PROMPTS[field] : undefined;
   const isOptionalIpv6 = isRouted && field === 'publicIPv6';
   const initial = tunnelValue ?? suggestion;
   const knownValueNote = describeKnownValue(field, initial, bigip, precedingDraft, facts);
-  const isNetworkFull = /subnet/i.test(field) && !initial && !facts.flagAnswers.has(id);
+  const isSubnet = /subnet/i.test(field);
+  const isNetworkFull = isSubnet && !initial && !facts.flagAnswers.has(id);
   yield {
     id,
-    message: `${bigip.name ?? `BIG-IP ${index + 1}`}: ${routedPrompt ?? FIELD_PROMPTS[field]}:`,
+    message: `${bigip.name ?? `BIG-IP ${index + 1}`}: ${findFieldPrompt(field, isRouted)}:`,
     initial,
     note: knownValueNote,
+    ...(isSubnet && !tunnelValue && !knownValueNote && describeFreeSubnet(index, answers, facts)),
     isSettled: knownValueNote !== undefined,
     guidance: findFieldGuidance(field, isRouted),
     ...(isNetworkFull && { warning: NO_FREE_SUBNET_WARNING }),
     isOptional: /^selfIP/.test(field) || isOptionalIpv6,
     ...(isOptionalIpv6 && { enterHint: 'none' }),
   };
+}
+
+function describeFreeSubnet(index: number, answers: Answers, facts: InitFacts): Partial<Question> {
+  const isDeviceRead = findDiscoveredBigip(index, answers, facts)?.device !== undefined;
+  return { proposesFreeSubnet: true, note: isDeviceRead ? undefined : EXISTING_SELF_IP_NOTE };
+}
+
+function findFieldPrompt(field: BigipField, isRouted: boolean): string {
+  const routedPrompt = isRouted ? STATIC_ROUTES_FIELD_PROMPTS[field] : undefined;
+  return routedPrompt ?? FIELD_PROMPTS[field];
 }
 
 function findFieldGuidance(field: BigipField, isRouted: boolean): Question['guidance'] {

@@ -1,0 +1,66 @@
+// `init` asks for a BIG-IP's subnet before its self IP. If the tunnel already has a self IP, the proposed subnet rarely contains it, so
+// `init` offers the subnet of that self IP instead.
+
+import { listLeasedSubnets } from '../../../../core/allocation/verdict.ts';
+import { parseIpv4PodSubnet } from '../../../../core/model/kube-node.ts';
+import { BIGIP_KEYS_BY_FAMILY } from '../../../../core/site/read-bigip.ts';
+import {
+  clearHostBits,
+  containsAddress,
+  formatSubnet,
+  parseAddress,
+  parseSubnet,
+  type Subnet,
+  subnetsOverlap,
+} from '../../../../util/net/address.ts';
+import type { Answers, InitFacts } from '../answers.ts';
+import { findSubnetError } from './answer-conflicts.ts';
+import type { Question } from './question.ts';
+import { validateAnswer } from './validate-answer.ts';
+
+export interface SelfIpSubnet {
+  /** The id of the prompt for the BIG-IP's subnet. */
+  readonly id: string;
+  readonly subnet: string;
+  /** Why the BIG-IP cannot have this subnet with this self IP, or null if it can. */
+  readonly error: string | null;
+}
+
+/** Returns the subnet of a typed self IP that is outside the BIG-IP's subnet. Returns null for all other input and prompts. */
+export function findSelfIpSubnet(
+  question: Question,
+  input: string,
+  answers: Answers,
+  facts: InitFacts,
+): SelfIpSubnet | null {
+  const selfIP = parseAddress(input);
+  if (selfIP === null) return null;
+  const keys = BIGIP_KEYS_BY_FAMILY[selfIP.family];
+  if (!question.id.endsWith(`.${keys.selfIP}`)) return null;
+
+  const id = question.id.replace(keys.selfIP, keys.subnet);
+  const current = parseSubnet(answers.get(id) ?? '');
+  if (current === null || containsAddress(current, selfIP.value)) return null;
+
+  const candidate = clearHostBits({ ...current, base: selfIP.value });
+  const subnet = formatSubnet(candidate);
+  const changedAnswers = new Map(answers).set(id, subnet);
+  const obstacle =
+    validateAnswer({ ...question, id }, subnet, answers, facts) ??
+    findSubnetError(changedAnswers, facts) ??
+    (isSubnetTaken(candidate, facts) ? 'That subnet is already taken.' : null);
+  const error = obstacle
+    ? `The self IP is in ${subnet}, which cannot be reserved. ${obstacle}`
+    : validateAnswer(question, input, changedAnswers, facts);
+  return { id, subnet, error };
+}
+
+/** A typed subnet may take over the lease of another BIG-IP, but an offer that Enter accepts must not. */
+function isSubnetTaken(subnet: Subnet, { etcdState, cluster, flagAnswers }: InitFacts): boolean {
+  const subnetFlags = [...flagAnswers].filter(([id]) => /\.(subnet|ipv6Subnet)$/.test(id));
+  return [
+    ...listLeasedSubnets(etcdState?.leases ?? [], subnet.family),
+    ...(cluster?.nodes ?? []).map(parseIpv4PodSubnet),
+    ...subnetFlags.map(([, value]) => parseSubnet(value)),
+  ].some((taken) => taken && subnetsOverlap(taken, subnet));
+}
