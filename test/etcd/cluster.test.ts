@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { EtcdConnection } from '../../src/providers/etcd/connection.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
+import { waitForLeader } from '../support/etcd/leadership.ts';
 import type { EtcdMember } from '../support/etcd/server.ts';
 import { captureStoreError } from '../support/etcd/store-error.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -40,25 +41,8 @@ async function exerciseStore(connection: EtcdConnection, api: 'v2' | 'v3'): Prom
 const EXPECTED_OUTCOMES = [null, 'done', 'done', 'stale', 'second'];
 
 async function findMember(isLeader: boolean): Promise<EtcdMember> {
-  const statuses = await waitUntil('all members to agree on a leader', () => {
-    const endpointStatuses = JSON.parse(cluster.etcdctl(3, 'endpoint', 'status', '-w', 'json')) as {
-      Endpoint: string;
-      Status: { leader: number; header: { member_id: number } };
-    }[];
-    const leaders = new Set(endpointStatuses.map(({ Status }) => Status.leader));
-    return (
-      endpointStatuses.length === 3 &&
-      leaders.size === 1 &&
-      [...leaders].every(Boolean) &&
-      endpointStatuses
-    );
-  });
-  const status = statuses.find(
-    ({ Status }) => (Status.leader === Status.header.member_id) === isLeader,
-  );
-  const member = cluster.members.find((candidate) => candidate.endpoint === status?.Endpoint);
-  if (member === undefined) throw new Error('no such member');
-  return member;
+  const { leader, followers } = await waitForLeader(cluster);
+  return isLeader ? leader : followers[0];
 }
 
 describe.each([

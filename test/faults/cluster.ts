@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CliResult } from '../support/cli/process.ts';
+import { moveLeader, waitForLeader } from '../support/etcd/leadership.ts';
 import type { Etcd, EtcdMember } from '../support/etcd/server.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ChunkCounter, type ProxyChunk, startProxy } from '../support/network/proxy.ts';
@@ -25,8 +26,6 @@ const freeze: Fault['inject'] = (_, members) => {
 const kill: Fault['inject'] = (_, members) => {
   for (const member of members) member.signal('SIGKILL');
 };
-const memberId = (etcd: Etcd, { endpoint }: EtcdMember) =>
-  statuses(etcd).find((status) => status.Endpoint === endpoint)?.Status.header.member_id ?? 0;
 
 const FAULTS: readonly Fault[] = [
   { name: 'its leader freezes', hits: (leader) => [leader], inject: freeze },
@@ -45,7 +44,7 @@ const FAULTS: readonly Fault[] = [
     name: 'another member becomes its leader',
     hits: (_, [follower]) => (follower ? [follower] : []),
     inject: (etcd, [member]) => {
-      if (member) etcd.etcdctl(3, 'move-leader', memberId(etcd, member).toString(16));
+      if (member) moveLeader(etcd, member);
     },
   },
   {
@@ -61,33 +60,6 @@ const FAULTS: readonly Fault[] = [
     passes: true,
   },
 ];
-
-interface MemberStatus {
-  readonly Endpoint: string;
-  readonly Status: { readonly leader?: number; readonly header: { readonly member_id: number } };
-}
-
-function statuses(etcd: Etcd): readonly MemberStatus[] {
-  // Ids are beyond what a number holds, but are only compared with one another.
-  return JSON.parse(etcd.etcdctl(3, 'endpoint', 'status', '-w', 'json')) as MemberStatus[];
-}
-
-/** All members, once they have agreed on who leads. */
-async function healthy(etcd: Etcd) {
-  const memberStatuses = await waitUntil('all members to agree on a leader', () => {
-    const current = statuses(etcd);
-    const leaders = new Set(current.map(({ Status }) => Status.leader));
-    // One that knows of none leaves the field out.
-    const hasSingleLeader = leaders.size === 1 && [...leaders].every(Boolean);
-    return current.length === etcd.members.length && hasSingleLeader && current;
-  });
-  const endpoint = memberStatuses.find(
-    ({ Status }) => Status.leader === Status.header.member_id,
-  )?.Endpoint;
-  const leader = etcd.members.find((member) => member.endpoint === endpoint);
-  if (leader === undefined) throw new Error('no member leads');
-  return { leader, followers: etcd.members.filter((member) => member !== leader) };
-}
 
 async function heal(members: readonly EtcdMember[]): Promise<void> {
   for (const member of members) {
@@ -144,7 +116,7 @@ export function clusterSuite(api: Api): void {
         expect(clean.result).toEndWith(0);
 
         for (const moment of MOMENTS) {
-          const { leader, followers } = await healthy(etcd);
+          const { leader, followers } = await waitForLeader(etcd);
           const hit = fault.hits(leader, followers);
           const witness = followers.find((member) => !hit.includes(member)) ?? leader;
           const faultAtChunk = Math.ceil(clean.counter.server * moment);
@@ -154,14 +126,15 @@ export function clusterSuite(api: Api): void {
           let passing: Promise<void> | undefined;
           let hasEnded = false;
           const { result } = await runThrough(etcd, staged, scenario, faultAtChunk, (counter) => {
-            injected += 1;
             fault.inject(etcd, hit);
+            // The proxy ignores an error of this callback, so only a fault that has succeeded is counted.
+            injected += 1;
             if (fault.passes) passing = pass(hit, counter, () => hasEnded);
           });
           hasEnded = true;
           await passing;
           await heal(hit);
-          await healthy(etcd);
+          await waitForLeader(etcd);
           checkErrorOutput(failures, where, result);
           if (result.code === 0)
             checkConverged(failures, where, await readStores(etcd), scenario.after);
