@@ -11,7 +11,8 @@ import {
   FAST_BCRYPT_FLAG,
 } from '../support/etcd/auth.ts';
 import { createEtcdTestConnection, trustedTls } from '../support/etcd/connection.ts';
-import { type Etcd, startEtcd } from '../support/etcd/server.ts';
+import { waitForLeader } from '../support/etcd/leadership.ts';
+import { type Etcd, type EtcdMember, startEtcd } from '../support/etcd/server.ts';
 import { createEtcdTestClient, type EtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startWatchLog, type WatchLog } from '../support/etcd/watch-log.ts';
@@ -120,6 +121,8 @@ describe.each(APIS)('a watch of etcd %s', (api) => {
   });
 });
 
+// If the leader fails, the election takes a random time, and the watch rightly reports a read that does not outlast it. Each test
+// therefore either causes no election, or prevents its end until the watch has reported the loss. cluster.test.ts reads during elections.
 describe.each(APIS)('a watch of a cluster, etcd %s', (api) => {
   let cluster: Etcd;
   beforeEach(async () => {
@@ -127,41 +130,49 @@ describe.each(APIS)('a watch of a cluster, etcd %s', (api) => {
   });
   afterEach(() => cluster.stop());
 
-  const watchFirst = async () => {
-    // The first member is the one that fails.
-    const externalClient = createEtcdTestClient(
-      { ...cluster, endpoints: cluster.endpoints.toReversed() },
-      api,
-    );
+  /** Starts a watch that reads from one member, with the command line's default timeout, and a client that writes to another. */
+  const startWatchOn = async (watched: EtcdMember, written: EtcdMember) => {
+    const externalClient = createEtcdTestClient({ ...cluster, endpoints: [written.endpoint] }, api);
     await externalClient.put('/site/config', '0');
-    const watch = await startWatchLog(open(api, createEtcdTestConnection(cluster.endpoints, SITE)));
+    const endpoints = [...new Set([watched.endpoint, ...cluster.endpoints])];
+    const connection = createEtcdTestConnection(endpoints, { ...SITE, timeout: 10_000 });
+    const watch = await startWatchLog(open(api, connection));
     await externalClient.put('/site/config', '1');
     await watch.waitForLastLines('config=1');
     return { externalClient, watch };
   };
 
-  it('silently switches to another member if its member is killed', async () => {
-    const { externalClient, watch } = await watchFirst();
-    cluster.members[0]?.signal('SIGKILL');
-    await putAfterElection(externalClient);
+  it.each([
+    ['is killed', 'SIGKILL'],
+    ['freezes', 'SIGSTOP'],
+  ] as const)('silently switches to another member if its member %s', async (_, signal) => {
+    const { leader, followers } = await waitForLeader(cluster);
+    const { externalClient, watch } = await startWatchOn(followers[0], leader);
+    followers[0].signal(signal);
+    await externalClient.put('/site/config', '2');
     await watch.waitForLastLines('config=2');
     await watch.stop();
-    expect(listDistinctLines(watch)).toEqual(['config=1', 'config=2']);
+    expect(watch.lines).toEqual(['config=1', 'config=2']);
   });
 
-  it('switches to another member if its member freezes', async () => {
-    const { externalClient, watch } = await watchFirst();
-    cluster.members[0]?.signal('SIGSTOP');
+  it('reports a slow election after its member, the leader, was killed', async () => {
+    const { leader, followers } = await waitForLeader(cluster);
+    const [candidate, slowVoter] = followers;
+    const { externalClient, watch } = await startWatchOn(leader, candidate);
+    slowVoter.signal('SIGSTOP');
+    leader.signal('SIGKILL');
+    await watch.waitForLastLines('lost: no-leader');
+    slowVoter.signal('SIGCONT');
     await putAfterElection(externalClient);
     await watch.waitForLastLines('config=2');
-    cluster.members[0]?.signal('SIGCONT');
     await watch.stop();
-    expect(listDistinctLines(watch)).toEqual(['config=1', 'config=2']);
+    expect(listDistinctLines(watch)).toEqual(['config=1', 'lost: no-leader', 'back', 'config=2']);
   });
 
   it('waits for a leader', async () => {
-    const { externalClient, watch } = await watchFirst();
-    const others = cluster.members.slice(1);
+    const { leader, followers } = await waitForLeader(cluster);
+    const { externalClient, watch } = await startWatchOn(followers[0], followers[1]);
+    const others = [leader, followers[1]];
     for (const member of others) member.signal('SIGSTOP');
     await waitUntil('the loss', () => watch.lines.length > 1);
     for (const member of others) member.signal('SIGCONT');
