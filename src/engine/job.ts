@@ -70,6 +70,8 @@ export interface Job {
   adviseOnWrites?(report: Readonly<RunReport>): Advice | null;
   /** Returns the sentence that ends the text of a successful run, such as what it could not verify, or null. */
   describeConclusion?(plan: Plan): string | null;
+  /** Returns one row that repeats the result of a successful run, or null. It is printed last if the result has left the screen. */
+  describeClosingRow?(report: Readonly<RunReport>): string | null;
   /** Formats the instruction with the rollback command. If omitted, no rollback is suggested. */
   readonly formatRollback?: (rollback: Rollback) => Promise<string>;
   /** Called after each successful write, before the next write starts. */

@@ -31,6 +31,7 @@ import { printToleratedErrors } from '../io/output/plan/tolerated-errors.ts';
 import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
 import { reportDeclined } from '../io/output/terminal/ask.ts';
+import { hasScrolledAway } from '../io/output/terminal/scrolling.ts';
 import { detectAdviceStyle } from '../io/output/terminal/style.ts';
 import { writeAdvice, writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../util/printable.ts';
@@ -145,9 +146,9 @@ export async function executeJob(
     backups: [],
   };
 
+  const jobRun = new JobRun(job, providers, options, runtime, report);
   let exitCode: ExitCode = EXIT.failed;
   try {
-    const jobRun = new JobRun(job, providers, options, runtime, report);
     jobRun.plan(observed);
     exitCode = await jobRun.run();
   } finally {
@@ -166,8 +167,7 @@ export async function executeJob(
 
   const finalExitCode = (await job.finish?.(report)) ?? EXIT.done;
   printToleratedErrors(report.plan.findings, options.output, runtime);
-  const conclusion = options.output === 'table' ? job.describeConclusion?.(report.plan) : null;
-  if (conclusion) writeWrapped(runtime.stdout, `\n${conclusion}`, runtime.env);
+  if (options.output === 'table') jobRun.printConclusion();
   return finalExitCode;
 }
 
@@ -175,6 +175,9 @@ export async function executeJob(
 class JobRun {
   /** The changes of the latest plan that may be written once the user has confirmed them. */
   #changes: readonly Change[] = [];
+  /** The run's result, and what was printed after it. */
+  readonly #printedTexts: string[] = [];
+  #hasPrintedSteps = false;
 
   constructor(
     readonly job: Job,
@@ -221,6 +224,17 @@ class JobRun {
       return this.run();
     }
     return runtime.whileWriting(() => this.write(approval));
+  }
+
+  /** Ends the text of a successful run. */
+  printConclusion(): void {
+    const { job, report, options, runtime } = this;
+    const conclusion = job.describeConclusion?.(report.plan);
+    if (conclusion) this.printMessage(`\n${conclusion}`);
+
+    const closingRow = options.dryRun ? null : job.describeClosingRow?.(report);
+    if (closingRow && hasScrolledAway(this.#printedTexts, runtime.stdout, runtime.env))
+      this.printMessage(closingRow);
   }
 
   private decideAllowedWrites(
@@ -279,6 +293,8 @@ class JobRun {
     const error = this.findUnappliablePlanError();
     const isRejected = listReasonsNotToWrite(this.report.plan, this.providers).length > 0;
     if (!isRejected) this.reportNoChanges(error);
+    // The last row of the plan has already stated this result.
+    this.#printedTexts.push('No changes.');
     if (error === null && !this.options.dryRun)
       this.printNumberedSteps(this.job.listRemainingSteps?.() ?? []);
     return finishRun(error);
@@ -407,28 +423,35 @@ class JobRun {
       writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {
       this.printNumberedSteps([...restarts, ...otherSteps]);
-      this.printMessage('');
     } else {
       for (const restart of restarts) this.printMessage(restart);
     }
   }
 
   private async printRollback(result: RecordedWriteOutcome, hasWritten: boolean): Promise<void> {
-    const { job, report, providers, options } = this;
+    const { job, report, providers, options, runtime } = this;
     if (options.output === 'json') return;
 
     const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
     const lines = await describe(job, result, report.observed, providers, options.backupDir);
+    // On a full screen, the closing row needs the room of the empty line after the steps.
+    const texts = [...this.#printedTexts, '', ...lines];
+    if (this.#hasPrintedSteps && !hasScrolledAway(texts, runtime.stdout, runtime.env))
+      this.printMessage('');
     for (const line of lines) this.printMessage(line);
   }
 
   private printNumberedSteps(steps: readonly Advice[]): void {
     if (steps.length === 0 || this.options.output === 'json') return;
     const style = detectAdviceStyle(this.runtime.stdout, this.runtime);
-    writeLine(this.runtime.stdout, `\n${formatRemainingSteps(steps, style)}`);
+    const text = `\n${formatRemainingSteps(steps, style)}`;
+    this.#printedTexts.push(text);
+    this.#hasPrintedSteps = true;
+    writeLine(this.runtime.stdout, text);
   }
 
   private printMessage(text: string): void {
+    this.#printedTexts.push(text);
     if (this.options.output !== 'json') writeWrapped(this.runtime.stdout, text, this.runtime.env);
   }
 }

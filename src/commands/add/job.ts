@@ -16,6 +16,7 @@ import { canPrompt } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { findDaemonSetIfNeeded } from './probes/daemon-set.ts';
 import { checkEtcdSupportsAdd, checkPrefixEnding } from './pure/check-etcd.ts';
+import { describeClosingRow } from './pure/closing-row.ts';
 import { checkLeaseStore } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import { convertRefusalToError } from './pure/refusal.ts';
@@ -128,6 +129,8 @@ function createAddJob(
       const hasPrintedSteps = report.outcome === 'applied' && options.output === 'table';
       return hasPrintedSteps ? null : adviseOnNewAnnotations(report, null);
     },
+    describeClosingRow: ({ observed, written }) =>
+      latest.remainingSteps ? describeClosingRow(latest, observed, written) : null,
     describeConclusion: () =>
       latest.conclusion && !options.dryRun ? runtime.formatAdvice(latest.conclusion) : null,
   };

@@ -23,7 +23,7 @@ import {
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
-import { listRemainingSteps, START_NEW_CLUSTER } from './remaining-steps.ts';
+import { describeTunnelCheck, listRemainingSteps, START_NEW_CLUSTER } from './remaining-steps.ts';
 import { type PartialAddRequest, requireCompleteRequest } from './request.ts';
 
 /** The plan of `add` for one observed state, and the text that goes with it. */
@@ -35,6 +35,7 @@ export interface AddPlan {
   readonly site?: Site;
   readonly notes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
+  readonly startsWithTunnelCheck?: boolean;
   /** The text that ends the output, after the rollback command. */
   readonly conclusion?: Advice;
 }
@@ -79,11 +80,13 @@ export function planAdd(
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
   };
+  const remainingSteps = listRemainingSteps(draft, applyPlan, progress);
   return {
     plan,
     site: draft.site,
     notes: draft.notes,
-    remainingSteps: listRemainingSteps(draft, applyPlan, progress),
+    remainingSteps,
+    startsWithTunnelCheck: remainingSteps[0] === describeTunnelCheck(draft),
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),
   };
 }

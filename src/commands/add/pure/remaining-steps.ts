@@ -105,7 +105,7 @@ function startsSetup(plan: Plan): boolean {
   return changes.some(addsFirstAnnotations) && !warnsAboutStaleArpEntries(plan);
 }
 
-function describeTunnelCheck({ site, bigip }: AddedSite): string {
+export function describeTunnelCheck({ site, bigip }: AddedSite): string {
   const { config } = site.network;
   const { subnet, publicIP, selfIP } = bigip.ipv4;
   const prefixLength = getIpv4Range(site).network.length;

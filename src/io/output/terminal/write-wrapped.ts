@@ -1,7 +1,7 @@
 import type { Writable } from 'node:stream';
 import { type Advice, isVerbatimLine } from '../../../core/model/advice.ts';
 import { type Runtime, writeLine } from '../runtime.ts';
-import { detectStyle, escapeUnprintable, type StyleSource } from './style.ts';
+import { detectStyle, escapeUnprintable, type Style, type StyleSource } from './style.ts';
 import { wrapLine } from './width.ts';
 
 /** Writes text to a stream, and wraps it at the terminal's width. Indented lines are never wrapped, because they hold commands to paste. */
@@ -10,12 +10,13 @@ export function writeWrapped(
   text: string,
   env: Readonly<Record<string, string | undefined>>,
 ): void {
-  const style = detectStyle(stream, env);
+  writeLine(stream, wrapText(text, detectStyle(stream, env)));
+}
+
+/** Returns a text as `writeWrapped` prints it. */
+export function wrapText(text: string, style: Pick<Style, 'width'>): string {
   const lines = text.split('\n').map(escapeUnprintable);
-  writeLine(
-    stream,
-    lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n'),
-  );
+  return lines.map((line) => (isVerbatimLine(line) ? line : wrapLine(line, style, 2))).join('\n');
 }
 
 /** Like `writeWrapped`, for text that may recommend commands. */
