@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Advice, advise, renderAdviceIn } from '../core/model/advice.ts';
+import { advise, renderAdviceIn } from '../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -26,14 +26,12 @@ import {
   formatPlanHeading,
   type PlanTextOptions,
 } from '../io/output/plan/plan-text.ts';
-import { formatRemainingSteps } from '../io/output/plan/remaining-steps.ts';
 import { printToleratedErrors } from '../io/output/plan/tolerated-errors.ts';
 import { canPrompt, type Runtime, writeLine } from '../io/output/runtime.ts';
 import { doStdoutAndStderrShareDestination } from '../io/output/shared-destination.ts';
 import { reportDeclined } from '../io/output/terminal/ask.ts';
-import { hasScrolledAway } from '../io/output/terminal/scrolling.ts';
 import { detectAdviceStyle } from '../io/output/terminal/style.ts';
-import { writeAdvice, writeWrapped } from '../io/output/terminal/write-wrapped.ts';
+import { writeAdvice } from '../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../util/printable.ts';
 import { pluralize } from '../util/wording.ts';
 import {
@@ -55,6 +53,7 @@ import type { Job } from './job.ts';
 import { buildUnappliablePlanError } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
+import { ResultPrinter } from './result-printer.ts';
 import { describeRollback, describeRollbackOfEarlierRuns } from './rollback-commands.ts';
 import { describeOrigin } from './run-backups.ts';
 import { type RecordedWriteOutcome, writeChanges } from './write.ts';
@@ -175,9 +174,7 @@ export async function executeJob(
 class JobRun {
   /** The changes of the latest plan that may be written once the user has confirmed them. */
   #changes: readonly Change[] = [];
-  /** The run's result, and what was printed after it. */
-  readonly #printedTexts: string[] = [];
-  #hasPrintedSteps = false;
+  readonly #printer: ResultPrinter;
 
   constructor(
     readonly job: Job,
@@ -185,7 +182,9 @@ class JobRun {
     readonly options: RunOptions,
     readonly runtime: Runtime,
     readonly report: RunReport,
-  ) {}
+  ) {
+    this.#printer = new ResultPrinter(runtime, options.output === 'json');
+  }
 
   plan(observed: ObservedState): void {
     const { job, report } = this;
@@ -212,7 +211,7 @@ class JobRun {
     }
     if (options.dryRun) {
       report.outcome = 'dry-run';
-      this.printMessage('\nDry run: nothing was written.');
+      this.#printer.printMessage('\nDry run: nothing was written.');
       return finishRun(this.findUnappliablePlanError());
     }
 
@@ -228,13 +227,12 @@ class JobRun {
 
   /** Ends the text of a successful run. */
   printConclusion(): void {
-    const { job, report, options, runtime } = this;
+    const { job, report, options } = this;
     const conclusion = job.describeConclusion?.(report.plan);
-    if (conclusion) this.printMessage(`\n${conclusion}`);
+    if (conclusion) this.#printer.printMessage(`\n${conclusion}`);
 
     const closingRow = options.dryRun ? null : job.describeClosingRow?.(report);
-    if (closingRow && hasScrolledAway(this.#printedTexts, runtime.stdout, runtime.env))
-      this.printMessage(closingRow);
+    if (closingRow && this.#printer.isResultOffScreen()) this.#printer.printMessage(closingRow);
   }
 
   private decideAllowedWrites(
@@ -293,10 +291,9 @@ class JobRun {
     const error = this.findUnappliablePlanError();
     const isRejected = listReasonsNotToWrite(this.report.plan, this.providers).length > 0;
     if (!isRejected) this.reportNoChanges(error);
-    // The last row of the plan has already stated this result.
-    this.#printedTexts.push('No changes.');
+    this.#printer.recordResultInPlan('No changes.');
     if (error === null && !this.options.dryRun)
-      this.printNumberedSteps(this.job.listRemainingSteps?.() ?? []);
+      this.#printer.printNumberedSteps(this.job.listRemainingSteps?.() ?? []);
     return finishRun(error);
   }
 
@@ -408,12 +405,13 @@ class JobRun {
   ): void {
     const { job, report } = this;
     const verb = writeError === null ? `${job.summaryVerb} and verified` : job.summaryVerb;
-    this.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
+    this.#printer.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
-    for (const line of result.written.flatMap(describeAllocatedSubnet)) this.printMessage(line);
+    for (const line of result.written.flatMap(describeAllocatedSubnet))
+      this.#printer.printMessage(line);
 
     for (const file of listBackupsWithOldValues(result))
-      this.printMessage(`The previous values are backed up in ${file}`);
+      this.#printer.printMessage(`The previous values are backed up in ${file}`);
 
     const restarts =
       writeError instanceof WriteConflictError
@@ -422,37 +420,19 @@ class JobRun {
     const otherSteps =
       writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {
-      this.printNumberedSteps([...restarts, ...otherSteps]);
+      this.#printer.printNumberedSteps([...restarts, ...otherSteps]);
     } else {
-      for (const restart of restarts) this.printMessage(restart);
+      for (const restart of restarts) this.#printer.printMessage(restart);
     }
   }
 
   private async printRollback(result: RecordedWriteOutcome, hasWritten: boolean): Promise<void> {
-    const { job, report, providers, options, runtime } = this;
+    const { job, report, providers, options } = this;
     if (options.output === 'json') return;
 
     const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
     const lines = await describe(job, result, report.observed, providers, options.backupDir);
-    // On a full screen, the closing row needs the room of the empty line after the steps.
-    const texts = [...this.#printedTexts, '', ...lines];
-    if (this.#hasPrintedSteps && !hasScrolledAway(texts, runtime.stdout, runtime.env))
-      this.printMessage('');
-    for (const line of lines) this.printMessage(line);
-  }
-
-  private printNumberedSteps(steps: readonly Advice[]): void {
-    if (steps.length === 0 || this.options.output === 'json') return;
-    const style = detectAdviceStyle(this.runtime.stdout, this.runtime);
-    const text = `\n${formatRemainingSteps(steps, style)}`;
-    this.#printedTexts.push(text);
-    this.#hasPrintedSteps = true;
-    writeLine(this.runtime.stdout, text);
-  }
-
-  private printMessage(text: string): void {
-    this.#printedTexts.push(text);
-    if (this.options.output !== 'json') writeWrapped(this.runtime.stdout, text, this.runtime.env);
+    this.#printer.printRollback(lines);
   }
 }
 
