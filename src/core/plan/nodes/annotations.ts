@@ -4,6 +4,7 @@
  */
 
 import { truncatedList } from '../../../util/wording.ts';
+import { CCCL_FLANNEL_NAME_WARNING } from '../../cis/advice.ts';
 import { type CisRestart, explainHowToRestart, mayKeepStaleEntries } from '../../cis/restart.ts';
 import {
   BACKEND_DATA,
@@ -186,7 +187,7 @@ export function planLeftoverAnnotations(
 
   const names = truncatedList(removalPlan.changes.map(({ object }) => object));
   const message = `flannel annotations that only VXLAN mode needs are left over on ${names}.`;
-  const fix = advise`Wait until ${citeCommand('diff')} reports no changes. If you use CIS, restart it without --flannel-name. Then run ${citeCommand('apply', '--prune')} to remove flannel's annotations from the Nodes.`;
+  const fix = advise`Wait until ${citeCommand('diff')} reports no changes. If you use CIS, restart it without --flannel-name. ${CCCL_FLANNEL_NAME_WARNING} Then run ${citeCommand('apply', '--prune')} to remove flannel's annotations from the Nodes.`;
   return buildNodesPlan([], [liveWarning('other-mode-left', firstChange.object, message, fix)]);
 }
 

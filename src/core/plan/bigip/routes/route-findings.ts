@@ -1,7 +1,7 @@
 import { addressToString, type Subnet } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
-import { CIS_START_WARNING } from '../../../cis/advice.ts';
+import { CCCL_FLANNEL_NAME_WARNING, CIS_START_WARNING } from '../../../cis/advice.ts';
 import { FALLBACK_CNI } from '../../../cni/registry.ts';
 import type { Lease } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
@@ -369,7 +369,7 @@ function checkSnatPools(
 export function createArpEntryForNodeIpError(entry: Named<ArpEntry>): Finding {
   const { path, ipAddress } = entry;
   const message = `The ARP entry ${path} maps the node IP ${stripRouteDomainAndMask(ipAddress)} to the node's VTEP MAC. This breaks the static route to the node's pods.`;
-  const fix = `Restart CIS without --flannel-name. ${CIS_START_WARNING} Then run these commands on the BIG-IP:`;
+  const fix = `Restart CIS without --flannel-name. ${CCCL_FLANNEL_NAME_WARNING} ${CIS_START_WARNING} Then run these commands on the BIG-IP:`;
   const steps = buildDeleteSteps('arp-entry', [entry]);
   // CIS 1.14 to 2.20 creates such ARP entries for `hostNetwork` pods (source: `vxlanMgr.go`). The broken route was reproduced
   // with a Linux host acting as the BIG-IP, not with a real BIG-IP.

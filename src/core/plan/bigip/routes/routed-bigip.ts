@@ -1,6 +1,7 @@
 import { addressToString } from '../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import { CCCL_FLANNEL_NAME_WARNING } from '../../../cis/advice.ts';
 import { advise, citeCommand, mapCommands } from '../../../model/advice.ts';
 import {
   isAddressInSubnet,
@@ -189,6 +190,6 @@ function createTunnelLeftoversWarning(removalSteps: readonly DeviceStep[]): Find
     .filter(({ action, target }) => action === 'delete' && target !== 'route-domain-vlan')
     .map(({ path }) => path);
   const message = `Objects of the old VXLAN tunnel remain: ${truncatedList(paths.toReversed(), 4)}.`;
-  const fix = advise`Apply all other changes first. If CIS is running, restart it without --flannel-name. Then run ${citeCommand('apply', '--prune')}.`;
+  const fix = advise`Apply all other changes first. If CIS is running, restart it without --flannel-name. ${CCCL_FLANNEL_NAME_WARNING} Then run ${citeCommand('apply', '--prune')}.`;
   return liveWarning('other-mode-left', removalSteps[0]?.path ?? '', message, fix);
 }

@@ -122,7 +122,11 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
     );
     const { findings } = planApply(ROUTED, buildObservedState(deviceAfter), () => true);
     expect(findings.filter(({ severity }) => severity === 'error')).toMatchObject([
-      { rule: 'node-arp-entry', object: HIDING.path },
+      {
+        rule: 'node-arp-entry',
+        object: HIDING.path,
+        fix: expect.stringContaining('--agent=cccl must keep that flag'),
+      },
     ]);
     expect(pruned(buildObservedState(deviceAfter))).toMatchObject({
       steps: ['delete k8s-10.1.10.20', 'update sys config', 'delete 10.244.100.0-24'],
