@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import type { addAndRollBack } from './add.ts';
-import { MISTYPED_MAC } from './doctor-ping.ts';
+import { MISTYPED_MAC, WRONG_PUBLIC_IP } from './doctor-ping.ts';
 import { LAB_TIMEOUT_MS } from './time-limits.ts';
 
 type LabResult = Awaited<ReturnType<typeof addAndRollBack>>;
@@ -31,6 +31,15 @@ function expectPingResults(pings: LabResult['pings']): void {
     );
   }
   expect(withMistypedMac.stdout).toContain(MISTYPED_MAC);
+
+  expect(pings.onWrongInterface).toEndWith(2, {
+    stdout: [`public IP ${WRONG_PUBLIC_IP}, which the BIG-IP must reach`, '--iface'],
+  });
+  expect(pings.onOtherPort).toEndWith(2, {
+    stdout: ['UDP port 7890', 'no tunnel', 'another port'],
+  });
+  for (const result of [pings.withCisEntries, pings.withoutAutoLastHop, pings.onOtherPort])
+    expect(result.stdout).not.toContain('--iface');
 
   for (const result of [pings.withoutAutoLastHop, pings.withSiteFile]) {
     expect(result).toEndWith(0, { stdout: ['from 10.244.10.0: 0/3 replies', ...PASSED] });

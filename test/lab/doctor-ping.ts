@@ -3,10 +3,12 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { BIGIP_LEASE_KEY, type EtcdLab } from './lab.ts';
 import { startPinging } from './ping.ts';
-import type { ShellResult } from './shell.ts';
+import { runInNamespaceOrThrow, type ShellResult } from './shell.ts';
 import { REQUEST_TIMEOUT_FLAG } from './time-limits.ts';
+import { BIGIP_NAMESPACE } from './vtep.ts';
 
 export const MISTYPED_MAC = '00:50:56:00:00:01';
+export const WRONG_PUBLIC_IP = '169.254.7.52';
 
 type Ping = (flags?: string) => Promise<ShellResult>;
 
@@ -34,7 +36,53 @@ export async function pingInEachState(lab: EtcdLab, pingWithoutSiteFile: Ping) {
   lab.cis.restart();
 
   const withArpEntriesOnly = await pingWithoutAutoLastHop(lab, ping);
-  return { withCisEntries, withMistypedMac, withoutEntries, onBusyNode, ...withArpEntriesOnly };
+  return {
+    withCisEntries,
+    withMistypedMac,
+    withoutEntries,
+    onBusyNode,
+    ...withArpEntriesOnly,
+    onWrongInterface: await pingFromWrongInterface(lab, ping),
+    onOtherPort: await pingOtherPort(lab, ping),
+  };
+}
+
+/** flanneld has taken a second interface, whose address the BIG-IP cannot reach. */
+async function pingFromWrongInterface(lab: EtcdLab, ping: Ping): Promise<ShellResult> {
+  const { node, etcd } = lab;
+  const { name, publicIP } = node.spec;
+  const lease = (await etcd.leases()).get(node.leaseKey)?.value ?? '';
+  await etcd.put(`subnets/${node.leaseKey}`, lease.replace(publicIP, WRONG_PUBLIC_IP), 'a-day');
+  await runInNamespaceOrThrow(
+    name,
+    `ip link add eth1 type veth peer name eth1-peer
+     ip addr add ${WRONG_PUBLIC_IP}/16 dev eth1; ip link set eth1 up; ip link set eth1-peer up
+     ip link set flannel.1 type vxlan local ${WRONG_PUBLIC_IP} dev eth1`,
+  );
+  lab.annotate(name, node.mac, WRONG_PUBLIC_IP);
+  // Linux would answer the BIG-IP's ARP request for that address on any interface.
+  const dropRule = `OUTPUT -d ${WRONG_PUBLIC_IP} -j DROP`;
+  await runInNamespaceOrThrow(BIGIP_NAMESPACE, `iptables -A ${dropRule}`);
+  const result = await ping();
+
+  await runInNamespaceOrThrow(BIGIP_NAMESPACE, `iptables -D ${dropRule}`);
+  lab.annotate(name, node.mac, publicIP);
+  await runInNamespaceOrThrow(name, 'ip link del flannel.1; ip link del eth1');
+  await node.start();
+  return result;
+}
+
+/** flannel uses the UDP port 7890, and the tunnel still listens on 8472. */
+async function pingOtherPort({ node, etcd }: EtcdLab, ping: Ping): Promise<ShellResult> {
+  const original = (await etcd.config()) ?? '';
+  const config = { ...JSON.parse(original), Backend: { Type: 'vxlan', Port: 7890 } };
+  await etcd.put('config', JSON.stringify(config), 'for-ever');
+  await node.start();
+  const result = await ping();
+
+  await etcd.put('config', original, 'for-ever');
+  await node.start();
+  return result;
 }
 
 /** Pings a BIG-IP that replies only to the addresses for which it has an ARP entry. */

@@ -18,8 +18,10 @@ import { breaksPathsTo } from './findings.ts';
 import { addImpact, createFlanneldRestartFix } from './fixes/remediation.ts';
 import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './site-traffic.ts';
 
-export const WRONG_INTERFACE_ADVICE =
-  "If flanneld uses the wrong interface, start it with --iface set to the interface that has the Node's IP instead. The node may then get a new subnet and MAC. With a new subnet, its pods must be recreated.";
+export const INTERFACE_CHANGE_WARNING =
+  'The node may then get a new subnet and MAC. With a new subnet, its pods must be recreated.';
+
+export const WRONG_INTERFACE_ADVICE = `If flanneld uses the wrong interface, start it with --iface set to the interface that has the Node's IP instead. ${INTERFACE_CHANGE_WARNING}`;
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
 export interface UnmatchedNodes {

@@ -9,8 +9,10 @@ import {
   type PacketTrace,
 } from '../../../../core/model/host.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
+import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import { addressToString } from '../../../../util/net/address.ts';
+import { INTERFACE_CHANGE_WARNING } from '../unmatched-nodes.ts';
 
 const PUBLISH_ADVICE = `Container Ingress Services (CIS) writes FDB records for annotated Nodes, and ARP entries only for pool members. Start CIS, publish a Service, and repeat the test as root on a node that runs one of its pods. To see the entries, run \`tmsh show net fdb\` and \`tmsh list net arp\`. If CIS published the pod before its Node was annotated, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
 
@@ -35,8 +37,19 @@ export function listBigipSilenceCauses(
   const mac = ipv4.vtepMAC === null ? '' : ` (${ipv4.vtepMAC})`;
   const wrongTunnel = `The lease has a wrong MAC, or the tunnel is misconfigured. Compare the lease's MAC${mac} with \`tmsh show net tunnels tunnel all-properties\`. The tunnel needs the local address ${addressToString(ipv4.publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)} and the self IP ${selfIP}.`;
   const unappliedEntries = advise`The BIG-IP has no entries for this node yet. To see whether any are missing, run ${citeCommand('diff')}.`;
-  if (!cis) return [wrongTunnel, unappliedEntries];
-  return [wrongTunnel, missingEntries, ...describeOutdatedNodeMac(node, site)];
+  const entryCauses = cis
+    ? [missingEntries, ...describeOutdatedNodeMac(node, site)]
+    : [unappliedEntries];
+  return [wrongTunnel, ...entryCauses, ...describeWrongInterface(node)];
+}
+
+/** The BIG-IP sends its replies to the public IP in the node's lease, which flanneld takes from the interface that it has selected. */
+function describeWrongInterface({ lease }: HostNode): string[] {
+  const publicIP = lease && formatLeasePublicIP(lease);
+  if (!publicIP) return [];
+  return [
+    `flanneld uses the wrong interface. This node's lease has the public IP ${publicIP}, which the BIG-IP must reach. If it cannot, start flanneld with --iface set to an interface that the BIG-IP and the other nodes reach. ${INTERFACE_CHANGE_WARNING}`,
+  ];
 }
 
 function explainMissingPod({ podSearchFailedIn }: HostState): string {

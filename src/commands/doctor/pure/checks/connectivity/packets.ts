@@ -1,3 +1,4 @@
+import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
@@ -355,9 +356,11 @@ function checkUnderlay(
     const message = `The VTEP address of ${name} is unreachable through ${interfaceName}. Check that the BIG-IP's VLAN and self IP are up.`;
     report.problem('linux-underlay', { message, subjects, impact: MAY_BREAK_ALL_PATHS });
   } else if (underlay.udp === 'refused') {
-    const message = `${name} has no tunnel on its VTEP address. It rejects VXLAN packets for VNI ${config.vxlan.vni}, because their UDP port is closed.`;
+    const message = `${name} rejects packets to flannel's UDP port ${effectiveVxlanPort(config)}. It has no tunnel on its VTEP address, or its tunnel uses another port.`;
     report.problem('linux-underlay', {
       message,
+      advice:
+        "On the BIG-IP, check the tunnel's local address with `tmsh list net tunnels tunnel`, and the port of its profile with `tmsh list net tunnels vxlan all-properties`.",
       subjects,
       impact: MAY_BREAK_ALL_PATHS,
       causedBy: [failureOf(['bigip-tunnel'], name)],
