@@ -47,6 +47,14 @@ it('a CIS that polls late is waited for, and not restarted', () => {
   expect(results[OLD_CIS]?.latePoll).toEqual({ commands: [WAIT], unreachable: [] });
 });
 
+it('a CIS that polls late is restarted at once if a pool member has a stale ARP entry', () => {
+  expect(results[OLD_CIS]?.rebootBeforePoll).toEqual({
+    before: ['node-151'],
+    commands: [RESTART],
+    after: [],
+  });
+});
+
 it.each([
   [OLD_CIS, [WAIT, RESTART]],
   [NEW_CIS, [RESTART]],

@@ -55,6 +55,7 @@ export async function runCisHistories(lab: EtcdLab, cisVersion: string) {
   return {
     histories,
     latePoll: polls ? await joinBesideSilentCis(createHistory(), 'late') : null,
+    rebootBeforePoll: polls ? await rebootBeforePoll(createHistory()) : null,
     hang: await joinBesideSilentCis(createHistory(), 'hung'),
     missedAdvice: await missAdvice(createHistory()),
   };
@@ -75,6 +76,18 @@ async function joinBesideSilentCis(history: History, state: 'late' | 'hung') {
   const unreachable = await history.listUnreachableNodes();
   await history.removeNode();
   return { commands, unreachable };
+}
+
+/** A node with a published pod gets a new MAC and is annotated, but CIS has not polled when the user runs `doctor`. */
+async function rebootBeforePoll(history: History) {
+  await history.setUp(['add', 'start', 'publish']);
+  history.lab.cis.hasPolled = false;
+  await history.rebootNode();
+  await history.annotateNodes();
+
+  const before = await history.listUnreachableNodes();
+  const commands = await history.followDoctor();
+  return { before, commands, after: await history.listUnreachableNodes() };
 }
 
 /** The user overlooks the advice of `apply`, and later follows that of the guide's test. */

@@ -19,7 +19,11 @@ import { explainOutsideEndpoints } from '../causes/outside-endpoint.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
-import { mayNextPollWriteRecords, suggestWaitingForPoll } from './cis-poll.ts';
+import {
+  explainWhyPollIsNotEnough,
+  mayNextPollWriteRecords,
+  suggestWaitingForPoll,
+} from './cis-poll.ts';
 import { listUnannotatedNodesWithMembers, suggestCisRestart } from './cis-restart.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
 
@@ -85,7 +89,9 @@ function suggestCisRepair(
     context,
   );
   const mayBeLate = id === 'bigip-fdb' && mayNextPollWriteRecords(lostPaths, traffic, context);
-  if (mayBeLate && misreading === null) return suggestWaitingForPoll(traffic, context);
+  const reasonNotToWait = mayBeLate ? explainWhyPollIsNotEnough(lostPaths, traffic) : null;
+  if (mayBeLate && misreading === null && reasonNotToWait === null)
+    return suggestWaitingForPoll(traffic, context);
 
   const contestedPartition = findContestedPartitionOnSite(context);
   if (contestedPartition !== null)
@@ -100,5 +106,7 @@ function suggestCisRepair(
   const outsideEndpoints = explainOutsideEndpoints(id, traffic);
   if (outsideEndpoints !== null) return { advice: outsideEndpoints };
 
-  return suggestCisRestart(traffic, context);
+  const restart = suggestCisRestart(traffic, context);
+  if (reasonNotToWait === null) return restart;
+  return { ...restart, advice: advise`${reasonNotToWait} ${restart.advice ?? ''}` };
 }

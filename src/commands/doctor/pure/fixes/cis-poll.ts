@@ -11,15 +11,20 @@ import {
 } from '../../../../core/flannel/annotations.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../core/model/advice.ts';
+import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
 import { getKnownNodes } from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
+import type { Member } from '../../../../core/traffic/pools/pools.ts';
+import { getResolver } from '../../../../core/traffic/routing/resolver.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
+import { truncatedList } from '../../../../util/wording.ts';
 import {
   explainOutsideEndpoints,
   guardAgainstOutsideEndpoints,
 } from '../causes/outside-endpoint.ts';
 import type { CheckContext } from '../check-context.ts';
+import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
 import type { CheckDetails } from '../findings.ts';
 import { nameCisToRestart, selectCisDeployments } from './cis-restart.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
@@ -68,6 +73,35 @@ export function mayNextPollWriteRecords(
   const { waitedMs = 0 } = context;
   if (waitedMs >= POLL_INTERVAL_MS || traffic.device.fdb.length === 0) return false;
   return mayCisPoll(traffic, context) && areAnnotationsRight(lostPaths, traffic);
+}
+
+/**
+ * A poll corrects no ARP entry. Returns null unless clients need a stale entry of CIS on one of these paths, because only that is worth
+ * a restart before the poll.
+ */
+export function explainWhyPollIsNotEnough(
+  lostPaths: readonly SubnetPath[],
+  { bigip, device, clusterMembers }: Traffic,
+): string | null {
+  // The routes bypass the entries of CIS, at the latest after `apply`.
+  if (bigip.mode === 'vxlan' && bigip.podRoutes) return null;
+
+  const resolver = getResolver(device);
+  const usedEntries = new Set(
+    clusterMembers
+      .filter(shouldServeClients)
+      .map(({ address }) => resolver.resolveAddress(address)?.arpEntry?.path),
+  );
+  const addresses = listStaleArpEntries({ bigip, device, paths: lostPaths })
+    .filter(({ entry }) => isCisArpEntry(entry) && usedEntries.has(entry.path))
+    .map(({ address }) => address);
+  if (addresses.length === 0) return null;
+  return `Waiting is not enough, because the BIG-IP's ARP table also has an old MAC for ${truncatedList(addresses)}.`;
+}
+
+/** A member that is marked down counts, because a stale entry cuts off its monitor too. */
+function shouldServeClients({ endpoint, isDisabled, isForcedOffline }: Member): boolean {
+  return (endpoint === 'ready' || endpoint === 'unknown') && !isDisabled && !isForcedOffline;
 }
 
 function mayCisPoll(traffic: Traffic, context: CheckContext): boolean {

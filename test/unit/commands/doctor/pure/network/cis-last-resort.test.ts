@@ -136,6 +136,125 @@ describe('a missing FDB record of an annotated Node', () => {
   });
 });
 
+describe('a missing FDB record beside an ARP entry with the old MAC', () => {
+  const staleEntry = {
+    path: `/Common/k8s-${POD}`,
+    ipAddress: POD,
+    macAddress: macOf(99),
+    description: null,
+  };
+  const STALE = { ...WITHOUT_RECORD, arp: [staleEntry, ...WITHOUT_ENTRY.arp] };
+  const changeMember = (change: Partial<DeviceState['members'][number]>) => ({
+    members: MEMBERS.map((member) => (member.address === POD ? { ...member, ...change } : member)),
+  });
+  const withSlices = (...slices: ServiceSlice[]): Parts => ({
+    serviceSlices: createReading(slices),
+  });
+
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['is down', {}, {}],
+    ['is not marked down yet', changeMember({ monitored: 'up' }), {}],
+    ['has no monitor', changeMember({ monitored: null }), {}],
+    ['is down, and the endpoints were not read', {}, { serviceSlices: { state: 'not-requested' } }],
+  ])('gets the restart at once if the member %s', (_, state, parts) => {
+    expect(findResult({ ...STALE, ...state }, parts)).toMatchObject({
+      status: 'fail',
+      remediation: {
+        commands: [restartOf('cis')],
+        interrupts: expect.stringContaining('may interrupt'),
+      },
+      advice: expect.stringMatching(/^Waiting is not enough.*10\.244\.11\.2.*tmsh delete net arp/s),
+    });
+  });
+
+  const nextHop = '10.244.100.211';
+  const routed = {
+    routes: [{ path: '/Common/r', network: '10.244.11.0/24', gateway: nextHop, description: null }],
+    arp: [
+      ...STALE.arp,
+      { ...staleEntry, path: '/Common/n', ipAddress: nextHop, macAddress: macOf(11) },
+    ],
+  };
+  const podRoutes = { site: buildSite({ bigips: [{ ...BIGIP, podRoutes: true }] }) };
+  const leftoverEntry = {
+    ...staleEntry,
+    path: '/Common/k8s-10.244.11.9',
+    ipAddress: '10.244.11.9',
+  };
+  const otherSlice = { ...WEB_SLICE, ready: [OTHER_POD] };
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['the entry is for no pool member', { arp: [...device().arp, leftoverEntry] }, {}],
+    ['the pod is gone', {}, withSlices(otherSlice)],
+    ['the pod is not ready', {}, withSlices({ ...otherSlice, notReady: [POD] })],
+    ['the member is disabled', changeMember({ isDisabled: true }), {}],
+    ['the member is forced offline', changeMember({ monitored: null, isForcedOffline: true }), {}],
+    [
+      'the pool is ignored',
+      changeMember({ pool: '/k8s/old' }),
+      { site: { ...buildSite(), ignorePools: ['/k8s/old'] } },
+    ],
+    [
+      'CIS does not own the entry',
+      { arp: [{ ...staleEntry, path: '/Common/web' }, ...WITHOUT_ENTRY.arp] },
+      {},
+    ],
+    ['a route bypasses the entry', routed, {}],
+    ['podRoutes bypasses the entry', routed, podRoutes],
+    ['podRoutes will bypass the entry after apply', {}, podRoutes],
+  ])('is waited for if %s', (_, state, parts) => {
+    expect(listFixCommands({ ...STALE, ...state }, parts)).toEqual([WAIT]);
+  });
+
+  const addMember = (pool: string) => ({
+    members: [...MEMBERS, { pool, address: '192.0.2.7', port: 5432, monitored: 'up' } as const],
+  });
+  const outsideSlice = {
+    ...WEB_SLICE,
+    service: 'shop/database',
+    ready: [],
+    withoutPod: ['192.0.2.7'],
+  };
+  const withOutsideEndpoint = withSlices(WEB_SLICE, { ...outsideSlice, isCustom: true });
+  const vniFirst = {
+    ...kubeNode(11).annotations,
+    [BACKEND_DATA]: JSON.stringify({ VNI: 1, VtepMAC: macOf(11) }),
+  };
+  const unannotated = {
+    nodes: read([kubeNode(11), kubeNode(12, { annotations: {}, labels: { role: 'edge' } })]),
+  };
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['Another cluster may serve', addMember('/k8s/other'), {}],
+    ['is not safe', addMember('/k8s/database'), withOutsideEndpoint],
+    [
+      'Do not restart CIS if',
+      addMember('/k8s/database'),
+      { ...withOutsideEndpoint, cisDeployments: [] },
+    ],
+    [
+      'misreads the VTEP MAC',
+      {},
+      { nodes: read([kubeNode(11, { annotations: vniFirst }), kubeNode(12)]) },
+    ],
+    [
+      'Not annotated: node-12',
+      {},
+      { ...unannotated, site: buildSite({ kubernetes: { ignoreNodes: 'role=edge' } }) },
+    ],
+    ['none has a --bigip-url', { peers: [{ hostname: 'lb-2', failoverState: 'active' }] }, {}],
+  ])('gets no command to paste, but the obstacle "%s"', (obstacle, state, parts) => {
+    expect(findResult({ ...STALE, ...state }, parts)).toMatchObject({
+      remediation: undefined,
+      advice: expect.stringContaining(obstacle),
+    });
+  });
+
+  it('gets no restart until all Nodes are annotated', () => {
+    const result = findResult(STALE, unannotated);
+    expect(result?.because).toBe('nodes-annotations');
+    expect(JSON.stringify(result)).not.toContain('restart');
+  });
+});
+
 describe('a pool member that is an endpoint outside the cluster', () => {
   const OUTSIDE_IP = '192.0.2.7';
   const withMember = (address = OUTSIDE_IP, pool = '/k8s/database') => ({
