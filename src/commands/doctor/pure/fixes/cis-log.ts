@@ -35,7 +35,10 @@ export function recommendReadingLog(instances: readonly CisDeployment[]): string
     : `Find the Deployment of CIS, and read its log:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE logs deployment/NAME`;
 }
 
-export function recommendRestart(instances: readonly CisDeployment[]): string {
+export function recommendRestart(
+  instances: readonly CisDeployment[],
+  instruction = 'To make CIS read all resources and pods again, restart it',
+): string {
   const commands = instances.map((cis) =>
     formatNamespaceCommand(
       formatDeploymentName(cis),
@@ -44,7 +47,7 @@ export function recommendRestart(instances: readonly CisDeployment[]): string {
       `deployment/${cis.name}`,
     ),
   );
-  const advice = `To make CIS read all resources and pods again, restart it:${commands.join('')}`;
+  const advice = `${instruction}:${commands.join('')}`;
   const instancesWithTunnel = instances.filter(({ tunnel }) => tunnel !== null);
   if (instancesWithTunnel.length === 0) return advice;
 

@@ -56,6 +56,7 @@ export interface ApplicationParts
   readonly device?: Partial<DeviceState>;
   readonly cis?: Partial<CisDeployment>;
   readonly pings?: Partial<BigipPingResults>;
+  readonly cisLogs?: Observations['cisLogs'];
 }
 
 export function observeApplications(parts: ApplicationParts): Observations {
@@ -127,7 +128,7 @@ export function observeApplications(parts: ApplicationParts): Observations {
 /** Diagnoses a site without a site file. `text` is the whole report, and `fix` the advice of its first failure or warning. */
 export function diagnoseApplications(parts: ApplicationParts) {
   const diagnosis = diagnoseDerivedSite(
-    observeApplications(parts),
+    { ...observeApplications(parts), cisLogs: parts.cisLogs },
     { bigipFlags: '--bigip URL', initFlags: '--bigip URL' },
     () => true,
   );

@@ -79,11 +79,18 @@ function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: Chec
     return `CIS is not running, so nothing updates the pool. ${CIS_START_WARNING} ${adviseOnStoppedCis(example)}`;
 
   const { errors, areAllRead } = collectLoggedErrors(instances, cisLogs);
-  if (errors.length > 0)
-    return `${quoteLog(errors.slice(-MAX_QUOTED_LINES))} ${recommendReadingLog(instances)}`;
-  return areAllRead
-    ? `${LOG_WITHOUT_ERRORS} ${recommendRestart(instances)}\n${CIS_START_WARNING}`
-    : `CIS maintains the pool, and its log was not read. ${recommendReadingLog(instances)}`;
+  if (errors.length === 0 && areAllRead)
+    return `${LOG_WITHOUT_ERRORS} ${recommendRestart(instances)}\n${CIS_START_WARNING}`;
+
+  const logNote =
+    errors.length > 0
+      ? quoteLog(errors.slice(-MAX_QUOTED_LINES))
+      : 'CIS maintains the pool, and its log was not read.';
+  const restart = recommendRestart(
+    instances,
+    'If the log does not explain the problem, restart CIS',
+  );
+  return `${logNote} ${recommendReadingLog(instances)}\n${restart}\n${CIS_START_WARNING}`;
 }
 
 /** Lists the CIS instances whose logs may explain why pools differ from the cluster. */

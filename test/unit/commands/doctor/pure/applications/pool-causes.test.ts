@@ -147,6 +147,38 @@ describe('pools of pods', () => {
   });
 });
 
+describe.each([
+  ['is unreadable', undefined],
+  ['has an old error', new Map([['kube-system/cis', ['[ERROR] connection refused']]])],
+])('if the log of CIS %s', (_, cisLogs) => {
+  const replacedPods = members(['10.244.11.40', '10.244.12.41'], null);
+  const outdated = { device: { members: replacedPods }, cisLogs };
+
+  it('advises the log first, and then a restart with its price, for a pool whose pods were replaced', () => {
+    const { fix, problem } = diagnoseApplications(outdated);
+    expect(problem?.remediation).toBeUndefined();
+    expect(fix).toContain(cisLogs ? 'connection refused' : 'its log was not read');
+    expect(fix).toMatch(
+      /logs deployment\/cis\nIf the log does not explain .*, restart CIS:\n.*rollout restart deployment\/cis\n.*whole partition/,
+    );
+  });
+
+  const foreignMembers = members(['10.50.1.1'], 'up', { pool: '/k8s/Shared/other' });
+  it.each([
+    ['the pool is current', { device: { members: members(WEB_PODS, 'up') } }, 'Traffic'],
+    ['CIS is stopped', { cis: { replicas: { desired: 0, available: 0 } } }, 'CIS is not running'],
+    [
+      'another cluster may serve the partition',
+      { device: { members: [...replacedPods, ...foreignMembers] } },
+      'Another cluster may serve',
+    ],
+  ])('advises no restart if %s', (_, parts, statement) => {
+    const { text } = diagnoseApplications({ ...outdated, ...parts });
+    expect(text).toContain(statement);
+    expect(text).not.toContain('rollout restart');
+  });
+});
+
 describe('pools of node ports', () => {
   const port = { port: 30080 };
   const site = {
