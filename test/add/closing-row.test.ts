@@ -41,24 +41,38 @@ async function readLastRow(args: readonly string[]): Promise<string | undefined>
 }
 
 describe('the closing row of add', () => {
+  const READ_EVERYTHING = 'Applied. Scroll up, and read the whole output before you start step 1.';
   const INVALID_KEY = { [`${ETCD_PREFIX}/subnets/junk`]: permanent('{}') };
 
   it.each([
-    ['a new range', clusterKeys(), 'Applied. Now restart flanneld (step 1).'],
+    [
+      'a new range',
+      clusterKeys(),
+      'Applied. Now restart flanneld (step 1). First scroll up for the precautions.',
+    ],
     [
       'only a lease',
       clusterKeys(configWithRange(1, 99)),
       "Applied. Now check the BIG-IP's tunnel (step 1).",
     ],
-    [
-      'a new range beside an invalid key',
-      { ...clusterKeys(), ...INVALID_KEY },
-      'Applied. Continue with step 1 above.',
-    ],
+    ['a new range beside an invalid key', { ...clusterKeys(), ...INVALID_KEY }, READ_EVERYTHING],
     [
       'a write to an etcd without node leases',
       { [CONFIG_KEY]: permanent(WIDE_CONFIG) },
-      'Applied. Continue with step 1 above.',
+      READ_EVERYTHING,
+    ],
+    [
+      'a new range beside an invalid lease',
+      { ...clusterKeys(), [`${ETCD_PREFIX}/subnets/10.244.7.0-24`]: permanent('junk') },
+      READ_EVERYTHING,
+    ],
+    [
+      "a new range in an etcd that has only the peer's lease",
+      {
+        [CONFIG_KEY]: permanent(WIDE_CONFIG),
+        [`${ETCD_PREFIX}/subnets/10.244.101.0-24`]: permanent(PEER_LEASE),
+      },
+      READ_EVERYTHING,
     ],
   ])('repeats the result after %s', async (_, keys, row) => {
     expect(await readLastRow(await startCluster(keys))).toBe(row);
