@@ -188,10 +188,15 @@ class JobRun {
 
   plan(observed: ObservedState): void {
     const { job, report } = this;
-    const decision = this.decideAllowedWrites(job.plan(observed), observed, { level: 'confirm' });
+    const decision = previewWrites(job.plan(observed), observed);
     report.observed = observed;
     report.plan = warnAboutWrites(job, decision, observed);
-    this.#changes = decision.changes;
+
+    // A plan for a read-only dump keeps its warnings, although it cannot be written.
+    const isWritable = this.listReadOnlyProviders(report.plan).length === 0;
+    this.#changes = isWritable
+      ? decision.changes
+      : this.decideAllowedWrites(report.plan, observed, { level: 'confirm' }).changes;
   }
 
   /** Shows the plan, obtains approval and writes. If the plan changes while the user is at the prompt, the user is asked again. */
@@ -240,11 +245,12 @@ class JobRun {
     observed: ObservedState,
     approval: Approval,
   ): WriteDecision {
-    const providerNames = [...new Set(plan.changes.map(({ place }) => place))];
-    const readOnlyProviders = providerNames.filter(
-      (name) => this.providers.getWritable(name).readOnly,
-    );
-    return decideWrites(plan, observed, approval, readOnlyProviders);
+    return decideWrites(plan, observed, approval, this.listReadOnlyProviders(plan));
+  }
+
+  private listReadOnlyProviders({ changes }: Plan): string[] {
+    const providerNames = [...new Set(changes.map(({ place }) => place))];
+    return providerNames.filter((name) => this.providers.getWritable(name).readOnly);
   }
 
   private buildApprovalRequest(): ApprovalRequest {

@@ -4,11 +4,13 @@ import type { KeyStore } from '../../src/core/model/key-store.ts';
 import { FileStore } from '../../src/providers/etcd/file-store.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { systemClock } from '../../src/system-clock.ts';
+import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { captureStoreError } from '../support/etcd/store-error.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { LEASE_VALUE } from '../support/sites.ts';
 
 const PREFIX = '/coreos.com/network';
 const VALUES: readonly [name: string, value: string, seconds?: number][] = [
@@ -85,6 +87,20 @@ describe.each(DUMPS)('a dump made by $what', ({ api, dump }) => {
     const { store } = await open('/nothing');
     const { config, leases } = await store.read();
     expect({ config, leases }).toEqual({ config: null, leases: [] });
+  });
+});
+
+it('says whom a plan for a dump would cut off', async () => {
+  const client = createEtcdTestClient(etcd, 'v3');
+  await client.put('/vxlan/config', '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}');
+  await client.put('/vxlan/subnets/10.244.100.0-24', LEASE_VALUE);
+  const dump = etcd.etcdctl(3, 'get', '--prefix', '/vxlan', '-w', 'json');
+  const file = `${temporaryFolder({ 'dump.json': dump })}/dump.json`;
+
+  const flags = ['--dry-run', '--prefix', '/vxlan', '--endpoints', `file:${file}`];
+  expect(await runCliFast(['remove', '10.244.100.0/24', ...flags])).toEndWith(1, {
+    stdout: ['bigip-lease-removed'],
+    stderr: ['read-only'],
   });
 });
 
