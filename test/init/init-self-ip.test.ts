@@ -82,6 +82,18 @@ describe('the offer to reserve the subnet of the typed self IP', () => {
     expect(site.bigips).toMatchObject([MOVED]);
   });
 
+  it('is made again if the user goes back to correct the self IP', async () => {
+    const { site } = await init(BIGIP, [
+      ...ACCEPT_OFFER,
+      ['Allocation range for nodes:', `<${ENTER}`],
+      ['(10.244.100.10)', `10.244.101.10${ENTER}`],
+      [`Reserve 10.244.101.0/24 ${OFFER}`, ENTER],
+      ACCEPT_RANGE,
+      ...WRITE,
+    ]);
+    expect(site.bigips).toMatchObject([{ subnet: '10.244.101.0/24', selfIP: '10.244.101.10' }]);
+  });
+
   it('is not repeated after another value was changed', async () => {
     const { site } = await init(BIGIP, [
       ...ACCEPT_OFFER,
@@ -146,6 +158,7 @@ describe('init makes no offer', () => {
     const reason: PromptResponse = ['which cannot be reserved.', INTERRUPT];
     const { screen } = await init(flags, [ACCEPT_SUBNET, typeSelfIp(address), reason], keys);
     expect(screen).not.toContain(OFFER);
+    expect(screen.includes('--keep-range')).toBe(address === '10.244.40.10');
   });
 
   it('for a self IP outside the network', async () => {

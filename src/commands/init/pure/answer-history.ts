@@ -5,6 +5,8 @@ export interface AnsweredQuestion {
   readonly question: Question;
   readonly value: string;
   readonly source: 'flag' | 'prompt' | 'default';
+  /** True if the value has replaced an accepted default, because the user agreed to a later offer. */
+  readonly isFromOffer?: boolean;
 }
 
 /** Records the answers of `init` in order, so that the user can return to an earlier question. */
@@ -53,18 +55,20 @@ export class AnswerHistory {
     this.#current.push(answer);
   }
 
-  /** Returns whether the user has accepted the free subnet that a prompt proposed. */
+  /** Returns whether the user has accepted a free subnet that `init` proposed or offered. */
   hasAcceptedFreeSubnet(questionId: string): boolean {
     return this.changeable.some(
-      ({ question, value }) =>
-        question.id === questionId && question.proposesFreeSubnet && value === question.initial,
+      ({ question, value, isFromOffer }) =>
+        question.id === questionId &&
+        question.proposesFreeSubnet &&
+        (isFromOffer || value === question.initial),
     );
   }
 
   /** Changes the answer to a question, and retains all later answers. */
-  replace(questionId: string, value: string): void {
+  acceptOffer(questionId: string, value: string): void {
     this.#current = this.#current.map((answer) =>
-      answer.question.id === questionId ? { ...answer, value } : answer,
+      answer.question.id === questionId ? { ...answer, value, isFromOffer: true } : answer,
     );
   }
 

@@ -233,7 +233,7 @@ export class Interview {
     const choice = await askChoice(this.runtime, message, choices, 'yes');
     if (choice === 'no') return this.obtainAnswer(question);
 
-    this.#history.replace(id, subnet);
+    this.#history.acceptOffer(id, subnet);
     this.#previousInput.set(id, subnet).set(question.id, selfIP);
     // The default self IP has changed with the subnet, and the history reuses an answer only if its default is current.
     const updatedQuestion = await this.script.findNextQuestion(this.#answers);

@@ -45,14 +45,22 @@ export function findSelfIpSubnet(
   const candidate = clearHostBits({ ...current, base: selfIP.value });
   const subnet = formatSubnet(candidate);
   const changedAnswers = new Map(answers).set(id, subnet);
+  const isTaken = isSubnetTaken(candidate, facts);
   const obstacle =
     validateAnswer({ ...question, id }, subnet, answers, facts) ??
-    findSubnetError(changedAnswers, facts) ??
-    (isSubnetTaken(candidate, facts) ? 'That subnet is already taken.' : null);
+    (isTaken ? 'That subnet is already taken.' : findRangeObstacle(changedAnswers, facts));
   const error = obstacle
     ? `The self IP is in ${subnet}, which cannot be reserved. ${obstacle}`
     : validateAnswer(question, input, changedAnswers, facts);
   return { id, subnet, error };
+}
+
+/** `init` keeps a range that includes the subnet only if the BIG-IP has its lease, which `add` can write in an IPv4 network. */
+function findRangeObstacle(answers: Answers, facts: InitFacts): string | null {
+  const error = findSubnetError(answers, facts);
+  const canAddLease = !facts.existing && facts.etcdState?.config?.ipv6 === null;
+  if (error === null || !canAddLease) return error;
+  return `${error} To keep this self IP, quit, write the lease with the command add --keep-range, and start init again.`;
 }
 
 /** A typed subnet may take over the lease of another BIG-IP, but an offer that Enter accepts must not. */
