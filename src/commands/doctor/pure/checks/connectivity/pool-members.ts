@@ -138,19 +138,24 @@ function compareLocalNodePorts(traffic: Traffic, context: CheckContext): Outcome
   const types = listReadItems(context.cisDeployments).map(({ poolMemberType }) => poolMemberType);
   if (types.length === 0 || types.some((type) => type !== 'nodeportlocal')) return [];
 
-  const sentences = clusterPools.flatMap(({ path, service, clusterMembers }) => {
+  const differences = clusterPools.flatMap((pool) => {
+    const { path, service, clusterMembers } = pool;
     const pods = service && cluster.getEndpoints()?.listPods(service.name);
     if (!pods || !hasOnlyNodeMembers(clusterMembers)) return [];
     const readyCount = pods.filter(({ isReady }) => isReady).length;
     if (clusterMembers.length >= readyCount && clusterMembers.length <= pods.length) return [];
-    return `Pool ${path} has ${pluralize(clusterMembers.length, 'member')}, but ${service.name} has ${pluralize(readyCount, 'ready pod')}.`;
+    const sentence = `Pool ${path} has ${pluralize(clusterMembers.length, 'member')}, but ${service.name} has ${pluralize(readyCount, 'ready pod')}.`;
+    return { pool, sentence };
   });
-  if (sentences.length === 0) return [];
+  if (differences.length === 0) return [];
+
+  const sentences = differences.map(({ sentence }) => sentence);
+  const pools = differences.map(({ pool }) => pool);
   return [
     {
       status: 'warn',
       message: `With NodePortLocal, a pool needs one member for each pod. ${sentences.slice(0, MAX_DESCRIBED_DIFFERENCES).join(' ')}`,
-      advice: adviseOnOutdatedPools(clusterPools, traffic, context),
+      advice: `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdatedPools(pools, traffic, context)}`,
     },
   ];
 }

@@ -247,6 +247,7 @@ describe('pools of node ports', () => {
     expect(diagnoseMembers(NODE_IPS).problem?.message).toContain(
       'has 3 members, but shop/web has 2 ready pods',
     );
+    expect(diagnoseMembers(NODE_IPS).fix).toContain('normal for a moment during a rollout');
     expect(diagnoseMembers(NODE_IPS.slice(0, 2)).problem).toBeUndefined();
   });
 
