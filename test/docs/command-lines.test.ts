@@ -22,6 +22,7 @@ const OTHER_PROGRAM_WORDS = [
   '--enable-v2',
   '--etcd-',
   '--etcd-endpoints',
+  '--etcd-prefix',
   '--fault',
   '--flannel-name',
   '--heap-growing-percent',
