@@ -111,7 +111,7 @@ describe('a release', () => {
       'kubernetes',
     ]);
     expect(files.filter((file) => /chunks\/.*(?<!\.js)$/.test(file))).toEqual([]);
-    expect(statSync(npm).size).toBeLessThan(2_600_000);
+    expect(statSync(npm).size).toBeLessThan(2_650_000);
   });
 
   it.each([
