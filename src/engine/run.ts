@@ -83,7 +83,7 @@ export async function showPlan(
 ): Promise<{ readonly code: ExitCode; readonly plan: Plan; readonly observed: ObservedState }> {
   const { runtime } = providers;
   const observed = freshState ?? (await providers.read());
-  const plan = warnAboutWrites(job, previewWrites(job.plan(observed), observed), observed);
+  const { plan } = planJob(job, observed);
   const readError = summarizeReadFailures(observed, providers.access, plan.changes);
 
   if (output !== 'table') {
@@ -106,10 +106,12 @@ export async function showPlan(
   return { code: isInSync(plan) ? EXIT.done : EXIT.found, plan, observed };
 }
 
-/** Returns the plan that the user sees, which says whom its writes may cut off. */
-function warnAboutWrites(job: Job, decision: WriteDecision, observed: ObservedState): Plan {
-  if (job.isStoreUnused?.(observed)) return decision.plan;
-  return addCutOffWarnings(decision, observed, job.getDesiredState?.() ?? null);
+/** Plans a job, and decides what a confirmed run would write. The plan says whom those writes may cut off. */
+function planJob(job: Job, observed: ObservedState): WriteDecision {
+  const decision = previewWrites(job.plan(observed), observed);
+  if (job.isStoreUnused?.(observed)) return decision;
+  const site = job.getDesiredState?.() ?? null;
+  return { ...decision, plan: addCutOffWarnings(decision, observed, site) };
 }
 
 /** Chooses the `outcome` in the JSON or YAML report of a run that only compares. */
@@ -188,9 +190,9 @@ class JobRun {
 
   plan(observed: ObservedState): void {
     const { job, report } = this;
-    const decision = previewWrites(job.plan(observed), observed);
+    const decision = planJob(job, observed);
     report.observed = observed;
-    report.plan = warnAboutWrites(job, decision, observed);
+    report.plan = decision.plan;
 
     // A plan for a read-only dump keeps its warnings, although it cannot be written.
     const isWritable = this.listReadOnlyProviders(report.plan).length === 0;

@@ -35,7 +35,7 @@ export interface AddPlan {
   readonly site?: Site;
   readonly notes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
-  /** False if another step comes first, such as restoring the nodes' leases. */
+  /** True if `remainingSteps` starts with the check of the tunnel. The engine may still put a restart of flanneld before that list. */
   readonly startsWithTunnelCheck?: boolean;
   /** The text that ends the output, after the rollback command. */
   readonly conclusion?: Advice;

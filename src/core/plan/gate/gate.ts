@@ -77,7 +77,7 @@ export function decideWrites(
   return { plan, changes: markApproved(changes), withheld };
 }
 
-/** Decides what a confirmed `apply` would write, for commands that only show or save the plan. */
+/** Decides what a confirmed run would write, provided that no provider is read-only. */
 export function previewWrites(plan: Plan, observed: ObservedState): WriteDecision {
   return decideWrites(plan, observed, { level: 'confirm' });
 }

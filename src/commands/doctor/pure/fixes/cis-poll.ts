@@ -76,8 +76,8 @@ export function mayNextPollWriteRecords(
 }
 
 /**
- * A poll corrects no ARP entry. Returns null unless clients need a stale entry of CIS on one of these paths, because only that is worth
- * a restart before the poll.
+ * CIS corrects no ARP entry when it polls the Nodes. Returns a sentence that names the stale entries which pool members on these paths
+ * use. Returns null if there are none, because only such an entry justifies a restart before the poll.
  */
 export function explainWhyPollIsNotEnough(
   lostPaths: readonly SubnetPath[],

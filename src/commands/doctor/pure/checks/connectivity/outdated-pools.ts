@@ -26,6 +26,9 @@ import type { SiteModel } from '../../site-model.ts';
 
 const OUTDATED_PROBLEMS: readonly (PoolProblem | null)[] = ['other-service', 'not-ready', 'empty'];
 
+export const ROLLOUT_NOTE =
+  'That is normal for a moment during a rollout. If it lasts, the pool is outdated.';
+
 export function adviseOnOutdatedPools(
   pools: readonly Pool[],
   traffic: Traffic,

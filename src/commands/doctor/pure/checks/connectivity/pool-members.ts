@@ -17,7 +17,7 @@ import type { CheckContext } from '../../check-context.ts';
 import { failureOf } from '../../findings.ts';
 import { suggestRealRequests } from '../../fixes/probe-command.ts';
 import { isUnpublished } from '../../publications/results.ts';
-import { adviseOnOutdatedPools } from './outdated-pools.ts';
+import { adviseOnOutdatedPools, ROLLOUT_NOTE } from './outdated-pools.ts';
 
 const CHECK_ID = 'bigip-pool-members';
 const MAX_DESCRIBED_DIFFERENCES = 5;
@@ -155,7 +155,7 @@ function compareLocalNodePorts(traffic: Traffic, context: CheckContext): Outcome
     {
       status: 'warn',
       message: `With NodePortLocal, a pool needs one member for each pod. ${sentences.slice(0, MAX_DESCRIBED_DIFFERENCES).join(' ')}`,
-      advice: `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdatedPools(pools, traffic, context)}`,
+      advice: `${ROLLOUT_NOTE} ${adviseOnOutdatedPools(pools, traffic, context)}`,
     },
   ];
 }

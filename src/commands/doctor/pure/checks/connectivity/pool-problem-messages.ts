@@ -27,7 +27,11 @@ import {
   describeMissingPodNodes,
   describeUnusedNodePorts,
 } from './node-members.ts';
-import { adviseOnOutdatedPools, describeUnitWithRightMembers } from './outdated-pools.ts';
+import {
+  adviseOnOutdatedPools,
+  describeUnitWithRightMembers,
+  ROLLOUT_NOTE,
+} from './outdated-pools.ts';
 import { adviseOnWrongPorts, suggestFixForDownMembers } from './pool-advice.ts';
 import {
   AS3_LABELS_ADVICE,
@@ -58,8 +62,7 @@ export function describeProblem(
   const addresses = truncatedList([...new Set(members.map(({ address }) => address))]);
   const affectedPools = applications.map(({ pool }) => pool);
   const adviseOnOutdated = () => adviseOnOutdatedPools(affectedPools, traffic, context);
-  const adviseOnRollout = () =>
-    `That is normal for a moment during a rollout. If it lasts, the pool is outdated. ${adviseOnOutdated()}`;
+  const adviseOnRollout = () => `${ROLLOUT_NOTE} ${adviseOnOutdated()}`;
   const downMembers = applications
     .flatMap(({ pool }) => [...pool.clusterMembers, ...pool.declaredMembers])
     .filter(isMarkedDown);
