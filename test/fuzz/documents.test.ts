@@ -182,8 +182,8 @@ describe('malformed input', () => {
     fc.tuple(malformed([...SITES, ...CONFIGS.slice(0, 40), ...MANIFESTS]), fileName),
     100,
     ([text, name]) => {
-      const fixed = applyAutomaticFixes(text, name, {});
-      expect(applyAutomaticFixes(fixed, name, {})).toBe(fixed);
+      const fixed = applyAutomaticFixes(text, name, {}).text;
+      expect(applyAutomaticFixes(fixed, name, {}).text).toBe(fixed);
       expectPrintable(formatUnifiedDiff(name, text, fixed, PLAIN));
     },
   );

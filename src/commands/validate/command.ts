@@ -40,7 +40,7 @@ export const validateCommand = defineCommand({
     },
     fix: {
       type: 'boolean',
-      describe: 'Apply safe fixes to key capitalization, host bits and the allocation range',
+      describe: 'Correct key capitalization, host bits and the allocation range',
     },
     'dry-run': {
       ...DRY_RUN_OPTION['dry-run'],

@@ -1,9 +1,10 @@
 // Renders the verdict on an allocation range as the finding `range-includes-bigip` about a file. Validation sees no leases, so the
-// range that it suggests can exclude a running node. A command that has read the leases replaces that advice.
+// range that it suggests can exclude a running node, as its advice says. A command that has read the leases replaces that advice.
 
 import { formatAddress, formatSubnet, type Subnet } from '../../util/net/address.ts';
 import type { ConfigField } from '../flannel/config-fields.ts';
 import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
+import { nameCommand } from '../model/advice.ts';
 import { type FileFinding, fileError } from '../model/finding.ts';
 import { assessAllocationRange, type RangeConflict } from './verdict.ts';
 
@@ -17,6 +18,8 @@ export interface ConfigLocation {
 
 export const MOVE_SUBNET_ADVICE =
   'give the BIG-IP a subnet above or below the subnets of all nodes';
+
+export const UNREAD_LEASES_CAVEAT = `This range was chosen without reading the leases, so it may exclude existing nodes. Their pods would be cut off when flanneld restarts. Before you use the range, compare it with the one that ${nameCommand('add', 'SUBNET', '--dry-run')} plans. With a site file, check it with ${nameCommand('doctor')} instead.`;
 
 /** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
 export function checkRangeExcludesBigips(
@@ -32,12 +35,14 @@ export function checkRangeExcludesBigips(
   const path =
     location.findFieldPath(maxField) ?? location.findFieldPath(minField) ?? location.base;
   const format = (address: bigint) => formatAddress(range.family, address);
+  const suggestion = suggestRangeFix(verdict);
+  const fix = suggestion.correction ? `${suggestion.fix} ${UNREAD_LEASES_CAVEAT}` : suggestion.fix;
   const findings = reservations
     .filter(({ subnet }) => verdict.includedSubnets.includes(subnet))
     .map(({ name, subnet }) => {
       // All flannel versions can allocate any subnet in the range that has no lease.
       const message = `flannel could allocate ${formatSubnet(subnet)} to a node, but that subnet is reserved for ${name}. The allocation range is ${minField} ${format(range.subnetMin)} to ${maxField} ${format(range.subnetMax)}.`;
-      return { ...fileError('range-includes-bigip', path, message), ...suggestRangeFix(verdict) };
+      return { ...fileError('range-includes-bigip', path, message), ...suggestion, fix };
     });
   if (verdict.kind !== 'no-room') return findings;
 

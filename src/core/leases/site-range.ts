@@ -29,12 +29,13 @@ export function assessSiteRange(
 /**
  * Replaces the fix of a finding that suggests a narrower range, so that every node keeps its subnet.
  *
+ * @param leases null if they were not read, in which case every finding stays unchanged
  * @returns the finding, and the verdict behind its new fix. The verdict is null for any other finding, which stays unchanged.
  */
 export function adaptRangeFindingToLeases<T extends FileFinding>(
   finding: T,
   site: Site,
-  leases: readonly StoredLease[],
+  leases: readonly StoredLease[] | null,
 ): { readonly finding: T; readonly verdict: RangeConflict | null } {
   const unchanged = { finding, verdict: null };
   const { rule, correction } = finding;
@@ -43,7 +44,7 @@ export function adaptRangeFindingToLeases<T extends FileFinding>(
   const { config } = site.network;
   const isIpv6 = getRangeBoundKeys(6).some((key) => key in correction.fields);
   const range = isIpv6 ? config.ipv6 : config.ipv4;
-  const verdict = range && assessSiteRange(range, site, leases);
+  const verdict = range && leases && assessSiteRange(range, site, leases);
   if (verdict === null || verdict.kind === 'excluded') return unchanged;
   return { finding: { ...finding, correction: undefined, ...suggestRangeFix(verdict) }, verdict };
 }

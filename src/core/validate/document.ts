@@ -130,17 +130,30 @@ export function findSiteRoot(text: string, fileName: string): SourceNode | null 
   return config.parsed.ok ? config.parsed.root : null;
 }
 
-/** Returns the file's text with all automatic corrections applied. */
-export function applyAutomaticFixes(text: string, fileName: string, options: LintOptions): string {
+export interface FixedDocument {
+  readonly text: string;
+  readonly isRangeChanged: boolean;
+}
+
+/** Applies all automatic corrections to a file's text. */
+export function applyAutomaticFixes(
+  text: string,
+  fileName: string,
+  options: LintOptions,
+): FixedDocument {
   let currentText = text;
+  let isRangeChanged = false;
   for (let round = 0; round < MAX_FIX_ROUNDS; round++) {
     const { findings } = checkDocument(currentText, fileName, options);
     const edits = findings.flatMap((finding) => finding.edits ?? []);
     const fixedText = applyTextEdits(currentText, edits);
     if (fixedText === currentText) break;
     currentText = fixedText;
+    isRangeChanged ||= findings.some(
+      (finding) => finding.rule === 'range-includes-bigip' && finding.edits !== undefined,
+    );
   }
-  return currentText;
+  return { text: currentText, isRangeChanged };
 }
 
 /** Says how to validate a config that a file does not hold as literal text. */

@@ -22,8 +22,8 @@ export interface NewSite {
   readonly notes: SiteNotes;
   /** The Nodes and BIG-IPs that `init` has read, in the form that the planners expect. */
   readonly observed: ObservedState;
-  /** flannel's leases. Empty if etcd was not read. */
-  readonly etcdLeases: readonly StoredLease[];
+  /** flannel's leases. Null if etcd was not read. */
+  readonly etcdLeases: readonly StoredLease[] | null;
   /** Warnings about assumptions that `init` made, and about flags that it could not use. */
   readonly warnings: readonly Advice[];
   /** The lines that describe each allocation range that the file creates or changes. */
@@ -48,7 +48,7 @@ export function buildNewSite(answers: Answers, facts: InitFacts, flags: InitOpti
     ...nameWarnings,
   ];
   const notes = buildImportNotes(draft, facts.etcdState);
-  const etcdLeases = facts.etcdState?.leases ?? [];
+  const etcdLeases = facts.etcdState?.leases ?? null;
   const observed = buildObservedState(draft, facts);
   const rangeChanges = [
     ...describeRangeChanges(draft, facts),

@@ -1,4 +1,5 @@
 import path from 'node:path';
+import { UNREAD_LEASES_CAVEAT } from '../../../core/allocation/range-findings.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { type FileFinding, fileError } from '../../../core/model/finding.ts';
 import { mayNeedValidation } from '../../../core/validate/detect.ts';
@@ -12,6 +13,7 @@ import {
   VERBATIM_CONFIG_FILE,
 } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
+import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
@@ -53,6 +55,7 @@ export async function validateFiles(
   const skippedFiles: SkippedFile[] = [];
   const uncheckedLines: UncheckedLine[][] = [];
   let changedCount = 0;
+  let hasWarnedOfRange = false;
   for (const foundFile of await findFiles(names, runtime.cwd, options.recursive ?? false)) {
     const checked = await checkFile(foundFile, options, runtime);
     uncheckedLines.push(checked.uncheckedLines ?? []);
@@ -62,6 +65,11 @@ export async function validateFiles(
     }
     files.push(checked.file);
     if (checked.isChanged) changedCount += 1;
+    if (checked.isRangeChanged && !options.dryRun && !hasWarnedOfRange) {
+      const note = `note: --fix changed an allocation range. ${UNREAD_LEASES_CAVEAT}`;
+      writeWrapped(runtime.stderr, note, runtime.env);
+      hasWarnedOfRange = true;
+    }
   }
 
   if (options.recursive) {
@@ -97,6 +105,8 @@ interface CheckedFile {
   readonly file: ValidatedFile;
   /** True if the file was fixed, or would have been without `--dry-run`. */
   readonly isChanged: boolean;
+  /** True if the fixes include another allocation range. */
+  readonly isRangeChanged?: boolean;
 }
 
 async function checkFile(
@@ -137,15 +147,16 @@ async function checkFile(
   if (skipReason !== null)
     return { skipReason, uncheckedLines: listUncheckedLines(name, original) };
 
-  const fixedText = options.fix
+  const { text: fixedText, isRangeChanged } = options.fix
     ? await (await import('./fix.ts')).fixFile(file, name, text, options, runtime)
-    : text;
+    : { text, isRangeChanged: false };
   const isFileUnchanged = fixedText === text || options.dryRun;
   const checked = isFileUnchanged ? original : checkDocument(fixedText, name, options.rules);
   const path = formatReportPath(name, runtime);
   return {
     file: { ...checked, file: name, path },
     isChanged: fixedText !== text,
+    isRangeChanged,
     uncheckedLines: listUncheckedLines(name, checked),
   };
 }

@@ -1,5 +1,5 @@
 import { usageError } from '../../../core/model/errors.ts';
-import { applyAutomaticFixes } from '../../../core/validate/document.ts';
+import { applyAutomaticFixes, type FixedDocument } from '../../../core/validate/document.ts';
 import type { LintOptions } from '../../../core/validate/lint.ts';
 import { replaceFileIfUnchanged } from '../../../io/files/replace-file.ts';
 import { formatUnifiedDiff } from '../../../io/output/formats/unified-diff.ts';
@@ -10,7 +10,6 @@ import { detectStyle } from '../../../io/output/terminal/style.ts';
  * Prints the automatic fixes for a file as a diff, and writes them unless this is a dry run.
  *
  * @param name the file name to show in the diff
- * @returns the fixed text
  */
 export async function fixFile(
   file: string,
@@ -22,19 +21,19 @@ export async function fixFile(
     readonly output: string;
   },
   runtime: Runtime,
-): Promise<string> {
+): Promise<FixedDocument> {
   if (file === '-') {
     throw usageError('--fix cannot be used with standard input.', 'Specify the file to fix.');
   }
 
-  const fixedText = applyAutomaticFixes(text, name, options.rules);
-  if (fixedText === text) return text;
+  const fixed = applyAutomaticFixes(text, name, options.rules);
+  if (fixed.text === text) return fixed;
 
   // With a machine-readable format, standard output must contain only the report.
   const stream = options.output === 'text' ? runtime.stdout : runtime.stderr;
-  stream.write(formatUnifiedDiff(name, text, fixedText, detectStyle(stream, runtime.env)));
+  stream.write(formatUnifiedDiff(name, text, fixed.text, detectStyle(stream, runtime.env)));
   if (!options.dryRun) {
-    await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, fixedText));
+    await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, fixed.text));
   }
-  return fixedText;
+  return fixed;
 }

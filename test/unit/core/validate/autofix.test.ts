@@ -74,7 +74,7 @@ describe('--fix on a standalone network config with a reserved BIG-IP subnet', (
       '{"Network":"10.244.0.0/16", "SubnetMin": "10.244.1.0","SubnetMax":"10.244.99.0","Backend":{"Type":"vxlan"}}',
     ],
   ])('%s', (_, before, after) => {
-    expect(applyAutomaticFixes(before, 'net-conf.json', { reserved: RESERVED })).toBe(after);
+    expect(applyAutomaticFixes(before, 'net-conf.json', { reserved: RESERVED }).text).toBe(after);
   });
 
   it.each([
@@ -97,7 +97,7 @@ describe('--fix on a standalone network config with a reserved BIG-IP subnet', (
     ['a network without room', '{"Network":"10.244.100.0/24","Backend":{"Type":"vxlan"}}'],
     ['broken JSON', '{"network":'],
   ])('does not change %s', (_, text) => {
-    expect(applyAutomaticFixes(text, 'net-conf.json', { reserved: RESERVED })).toBe(text);
+    expect(applyAutomaticFixes(text, 'net-conf.json', { reserved: RESERVED }).text).toBe(text);
   });
 });
 
@@ -120,7 +120,7 @@ describe('--fix in ConfigMaps', () => {
       '      "Backend": {"Type":"vxlan"}',
       '    }',
     );
-    expect(applyAutomaticFixes(before, 'cm.yaml', { reserved: RESERVED })).toBe(after);
+    expect(applyAutomaticFixes(before, 'cm.yaml', { reserved: RESERVED }).text).toBe(after);
   });
 
   it('keeps the quotes and escapes of a string', () => {
@@ -129,7 +129,7 @@ describe('--fix in ConfigMaps', () => {
       '{"Network":"10.244.0.0/16", "SubnetMin": "10.244.1.0", "SubnetMax": "10.244.99.0","Backend":{"Type":"vxlan"}}';
     const manifest = (text: string) =>
       JSON.stringify({ apiVersion: 'v1', kind: 'ConfigMap', data: { 'net-conf.json': text } });
-    expect(applyAutomaticFixes(manifest(config), 'cm.json', { reserved: RESERVED })).toBe(
+    expect(applyAutomaticFixes(manifest(config), 'cm.json', { reserved: RESERVED }).text).toBe(
       manifest(fixed),
     );
   });
@@ -174,13 +174,13 @@ describe('--fix in site files', () => {
       'apiVersion: flannel-bigip/v1\nkind: Site\nname: a\nbigips: [{ name: b, subnet: 10.244.100.0/24, publicIP: 10.1.1.1, vtepMAC: 00:0c:29:2e:db:2e }]\nnetwork:\n  Backend: { Type: vxlan }\n  Network: 10.244.0.0/16\n  SubnetMin: 10.244.1.0\n  SubnetMax: 10.244.99.0',
     ],
   ])('%s', (_, before, after) => {
-    expect(applyAutomaticFixes(before, 'site.yaml', {})).toBe(after);
+    expect(applyAutomaticFixes(before, 'site.yaml', {}).text).toBe(after);
     expect(checkDocument(after, 'site.yaml').site).not.toBeNull();
   });
 
   it('does not fix ignored findings', () => {
     const text = `${edited(SITE, [['SubnetMax', 'subnetMax']])}ignore: [{ rule: key-case, reason: old reader }]\n`;
-    expect(applyAutomaticFixes(text, 'site.yaml', {})).toBe(text);
+    expect(applyAutomaticFixes(text, 'site.yaml', {}).text).toBe(text);
   });
 });
 
@@ -197,13 +197,13 @@ describe('--fix in a repository with files of other tools', () => {
     ["Ansible's variables", 'all.yml', 'network: 10.41.7.21/24\nbackend: { type: vxlan }\n'],
     ['a mapping like that of a site', 'all.yml', site('')],
   ])('leaves %s alone, which validate -r skips', (_, name, text) => {
-    expect(applyAutomaticFixes(text, name, {})).toBe(text);
+    expect(applyAutomaticFixes(text, name, {}).text).toBe(text);
     expect(checkDocument(text, name).isRecognised).toBe(false);
   });
 
   it('does not edit a site file without the flannel-bigip apiVersion', () => {
     const text = site('apiVersion: v1\nkind: Site\n');
-    expect(applyAutomaticFixes(text, 'all.yml', {})).toBe(text);
+    expect(applyAutomaticFixes(text, 'all.yml', {}).text).toBe(text);
   });
 
   it.each([
@@ -213,7 +213,7 @@ describe('--fix in a repository with files of other tools', () => {
     ["flannel's spelling in YAML", 'a.yml', 'Network: 10.244.7.1/16\nSubnetLen: 25\n'],
     ['the apiVersion of a site', 'a.yml', site('apiVersion: flannel-bigip/v1\n')],
   ])('recognises flannel configuration by %s', (_, name, text) => {
-    expect(applyAutomaticFixes(text, name, {})).toContain('10.244.0.0/16');
+    expect(applyAutomaticFixes(text, name, {}).text).toContain('10.244.0.0/16');
   });
 });
 
@@ -247,8 +247,8 @@ describe('--fix on arbitrary configs', () => {
     fc.assert(
       fc.property(config, fc.constantFrom(0, 2), (value, indent) => {
         const text = JSON.stringify(value, null, indent);
-        const fixed = applyAutomaticFixes(text, 'n.json', { reserved: RESERVED });
-        expect(applyAutomaticFixes(fixed, 'n.json', { reserved: RESERVED })).toBe(fixed);
+        const fixed = applyAutomaticFixes(text, 'n.json', { reserved: RESERVED }).text;
+        expect(applyAutomaticFixes(fixed, 'n.json', { reserved: RESERVED }).text).toBe(fixed);
         expect(errorsOf(fixed)).toBeLessThanOrEqual(errorsOf(text));
         const added = Object.keys(JSON.parse(fixed)).filter(
           (name) => !Object.keys(value).some((old) => old.toLowerCase() === name.toLowerCase()),

@@ -211,6 +211,6 @@ describe('--fix changes only the value of an embedded config', () => {
           `{"Network": "${network}", "Backend": {"Type": "vxlan"}}`.replaceAll('"', quote),
         )
         .replace('10.88.4.1/16', network);
-    expect(applyAutomaticFixes(file('10.88.4.1/16'), name, {})).toBe(file('10.88.0.0/16'));
+    expect(applyAutomaticFixes(file('10.88.4.1/16'), name, {}).text).toBe(file('10.88.0.0/16'));
   });
 });

@@ -171,17 +171,19 @@ describe('--fix', () => {
   it.each([`${SET} '${CONFIG}'`, `sh -c "${SET} '${ESCAPED}'"`, `J="${ESCAPED}"\n${SET} "$J"`])(
     'keeps the quoting of %j',
     (text) => {
-      expect(applyAutomaticFixes(text.replace('88.0.0', '88.4.1'), 'a.sh', OPTIONS)).toBe(text);
+      expect(applyAutomaticFixes(text.replace('88.0.0', '88.4.1'), 'a.sh', OPTIONS).text).toBe(
+        text,
+      );
 
       const reserved = [parseSubnet('10.88.100.0/24') ?? expect.unreachable()];
-      const fixed = applyAutomaticFixes(text, 'a.sh', { ...OPTIONS, reserved });
+      const fixed = applyAutomaticFixes(text, 'a.sh', { ...OPTIONS, reserved }).text;
       expect(listFindings(fixed, 'a.sh', { reserved })).toEqual([]);
     },
   );
 
   it('does not change a variable that other commands may use', () => {
     const text = `NET=10.88.4.1/16\n${SET} '{"Network":"'$NET'"}'`;
-    expect(applyAutomaticFixes(text, 'a.sh', OPTIONS)).toBe(text);
+    expect(applyAutomaticFixes(text, 'a.sh', OPTIONS).text).toBe(text);
   });
 });
 
@@ -206,7 +208,7 @@ describe('a lease that the script writes', () => {
     ['tasks of a playbook', 'a.yml', SCRIPT.replace(/^etcdctl/gm, '- shell: |\n    etcdctl')],
   ])('is a warning inside the range, with %s', (_, name, text) => {
     expect(listFindings(text, name)).toEqual(['warning range-includes-bigip']);
-    expect(applyAutomaticFixes(text, name, OPTIONS)).toBe(text);
+    expect(applyAutomaticFixes(text, name, OPTIONS).text).toBe(text);
   });
 
   it.each([

@@ -55,6 +55,6 @@ export function findSubnetError(answers: Answers, facts: InitFacts): string | nu
   const finding = findings.find(({ rule }) => rule === 'range-includes-bigip');
   if (finding === undefined) return null;
   if (site === null) return formatFindingWithFix(finding);
-  const leases = facts.etcdState?.leases ?? [];
+  const leases = facts.etcdState?.leases ?? null;
   return formatFindingWithFix(adaptRangeFindingToLeases(finding, site, leases).finding);
 }

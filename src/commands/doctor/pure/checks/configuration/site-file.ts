@@ -9,8 +9,11 @@ import { parseJsonObject } from '../../../../../util/json-object.ts';
 import { parseJsonText } from '../../../../../util/syntax/json.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_CHECKS } from '../../findings.ts';
-import { createNonDisruptiveFix, suggestApply } from '../../fixes/remediation.ts';
+import { addImpact, createNonDisruptiveFix, suggestApply } from '../../fixes/remediation.ts';
 import { reviseRangeFinding } from './range-finding.ts';
+
+const UNCHECKED_RANGE_IMPACT =
+  'The new range may cut off pods. Check it with access to etcd first.';
 
 /**
  * Reports errors and warnings in the site file. If `validate --fix` can correct one, the result
@@ -29,6 +32,12 @@ export function checkSiteFile(fileFindings: readonly FileFinding[], context: Che
   const isFixable =
     isValidateFixSafe && findings.some(({ correction }) => correction !== undefined);
   const plan = isFixable ? planApply(applyCorrections(site, findings), observed, () => true) : null;
+  const applyFix = (plan && suggestApply(plan).remediation) ?? createNonDisruptiveFix();
+  const isRangeUnchecked =
+    observed.etcd.state !== 'read' && findings.some(({ rule }) => rule === 'range-includes-bigip');
+  const { commands, interrupts } = isRangeUnchecked
+    ? addImpact(applyFix, UNCHECKED_RANGE_IMPACT)
+    : applyFix;
 
   for (const finding of findings) {
     const { rule, message, correction } = finding;
@@ -38,8 +47,6 @@ export function checkSiteFile(fileFindings: readonly FileFinding[], context: Che
       continue;
     }
 
-    const { commands, interrupts } =
-      (plan && suggestApply(plan).remediation) ?? createNonDisruptiveFix();
     report.planFinding('site-file', finding, {
       remediation:
         isFixable && correction

@@ -1,0 +1,84 @@
+/** A range that is chosen without the leases can exclude nodes. Here, it excludes both nodes, which lie below the BIG-IP's subnet. */
+import { describe, expect, it } from 'vitest';
+import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { nodeLease, siteFileHeader, storeWith } from '../support/sites.ts';
+
+const CAVEAT = 'may exclude existing nodes';
+const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
+const SUBNET = '10.244.60.0/24';
+const MAC = '00:0c:29:2e:db:2e';
+
+const STORE = storeWith(
+  { config: CONFIG },
+  {
+    'subnets/10.244.55.0-24': nodeLease('10.1.10.55', '5a:7d:2e:91:0c:55'),
+    'subnets/10.244.56.0-24': nodeLease('10.1.10.56', '5a:7d:2e:91:0c:56'),
+  },
+);
+const SITE = `${siteFileHeader('prod')}etcd: { endpoints: ["file:store.json"] }
+network: ${CONFIG}
+bigips: [{ name: bigip-1, subnet: ${SUBNET}, publicIP: 10.1.10.245, vtepMAC: "${MAC}" }]
+`;
+
+function run(line: string, files: Record<string, string> = {}) {
+  const defaults = { 'a.json': CONFIG, 'b.json': CONFIG, 'site.yaml': SITE, 'store.json': STORE };
+  return runCliFast(line.split(' '), { cwd: temporaryFolder({ ...defaults, ...files }) });
+}
+
+describe('the suggested range', () => {
+  it.each([`validate a.json --bigip-subnet ${SUBNET}`, 'validate site.yaml', 'diff -f site.yaml'])(
+    'has a caveat in %s, which reads no leases',
+    async (line) => {
+      const { code, stdout, stderr } = await run(line);
+      expect(code).toBe(3);
+      expect(stdout + stderr).toMatch(
+        /Set SubnetMin: 10\.244\.61\.0.*may exclude existing nodes.*add SUBNET --dry-run.*doctor/,
+      );
+    },
+  );
+
+  it.each([
+    `add ${SUBNET} --dry-run --public-ip 10.1.10.245 --vtep-mac ${MAC} --endpoints file:store.json`,
+    'doctor -f site.yaml --only etcd',
+  ])('keeps the nodes, and has no caveat, in %s', async (line) => {
+    const { stdout, stderr } = await run(line);
+    expect(stdout).toContain('10.244.59.0');
+    expect(stdout + stderr).not.toContain(CAVEAT);
+  });
+
+  it('is not called harmless by a doctor that cannot read etcd', async () => {
+    const { stdout } = await run('doctor -f site.yaml --only etcd', { 'store.json': '{' });
+    expect(stdout).toContain(CAVEAT);
+    expect(stdout).not.toContain('No traffic is interrupted');
+  });
+});
+
+describe('validate --fix', () => {
+  const FIX = `validate --fix --bigip-subnet ${SUBNET}`;
+
+  it.each(['text', 'json'])('prints the caveat once on stderr, with -o %s', async (format) => {
+    const { code, stdout, stderr } = await run(`${FIX} a.json b.json -o ${format}`);
+    expect(code).toBe(0);
+    expect(stderr.split(CAVEAT)).toHaveLength(2);
+    expect(stdout).not.toContain(CAVEAT);
+  });
+
+  it('prints the caveat if another fix reveals the wrong range', async () => {
+    const files = { 'a.json': CONFIG.replace('10.244.0.0', '10.244.0.7') };
+    expect(await run(`${FIX} a.json`, files)).toEndWith(0, { stderr: [CAVEAT] });
+  });
+
+  it('prints no caveat if it corrects only the spelling of a bound', async () => {
+    const files = { 'a.json': CONFIG.replace('{', '{"subnetmax":"10.244.59.0",') };
+    const result = await run(`${FIX} a.json`, files);
+    expect(result).toEndWith(0, { stdout: ['1 fixed'] });
+    expect(result.stderr).not.toContain(CAVEAT);
+  });
+
+  it('leaves the caveat to the finding in a dry run', async () => {
+    const result = await run(`${FIX} a.json --dry-run`);
+    expect(result).toEndWith(3, { stdout: [CAVEAT] });
+    expect(result.stderr).not.toContain(CAVEAT);
+  });
+});
