@@ -23,6 +23,8 @@ interface CisBehavior {
   readonly waitsForTunnel: boolean;
   /** Restarting CIS does not interrupt traffic (since 2.13.1). Earlier releases can delete their ARP entries at startup. */
   readonly restartsWithoutOutage: boolean;
+  /** CIS sends its ARP entries only after AS3 has accepted a declaration (2.0.0 to 2.6.1). */
+  readonly needsAcceptedDeclaration: boolean;
   /** CIS lists the Nodes at an interval, instead of watching them (up to 2.11.0). */
   readonly pollsNodes: boolean;
   /** CIS reads `ingressClassName` and IngressClasses (since 2.5.0). */
@@ -51,6 +53,7 @@ export function getCisBehavior(version: string | null): CisBehavior | null {
     ignoresUnreadyNodes: !isBefore(2, 15, 0),
     waitsForTunnel: !isBefore(2, 13, 1),
     restartsWithoutOutage: !isBefore(2, 13, 1),
+    needsAcceptedDeclaration: release[0] === 2 && isBefore(2, 7, 0),
     pollsNodes: isBefore(2, 11, 1),
     readsIngressClasses: !isBefore(2, 5, 0),
     needsIngressClass: !isBefore(2, 13, 1),

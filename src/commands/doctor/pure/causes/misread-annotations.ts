@@ -9,6 +9,7 @@ import { listReadItems } from '../../../../core/model/reading.ts';
 import { getKnownNodes } from '../../../../core/model/state.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import type { CheckContext } from '../check-context.ts';
+import { warnOfRejectedDeclaration } from '../fixes/rejected-declaration.ts';
 
 /**
  * Explains a tunnel's missing FDB records or ARP entries with a release of CIS that misreads the Nodes' annotations. Returns null if that
@@ -34,5 +35,6 @@ export function explainMisreadAnnotations(
     ? ''
     : advise` Alternatively, run ${citeCommand('apply', '--only nodes')} to rewrite the annotations, and then restart CIS.`;
   const price = describeRestartPrice({ cisVersion: version, unannotatedNodes });
-  return advise`The Deployment runs CIS ${version}, which misreads the VTEP MAC if the VNI comes first in flannel's annotation, as on ${truncatedList(names)}. A restart alone does not help. Upgrade CIS to 2.2.2 or later.${alternative}\n${price} ${CIS_START_WARNING}`;
+  const declarationWarning = warnOfRejectedDeclaration(deployments, cisVersion);
+  return advise`The Deployment runs CIS ${version}, which misreads the VTEP MAC if the VNI comes first in flannel's annotation, as on ${truncatedList(names)}. A restart alone does not help. Upgrade CIS to 2.2.2 or later.${alternative}\n${price}${declarationWarning} ${CIS_START_WARNING}`;
 }

@@ -35,7 +35,7 @@ export function findCausesOfLoss(
   );
   const tracedCauses = lostPings.flatMap(({ podIP, traffic }) => {
     const cause =
-      suspectUnlistedArpEntry(podIP, traffic) ??
+      suspectUnlistedArpEntry(podIP, traffic, diagnosis) ??
       explainByArpEntry(podIP, traffic, diagnosis) ??
       explainLostPing(traffic.bigip, podIP, diagnosis);
     return cause === null ? [] : { cause, bigipName: traffic.bigip.name };

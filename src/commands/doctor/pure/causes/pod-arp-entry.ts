@@ -1,5 +1,6 @@
 /** Without a route to its subnet, a BIG-IP reaches a pod only through the pod's own ARP entry, which CIS writes for pool members. */
 
+import type { KnownCis } from '../../../../core/cis/known-deployments.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { listsArpEntries, scopeToRouteDomain } from '../../../../core/model/bigip/device-state.ts';
@@ -11,6 +12,7 @@ import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import { getResolver } from '../../../../core/traffic/routing/resolver.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Check } from '../check.ts';
+import { warnOfAnyRejectedDeclaration } from '../fixes/rejected-declaration.ts';
 import { arePoolsKnown } from '../impact.ts';
 import { formatPathDestinations } from '../paths/pod-paths.ts';
 
@@ -70,7 +72,11 @@ export function lacksPathToPod(podIP: string, traffic: Traffic, observed: Observ
 }
 
 /** Names the pod's ARP entry as a possible cause of a lost ping, if the BIG-IP does not list its entries. */
-export function suspectUnlistedArpEntry(podIP: string, traffic: Traffic): Check | null {
+export function suspectUnlistedArpEntry(
+  podIP: string,
+  traffic: Traffic,
+  knownCis: KnownCis,
+): Check | null {
   if (!needsOwnArpEntry(podIP, traffic) || listsArpEntries(traffic.device)) return null;
 
   const { name } = traffic.bigip;
@@ -79,6 +85,6 @@ export function suspectUnlistedArpEntry(podIP: string, traffic: Traffic): Check 
     status: 'warn',
     subjects: [name],
     message: `One possible cause is a missing or stale ARP entry for ${podIP}. The entries of ${name} could not be read, because BIG-IP 13.1 and earlier do not list them.`,
-    advice: `Look for the entry with \`tmsh list net arp\`. If the pod is a pool member, and its entry is missing or has an old MAC, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`,
+    advice: `Look for the entry with \`tmsh list net arp\`. If the pod is a pool member, and its entry is missing or has an old MAC, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}${warnOfAnyRejectedDeclaration(knownCis)}`,
   };
 }

@@ -12,6 +12,8 @@ import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
 import { addressToString } from '../../../../util/net/address.ts';
+import type { CheckContext } from '../check-context.ts';
+import { warnOfAnyRejectedDeclaration } from '../fixes/rejected-declaration.ts';
 import { INTERFACE_CHANGE_WARNING } from '../unmatched-nodes.ts';
 
 const PUBLISH_ADVICE = `Container Ingress Services (CIS) writes FDB records for annotated Nodes, and ARP entries only for pool members. Start CIS, publish a Service, and repeat the test as root on a node that runs one of its pods. To see the entries, run \`tmsh show net fdb\` and \`tmsh list net arp\`. If CIS published the pod before its Node was annotated, restart CIS. ${describeRestartPrice(UNKNOWN_CIS)}`;
@@ -26,19 +28,20 @@ export function listBigipSilenceCauses(
   device: DeviceState | null,
   { to: selfIP, pings: [ping] }: PacketTrace,
   node: HostNode,
-  site: Site,
+  context: CheckContext,
 ): Advice[] {
   const { config, deviceName } = node;
+  const publishAdvice = `${PUBLISH_ADVICE}${warnOfAnyRejectedDeclaration(context)}`;
   const missingEntries = ping?.isPod
-    ? `The BIG-IP has no entries for this pod yet. ${PUBLISH_ADVICE}`
-    : `The BIG-IP has no entries for ${deviceName}, which sent the pings because ${explainMissingPod(node.host)}. ${PUBLISH_ADVICE}`;
+    ? `The BIG-IP has no entries for this pod yet. ${publishAdvice}`
+    : `The BIG-IP has no entries for ${deviceName}, which sent the pings because ${explainMissingPod(node.host)}. ${publishAdvice}`;
   if (device !== null) return cis && !hasArpEntry(device, ping?.from) ? [missingEntries] : [];
 
   const mac = ipv4.vtepMAC === null ? '' : ` (${ipv4.vtepMAC})`;
   const wrongTunnel = `The lease has a wrong MAC, or the tunnel is misconfigured. Compare the lease's MAC${mac} with \`tmsh show net tunnels tunnel all-properties\`. The tunnel needs the local address ${addressToString(ipv4.publicIP)}, key ${config.vxlan.vni}, UDP port ${effectiveVxlanPort(config)} and the self IP ${selfIP}.`;
   const unappliedEntries = advise`The BIG-IP has no entries for this node yet. To see whether any are missing, run ${citeCommand('diff')}.`;
   const entryCauses = cis
-    ? [missingEntries, ...describeOutdatedNodeMac(node, site)]
+    ? [missingEntries, ...describeOutdatedNodeMac(node, context.site)]
     : [unappliedEntries];
   return [wrongTunnel, ...entryCauses, ...describeWrongInterface(node)];
 }

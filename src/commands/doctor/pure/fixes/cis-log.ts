@@ -10,6 +10,7 @@ import {
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { formatNamespaceCommand, formatObjectCommand } from './kubectl-command.ts';
+import { warnOfRejectedDeclaration } from './rejected-declaration.ts';
 
 export const LOG_WITHOUT_ERRORS = 'The last lines of the log of CIS have no error.';
 
@@ -35,8 +36,10 @@ export function recommendReadingLog(instances: readonly CisDeployment[]): string
     : `Find the Deployment of CIS, and read its log:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE logs deployment/NAME`;
 }
 
+/** @param namedVersion the release of CIS that the user has named, if any */
 export function recommendRestart(
   instances: readonly CisDeployment[],
+  namedVersion: string | null = null,
   instruction = 'To make CIS read all resources and pods again, restart it',
 ): string {
   const commands = instances.map((cis) =>
@@ -51,6 +54,7 @@ export function recommendRestart(
   const instancesWithTunnel = instances.filter(({ tunnel }) => tunnel !== null);
   if (instancesWithTunnel.length === 0) return advice;
 
-  const cisVersion = selectCostliestRelease(instancesWithTunnel);
-  return `${advice}\n${describeRestartPrice({ ...UNKNOWN_CIS, cisVersion })} ${OUTSIDE_ENDPOINT_WARNING}`;
+  const cisVersion = namedVersion ?? selectCostliestRelease(instancesWithTunnel);
+  const declarationWarning = warnOfRejectedDeclaration(instancesWithTunnel, namedVersion);
+  return `${advice}\n${describeRestartPrice({ ...UNKNOWN_CIS, cisVersion })} ${OUTSIDE_ENDPOINT_WARNING}${declarationWarning}`;
 }

@@ -28,6 +28,7 @@ import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
 import type { CheckDetails } from '../findings.ts';
 import { nameCisToRestart, selectCisDeployments } from './cis-restart.ts';
 import { describeContestedPartition, findContestedPartitionOnSite } from './cis-start.ts';
+import { warnOfRejectedDeclaration } from './rejected-declaration.ts';
 import { createNonDisruptiveFix } from './remediation.ts';
 
 /** The default of `--node-poll-interval`. */
@@ -59,8 +60,10 @@ function adviseRestartAfterWait(traffic: Traffic, context: CheckContext): string
       : describeContestedPartition(partition);
   if (obstacle !== null) return `${instruction}, but resolve the following first. ${obstacle}`;
 
-  const advice = `${instruction}. ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING}`;
-  const isCisKnown = selectCisDeployments(traffic, context).tunnelDeployments.length > 0;
+  const { tunnelDeployments } = selectCisDeployments(traffic, context);
+  const declarationWarning = warnOfRejectedDeclaration(tunnelDeployments, context.cisVersion);
+  const advice = `${instruction}.${declarationWarning} ${describeRestartPrice(UNKNOWN_CIS)} ${CIS_START_WARNING}`;
+  const isCisKnown = tunnelDeployments.length > 0;
   return isCisKnown ? advice : guardAgainstOutsideEndpoints(advice, traffic);
 }
 

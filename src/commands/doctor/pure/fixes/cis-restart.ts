@@ -25,6 +25,7 @@ import { guardAgainstOutsideEndpoints } from '../causes/outside-endpoint.ts';
 import type { CheckContext } from '../check-context.ts';
 import { listStaleArpEntries } from '../checks/routes/stale-arp-entries.ts';
 import type { CheckDetails } from '../findings.ts';
+import { warnOfRejectedDeclaration } from './rejected-declaration.ts';
 
 /** Narrows the CIS Deployments down to those of the BIG-IP's tunnel, and then to those of this unit of an HA pair. */
 export function selectCisDeployments({ bigip, device }: Traffic, context: CheckContext) {
@@ -63,7 +64,9 @@ export function suggestCisRestart(
   };
   const deletion = mayKeepStaleEntries(restart) ? adviseDeletingStaleEntries(traffic) : null;
   const lastSteps = deletion === null ? '' : `\n${deletion}`;
-  const instruction = `Restart ${nameCisToRestart(traffic)}.`;
+  const candidates = unitDeployments.length > 0 ? unitDeployments : tunnelDeployments;
+  const declarationWarning = warnOfRejectedDeclaration(candidates, context.cisVersion);
+  const instruction = `Restart ${nameCisToRestart(traffic)}.${declarationWarning}`;
   if (tunnelDeployments.length > 0 && unitDeployments.length === 0) {
     const names = tunnelDeployments.map(formatDeploymentName).join(', ');
     return {
@@ -81,7 +84,7 @@ export function suggestCisRestart(
   );
   return {
     remediation: { commands, interrupts: describeRestartOutage(restart) ?? 'nothing' },
-    advice: `${adviseAnnotatingFirst(restart)} ${CIS_START_WARNING}${lastSteps}`,
+    advice: `${adviseAnnotatingFirst(restart)}${declarationWarning} ${CIS_START_WARNING}${lastSteps}`,
   };
 }
 

@@ -66,7 +66,11 @@ export function describeUnitWithRightMembers(
   return `${name}, the ${peer.isActive ? 'active' : 'standby'} unit, has the right members, and ${traffic.bigip.name} does not. CIS writes to only one unit, so check ConfigSync with \`tmsh show cm sync-status\`. If the rest of its configuration is current too, synchronize the device group from ${name}.`;
 }
 
-function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: CheckContext): string {
+function adviseOnCis(
+  pools: readonly Pool[],
+  traffic: Traffic,
+  { cisLogs, cisVersion }: CheckContext,
+): string {
   const instances = listMaintainingCis(pools, traffic);
   const [example] = instances;
   if (example === undefined) {
@@ -83,7 +87,7 @@ function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: Chec
 
   const { errors, areAllRead } = collectLoggedErrors(instances, cisLogs);
   if (errors.length === 0 && areAllRead)
-    return `${LOG_WITHOUT_ERRORS} ${recommendRestart(instances)}\n${CIS_START_WARNING}`;
+    return `${LOG_WITHOUT_ERRORS} ${recommendRestart(instances, cisVersion)}\n${CIS_START_WARNING}`;
 
   const logNote =
     errors.length > 0
@@ -91,6 +95,7 @@ function adviseOnCis(pools: readonly Pool[], traffic: Traffic, { cisLogs }: Chec
       : 'CIS maintains the pool, and its log was not read.';
   const restart = recommendRestart(
     instances,
+    cisVersion,
     'If the log does not explain the problem, restart CIS',
   );
   return `${logNote} ${recommendReadingLog(instances)}\n${restart}\n${CIS_START_WARNING}`;

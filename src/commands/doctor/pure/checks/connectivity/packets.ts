@@ -95,7 +95,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
       const sourceAddressCause = isSilenceUnexplained(trace, name, node)
         ? explainPingsFromDevice(bigip, trace, node, monitorsLocalPods, context)
         : null;
-      const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, site);
+      const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, context);
       const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
       const destination = {
         name,

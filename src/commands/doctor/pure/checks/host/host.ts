@@ -22,7 +22,7 @@ import {
 } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { listSectionCheckIds } from '../../check.ts';
-import type { CheckContextWithLeases } from '../../check-context.ts';
+import type { CheckContext, CheckContextWithLeases } from '../../check-context.ts';
 import {
   BREAKS_CHECKS,
   BREAKS_NOTHING,
@@ -32,6 +32,7 @@ import {
 } from '../../findings.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from '../../fixes/flanneld-unit.ts';
 import { describeLeftoverUnit, hasReadLeftoverPrefix } from '../../fixes/leftover-unit.ts';
+import { warnOfAnyRejectedDeclaration } from '../../fixes/rejected-declaration.ts';
 import {
   addImpact,
   createFlanneldRestartFix,
@@ -45,15 +46,13 @@ import { checkPodBridge } from './pod-bridge.ts';
 const IPV6_FORWARDING = 'net.ipv6.conf.all.forwarding';
 
 /** Checks the local node: the flanneld process, its lease, `subnet.env`, the pod bridge and IP forwarding. */
-export function checkHost(
-  node: HostNode,
-  { site, leases, observed, report }: CheckContextWithLeases,
-): void {
+export function checkHost(node: HostNode, context: CheckContextWithLeases): void {
+  const { site, leases, observed, report } = context;
   const newHolder = storesSubnetsInKubernetes(site) ? undefined : findNewSubnetHolder(node, leases);
   if (newHolder) {
     reportReallocatedSubnet(node, newHolder, report);
   } else {
-    checkFlanneld(node, site, report);
+    checkFlanneld(node, context);
     checkLocalNodeHasLease(node, observed, report);
   }
   checkSubnetEnv(node, site, report);
@@ -119,7 +118,8 @@ function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: R
   });
 }
 
-function checkFlanneld(node: HostNode, site: Site, report: Report): void {
+function checkFlanneld(node: HostNode, context: CheckContext): void {
+  const { report } = context;
   const { flanneld } = node.host;
   if (flanneld === 'unseen') {
     report.skip(
@@ -127,13 +127,14 @@ function checkFlanneld(node: HostNode, site: Site, report: Report): void {
       "The host's processes are not visible from here, or `ps` cannot list them",
     );
   } else if (flanneld === 'stopped') {
-    reportStoppedFlanneld(node, site, report);
+    reportStoppedFlanneld(node, context);
   } else if (flanneld.complaint !== null) {
     reportFlanneldLogError(flanneld.complaint, node, report);
   }
 }
 
-function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void {
+function reportStoppedFlanneld(node: HostNode, context: CheckContext): void {
+  const { site, report } = context;
   if (storesSubnetsInKubernetes(site)) {
     report.warn('linux-flanneld', {
       message:
@@ -148,7 +149,7 @@ function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void
       'flanneld is not running. This node does not renew its lease or learn about new nodes.',
     remediation: {
       ...createFlanneldStartupFix({ verb: 'start' }),
-      interrupts: describeNewMacImpact(node, site) ?? 'nothing',
+      interrupts: describeNewMacImpact(node, context) ?? 'nothing',
     },
     advice: forFlanneldUnit(
       (unit) =>
@@ -159,7 +160,11 @@ function reportStoppedFlanneld(node: HostNode, site: Site, report: Report): void
 }
 
 /** flanneld keeps the MAC of an existing device, but gives a new device a random one. Returns null if no BIG-IP can be affected. */
-function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): string | null {
+function describeNewMacImpact(
+  { device, deviceName }: HostNode,
+  context: CheckContext,
+): string | null {
+  const { site } = context;
   if (device !== undefined || hasOnlyStaticRoutes(site)) return null;
 
   const bigips = vxlanBigips(site);
@@ -167,7 +172,7 @@ function describeNewMacImpact({ device, deviceName }: HostNode, site: Site): str
   if (bigips.length > 0 && bigips.every(hasPodRoutes))
     return `${impact} run ${nameCommand('apply')}, or until watch updates its entries.`;
   const annotate = nameCommand('apply', '--only nodes', '--kubeconfig FILE');
-  return `${impact} update the Node's annotations, and then restart CIS. To update them, run ${annotate} with access to etcd. ${describeRestartPrice(UNKNOWN_CIS)}`;
+  return `${impact} update the Node's annotations, and then restart CIS. To update them, run ${annotate} with access to etcd. ${describeRestartPrice(UNKNOWN_CIS)}${warnOfAnyRejectedDeclaration(context)}`;
 }
 
 function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Report): void {

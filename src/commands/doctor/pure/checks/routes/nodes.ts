@@ -8,7 +8,7 @@ import {
 } from '../../../../../core/flannel/annotations.ts';
 import type { Snapshot } from '../../../../../core/flannel/snapshot.ts';
 import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
-import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile, listCommands } from '../../../../../core/model/advice.ts';
 import type { NodeChange, Plan } from '../../../../../core/model/change.ts';
 import { type Finding, liveError } from '../../../../../core/model/finding.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
@@ -25,6 +25,7 @@ import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { warnOfAnyRejectedDeclaration } from '../../fixes/rejected-declaration.ts';
 import {
   addImpact,
   createFlanneldRestartFix,
@@ -77,7 +78,7 @@ export function checkNodesAgainstEtcd(
     if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
     const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
     reportNodeFinding(
-      finding,
+      addDeclarationWarning(finding, context),
       impact,
       finding.object === localNodeName,
       snapshot,
@@ -150,6 +151,13 @@ function reportFlanneldNotStarted(finding: Finding, report: Report): void {
     message: reason,
     causedBy: [failureOf([...etcdChecks, 'nodes-lease'])],
   });
+}
+
+/** The commands that give a cloned node a new MAC are followed by a restart of CIS. */
+function addDeclarationWarning(finding: Finding, context: CheckContext): Finding {
+  const { fix = '' } = finding;
+  if (!listCommands(fix).some(({ name }) => name === 'node pin-mac')) return finding;
+  return { ...finding, fix: advise`${fix}${warnOfAnyRejectedDeclaration(context)}` };
 }
 
 function reportNodeFinding(

@@ -163,6 +163,16 @@ describe.each([
     );
   });
 
+  it.each([
+    [{ version: '2.1.1', tunnel: 'fl-tunnel' }, true],
+    [{ version: '2.1.1', tunnel: null }, false],
+    [{ version: '1.14.0', tunnel: 'fl-tunnel' }, false],
+  ])('says whether a rejected declaration comes before a restart of %j', (cis, warns) => {
+    const { fix } = diagnoseApplications({ ...outdated, cis });
+    expect(fix).toContain('rollout restart');
+    expect(fix?.includes('AS3 rejects')).toBe(warns);
+  });
+
   const foreignMembers = members(['10.50.1.1'], 'up', { pool: '/k8s/Shared/other' });
   it.each([
     ['the pool is current', { device: { members: members(WEB_PODS, 'up') } }, 'Traffic'],

@@ -105,6 +105,93 @@ describe('the restart for a stale ARP entry', () => {
   });
 });
 
+describe('the warning about a declaration that AS3 rejects', () => {
+  const WARNING = 'AS3 rejects';
+  const withReleases = (...versions: (string | null)[]): Parts => ({
+    cisVersion: null,
+    cisDeployments: versions.flatMap((version) =>
+      PARTS_WITH_CIS.cisDeployments.map((cis) => ({ ...cis, version })),
+    ),
+    serviceSlices: healthySlices(),
+  });
+  const findArpFailure = (parts: Parts) =>
+    diagnoseSilentPod({}, parts).checks.find(({ id }) => id === 'bigip-arp');
+
+  it.each([
+    ['1.14.0', false],
+    ['2.0.0', true],
+    ['2.6.1', true],
+    ['2.7.0', false],
+    [null, true],
+  ])('withholds no restart of CIS %s (warns: %s)', (version, warns) => {
+    const failure = findArpFailure(withReleases(version));
+    expect(failure?.remediation?.commands).toEqual([RESTART]);
+    expect(failure?.advice?.includes(WARNING)).toBe(warns);
+  });
+
+  it.each<[string, Parts, boolean]>([
+    ['only the second CIS is affected', withReleases('1.14.0', '2.1.1'), true],
+    ['no Deployment was found', withReleases(), true],
+    ['the user names an affected release', { ...withReleases('2.7.0'), cisVersion: '2.1.1' }, true],
+    ['the user names a later release', { ...withReleases(null), cisVersion: '2.7.0' }, false],
+  ])('follows the releases if %s', (_, parts, warns) => {
+    expect(findArpFailure(parts)?.advice?.includes(WARNING)).toBe(warns);
+  });
+
+  const diagnoseWith = (fault: Parts) => (parts: Parts) =>
+    diagnoseSite({ ...parts, ...fault }).checks;
+  const lostPings = trace().pings.map((ping) => ({ ...ping, received: 0 }));
+  const linksWithoutVxlan = host().links.filter(({ vxlan }) => !vxlan);
+  const clone = node(13, { BackendData: { VtepMAC: macOf(12) } });
+
+  it.each([
+    [
+      'a late FDB record',
+      diagnoseWith({
+        host: NOT_READ,
+        bigip: read(
+          device({ fdb: device().fdb.slice(1), members: [DOWN_MEMBER, ...OTHER_MEMBERS] }),
+        ),
+        silent: [POD, '10.244.11.0'],
+      }),
+    ],
+    [
+      'a silent BIG-IP',
+      diagnoseWith({
+        bigip: NOT_READ,
+        host: read(host({ traces: [trace({ pings: lostPings })] })),
+      }),
+    ],
+    [
+      'a new MAC',
+      diagnoseWith({ host: read(host({ links: linksWithoutVxlan, flanneld: 'stopped' })) }),
+    ],
+    [
+      'a cloned node',
+      diagnoseWith({
+        bigip: NOT_READ,
+        keys: buildSnapshot({ leases: [...LEASES, clone] }),
+        nodes: read([kubeNode(11), kubeNode(12), kubeNode(13)]),
+      }),
+    ],
+    [
+      'an ARP entry that the BIG-IP does not list',
+      (parts: Parts) => {
+        const oldDevice = { version: '13.1.1', arp: [] };
+        const diagnosis = diagnoseSilentPod(oldDevice, { ...parts, requestedPodIPs: [POD] });
+        const destinations = resolvePingDestinations([POD], diagnosis.site);
+        return findCausesOfLoss(destinations, new Set([POD, 'bigip-1']), diagnosis);
+      },
+    ],
+  ])('accompanies the restart for %s, only with an affected release', (_, listChecks) => {
+    expect(JSON.stringify(listChecks(withReleases('2.6.1')))).toContain(WARNING);
+
+    const laterReport = JSON.stringify(listChecks(withReleases('2.7.0')));
+    expect(laterReport).toContain('restart CIS');
+    expect(laterReport).not.toContain(WARNING);
+  });
+});
+
 describe("the cause of a BIG-IP's lost ping to a pod", () => {
   function listCauses(state: Partial<DeviceState> = {}, parts: Parts = {}) {
     const diagnosis = diagnoseSilentPod(state, { requestedPodIPs: [POD], ...parts });
