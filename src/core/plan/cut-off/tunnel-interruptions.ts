@@ -1,5 +1,6 @@
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
-import { type Change, filterDeviceChanges } from '../../model/change.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { type Change, type DeviceChange, filterDeviceChanges } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
@@ -18,8 +19,8 @@ export function checkTunnelInterruptions(
     if (!device?.tunnel) return [];
 
     const deviceChanges = filterDeviceChanges(changes, name);
-    const oldPort = (device.tunnelProfile ?? device.profile)?.port;
-    const newPort = simulateChanges(device, deviceChanges).profile?.port;
+    const oldPort = findTunnelPort(device, []);
+    const newPort = findTunnelPort(device, deviceChanges);
     const changesPort = oldPort !== undefined && newPort !== undefined && oldPort !== newPort;
     // A tunnel that gets the port of the network config in etcd is being repaired.
     const isRepair = newPort === storedPort;
@@ -36,4 +37,13 @@ export function checkTunnelInterruptions(
       place: name,
     };
   });
+}
+
+/** Returns the port of the profile that the tunnel uses after the changes. That need not be the profile that the site file names. */
+function findTunnelPort(device: DeviceState, changes: readonly DeviceChange[]): number | undefined {
+  const profilePath = simulateChanges(device, changes).tunnel?.profile;
+  const knownProfiles = [device.profile, device.tunnelProfile];
+  const profile = knownProfiles.find((candidate) => candidate?.path === profilePath) ?? null;
+  const profileChanges = changes.filter(({ object }) => object === profilePath);
+  return simulateChanges({ ...device, profile }, profileChanges).profile?.port;
 }

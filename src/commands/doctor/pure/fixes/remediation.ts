@@ -8,6 +8,7 @@ import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
+import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
 import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
@@ -63,7 +64,7 @@ export function suggestApply(
 export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.
   const findings = listCutOffWarnings(previewWrites(plan, observed), observed, site).filter(
-    ({ rule }) => rule !== 'tunnel-interrupted',
+    ({ rule }) => rule !== 'tunnel-interrupted' || !rejectsBackend(site, observed, () => true),
   );
   const warnings = warnAboutOtherNetwork({ ...plan, findings }, observed).findings;
   return warnings.map(({ message }) => message).join(' ') || 'nothing';
