@@ -38,6 +38,11 @@ function expectPingResults(pings: LabResult['pings']): void {
   expect(pings.onOtherPort).toEndWith(2, {
     stdout: ['UDP port 7890', 'no tunnel', 'another port'],
   });
+  expect(pings.restartedDevices).toEqual({
+    withOtherPort: { port: 7890, hasNewMac: true },
+    withoutPort: { port: 7890, hasNewMac: false },
+    withDefaultPort: { port: 8472, hasNewMac: true },
+  });
   for (const result of [pings.withCisEntries, pings.withoutAutoLastHop, pings.onOtherPort])
     expect(result.stdout).not.toContain('--iface');
 

@@ -43,7 +43,7 @@ export async function pingInEachState(lab: EtcdLab, pingWithoutSiteFile: Ping) {
     onBusyNode,
     ...withArpEntriesOnly,
     onWrongInterface: await pingFromWrongInterface(lab, ping),
-    onOtherPort: await pingOtherPort(lab, ping),
+    ...(await pingOtherPort(lab, ping)),
   };
 }
 
@@ -72,17 +72,28 @@ async function pingFromWrongInterface(lab: EtcdLab, ping: Ping): Promise<ShellRe
   return result;
 }
 
-/** flannel uses the UDP port 7890, and the tunnel still listens on 8472. */
-async function pingOtherPort({ node, etcd }: EtcdLab, ping: Ping): Promise<ShellResult> {
+/** flannel moves to the UDP port 7890 and back, while the tunnel listens on 8472. */
+async function pingOtherPort({ node, etcd }: EtcdLab, ping: Ping) {
   const original = (await etcd.config()) ?? '';
-  const config = { ...JSON.parse(original), Backend: { Type: 'vxlan', Port: 7890 } };
-  await etcd.put('config', JSON.stringify(config), 'for-ever');
-  await node.start();
-  const result = await ping();
+  const restartWithPort = async (Port: number | undefined) => {
+    const oldMac = node.mac;
+    const config = { ...JSON.parse(original), Backend: { Type: 'vxlan', Port } };
+    await etcd.put('config', JSON.stringify(config), 'for-ever');
+    await node.start();
+    const device = await runInNamespaceOrThrow(node.spec.name, 'ip -d link show flannel.1');
+    return { port: Number(/dstport (\d+)/.exec(device)?.[1]), hasNewMac: node.mac !== oldMac };
+  };
 
+  const withOtherPort = await restartWithPort(7890);
+  const onOtherPort = await ping();
+  const withoutPort = await restartWithPort(undefined);
+  const withDefaultPort = await restartWithPort(8472);
+
+  // A device that did not exist gets the node's usual MAC, which CIS still has.
   await etcd.put('config', original, 'for-ever');
+  await runInNamespaceOrThrow(node.spec.name, 'ip link del flannel.1');
   await node.start();
-  return result;
+  return { onOtherPort, restartedDevices: { withOtherPort, withoutPort, withDefaultPort } };
 }
 
 /** Pings a BIG-IP that replies only to the addresses for which it has an ARP entry. */

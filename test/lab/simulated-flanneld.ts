@@ -51,12 +51,15 @@ interface RemoteVtep extends Vtep {
 
 const VALID_LEASE_KEY = /^[\d.]+-\d+(&[\da-f:]+-\d+)?$/;
 
+const KERNEL_VXLAN_PORT = 8472;
+
 /** The MAC of a device that flanneld recreates while it is running. */
 const RECREATED_DEVICE_MAC = 'de:ad:00:00:00:28';
 
 export class SimulatedFlanneld {
   #vni = 1;
-  #port = 8472;
+  /** The config's `Port`, or 0 if it has none. */
+  #port = 0;
   #seenLeases: ReadonlyMap<string, RemoteLease> = new Map();
   /** The leases for which entries were created. A lease is missing if its event was lost. */
   readonly #handledLeases = new Map<string, RemoteLease>();
@@ -74,9 +77,9 @@ export class SimulatedFlanneld {
   /**
    * Creates the VXLAN devices and subnet.env, and returns the lease that the node has to publish.
    *
-   * @param mac the MAC for the IPv4 device, unless an existing device is reused
+   * @param mac the MAC for the IPv4 device, unless that device exists already
    */
-  async start({ VNI = 1, Port = 8472 }: VxlanBackend, mac: string): Promise<LeaseDocument> {
+  async start({ VNI = 1, Port = 0 }: VxlanBackend, mac: string): Promise<LeaseDocument> {
     const { machine } = this;
     const { ipv6NodeNumber, spec } = machine;
     this.#vni = VNI;
@@ -139,16 +142,17 @@ export class SimulatedFlanneld {
 
   /**
    * Creates a VXLAN device and returns its MAC. An existing device is reused if its VXLAN settings
-   * match.
+   * match. Its port is compared only if the config has one. A replaced device gets a random MAC.
    */
   private async ensureDevice({ device, address, publicIP, mac }: Vtep): Promise<string> {
     const vxlanSettings = `vxlan id ${this.#vni} local ${publicIP} dev eth0`;
+    const portPattern = this.#port === 0 ? '' : `.*dstport ${this.#port} `;
     const mtu = device === this.ipv6Device ? 1430 : 1450;
     const actualMac = await runInNamespaceOrThrow(
       this.machine.spec.name,
-      `ip -d link show ${device} 2>/dev/null | grep -q '${vxlanSettings} .*dstport ${this.#port}' || {
-         ip link del ${device} 2>/dev/null || true
-         ip link add ${device} address ${mac} type ${vxlanSettings} dstport ${this.#port} nolearning; }
+      `ip -d link show ${device} 2>/dev/null | grep -q '${vxlanSettings} ${portPattern}' || {
+         if ip link del ${device} 2>/dev/null; then mac_option=; else mac_option='address ${mac}'; fi
+         ip link add ${device} $mac_option type ${vxlanSettings} dstport ${this.#port || KERNEL_VXLAN_PORT} nolearning; }
        ip link set ${device} up mtu ${mtu}; ip addr replace ${address} dev ${device}
        sysctl -qw net.ipv4.conf.${device.replace('.', '/')}.rp_filter=0
        cat /sys/class/net/${device}/address`,

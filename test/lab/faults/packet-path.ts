@@ -302,6 +302,9 @@ export const PACKET_PATH_FAULTS: readonly LabFault[] = [
       await lab.runRemediation('flannel-bigip apply');
       await lab.runRemediation('firewall-cmd --add-port=8473/udp');
       await lab.runRemediation('systemctl restart flanneld   # on every node');
+      // The new port has given the nodes new MACs.
+      await lab.runRemediation('flannel-bigip apply --only nodes');
+      await lab.runRemediation('kubectl -n kube-system rollout restart deployment/cis');
     },
   },
   {

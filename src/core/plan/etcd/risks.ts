@@ -1,9 +1,10 @@
 import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
+import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
-import type { NetworkConfig } from '../../flannel/network-config.ts';
+import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { describeOtherClusterId, findUnexpectedClusterId } from '../../leases/cluster-id.ts';
@@ -34,9 +35,9 @@ export function assessConfigRisks(
     risks.push({ ...configRisk, id: 'node-subnets-change', message });
   }
 
-  const tunnelChanges = current === null ? [] : describeTunnelChanges(current, desired);
-  for (const settingChange of tunnelChanges) {
-    const message = `${settingChange}, which affects ${pluralize(nodeLeases.length, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+  const messages =
+    current === null ? [] : describeTunnelChanges(current, desired, nodeLeases.length);
+  for (const message of messages) {
     risks.push({ ...configRisk, id: 'tunnel-settings-change', message });
   }
   return risks;
@@ -113,16 +114,43 @@ export function assessForeignLeaseRisks(
 }
 
 /** Describes changes of the backend, address family, VNI and VXLAN port, which must be identical on all nodes. */
-function describeTunnelChanges(current: NetworkConfig, desired: NetworkConfig): string[] {
+function describeTunnelChanges(
+  current: NetworkConfig,
+  desired: NetworkConfig,
+  nodeCount: number,
+): string[] {
   const formatFamilies = (config: NetworkConfig) =>
     [config.ipv4 && 'IPv4', config.ipv6 && 'IPv6'].filter(Boolean).join(' and ');
-  const settings: [label: string, before: string | number, after: string | number][] = [
+  const portNote = describePortEffect(current, desired);
+  const settings: [
+    label: string,
+    before: string | number,
+    after: string | number,
+    note?: string,
+  ][] = [
     ['The flannel backend', current.backendType.toLowerCase(), desired.backendType.toLowerCase()],
     ['The address family', formatFamilies(current), formatFamilies(desired)],
     ['The VNI', current.vxlan.vni, desired.vxlan.vni],
-    ['The VXLAN port', effectiveVxlanPort(current), effectiveVxlanPort(desired)],
+    ['The VXLAN port', effectiveVxlanPort(current), effectiveVxlanPort(desired), portNote],
   ];
   return settings
     .filter(([, before, after]) => before !== after)
-    .map(([label, before, after]) => `${label} changes from ${before} to ${after}`);
+    .map(([label, before, after, note]) => {
+      const message = `${label} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+      return note ? `${message} ${note}` : message;
+    });
+}
+
+/**
+ * A starting flanneld recreates a VXLAN device whose settings differ from the config, but compares the port only if the config has one
+ * (`vxlanLinksIncompat`). Returns an empty string if the backend changes too.
+ */
+function describePortEffect(current: NetworkConfig, desired: NetworkConfig): string {
+  if (!isVxlan(current) || !isVxlan(desired)) return '';
+
+  const { port, vni, gbp } = desired.vxlan;
+  const keepsDevice = port === 0 && vni === current.vxlan.vni && gbp === current.vxlan.gbp;
+  return keepsDevice
+    ? `But the new config has no Port, so a flanneld that already uses ${current.vxlan.port} keeps that port even after a restart. Instead of this plan, apply a config with Port: ${DEFAULT_VXLAN_PORT}.`
+    : "A new port can give each node a new MAC, and a BIG-IP's tunnel cannot reach that node's pods until it has the MAC.";
 }

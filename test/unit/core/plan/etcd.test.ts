@@ -420,7 +420,7 @@ describe('a plan for a config that differs', () => {
       'another port',
       { Backend: { Type: 'vxlan', Port: 4789 } },
       [
-        'The VXLAN port changes from 8472 to 4789, which affects 3 running nodes. Pods may be unable to reach each other until flanneld has restarted on every node.',
+        "The VXLAN port changes from 8472 to 4789, which affects 3 running nodes. Pods may be unable to reach each other until flanneld has restarted on every node. A new port can give each node a new MAC, and a BIG-IP's tunnel cannot reach that node's pods until it has the MAC.",
       ],
     ],
     ["the kernel's port spelt out", { Backend: { Type: 'vxlan', Port: 8472 } }, []],
@@ -436,6 +436,21 @@ describe('a plan for a config that differs', () => {
     const next = buildSite({ network: { ...NETWORK, ...network } });
     const snapshot = buildSnapshot({ leases: [bigipReservation, node(20), node(21), node(30)] });
     expect(listRiskMessages(planSite(next, snapshot).risks)).toEqual(risks);
+  });
+
+  const KEPT_PORT = /keeps that port.*Instead of this plan, apply a config with Port: 8472\.$/;
+  it.each([
+    ['is removed', 4789, {}, KEPT_PORT],
+    ['becomes 0', 4789, { Port: 0 }, KEPT_PORT],
+    ['becomes 8472', 4789, { Port: 8472 }, /new MAC/],
+    ['is removed, and a new VNI creates another device', 4789, { VNI: 7 }, /new MAC/],
+    ['is removed, and GBP recreates the device', 4789, { GBP: true }, /new MAC/],
+    ['8472 is removed', 8472, {}, /^$/],
+  ])('says what flanneld does if the Port %s', (_, Port, backend, expected) => {
+    const next = buildSite({ network: { ...NETWORK, Backend: { Type: 'vxlan', ...backend } } });
+    const config = { ...NETWORK, Backend: { Type: 'vxlan', Port } };
+    const snapshot = buildSnapshot({ config, leases: [bigipReservation, node(20)] });
+    expect(listRiskMessages(planSite(next, snapshot).risks).join(' ')).toMatch(expected);
   });
 
   it('reports no disruptive change for the VNI that nodes still use, even if etcd has another', () => {
