@@ -5,6 +5,9 @@ import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { CONFIG_VALUE, DEFAULT_SITE_YAML, ETCD_PREFIX, nodeLease } from '../support/sites.ts';
 
+const WAIT_BEFORE_APPLY =
+  /until `flannel-bigip list` shows the node's new subnet.*v0\.12.*second start.*`flannel-bigip apply`/;
+
 /** Situations that people have reported: doctor names the cause, and its commands end the fault. */
 class Cluster {
   readonly folder = temporaryFolder({
@@ -61,15 +64,13 @@ describe("a node that has taken the BIG-IP's subnet", () => {
     expect(fault).toMatchObject({
       message:
         'flannel has allocated the subnet of bigip-1 to node 10.1.10.21. The allocation range in etcd includes that subnet.',
-      fix: [
-        'flannel-bigip apply',
-        'systemctl restart flanneld   # on 10.1.10.21',
-        'flannel-bigip apply',
-      ],
+      fix: ['flannel-bigip apply', 'systemctl restart flanneld   # on 10.1.10.21'],
+      advice: expect.stringMatching(WAIT_BEFORE_APPLY),
     });
 
     const first = await cluster.run('apply --confirm site-a');
     expect(first.stderr).toMatch(/drain the node,? and restart its flanneld/i);
+    expect(first.stderr).toMatch(WAIT_BEFORE_APPLY);
     expect(cluster.keys[`${ETCD_PREFIX}/config`]).toMatchObject({ value: CONFIG_VALUE });
     cluster.lease('10.244.31.0', '10.1.10.21', '10.244.100.0');
     expect(await cluster.run('apply --yes')).toEndWith(0);

@@ -116,8 +116,20 @@ describe('node annotate --wait on a host whose kubelet uses a second NIC', () =>
     const result = await node.annotate();
 
     expect(result).toEndWith(0, { stdout: ['The Node was not annotated', 'node-ambiguous'] });
+    expect(result.stdout).not.toContain('restart flanneld');
     expect(result.stdout).not.toContain('annotations match');
     expect(node.readAnnotations()).toEqual(annotations);
+  });
+
+  it("names the restart of flanneld if the lease to delete has this host's MAC", async () => {
+    const annotations = buildFlannelAnnotations(OLD_IP, MAC);
+    const leases: Leases = [
+      [OLD_IP, MAC],
+      [IP, MAC],
+    ];
+    const node = await startNode({ leases, internalIP: SECOND_NIC_IP, annotations });
+
+    expect(await node.annotate()).toEndWith(0, { stdout: ['node-ambiguous', 'restart flanneld'] });
   });
 });
 

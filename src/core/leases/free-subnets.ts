@@ -48,10 +48,12 @@ export function suggestMoreSubnets(range: AllocationRange, leases: readonly Leas
   const widestRange = getDefaultAllocationRange(network, subnetLen);
   const canWiden =
     countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
-  if (canWiden) return 'Widen the allocation range before you add nodes.';
 
   const keyPrefix = family === 4 ? '' : 'IPv6';
-  return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets.`;
+  const selfIpAdvice = `If you enlarge ${keyPrefix}Network, a tunnel self IP with the mask /${network.length} needs the new mask too, or the BIG-IP cannot reach nodes outside ${formatSubnet(network)}.`;
+  if (canWiden)
+    return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. ${selfIpAdvice}`;
+  return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${selfIpAdvice}`;
 }
 
 function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {

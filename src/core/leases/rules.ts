@@ -45,6 +45,12 @@ import { findNestedNetwork, mayBeNestedConfig } from './nested-network.ts';
 export const OTHER_SUBNET_FIX =
   'Give the BIG-IP a different subnet. A restart of flanneld does not move the node, because the allocation range includes its subnet.';
 
+/**
+ * Follows the restart of flanneld that moves a node off a BIG-IP's subnet. flannel v0.8 to v0.17 deletes the node's lease and exits. At its
+ * next start, it deletes any lease for the subnet in `subnet.env`, so the BIG-IP's lease must not exist yet.
+ */
+export const APPLY_AFTER_NODE_HAS_MOVED = advise`Wait until ${citeCommand('list')} shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run ${citeCommand('apply')}, or that start deletes the BIG-IP's new lease.`;
+
 /** Checks every lease, individually and against the others. Returns the findings by etcd key. */
 export function checkLeases(store: DecodedSnapshot): Map<string, Finding[]> {
   const findingsByKey = new Map<string, Finding[]>();
@@ -316,14 +322,13 @@ function checkConflictsWithNodeLease(
     const message = `Subnet ${formatSubnet(sharedSubnet)} of ${bigip.name} is already in use by ${nodeLabel}.`;
     // While the allocation range in etcd includes the node's subnet, a restart of flanneld gives the node that subnet again.
     const mustNarrowRange = config !== null && keepsSubnetOnRestart(nodeLease, config);
-    const apply = citeCommand('apply');
     const moveNode = mustNarrowRange
-      ? advise`run ${apply} to narrow the allocation range, drain the node, and restart its flanneld. Then run ${apply} again.`
-      : advise`drain the node and restart its flanneld. Then run ${apply}.`;
+      ? advise`run ${citeCommand('apply')} to narrow the allocation range, drain the node, and restart its flanneld.`
+      : 'drain the node and restart its flanneld.';
     const isNodeStaying = desiredConfig && keepsSubnetOnRestart(nodeLease, desiredConfig);
     const fix = isNodeStaying
       ? OTHER_SUBNET_FIX
-      : advise`Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, ${moveNode}`;
+      : advise`Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, ${moveNode} ${APPLY_AFTER_NODE_HAS_MOVED}`;
     // In all flannel versions, a running node keeps using its subnet until flanneld restarts.
     findings.push({ ...toError('subnet-held-by-node', message, fix), leavesOut: true });
   }

@@ -16,7 +16,12 @@ import {
   planAnnotations,
   planMatchedAnnotations,
 } from './annotations.ts';
-import { createLeaseLookupByNode, toValidVxlanLease, type ValidVxlanLease } from './match-nodes.ts';
+import {
+  adviseRestartIfMacIsShared,
+  createLeaseLookupByNode,
+  toValidVxlanLease,
+  type ValidVxlanLease,
+} from './match-nodes.ts';
 
 /** This host's end of flannel's tunnel. */
 export interface LocalVtep {
@@ -110,6 +115,7 @@ function planNodeWithOtherLease(
 
   // On a host with several interfaces, the kubelet and flanneld can use different ones. Waiting would then change nothing.
   const message = `${mismatch} The Node was not annotated. Either flanneld now uses another address, or this host is a clone of another node.`;
-  const fix = `If this host is not a clone, delete lease ${nodeLease.name}. Then run the following, and annotate the Node again:\n  kubectl annotate --overwrite node ${quoteShellWord(name)} ${PUBLIC_IP}=${lease.publicIP}`;
+  const restart = adviseRestartIfMacIsShared(name, [nodeLease, lease]);
+  const fix = `If this host is not a clone, delete lease ${nodeLease.name}.${restart} Then run the following, and annotate the Node again:\n  kubectl annotate --overwrite node ${quoteShellWord(name)} ${PUBLIC_IP}=${lease.publicIP}`;
   return buildNodesPlan([], [liveWarning('node-ambiguous', name, message, fix)]);
 }

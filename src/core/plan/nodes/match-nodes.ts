@@ -156,11 +156,24 @@ function reportUnmatchedNode(
 
   const names = leases.map((lease) => lease.name).join(' and ');
   const message = `The IP addresses of Node ${node} match ${leases.length} leases: ${names}. Its flanneld uses only one of them.`;
-  const fix = 'Delete the unused lease, or wait until it expires.';
+  const fix = `Delete the unused lease, or wait until it expires.${adviseRestartIfMacIsShared(node, leases)}`;
   return {
     ...liveError('node-ambiguous', node, message, fix),
     nodes: leases.map(({ name }) => name),
   };
+}
+
+/**
+ * Nodes have one FDB entry for each MAC, which they can delete together with a node's unused lease. Returns advice with a leading
+ * space, or an empty string if each of the node's leases has its own MAC.
+ */
+export function adviseRestartIfMacIsShared(
+  node: string,
+  leases: readonly ValidVxlanLease[],
+): string {
+  const macs = new Set(leases.map(({ mac }) => mac));
+  if (macs.size === leases.length) return '';
+  return ` Once that lease is gone, restart flanneld on ${node}. The leases share a MAC, so the node can be cut off until that restart.`;
 }
 
 function findDuplicates(

@@ -47,25 +47,25 @@ const almostFull = Array.from({ length: 19 }, (_, i) => node(80 + i));
 const CASES: readonly LiveCase[] = [
   [
     'subnet-held-by-node',
-    'error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Then run `flannel-bigip apply`.',
+    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
     { leases: [node(1, {}, BIGIP_KEY)] },
     { leases: [node(99), reservation('10.244.101.0-24', RESERVATION)] },
   ],
   [
     'subnet-held-by-node',
-    'error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, run `flannel-bigip apply` to narrow the allocation range, drain the node, and restart its flanneld. Then run `flannel-bigip apply` again.',
+    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, run `flannel-bigip apply` to narrow the allocation range, drain the node, and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
     { config: { ...NETWORK, SubnetMax: undefined }, leases: [node(1, {}, BIGIP_KEY)] },
     { config: { ...NETWORK, SubnetMax: undefined }, leases: [node(99)] },
   ],
   [
     'subnet-held-by-node',
-    'error, leaves it out, at 10.244.100.128-25: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.128-25 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Then run `flannel-bigip apply`.',
+    "error, leaves it out, at 10.244.100.128-25: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.128-25 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
     { leases: [node(1, {}, '10.244.100.128-25')] },
     { leases: [node(1, {}, '10.244.101.0-25')] },
   ],
   [
     'subnet-held-by-node',
-    'error, leaves it out, at 10.244.20.0-24&fd00:10:244:64::-64: Subnet fd00:10:244:64::/64 of bigip-1 is already in use by the node with lease 10.244.20.0-24&fd00:10:244:64::-64 (10.1.10.20). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Then run `flannel-bigip apply`.',
+    "error, leaves it out, at 10.244.20.0-24&fd00:10:244:64::-64: Subnet fd00:10:244:64::/64 of bigip-1 is already in use by the node with lease 10.244.20.0-24&fd00:10:244:64::-64 (10.1.10.20). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
     { config: DUAL_NETWORK, leases: [node(20, v6Data, '10.244.20.0-24&fd00:10:244:64::-64')] },
     { config: DUAL_NETWORK, leases: [node(20, v6Data, DUAL_NODE)] },
     dualSite,
@@ -111,14 +111,14 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes.',
+    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, a tunnel self IP with the mask /16 needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
     { config: smallNetwork, leases: full },
     { config: smallNetwork, leases: full.slice(1) },
     smallSite,
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range is nearly exhausted: 1 of 20 subnets are free. Widen the allocation range before you add nodes.',
+    'warning at -: The IPv4 allocation range is nearly exhausted: 1 of 20 subnets are free. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, a tunnel self IP with the mask /16 needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
     { config: mediumNetwork, leases: almostFull },
     { config: mediumNetwork, leases: almostFull.slice(1) },
     buildSite({ network: mediumNetwork }),

@@ -190,6 +190,15 @@ describe('a failed or ambiguous match', () => {
     expect(result.matches).toEqual([]);
   });
 
+  it.each([
+    ['the same MAC', macOf(21), true],
+    ['different MACs', macOf(22), false],
+  ])('says whether flanneld needs a restart if two such leases have %s', (_, VtepMAC, isNeeded) => {
+    const both = kubeNode(21, { internalIPs: ['10.1.10.21', '10.1.10.22'] });
+    const { fixes } = match([both], [lease(21), lease(22, { BackendData: { VtepMAC } })]);
+    expect(String(fixes[0]).includes('restart flanneld on node-21')).toBe(isNeeded);
+  });
+
   it('reports Nodes without a lease, and leases without a Node only if all Nodes were read', () => {
     const [nodes, leases] = [[kubeNode(21)], [lease(22)]];
     expect(match(nodes, leases).rules).toEqual([

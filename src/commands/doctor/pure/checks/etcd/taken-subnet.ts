@@ -1,7 +1,11 @@
 import { keepsSubnetOnRestart } from '../../../../../core/flannel/allocation.ts';
 import type { StoredLease } from '../../../../../core/flannel/snapshot.ts';
 import { filterNodeLeases } from '../../../../../core/leases/bigip-lease.ts';
-import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../../../core/leases/rules.ts';
+import {
+  APPLY_AFTER_NODE_HAS_MOVED,
+  findBigipSubnetHeldByNode,
+  OTHER_SUBNET_FIX,
+} from '../../../../../core/leases/rules.ts';
 import { citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange } from '../../../../../core/model/change.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
@@ -40,7 +44,8 @@ export function reportTakenBigipSubnets(
   const applyCommand = citeCommand('apply');
   const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeIPs });
   const remediation = {
-    commands: [...restartFix.commands, applyCommand],
+    // The `apply` that writes the lease must wait, so it is not among the commands to paste.
+    commands: restartFix.commands,
     interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
   };
   const isAnyNodeStaying = nodes.some((node) => keepsSubnetOnRestart(node, site.network.config));
@@ -50,7 +55,9 @@ export function reportTakenBigipSubnets(
     message: `flannel has allocated the subnet of ${truncatedList(bigipNames)} to node ${nodeList}.${reason}`,
     subjects: bigipNames,
     ...(configChange ? formatExpectedAndFound(configChange.fields) : {}),
-    ...(isAnyNodeStaying ? { advice: OTHER_SUBNET_FIX } : { remediation }),
+    ...(isAnyNodeStaying
+      ? { advice: OTHER_SUBNET_FIX }
+      : { remediation, advice: APPLY_AFTER_NODE_HAS_MOVED }),
     impact: MAY_BREAK_ALL_PATHS,
   });
   if (configChange) {
