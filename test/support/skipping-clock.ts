@@ -15,6 +15,7 @@ const MAX_SKIPPED_MS = 15_000;
 export class SkippingClock implements Clock {
   #skippedMs = 0;
   #areSleepsSuspended = false;
+  #areTimersSkipped = false;
   #frozenAt: number | null = null;
   /** Holds a function for each pending sleep, which adjusts that sleep to the current time. */
   readonly #sleepSchedulers = new Set<() => void>();
@@ -58,7 +59,18 @@ export class SkippingClock implements Clock {
   }
 
   startTimer(delayMs: number, onTimeout: () => void): () => void {
-    return systemClock.startTimer(delayMs, onTimeout);
+    if (!this.#areTimersSkipped) return systemClock.startTimer(delayMs, onTimeout);
+    const cancellation = new AbortController();
+    const { signal } = cancellation;
+    void this.sleep(delayMs, signal).then(() => {
+      if (!signal.aborted) onTimeout();
+    });
+    return () => cancellation.abort();
+  }
+
+  /** Makes the timers that start from now on follow skipped time, as sleeps do. */
+  skipTimersToo(): void {
+    this.#areTimersSkipped = true;
   }
 
   /** Skips ahead. Sleeps that become due end in the next turn of the event loop, and the others end sooner. */

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BACKEND_DATA, BACKEND_TYPE, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
 import { LabCluster } from '../lab/kubernetes/cluster.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
+import { holdNextRequest } from '../support/bigip/held-requests.ts';
 import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -22,11 +23,16 @@ const PEER_IP = '10.1.10.246';
 const NEW_IP = '10.1.10.247';
 const TYPO = '10.1.10.254';
 const NAT_IP = '192.0.2.45';
+const MOVED_ANNOTATIONS = {
+  [PUBLIC_IP]: NEW_IP,
+  [BACKEND_DATA]: JSON.stringify({ VtepMAC: NEW_MAC }),
+};
 const NODES = '/api/v1/nodes';
 const POLL_INTERVAL_MS = 3_600_000;
 
 const WITHHELD = 'Failed to reconcile the Node of bigip-1';
 const UNREADABLE = 'Failed to read from bigip-1';
+const WAITING = 'Waiting for bigip-1';
 const MAY_LOSE_PODS = 'may no longer reach any pod';
 const NODE_WRITE = '"place":"nodes","action"';
 
@@ -320,7 +326,7 @@ bigips: ${JSON.stringify(bigips)}
     it('follows the new site file after it has undone a move that it could not see', async () => {
       await start();
       await makeUnreadable();
-      await annotate({ [PUBLIC_IP]: NEW_IP, [BACKEND_DATA]: JSON.stringify({ VtepMAC: NEW_MAC }) });
+      await annotate(MOVED_ANNOTATIONS);
       await untilEndpoint(IP, NEW_MAC);
       expect(watch.listRecords(MAY_LOSE_PODS)).toHaveLength(1);
 
@@ -365,6 +371,86 @@ bigips: ${JSON.stringify(bigips)}
       writeSite([{ ...manage(successor), publicIP: PEER_IP, vtepMAC: OTHER_MAC }]);
 
       await untilEndpoint(PEER_IP, OTHER_MAC);
+    });
+  });
+
+  describe('while the list of ARP entries hangs', () => {
+    async function startAndHoldList() {
+      await start();
+      await untilReady();
+      watch.clock.skipTimersToo();
+      return holdNextRequest(device, 'net/arp');
+    }
+
+    it('warns once, stays ready, and repairs the Node after the read', async () => {
+      const list = await startAndHoldList();
+      await annotateMac(OTHER_MAC);
+      await list.untilArrived();
+
+      await watch.untilLogged(WAITING);
+      watch.clock.advance(30_000);
+      expect((await watch.fetchReadiness()).ok).toBe(true);
+      expect(await readEndpoint()).toEqual([IP, OTHER_MAC]);
+
+      list.release();
+      await untilEndpoint(IP, MAC);
+      expect(watch.listRecords(WAITING)).toMatchObject([
+        { level: 'warn', reason: expect.stringContaining('net/arp') },
+      ]);
+    });
+
+    it('warns if a repair waits for the first read', async () => {
+      const list = holdNextRequest(device, 'net/arp');
+      writeSite([{ vtepMAC: MAC }]);
+      watch = await startWatch(site);
+      watch.clock.skipTimersToo();
+      await list.untilArrived();
+      await watch.untilMetric('nodes 2');
+      watch.clock.advance(8_000);
+      await cluster.must('admin', 'POST', NODES, leaseNode(153, 77));
+      await watch.untilMetric('nodes 3');
+      expect(watch.listRecords(WAITING)).toEqual([]);
+
+      await annotateMac(OTHER_MAC);
+      await watch.untilLogged(WAITING);
+      list.release();
+      await untilEndpoint(IP, MAC);
+    });
+
+    it('does not undo a move, although the read takes 30 seconds', async () => {
+      const moved = [{ publicIP: NEW_IP }];
+      await start();
+      watch.clock.skipTimersToo();
+      // `apply` reads the list too, so the test itself makes the move's last write.
+      await applyToDeviceOnly(moved);
+      const list = holdNextRequest(device, 'net/arp');
+      await annotate(MOVED_ANNOTATIONS);
+      await list.untilArrived();
+      watch.clock.advance(30_000);
+      await watch.untilLogged(WAITING);
+
+      list.release();
+      await watch.untilLogged(`local address is ${NEW_IP}, but the site file specifies ${IP}`);
+      writeSite(moved);
+      await untilReady();
+      expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
+      expect(watch.listRecords(NODE_WRITE)).toEqual([]);
+    });
+
+    it('reads the BIG-IP again if the Node has changed during the read', async () => {
+      const list = await startAndHoldList();
+      await annotate({ [PUBLIC_IP]: TYPO });
+      await list.untilArrived();
+      await applyCopy([{ publicIP: NEW_IP }]);
+      await watch.until('the event of the move', async () =>
+        (await watch.fetchPage()).includes(NEW_IP),
+      );
+
+      list.release();
+      await watch.untilLogged(`local address is ${NEW_IP}, but the site file specifies ${IP}`);
+      expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
+      expect(watch.listRecords('another client changed it')).toEqual([]);
+      expect(watch.listRecords(NODE_WRITE)).toEqual([]);
     });
   });
 

@@ -19,7 +19,12 @@ import type { Condition } from './log.ts';
 import { PoolReader, type PoolReaderContext } from './pools/pool-reader.ts';
 import { isSameConfiguration } from './same-configuration.ts';
 import { attemptRead, type Reconciler, type RoundResult, type WatchSession } from './session.ts';
-import { RETRY_INTERVAL_MS, SAVE_INTERVAL_MS, UNAVAILABLE_POLL_INTERVAL_MS } from './timing.ts';
+import {
+  LATE_REPAIR_WARNING_MS,
+  RETRY_INTERVAL_MS,
+  SAVE_INTERVAL_MS,
+  UNAVAILABLE_POLL_INTERVAL_MS,
+} from './timing.ts';
 
 type PollerContext = PoolReaderContext &
   Pick<
@@ -52,6 +57,7 @@ export class BigipPoller implements Reconciler {
   #lastRead: Promise<unknown> = Promise.resolve();
   /** The writes that have succeeded since the latest read began. That read may have missed them. */
   #writesSinceRead: readonly ManualStep[] = [];
+  #isRepairWaiting = false;
 
   constructor(
     readonly session: PollerContext,
@@ -101,6 +107,33 @@ export class BigipPoller implements Reconciler {
     await this.queueRead(async () => {
       if (isReadable()) this.publishToSession(await this.readConfiguration({ isUrgent: true }));
     });
+  }
+
+  /** Reads the configuration again before the BIG-IP's lease or Node is repaired. */
+  async rereadBeforeRepair(): Promise<void> {
+    const read = this.rereadConfiguration();
+    this.warnIfRepairIsLate(read);
+    await read;
+  }
+
+  /** Logs one warning if a read, by default the one in progress, delays the repair of the BIG-IP's lease or Node for long. */
+  warnIfRepairIsLate(read: Promise<unknown> = this.#lastRead): void {
+    const { session, provider, name } = this;
+    if (this.#isRepairWaiting || session.writer.areWritesDisabled) return;
+
+    this.#isRepairWaiting = true;
+    const cancelWarning = session.clock.startTimer(LATE_REPAIR_WARNING_MS, () => {
+      session.service.conditions.log('warn', `Waiting for ${name} before repairing its lease`, {
+        source: name,
+        reason: `${name} is ${provider.task ?? 'slow to respond'}. watch must first read the tunnel, which may have moved. If the lease is wrong, ${name} may reach no pod until then.`,
+        fix: `Check the REST service of ${name}. watch continues once the read succeeds or fails.`,
+      });
+    });
+    const endWait = () => {
+      cancelWarning();
+      this.#isRepairWaiting = false;
+    };
+    session.waitForRead(read).then(endWait, endWait);
   }
 
   /**

@@ -23,6 +23,8 @@ export const SLOW_BIGIP_PATIENCE_MS = 8_000;
 export const LONG_POOL_PATIENCE_MS = 30_000;
 /** If routes wait for the pools, `watch` warns once the read takes this much longer than usual. The read may take a minute to fail. */
 export const LATE_POOLS_WARNING_MS = 2_000;
+/** `watch` warns once the repair of a lease has waited this long for a read. It keeps waiting, because old data could undo a move of the tunnel. */
+export const LATE_REPAIR_WARNING_MS = 8_000;
 /** The gate waits this long for the EndpointSlices or the cluster's ID. It then decides without them, so that a repair does not wait for ever. */
 export const SLICE_READ_PATIENCE_MS = 10_000;
 /** Node annotations wait this long for the first read of a BIG-IP, so that a silent BIG-IP does not block them. */

@@ -29,6 +29,7 @@ export async function reconcileLeases(
 ): Promise<RoundResult> {
   const { watched, abortController, service, clock } = session;
   const etcd = watched.access.etcd.provider;
+  const findPoller = ({ bigip }: LeaseTask) => pollers.find(({ name }) => name === bigip);
   const driftedTasks = planTasks(session).filter(({ changes }) => changes.length > 0);
   if (driftedTasks.length > 0 && !session.writer.areWritesDisabled) {
     // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
@@ -37,13 +38,16 @@ export async function reconcileLeases(
     const activeTasks = driftedTasks.filter(
       ({ bigip }) => !service.leaseRestores.isSuspended(bigip),
     );
-    const findPoller = ({ bigip }: LeaseTask) => pollers.find(({ name }) => name === bigip);
-    await Promise.all(activeTasks.map((task) => findPoller(task)?.rereadConfiguration()));
+    await Promise.all(activeTasks.map((task) => findPoller(task)?.rereadBeforeRepair()));
   }
 
-  const tasks = planTasks(session)
-    .map((task) => blockIfRepeatedlyRestored(session, task))
-    .filter((task) => !(session.isAwaitingFirstRead(task.bigip) && needsTunnelEvidence(task)));
+  const plannedTasks = planTasks(session).map((task) => blockIfRepeatedlyRestored(session, task));
+  const waitingTasks = plannedTasks.filter(
+    (task) => session.isAwaitingFirstRead(task.bigip) && needsTunnelEvidence(task),
+  );
+  for (const task of waitingTasks) findPoller(task)?.warnIfRepairIsLate();
+
+  const tasks = plannedTasks.filter((task) => !waitingTasks.includes(task));
   session.metrics.unrestoredLeases.set(tasks.filter(({ objection }) => objection !== null).length);
 
   const results: RoundResult[] = [];

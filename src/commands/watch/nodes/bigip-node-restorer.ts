@@ -59,7 +59,12 @@ export class BigipNodeRestorer {
     this.#isTaskDue = false;
     this.rememberSuccessfulRead();
     // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
-    if (session.isAwaitingFirstRead(bigip.name)) return;
+    if (session.isAwaitingFirstRead(bigip.name)) {
+      const needsRepair =
+        this.findNode() === undefined || plan.changes.some(({ about }) => about === bigip.name);
+      if (needsRepair && session.watched.only('nodes')) this.poller?.warnIfRepairIsLate();
+      return;
+    }
 
     let task = createBigipNodeTask(bigip.name, plan, observed);
     if (this.isAwaitingEventOrRetry(task)) return;
@@ -112,7 +117,7 @@ export class BigipNodeRestorer {
     if (session.writer.areWritesDisabled || !session.watched.only('nodes')) return true;
 
     const nodeBeforeRead = this.findNode();
-    await this.poller?.rereadConfiguration();
+    await this.poller?.rereadBeforeRepair();
     this.rememberSuccessfulRead();
     const node = this.findNode();
     return !session.hasEnded && node !== undefined && isNodeUnchanged(nodeBeforeRead, node);
