@@ -87,6 +87,18 @@ it('a repeated patch does not overwrite annotations that another client has writ
   expect(readAllAnnotations()).toEqual([OTHER_ANNOTATIONS]);
 });
 
+it('a patch is not repeated if another client has changed only one of its annotations', async () => {
+  api.store.create(nodeObject(21));
+  const after = { ...ANNOTATIONS, 'flannel.alpha.coreos.com/backend-type': 'vxlan' };
+  const change = buildChange({ action: 'update', after });
+  interfere('patch', overwriteAnnotations);
+
+  const { value } = await annotateNodes(client, [change], new AbortController().signal).next();
+
+  expect(value).toMatchObject({ status: 'moved' });
+  expect(readAllAnnotations()).toEqual([OTHER_ANNOTATIONS]);
+});
+
 describe("deleting a BIG-IP's Node", () => {
   beforeEach(() => void api.store.create(nodeObject(21, { annotations: ANNOTATIONS })));
 
