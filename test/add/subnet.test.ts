@@ -219,7 +219,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     it("says how to move the BIG-IP's lease if the self IP lies in another subnet", async () => {
       await client.fill(clusterKeys(configWithRange(1, 254), { 255: LEASE_VALUE }));
       expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', '10.244.100.10')).toEndWith(1, {
-        stderr: ['remove 10.244.255.0-24'],
+        stderr: ['remove 10.244.255.0-24', 'interrupts its traffic'],
       });
     });
 

@@ -58,6 +58,8 @@ describe('remove of a BIG-IP', () => {
     ]) {
       expect(result.stderr).toContain(user);
     }
+    for (const impact of ['stop the traffic', 'stops their traffic', 'interrupts the connections'])
+      expect(result.stdout + result.stderr).toContain(impact);
     expect(readBigipLeaseValue(site)).not.toBe(null);
   });
 

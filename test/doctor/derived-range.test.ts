@@ -181,7 +181,9 @@ describe('init, if nodes have subnets on both sides of a BIG-IP without a lease'
     const bigip = `name=bigip-1,subnet=10.244.100.0/24,publicIP=10.1.10.245,vtepMAC=${BIGIP_MAC}`;
     const result = await setup.run(['init', '--yes', '--bigip', bigip, ...setup.clusterFlags]);
 
-    expect(result).toEndWith(3, { stderr: ['a subnet above or below the subnets of all nodes'] });
+    expect(result).toEndWith(3, {
+      stderr: ['a subnet above or below the subnets of all nodes', 'interrupts its traffic'],
+    });
     expect(result.stderr).not.toContain('Set SubnetMin');
   });
 });

@@ -150,6 +150,7 @@ describe('Nodes and leases', () => {
     expect(await apply()).toEndWith(0, {
       stdout: [
         'Node node-23 has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.',
+        'CIS does not read that setting',
         'Lease 10.244.22.0-29 (10.1.10.22) matches no Kubernetes Node. CIS creates no FDB record',
       ],
     });

@@ -19,6 +19,8 @@ export interface ConfigLocation {
 export const MOVE_SUBNET_ADVICE =
   'give the BIG-IP a subnet above or below the subnets of all nodes';
 
+export const MOVE_SUBNET_IMPACT = 'Moving a BIG-IP that is in use interrupts its traffic.';
+
 export const UNREAD_LEASES_CAVEAT = `This range was chosen without reading the leases, so it may exclude existing nodes. Their pods would be cut off when flanneld restarts. Before you use the range, compare it with the one that ${nameCommand('add', 'SUBNET', '--dry-run')} plans. With a site file, check it with ${nameCommand('doctor')} instead.`;
 
 /** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
@@ -68,11 +70,11 @@ export function suggestRangeFix(
     }
     case 'between-nodes':
       return {
-        fix: `${describeEnclosedSubnets(verdict.includedSubnets)} Instead, ${MOVE_SUBNET_ADVICE}.`,
+        fix: `${describeEnclosedSubnets(verdict.includedSubnets)} Instead, ${MOVE_SUBNET_ADVICE}. ${MOVE_SUBNET_IMPACT}`,
       };
     case 'held-by-node':
       return {
-        fix: `A node already holds a BIG-IP's subnet. To leave that node's pods running, ${MOVE_SUBNET_ADVICE}.`,
+        fix: `A node already holds a BIG-IP's subnet. To leave that node's pods running, ${MOVE_SUBNET_ADVICE}. ${MOVE_SUBNET_IMPACT}`,
       };
     case 'no-room':
       return {

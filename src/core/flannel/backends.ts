@@ -82,3 +82,6 @@ export const DEFAULT_VNI = 1;
 
 /** The UDP port of the Linux kernel's vxlan devices, which flannel uses if `Port` is 0 or missing. */
 export const DEFAULT_VXLAN_PORT = 8472;
+
+export const BACKEND_CHANGE_IMPACT =
+  'A new backend interrupts traffic until every flanneld has restarted.';

@@ -119,21 +119,25 @@ function buildRemoveLeaseCommand(lease: StoredLease) {
   return citeCommand('remove', formatLeaseArgument(lease));
 }
 
+function reportUnreadableKey(lease: StoredLease, store: DecodedSnapshot): Finding {
+  const { api } = store.snapshot;
+  const nested = lease.name === 'config' ? findNestedNetwork(store) : null;
+  if (nested !== null) return liveError('key-unreadable', undefined, nested.message, nested.fix);
+
+  const message = `The etcd key ${lease.name} is not a valid subnet lease. Because of this key, ${describeInvalidLeaseImpact(api)}.`;
+  const remove = buildRemoveLeaseCommand(lease);
+  const remediation = mayBeNestedConfig(lease, store)
+    ? advise`Unless a flanneld uses the prefix ${store.snapshot.prefix}/subnets, run ${remove} to delete the key.`
+    : advise`Run ${remove} to delete the key.`;
+  // The impact in this message applies to flannel v0.12.0 to v0.28.9.
+  const error = createFlanneldBreakingError('key-unreadable', message, remediation, 'every-node');
+  const impact = api === 'v3' ? ' Deleting the key can stop pod traffic until that restart.' : '';
+  return { ...error, fix: advise`${error.fix ?? ''}${impact}` };
+}
+
 function checkLease(lease: StoredLease, store: DecodedSnapshot): Finding[] {
   const { api } = store.snapshot;
-  if (lease.subnets.length === 0) {
-    const nested = lease.name === 'config' ? findNestedNetwork(store) : null;
-    if (nested !== null)
-      return [liveError('key-unreadable', undefined, nested.message, nested.fix)];
-
-    const message = `The etcd key ${lease.name} is not a valid subnet lease. Because of this key, ${describeInvalidLeaseImpact(api)}.`;
-    const remove = buildRemoveLeaseCommand(lease);
-    const remediation = mayBeNestedConfig(lease, store)
-      ? advise`Unless a flanneld uses the prefix ${store.snapshot.prefix}/subnets, run ${remove} to delete the key.`
-      : advise`Run ${remove} to delete the key.`;
-    // The impact in this message applies to flannel v0.12.0 to v0.28.9.
-    return [createFlanneldBreakingError('key-unreadable', message, remediation, 'every-node')];
-  }
+  if (lease.subnets.length === 0) return [reportUnreadableKey(lease, store)];
   if (!isReadableLeaseValue(lease.value)) {
     const exceededLimit = describeLimitExceededByLease(lease);
     if (exceededLimit !== null) {

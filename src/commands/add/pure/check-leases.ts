@@ -1,6 +1,7 @@
 // These checks compare the BIG-IP with the leases in etcd. Where `apply` would skip the BIG-IP's lease or only warn, `add`
 // refuses the whole plan, and proposes a subnet that works.
 
+import { MOVE_SUBNET_IMPACT } from '../../../core/allocation/range-findings.ts';
 import { isNodeLease, isReadableLeaseValue, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
@@ -84,7 +85,7 @@ function describeLease(lease: StoredLease): string {
 function suggestReusingLease(lease: StoredLease): Advice {
   if (isNodeLease(lease)) return '';
   const remove = citeCommand('remove', formatLeaseArgument(lease));
-  return advise` If that lease is this BIG-IP's, pass its subnet instead. To move the BIG-IP to another subnet, run ${remove} first.`;
+  return advise` If that lease is this BIG-IP's, pass its subnet instead. To move the BIG-IP to another subnet, run ${remove} first. ${MOVE_SUBNET_IMPACT}`;
 }
 
 /** Describes the risk of replacing a lease. Without a site file, nothing shows that the lease belongs to this BIG-IP. */

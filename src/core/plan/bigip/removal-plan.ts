@@ -19,6 +19,7 @@ import { type DesiredDevice, findSelfIpOnTunnel } from './desired.ts';
 import { formatTmshCommandLines } from './manual-steps.ts';
 import { buildDeleteSteps, getObjectAttributes, toManualSteps } from './step.ts';
 import { planRemovingTunnelFromRouteDomain } from './vxlan/route-domain.ts';
+import { SELF_IP_DELETION_IMPACT } from './vxlan/tunnel-self-ip.ts';
 import { planFdbReplacement } from './vxlan/vtep.ts';
 
 /**
@@ -112,7 +113,7 @@ function checkTunnelIsUnused(
   const count = `${entries.length} ARP ${entries.length === 1 ? 'entry' : 'entries'}`;
   const commands = formatTmshCommandLines(toManualSteps(buildDeleteSteps('arp-entry', entries)));
   const reason = `CIS has ${count} for pods behind the tunnel, such as ${getObjectName(example.path)}.`;
-  const fix = `Remove the Services that CIS exposes, and stop CIS. Then delete any remaining ARP entries:\n${commands}`;
+  const fix = `The following steps stop the traffic to those pods. Remove the Services that CIS exposes, and stop CIS. Then delete any remaining ARP entries:\n${commands}`;
   return [createTunnelInUseError(reason, fix, tunnelPath), ...memberErrors];
 }
 
@@ -131,7 +132,8 @@ function checkNoPoolMembers(
   const pools = [...new Set(podMembers.map(({ pool }) => pool))];
   if (pools.length === 0) return [];
   const reason = `These pools have members behind the tunnel: ${truncatedList(pools)}.`;
-  return [createTunnelInUseError(reason, 'Remove these pool members first.', tunnelPath)];
+  const fix = 'Remove these pool members first. That stops their traffic.';
+  return [createTunnelInUseError(reason, fix, tunnelPath)];
 }
 
 function createUndeclaredSelfIpError(
@@ -139,7 +141,8 @@ function createUndeclaredSelfIpError(
   tunnelPath: string,
 ): Finding {
   const reason = `It has the self IP ${path} (${address}), which is not in the site file.`;
-  return createTunnelInUseError(reason, 'Delete that self IP first.', tunnelPath);
+  const fix = `Delete that self IP first. ${SELF_IP_DELETION_IMPACT}`;
+  return createTunnelInUseError(reason, fix, tunnelPath);
 }
 
 function createTunnelInUseError(reason: string, fix: string, tunnelPath: string): Finding {

@@ -342,20 +342,22 @@ function reportReservationNotInSiteFile(
 ): Finding {
   const message = `Reservation ${lease.name} exists in etcd, but is not declared in the site file.`;
   const prune = citeCommand('apply', '--prune');
+  const pruneImpact =
+    'That command also deletes the reservations of other site files, which cuts off their BIG-IPs.';
   // Only a BIG-IP in VXLAN mode needs an extra step. In static-routes mode, `apply --prune` itself deletes the old tunnel and
   // self IP.
   const dependentBigip = bigipsNeedingOldLease.find(
     (bigip) => bigip.mode === 'vxlan' && hasBigipPublicIP(lease, [bigip]),
   );
   if (dependentBigip) {
-    const fix = advise`${dependentBigip.name} still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run ${prune} to delete the reservation.`;
+    const fix = advise`${dependentBigip.name} still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run ${prune} to delete the reservation. ${pruneImpact}`;
     return liveWarning('undeclared-reservation', lease.stored.key, message, fix);
   }
 
   const declareOwner = podLeases.includes(lease)
     ? "If the reservation belongs to a node, add the node's public IP under kubernetes.nodes. If it belongs to a BIG-IP, declare that BIG-IP under bigips."
     : 'Declare the BIG-IP that uses the reservation under bigips.';
-  const fix = advise`${declareOwner} Leave the reservation if another site file declares it. Otherwise, run ${prune} to delete it.`;
+  const fix = advise`${declareOwner} Leave the reservation if another site file declares it. Otherwise, run ${prune} to delete it. ${pruneImpact}`;
   return liveWarning('undeclared-reservation', lease.stored.key, message, fix);
 }
 

@@ -21,6 +21,6 @@ export function checkAzureRouteTable({ cni }: Site, observed: ObservedState): Fi
   const message =
     "This cluster appears to be AKS with kubenet. Azure ignores the next hops of the BIG-IP's routes, and forwards packets by the route table of the BIG-IP's subnet. Pods may be unreachable although the routes are in sync.";
   const fix =
-    "Make sure that the cluster's Azure route table is associated with the BIG-IP's subnet. The BIG-IP then needs only one route, to the cluster CIDR through that subnet's gateway.";
+    "Make sure that the cluster's Azure route table is associated with the BIG-IP's subnet. That replaces any other route table of the subnet, so first copy the routes that you still need. The BIG-IP then needs only one route, to the cluster CIDR through that subnet's gateway.";
   return [{ ...liveWarning('azure-route-table', undefined, message, fix), place: 'nodes' }];
 }

@@ -7,7 +7,7 @@ import { parseJsonText } from '../../../util/syntax/json.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { CNI_DRIVERS, findCniDriver } from '../../cni/registry.ts';
 import { BACKEND_DATA, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
-import { DEFAULT_VNI } from '../../flannel/backends.ts';
+import { BACKEND_CHANGE_IMPACT, DEFAULT_VNI } from '../../flannel/backends.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { describeLimitExceededByValue } from '../../flannel/exceeded-limits.ts';
 import {
@@ -194,8 +194,7 @@ function checkNodeBackends(leases: readonly Lease[], site: Site): Finding[] {
   return [...groupBy(otherNodes, ({ backend }) => backend)].map(([backend, nodes]) => {
     const names = nodes.map(({ name }) => name);
     const message = `The VXLAN tunnel does not reach the pods on ${truncatedList(names)}. flannel uses the backend ${backend} there instead of vxlan.`;
-    const fix =
-      'Configure the vxlan backend on every node and restart flanneld, or use mode: static-routes, which works with every backend.';
+    const fix = `Configure the vxlan backend on every node and restart flanneld, or use mode: static-routes, which works with every backend. ${BACKEND_CHANGE_IMPACT}`;
     return { ...liveWarning('lease-other-backend', names[0], message, fix), nodes: names };
   });
 }

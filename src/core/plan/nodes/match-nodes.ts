@@ -149,7 +149,7 @@ function reportUnmatchedNode(
   if (unusableLease) return reportUnusableLease(node, unusableLease);
   if (leases.length === 0) {
     const message = `Node ${node} has no flannel lease, so it cannot be annotated. If a pod that CIS exposes runs on this Node, CIS stops writing ARP entries for all nodes.`;
-    const fix = `Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. ${IGNORE_NODE_ADVICE}`;
+    const fix = `Check that flanneld is running on the node. If its lease has a different IP address, add that address under kubernetes.nodes. ${IGNORE_NODE_ADVICE} CIS does not read that setting, so keep pool members off the node.`;
     // CIS 1.4 to 2.20 needs annotations on every Node that runs a pool member (`vxlanMgr.go`).
     return liveError('node-without-lease', node, message, fix);
   }

@@ -1,4 +1,5 @@
 import { BACKEND_TYPE, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
+import { BACKEND_CHANGE_IMPACT } from '../../flannel/backends.ts';
 import { isReadableLease } from '../../flannel/lease.ts';
 import { isVxlan } from '../../flannel/network-config.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
@@ -23,7 +24,7 @@ export function checkNodesRunVxlan(
   if (backends.size === 0 || backends.has('vxlan')) return null;
 
   const message = `The nodes do not send traffic to the VXLAN tunnel of ${name}, because their flannel backend is ${[...backends].join(' and ')}.`;
-  const fix = advise`${suggestStaticRoutesEdit([entry])} Alternatively, if flannel's network config was changed to vxlan on purpose, restart flanneld on every node first.`;
+  const fix = advise`${suggestStaticRoutesEdit([entry])} Alternatively, if flannel's network config was changed to vxlan on purpose, restart flanneld on every node first. ${BACKEND_CHANGE_IMPACT}`;
   return { ...liveError('network-differs', name, message, fix), about: name, leavesOut: true };
 }
 

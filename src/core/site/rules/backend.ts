@@ -223,8 +223,10 @@ export function checkVxlanSettings(
   if (config.vxlan.gbp) {
     const message =
       'GBP adds the Group Based Policy extension to VXLAN headers. BIG-IP does not support this extension.';
+    const fix =
+      'Remove GBP. In a running cluster, that can interrupt traffic, because the nodes get new MACs.';
     // GBP (draft-smith-vxlan-group-policy) uses header bits that RFC 7348, section 5, reserves.
-    findings.push(fileWarning('vxlan-gbp', fieldPath(fields.GBP), message, 'Remove GBP.'));
+    findings.push(fileWarning('vxlan-gbp', fieldPath(fields.GBP), message, fix));
   }
   const port = effectiveVxlanPort(config);
   if (port !== DEFAULT_VXLAN_PORT) {

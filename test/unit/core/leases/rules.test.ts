@@ -125,7 +125,7 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'undeclared-reservation',
-    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it.',
+    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it. That command also deletes the reservations of other site files, which cuts off their BIG-IPs.',
     { leases: [reservation('10.244.101.0-24', RESERVATION)] },
     { leases: [bigipReservation, node(101)] },
   ],
@@ -409,7 +409,7 @@ describe('an entry that flannel cannot read', () => {
           rule: 'key-unreadable',
           severity: 'error',
           message: `The etcd key bigip is not a valid subnet lease. Because of this key, ${expectedRisk}.`,
-          fix: `Run \`flannel-bigip remove bigip\` to delete the key. Then ${everyNode}.`,
+          fix: `Run \`flannel-bigip remove bigip\` to delete the key. Then ${everyNode}.${api === 'v3' ? ' Deleting the key can stop pod traffic until that restart.' : ''}`,
           restarts: 'every-node',
           place: 'etcd',
           object: key('bigip'),

@@ -342,7 +342,7 @@ describe('reservations that the site does not declare', () => {
     );
     expect(changes).toEqual([]);
     expect(findings.find(({ rule }) => rule === 'undeclared-reservation')?.fix?.toString()).toBe(
-      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune` to delete the reservation.",
+      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune` to delete the reservation. That command also deletes the reservations of other site files, which cuts off their BIG-IPs.",
     );
   });
 

@@ -114,7 +114,12 @@ describe('lease-other-backend with leases in Kubernetes', () => {
 
   it('names a node that the tunnel does not reach, and its backend', () => {
     expect(findingsOf('lease-other-backend', kubernetesSite(), { nodes })).toMatchObject([
-      { severity: 'warning', object: 'node-11', message: expect.stringContaining('wireguard') },
+      {
+        severity: 'warning',
+        object: 'node-11',
+        message: expect.stringContaining('wireguard'),
+        fix: expect.stringContaining('interrupts traffic'),
+      },
     ]);
   });
 
@@ -130,7 +135,9 @@ describe('node-address-in-network', () => {
 
   it('is a warning in a plan and in doctor', () => {
     const site = kubernetesSite();
-    expect(findingsOf(rule, site, { nodes })).toMatchObject([{ object: 'node-12' }]);
+    expect(findingsOf(rule, site, { nodes })).toMatchObject([
+      { object: 'node-12', fix: expect.stringContaining('cut off') },
+    ]);
     const { checks } = diagnoseSite({ site, nodes });
     expect(checks.filter((check) => check.rule === rule)).toMatchObject([{ status: 'warn' }]);
   });

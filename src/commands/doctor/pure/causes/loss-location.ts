@@ -75,5 +75,5 @@ export function suggestFixForUnexplainedLoss(
   const firewallAdvice = `${forwardingAdvice}Check that this node's own firewall accepts UDP port ${port} in its INPUT chain, and that firewalls and security groups on the path allow that port in both directions.`;
   // VMware NSX has used both 8472 and 4789 as its default VXLAN port.
   if (port !== 8472 && port !== 4789) return firewallAdvice;
-  return `${firewallAdvice} On ESXi, VMware NSX may intercept this port. In that case, set a different port in flannel's Backend.Port and on the BIG-IP's tunnel.`;
+  return `${firewallAdvice} On ESXi, VMware NSX may intercept this port. In that case, set a different port in flannel's Backend.Port and on the BIG-IP's tunnel. That interrupts traffic, and can give nodes new MACs.`;
 }

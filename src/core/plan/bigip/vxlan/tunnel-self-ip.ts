@@ -28,7 +28,7 @@ import {
   toManualSteps,
 } from '../step.ts';
 
-const DELETION_IMPACT = 'Deleting a self IP interrupts the connections that use it.';
+export const SELF_IP_DELETION_IMPACT = 'Deleting a self IP interrupts the connections that use it.';
 
 /**
  * Plans the declared self IP.
@@ -101,7 +101,7 @@ function createSelfIpConflictError(
 ): Finding {
   const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
   const siteEdit = asSiteEdit('Choose a different selfIP in the site file, or free the address. ');
-  const fix = advise`${ifSiteFile(siteEdit)}If nothing uses ${conflict.vlan}, delete the existing self IP. ${DELETION_IMPACT}`;
+  const fix = advise`${ifSiteFile(siteEdit)}If nothing uses ${conflict.vlan}, delete the existing self IP. ${SELF_IP_DELETION_IMPACT}`;
   // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
   return liveError('self-ip-elsewhere', conflict.path, message, fix);
 }
@@ -153,14 +153,14 @@ function reportUndeclaredSelfIp(
       : 'Delete the self IP first, because it will not be recreated with the tunnel.';
     // `doctor` quotes this error even if there is no site file.
     const error = `${fact}, which flannel-bigip does not manage.`;
-    return liveError('self-ip-undeclared', selfIp.path, error, `${fix} ${DELETION_IMPACT}`);
+    return liveError('self-ip-undeclared', selfIp.path, error, `${fix} ${SELF_IP_DELETION_IMPACT}`);
   }
   if (snatRisk) {
     const fix = `${snatRisk} Give the virtual servers a SNAT pool in each unit's own subnet, so that they do not depend on this self IP.`;
     return liveWarning('self-ip-undeclared', selfIp.path, message, fix);
   }
 
-  const fix = `${DELETION_IMPACT} If nothing else needs the self IP, run these commands on the BIG-IP:`;
+  const fix = `${SELF_IP_DELETION_IMPACT} If nothing else needs the self IP, run these commands on the BIG-IP:`;
   const steps = buildDeleteSteps('self-ip', [selfIp]);
   return {
     ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),

@@ -24,6 +24,7 @@ import { collectLeasedNetworks } from '../../../traffic/site-objects.ts';
 import { simulateChanges } from '../../bigip/simulate.ts';
 import { buildDeviceStep, type DeviceStep, toManualSteps } from '../../bigip/step.ts';
 import { planAddingTunnelToRouteDomain } from '../../bigip/vxlan/route-domain.ts';
+import { SELF_IP_DELETION_IMPACT } from '../../bigip/vxlan/tunnel-self-ip.ts';
 import { planFdbReplacement } from '../../bigip/vxlan/vtep.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { createAttributeLookup } from './current-attributes.ts';
@@ -367,7 +368,8 @@ function adjustStepForObjectsNotInBackup(
 
 function createTunnelInUseError(tunnelPath: string, selfIpPath: string): Finding {
   const message = `The tunnel ${tunnelPath} cannot be deleted, because the self IP ${selfIpPath} was added to it after the backup.`;
-  return liveError('tunnel-in-use', tunnelPath, message, 'Delete that self IP first.');
+  const fix = `Delete that self IP first. ${SELF_IP_DELETION_IMPACT}`;
+  return liveError('tunnel-in-use', tunnelPath, message, fix);
 }
 
 function reportModifiedObjects(paths: readonly string[]): Finding[] {

@@ -16,5 +16,8 @@ it.each([
 ] as const)('%s', (_, cluster, cni, rules) => {
   const { nodes } = parseNodeList(JSON.stringify({ items: cluster.nodes }), 'nodes');
   const observed = { nodes: { state: 'read', at: '', value: nodes } } as ObservedState;
-  expect(checkAzureRouteTable({ cni } as Site, observed).map(({ rule }) => rule)).toEqual(rules);
+  const fix = expect.stringContaining('first copy the routes');
+  expect(checkAzureRouteTable({ cni } as Site, observed)).toMatchObject(
+    rules.map((rule) => ({ rule, fix })),
+  );
 });

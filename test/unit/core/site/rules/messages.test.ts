@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { UNREAD_LEASES_CAVEAT } from '../../../../../src/core/allocation/range-findings.ts';
 import { checkDocument } from '../../../../../src/core/validate/document.ts';
 import { DUAL, type Edit, edited, SITE, STANDALONE_CONFIG } from './sites.ts';
 
@@ -158,7 +159,7 @@ describe('the message of a finding', () => {
 
   it('suggests an allocation range that excludes the BIG-IP', () => {
     expect(listMessages(SITE, [['10.244.99.0', '10.244.255.0']])).toEqual([
-      'range-includes-bigip: flannel could allocate 10.244.100.0/24 to a node, but that subnet is reserved for bigip-1. The allocation range is SubnetMin 10.244.10.0 to SubnetMax 10.244.255.0. Set SubnetMin: 10.244.10.0 and SubnetMax: 10.244.99.0.',
+      `range-includes-bigip: flannel could allocate 10.244.100.0/24 to a node, but that subnet is reserved for bigip-1. The allocation range is SubnetMin 10.244.10.0 to SubnetMax 10.244.255.0. Set SubnetMin: 10.244.10.0 and SubnetMax: 10.244.99.0. ${UNREAD_LEASES_CAVEAT}`,
     ]);
   });
 
@@ -168,7 +169,9 @@ describe('the message of a finding', () => {
       ['10.244.100.10', '10.244.12.10'],
     ]);
     expect(messages).toEqual([
-      expect.stringMatching(/\. Set SubnetMin: 10.244.13.0 and SubnetMax: 10.244.99.0\.$/),
+      expect.stringMatching(
+        /\. Set SubnetMin: 10.244.13.0 and SubnetMax: 10.244.99.0\. This range was chosen/,
+      ),
     ]);
   });
 
@@ -218,5 +221,6 @@ describe('the message of a finding', () => {
       'vxlan-gbp',
       'vxlan-port',
     ]);
+    expect(messages[2]).toContain('can interrupt traffic');
   });
 });

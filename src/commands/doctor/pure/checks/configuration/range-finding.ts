@@ -1,6 +1,7 @@
 import {
   describeEnclosedSubnets,
   MOVE_SUBNET_ADVICE,
+  MOVE_SUBNET_IMPACT,
 } from '../../../../../core/allocation/range-findings.ts';
 import { adaptRangeFindingToLeases } from '../../../../../core/leases/site-range.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
@@ -23,12 +24,12 @@ export function reviseRangeFinding(
 
   const obstacle = describeEnclosedSubnets(verdict.includedSubnets);
   if (!isSiteDerived) {
-    const fix = advise`${obstacle} Either ${MOVE_SUBNET_ADVICE}, or keep the range and never delete the BIG-IP's lease. To keep the range, add this entry under ignore in the site file, and run ${citeCommand('apply')}:
+    const fix = advise`${obstacle} Either ${MOVE_SUBNET_ADVICE}, or keep the range and never delete the BIG-IP's lease. ${MOVE_SUBNET_IMPACT} To keep the range, add this entry under ignore in the site file, and run ${citeCommand('apply')}:
   - { rule: range-includes-bigip, reason: Nodes are on both sides. }`;
     return { ...finding, fix };
   }
   if (verdict.unleasedSubnets.length > 0) {
-    const fix = `${obstacle} Restore the missing BIG-IP lease with init and apply, or ${MOVE_SUBNET_ADVICE}.`;
+    const fix = `${obstacle} Restore the missing BIG-IP lease with init and apply, or ${MOVE_SUBNET_ADVICE}. ${MOVE_SUBNET_IMPACT}`;
     return { ...finding, fix };
   }
   const fix = `${obstacle} Keep the range, and do not delete a BIG-IP's lease.`;

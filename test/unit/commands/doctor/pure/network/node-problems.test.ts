@@ -258,7 +258,8 @@ describe('nodes that run another backend than the config says', () => {
     const { changes, findings } = plan(parts);
     expect(changes.filter(({ kind }) => kind === 'device')).toEqual([]);
     expect(findings).toContainEqual(expect.objectContaining({ severity: 'error', message }));
-    expect(findFirstFailure(diagnoseCluster(parts).checks)).toMatchObject({ message });
+    const advice = expect.stringContaining('interrupts traffic');
+    expect(findFirstFailure(diagnoseCluster(parts).checks)).toMatchObject({ message, advice });
   });
 
   it('get a warning if they leave the tunnel at their next restart', () => {

@@ -588,7 +588,7 @@ describe('lost pings', () => {
       const { checks } = diagnoseSite({ bigip: bigipWithoutMembers, host: state, site });
       return checks.find(({ id }) => id === 'packets')?.advice ?? '';
     };
-    expect(advice(8472)).toContain('VMware NSX');
+    expect(advice(8472)).toMatch(/VMware NSX.*interrupts traffic/);
     expect(advice(8473)).not.toContain('VMware NSX');
   });
 
