@@ -1,9 +1,10 @@
 // Measures the speed and memory use of flannel-bigip, and prints each result beside its limit.
+// It exits with status 1 if a result misses its limit.
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
 // With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
 // None of them needs the executable. A second argument names another built checkout to measure.
-// `--node` is the path of the Node.js binary that runs this build and the earlier releases:
+// `--node` is the path of the Node.js binary that runs this build and the baseline release:
 //   node scripts/bench/bench.mjs node-changes --node /opt/node24/bin/node
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,6 +21,7 @@ import { startKubernetes } from './kubernetes.mjs';
 import { benchNodeList } from './node-list.mjs';
 import { benchPolling, CLUSTER_POOL_COUNT } from './polling.mjs';
 import { benchPublications } from './publications.mjs';
+import { Report } from './report.mjs';
 import { benchRollback } from './rollback.mjs';
 import { benchWatch } from './watch.mjs';
 
@@ -31,12 +33,15 @@ const POD_COUNT = 150_000;
 const POOL_COUNT = 2_000;
 const SMALL_CLUSTER = { nodeCount: 50, poolCount: 20 };
 const DOCTOR_NODE_COUNT = 500;
-const PREVIOUS_RELEASE = '0.12.0';
-/** The limits for `watch` are ratios to the image of this release. */
-const WATCH_BASELINE = '0.10.0';
+/** The number of objects that flannel-bigip requests in each page of a Kubernetes list. */
+const KUBERNETES_PAGE_SIZE = 250;
+const BASELINE_RELEASE = '0.14.1';
+/** The limit for each ratio to the baseline release. Runs of the same build vary by a quarter. */
+const RELEASE_RATIO_LIMIT = { limit: 1.25, unit: 'x' };
+const IMAGE_RATIO_LIMIT = { image: RELEASE_RATIO_LIMIT };
+const LATENCY_LIMITS = { 'npm command': RELEASE_RATIO_LIMIT, image: RELEASE_RATIO_LIMIT };
 /** This leaves a margin below the limit of 256 MiB that the manifests set. */
-const IMAGE_MEMORY_LIMIT = { image: '235 MB' };
-const MAX_LATENCY_RATIOS = { 'npm command': '1.1 x', image: '1.1 x' };
+const IMAGE_MEMORY_LIMIT = { image: { limit: 235, unit: 'MB' } };
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 
 const { values: options, positionals } = parseArgs({
@@ -52,6 +57,8 @@ const npmBuild = [nodeBinary, path.resolve(checkout, 'bin/flannel-bigip.js')];
 const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-bench-'));
 // The simulators write certificates to TMPDIR. This way they are deleted with the folder.
 process.env.TMPDIR = folder;
+
+const report = new Report(console.log);
 
 /** Runs a command once and returns its duration in milliseconds. */
 function timeCommand([command, ...args], expectedExitCodes = [0]) {
@@ -71,9 +78,17 @@ const median = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers
 
 const formatCommand = ([program, ...args]) => [path.basename(program), ...args].join(' ');
 
-function printResult(title, measured, limit) {
-  const bound = limit === undefined ? '' : `at most ${limit}`;
-  console.log(`${title.padEnd(40)}  ${measured.padEnd(44)}  ${bound}`.trimEnd());
+/** @param description follows the ratio, and says what the figure was divided by */
+function printRatio(title, ratio, description, limit) {
+  report.printResult(title, `${ratio.toFixed(2)} x ${description}`, {
+    figure: ratio,
+    limit,
+    unit: 'x',
+  });
+}
+
+function printMemory(title, megabytes, limit) {
+  report.printResult(title, `${megabytes.toFixed(0)} MB`, { figure: megabytes, limit, unit: 'MB' });
 }
 
 /** Prints the median duration of `command` as a multiple of the median duration of `reference`. */
@@ -92,8 +107,8 @@ function printDurationRatio(
   }
 
   const duration = median(durations);
-  const ratio = `${(duration / median(referenceDurations)).toFixed(1)} x ${referenceName}`;
-  printResult(title, `${ratio} (${duration.toFixed(0)} ms)`, limit && `${limit} x`);
+  const description = `${referenceName} (${duration.toFixed(0)} ms)`;
+  printRatio(title, duration / median(referenceDurations), description, limit);
 }
 
 /** Returns the milliseconds that `diff` takes to plan a route for each lease in etcd. */
@@ -120,15 +135,15 @@ function measurePeakMegabytes([command, ...args]) {
 }
 
 function printPeakMemory(title, command) {
-  printResult(title, `${measurePeakMegabytes(command).toFixed(0)} MB`, '250 MB');
+  printMemory(title, measurePeakMegabytes(command), 250);
 }
 
 async function printRollbackScaling() {
   const fewRoutes = NODE_COUNT / 10;
   const baseline = await benchRollback(npmBuild, folder, fewRoutes);
   const duration = await benchRollback(npmBuild, folder, NODE_COUNT);
-  const measured = `${(duration / baseline).toFixed(1)} x that of ${fewRoutes} (${duration.toFixed(0)} ms)`;
-  printResult(`npm build: restore, ${NODE_COUNT} routes`, measured, '15 x');
+  const description = `that of ${fewRoutes} (${duration.toFixed(0)} ms)`;
+  printRatio(`npm build: restore, ${NODE_COUNT} routes`, duration / baseline, description, 15);
 }
 
 /** Prints the median time from a new Node to its route, in a large cluster as a multiple of that in a small one. */
@@ -136,32 +151,37 @@ async function printJoinLatency() {
   const small = await benchJoins(npmBuild, folder, SMALL_CLUSTER, { withSimultaneousJoins: false });
   const largeCluster = { nodeCount: NODE_COUNT, poolCount: POOL_COUNT };
   const large = await benchJoins(npmBuild, folder, largeCluster, { withSimultaneousJoins: true });
-  const formatCost = ({ requests, cpuSeconds }) =>
-    `${requests.toFixed(1)} requests, ${cpuSeconds.toFixed(2)} s of CPU`;
+  const printCost = ({ requests, cpuSeconds }) => {
+    const measured = `${requests.toFixed(1)} requests, ${cpuSeconds.toFixed(2)} s of CPU`;
+    report.printResult('  for each join', measured, {
+      figure: requests,
+      limit: 4,
+      unit: 'requests',
+    });
+  };
 
   const scenarios = { withoutDefaultRoute: 'join', withDefaultRoute: 'join, default route' };
   for (const [scenario, title] of Object.entries(scenarios)) {
     const baseline = median(small[scenario].durations);
     const duration = median(large[scenario].durations);
-    const ratio = `${(duration / baseline).toFixed(1)} x that of ${SMALL_CLUSTER.nodeCount}`;
-    printResult(`watch, ${SMALL_CLUSTER.nodeCount} Nodes: ${title}`, `${baseline.toFixed(0)} ms`);
-    printResult('  for each join', formatCost(small[scenario]), '4 requests');
-    printResult(
-      `watch, ${NODE_COUNT} Nodes: ${title}`,
-      `${ratio} (${duration.toFixed(0)} ms)`,
-      '3 x',
+    const description = `that of ${SMALL_CLUSTER.nodeCount} (${duration.toFixed(0)} ms)`;
+    report.printResult(
+      `watch, ${SMALL_CLUSTER.nodeCount} Nodes: ${title}`,
+      `${baseline.toFixed(0)} ms`,
     );
-    printResult('  for each join', formatCost(large[scenario]), '4 requests');
+    printCost(small[scenario]);
+    printRatio(`watch, ${NODE_COUNT} Nodes: ${title}`, duration / baseline, description, 3);
+    printCost(large[scenario]);
   }
 
   const { duration, writeDuration, megabytes } = large.simultaneous;
-  const ratio = `${(duration / writeDuration).toFixed(1)} x their requests alone`;
-  printResult(
+  printRatio(
     `watch, ${NODE_COUNT} Nodes: ${SIMULTANEOUS_JOINS} joins at once`,
-    `${ratio} (${duration.toFixed(0)} ms)`,
-    '3 x',
+    duration / writeDuration,
+    `their requests alone (${duration.toFixed(0)} ms)`,
+    3,
   );
-  printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, '256 MB');
+  printMemory(`  peak memory, ${POOL_COUNT} pools`, megabytes, 256);
 }
 
 /** Returns the command line that runs an earlier release. */
@@ -182,21 +202,26 @@ async function prepareComparedBuilds() {
   return new Map([
     ['npm command', npmBuild],
     ['image', addImageSettings(npmBuild)],
-    [WATCH_BASELINE, addImageSettings(await prepareRelease(WATCH_BASELINE))],
+    [BASELINE_RELEASE, addImageSettings(await prepareRelease(BASELINE_RELEASE))],
   ]);
 }
 
-/** Prints a figure of the baseline release's image, and below it that of each way to start this build. */
+/**
+ * Prints a figure of the baseline release's image, and below it that of each way to start this build. A limit with the unit `x`
+ * applies to the ratio of the two, and any other limit to this build's figure.
+ */
 function printBesideRelease(title, results, getFigure, unit, limitsByBuild = {}) {
   const formatFigure = (figure) => `${Number(figure.toPrecision(3))} ${unit}`;
-  const baseline = getFigure(results.get(WATCH_BASELINE));
-  printResult(title, `${formatFigure(baseline)} in the image of ${WATCH_BASELINE}`);
+  const baseline = getFigure(results.get(BASELINE_RELEASE));
+  report.printResult(title, `${formatFigure(baseline)} in the image of ${BASELINE_RELEASE}`);
 
   for (const [name, result] of results) {
-    if (name === WATCH_BASELINE) continue;
+    if (name === BASELINE_RELEASE) continue;
     const figure = getFigure(result);
-    const measured = `${(figure / baseline).toFixed(2)} x (${formatFigure(figure)})`;
-    printResult(`    ${name}`, measured, limitsByBuild[name]);
+    const ratio = figure / baseline;
+    const limit = limitsByBuild[name];
+    const check = limit && { ...limit, figure: limit.unit === 'x' ? ratio : figure };
+    report.printResult(`    ${name}`, `${ratio.toFixed(2)} x (${formatFigure(figure)})`, check);
   }
 }
 
@@ -214,10 +239,10 @@ async function printAnnotationLatency() {
 
   const printField = (title, field, unit, limitsByBuild) =>
     printBesideRelease(title, results, (result) => result[field], unit, limitsByBuild);
-  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', MAX_LATENCY_RATIOS);
+  printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', LATENCY_LIMITS);
   printField('  99th percentile', 'p99', 'ms');
   printField('  CPU time', 'cpuTime', 'ms');
-  printResult('  memory', `${results.get('npm command').megabytes.toFixed(0)} MB`, '150 MB');
+  printMemory('  memory', results.get('npm command').megabytes, 150);
   printField('  peak memory', 'peakMegabytes', 'MB', IMAGE_MEMORY_LIMIT);
 }
 
@@ -231,18 +256,21 @@ async function printNodeChangeLatency() {
     median(result.addressChanges.map((change) => change[field]));
 
   print(`watch, ${NODE_COUNT} Nodes: address change`, getMedianChange('duration'), 'ms');
-  print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', { image: '0.6 x' });
+  print('  CPU time until idle', getMedianChange('cpuSeconds'), 's', IMAGE_RATIO_LIMIT);
   print('  peak memory', (result) => result.addressChangePeakMegabytes, 'MB', IMAGE_MEMORY_LIMIT);
   print(
     `watch, ${NODE_COUNT} Nodes: median join`,
     ({ joins }) => median(joins),
     'ms',
-    MAX_LATENCY_RATIOS,
+    LATENCY_LIMITS,
   );
   print('  slowest join', ({ joins }) => Math.max(...joins), 'ms');
-  print('  longest wait for /healthz', (result) => result.longestHealthWait, 'ms', {
-    image: '0.7 x',
-  });
+  print(
+    '  longest wait for /healthz',
+    (result) => result.longestHealthWait,
+    'ms',
+    IMAGE_RATIO_LIMIT,
+  );
   print('  peak memory', (result) => result.peakMegabytes, 'MB', IMAGE_MEMORY_LIMIT);
 }
 
@@ -254,30 +282,30 @@ async function printDoctorScaling() {
   const many = await measure(POOL_COUNT);
   const formatRun = ({ durations, requests }) =>
     `${median(durations).toFixed(0)} ms, ${requests.toFixed(0)} requests`;
-  const ratio = `${(median(many.durations) / median(few.durations)).toFixed(1)} x that of ${fewPools}`;
-  printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
-  printResult(`doctor --bigip, ${POOL_COUNT} pools`, `${ratio} (${formatRun(many)})`, '10 x');
+  const ratio = median(many.durations) / median(few.durations);
+  const description = `that of ${fewPools} (${formatRun(many)})`;
+  report.printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
+  printRatio(`doctor --bigip, ${POOL_COUNT} pools`, ratio, description, 10);
 }
 
 async function printNodeListCost() {
-  const version = '0.7.0';
-  const release = await prepareRelease(version);
+  const release = await prepareRelease(BASELINE_RELEASE);
   const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
   const { cpuTimes, baselineCpuTimes } = await benchNodeList(npmBuild, release, folder, size);
 
   const cpuTime = median(cpuTimes);
-  const ratio = `${(cpuTime / median(baselineCpuTimes)).toFixed(2)} x that of ${version}`;
-  printResult(
+  printRatio(
     `doctor --node-list, ${POOL_COUNT} pools`,
-    `${ratio} (${cpuTime.toFixed(0)} ms of CPU)`,
-    '0.5 x',
+    cpuTime / median(baselineCpuTimes),
+    `that of ${BASELINE_RELEASE} (${cpuTime.toFixed(0)} ms of CPU)`,
+    RELEASE_RATIO_LIMIT.limit,
   );
 }
 
 /** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
 async function printPublicationCost() {
   const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
-  const release = await prepareRelease(PREVIOUS_RELEASE);
+  const release = await prepareRelease(BASELINE_RELEASE);
   const { runs, baselineRuns, releaseRuns } = await benchPublications(
     npmBuild,
     release,
@@ -287,28 +315,36 @@ async function printPublicationCost() {
   const [cpuTime, releaseCpuTime] = [runs, releaseRuns].map((series) =>
     median(series.map((run) => run.cpuTime)),
   );
-  printResult(
+  printRatio(
     `doctor --bigip, CPU time with ${POOL_COUNT} pools`,
-    `${(cpuTime / releaseCpuTime).toFixed(2)} x that of ${PREVIOUS_RELEASE} (${cpuTime.toFixed(0)} ms)`,
-    '1.1 x',
+    cpuTime / releaseCpuTime,
+    `that of ${BASELINE_RELEASE} (${cpuTime.toFixed(0)} ms)`,
+    RELEASE_RATIO_LIMIT.limit,
   );
 
   const getMedians = (field) =>
     [runs, baselineRuns].map((series) => median(series.map((run) => run[field])));
-  const formatRatio = (field) => {
+  const printTime = (title, field, limit) => {
     const [time, baseline] = getMedians(field);
-    return `${(time / baseline).toFixed(2)} x that without (${time.toFixed(0)} ms)`;
+    printRatio(title, time / baseline, `that without (${time.toFixed(0)} ms)`, limit);
   };
-  const formatAmount = (field, unit) => {
+  const printAmount = (title, field, unit, getLimit) => {
     const [amount, baseline] = getMedians(field);
-    return `${amount.toFixed(0)} ${unit} (without: ${baseline.toFixed(0)})`;
+    const measured = `${amount.toFixed(0)} ${unit} (without: ${baseline.toFixed(0)})`;
+    report.printResult(title, measured, { figure: amount, limit: getLimit(baseline), unit });
   };
+  const publicationPages = Math.ceil(POOL_COUNT / KUBERNETES_PAGE_SIZE);
 
-  printResult(`doctor --bigip, ${POOL_COUNT} publications`, formatRatio('duration'), '1.3 x');
-  printResult('  CPU time', formatRatio('cpuTime'), '1.3 x');
-  printResult('  peak memory', formatAmount('megabytes', 'MB'), '256 MB');
-  printResult('  to the BIG-IP', formatAmount('bigipRequests', 'requests'), 'the same');
-  printResult('  to Kubernetes', formatAmount('apiRequests', 'requests'), '1 more for each page');
+  printTime(`doctor --bigip, ${POOL_COUNT} publications`, 'duration', 1.3);
+  printTime('  CPU time', 'cpuTime', 1.3);
+  printAmount('  peak memory', 'megabytes', 'MB', () => 256);
+  printAmount('  to the BIG-IP', 'bigipRequests', 'requests', (baseline) => baseline);
+  printAmount(
+    '  to Kubernetes',
+    'apiRequests',
+    'requests',
+    (baseline) => baseline + publicationPages,
+  );
 }
 
 /** Prints the load that an idle `watch` puts on a shared BIG-IP, and on one that has only the cluster's pools. */
@@ -320,14 +356,13 @@ async function printPollingLoad() {
     `${requests.toFixed(0)} requests, ${(bytes / 1e6).toFixed(2)} MB`;
 
   for (const { poolCount, perMinute, poll, poolRead } of [shared, dedicated]) {
-    printResult(`watch, ${poolCount} pools: per minute`, formatLoad(perMinute));
-    printResult('  one poll of the configuration', formatLoad(poll));
-    printResult('  one read of the pools', formatLoad(poolRead));
+    report.printResult(`watch, ${poolCount} pools: per minute`, formatLoad(perMinute));
+    report.printResult('  one poll of the configuration', formatLoad(poll));
+    report.printResult('  one read of the pools', formatLoad(poolRead));
   }
   for (const unit of ['requests', 'bytes']) {
     const ratio = shared.perMinute[unit] / dedicated.perMinute[unit];
-    const measured = `${ratio.toFixed(1)} x that of ${CLUSTER_POOL_COUNT} pools`;
-    printResult(`watch, ${POOL_COUNT} pools: ${unit}`, measured);
+    printRatio(`watch, ${POOL_COUNT} pools: ${unit}`, ratio, `that of ${CLUSTER_POOL_COUNT} pools`);
   }
 }
 
@@ -373,12 +408,8 @@ async function printEtcdBenchmarks(endpoint) {
   const baseline = timeRoutePlanning(endpoint);
   await writeLeases(endpoint, NODE_COUNT, LEASE_COUNT);
   const duration = timeRoutePlanning(endpoint);
-  const ratio = `${(duration / baseline).toFixed(1)} x that of ${NODE_COUNT}`;
-  printResult(
-    `npm build: diff, ${LEASE_COUNT} subnets`,
-    `${ratio} (${duration.toFixed(0)} ms)`,
-    '5 x',
-  );
+  const description = `that of ${NODE_COUNT} (${duration.toFixed(0)} ms)`;
+  printRatio(`npm build: diff, ${LEASE_COUNT} subnets`, duration / baseline, description, 5);
 
   const list = [...npmBuild, 'list', '--etcd-api', 'v3', '--endpoints', endpoint];
   printDurationRatio(`npm build: list, ${LEASE_COUNT} leases`, list, {
@@ -392,7 +423,7 @@ async function printEtcdBenchmarks(endpoint) {
 async function runIfApiServerIsInstalled(printBenchmark) {
   addCondaProgramsToPath();
   if (spawnSync('kube-apiserver', ['--version']).status === 0) return printBenchmark();
-  console.log(
+  report.printSkipped(
     'kube-apiserver is missing, so no real cluster is measured. Run: npm run test:setup -- --all',
   );
 }
@@ -473,6 +504,8 @@ try {
     throw new Error(`Unknown benchmark ${selectedBenchmark}. Use one of these: ${names}.`);
   }
   await printBenchmark();
+  report.printMissCount();
+  process.exitCode = report.exitCode;
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }

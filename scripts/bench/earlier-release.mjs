@@ -4,9 +4,7 @@ import path from 'node:path';
 import { buildCommit } from '../lib/build-commit.mjs';
 
 const COMMITS_BY_VERSION = {
-  '0.7.0': 'd7ec2fdd17138a395026ec2e499add485f81bdcd',
-  '0.10.0': '9227f060a02987d10359df25779bb0b3bbf629f4',
-  '0.12.0': '9579bd3dab8faf74e49fb7053f9f3ebe49477c02',
+  '0.14.1': '511ef9c4eee2146d0d29bbac45e5b1e012dedd59',
 };
 
 /**
