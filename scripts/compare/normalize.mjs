@@ -15,6 +15,7 @@ const MASKS = [
   [/("run": ")[\da-f]{8}"/g, '$1RUN-ID"'],
   [/^(ISO-TIME {2}.* )[\da-f]{8}$/gm, '$1RUN-ID'],
   [/^(CREATED .* FILE) +/gm, '$1  '],
+  [/^(ISO-TIME {2}.*TIME-\S+\.json) {2,}/gm, '$1  '],
 
   // The leases of the scenarios start with a TTL of 23 hours. Other TTLs are not masked.
   [/("ttl": ?)8[12]\d{3}\b/g, '$1REMAINING-TTL'],
