@@ -23,7 +23,7 @@ import {
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
-import { describeTunnelCheck, listRemainingSteps, START_NEW_CLUSTER } from './remaining-steps.ts';
+import { listRemainingSteps, START_NEW_CLUSTER } from './remaining-steps.ts';
 import { type PartialAddRequest, requireCompleteRequest } from './request.ts';
 
 /** The plan of `add` for one observed state, and the text that goes with it. */
@@ -81,13 +81,13 @@ export function planAdd(
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
   };
-  const remainingSteps = listRemainingSteps(draft, applyPlan, progress);
+  const { steps, startsWithTunnelCheck } = listRemainingSteps(draft, applyPlan, progress);
   return {
     plan,
     site: draft.site,
     notes: draft.notes,
-    remainingSteps,
-    startsWithTunnelCheck: remainingSteps[0] === describeTunnelCheck(draft),
+    remainingSteps: steps,
+    startsWithTunnelCheck,
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),
   };
 }

@@ -36,6 +36,11 @@ interface ClusterProgress {
   readonly hasAnnotatedNodes: boolean;
 }
 
+interface RemainingSteps {
+  readonly steps: readonly Advice[];
+  readonly startsWithTunnelCheck: boolean;
+}
+
 /**
  * Lists, in order, what the user must do after `add` has applied a plan. A plan that repairs an existing setup, after a node's reboot
  * or a change of the BIG-IP's tunnel, gets only the steps that complete the repair.
@@ -44,14 +49,14 @@ export function listRemainingSteps(
   addedSite: AddedSite,
   plan: Plan,
   progress: ClusterProgress,
-): Advice[] {
+): RemainingSteps {
   const { hasNodeLeases, hasAnnotatedNodes } = progress;
   const cisStep = chooseCisStep(addedSite, plan, progress);
   const isFirstSetup = !hasNodeLeases || startsSetup(plan);
-  const repairSteps = isFirstSetup ? [] : listRepairSteps(addedSite, plan, cisStep);
-  if (repairSteps.length > 0) return repairSteps;
+  const repair = listRepairSteps(addedSite, plan, cisStep);
+  if (!isFirstSetup && repair.steps.length > 0) return repair;
 
-  return [
+  const steps = [
     ...(hasNodeLeases ? [] : [START_FLANNELD]),
     describeTunnelCheck(addedSite),
     cisStep.text,
@@ -60,6 +65,7 @@ export function listRemainingSteps(
     // The restart of CIS must stay on the last screen.
     ...(warnsAboutStaleArpEntries(plan) ? [] : [CREATE_SITE_FILE]),
   ];
+  return { steps, startsWithTunnelCheck: hasNodeLeases };
 }
 
 interface CisStep {
@@ -88,14 +94,15 @@ function chooseCisStep(
   return { text, isRestart: false };
 }
 
-function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): Advice[] {
+function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): RemainingSteps {
   const isLeaseChanged = plan.changes.some(({ kind }) => kind === 'lease');
-  return [
+  const steps = [
     ...(isLeaseChanged ? [describeTunnelCheck(addedSite)] : []),
     ...(cisStep.isRestart ? [cisStep.text] : []),
     ...(isLeaseChanged ? listTunnelTests(addedSite, plan) : []),
     ...(plan.changes.some(replacesNodeMac) ? [PIN_MACS] : []),
   ];
+  return { steps, startsWithTunnelCheck: isLeaseChanged };
 }
 
 /** If one Node gets a new MAC, the first annotations of another belong to a node that has joined an existing setup. */
@@ -105,7 +112,7 @@ function startsSetup(plan: Plan): boolean {
   return changes.some(addsFirstAnnotations) && !warnsAboutStaleArpEntries(plan);
 }
 
-export function describeTunnelCheck({ site, bigip }: AddedSite): string {
+function describeTunnelCheck({ site, bigip }: AddedSite): string {
   const { config } = site.network;
   const { subnet, publicIP, selfIP } = bigip.ipv4;
   const prefixLength = getIpv4Range(site).network.length;
