@@ -55,12 +55,12 @@ export class AnswerHistory {
     this.#current.push(answer);
   }
 
-  /** Returns whether the user has accepted a free subnet that `init` proposed or offered. */
-  hasAcceptedFreeSubnet(questionId: string): boolean {
+  /** Returns whether the user has accepted a value that `init` proposed or offered. */
+  hasAcceptedProposal(questionId: string): boolean {
     return this.changeable.some(
       ({ question, value, isFromOffer }) =>
         question.id === questionId &&
-        question.proposesFreeSubnet &&
+        question.isProposal &&
         (isFromOffer || value === question.initial),
     );
   }

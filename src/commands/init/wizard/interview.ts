@@ -7,8 +7,7 @@ import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type AnsweredQuestion, AnswerHistory } from '../pure/answer-history.ts';
 import type { Answers } from '../pure/answers.ts';
 import { findPlaceholderError } from '../pure/questions/placeholders.ts';
-import type { Question } from '../pure/questions/question.ts';
-import type { SelfIpSubnet } from '../pure/questions/self-ip-subnet.ts';
+import type { Offer, Question } from '../pure/questions/question.ts';
 import { validateChoice } from '../pure/questions/validate-answer.ts';
 
 /** Supplies an `Interview` with its questions, and validates the input for them. */
@@ -21,12 +20,8 @@ export interface InterviewScript {
   findConflict(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Returns a warning if valid input is probably a mistake or would disrupt nodes, otherwise null. */
   findWarning(question: Question, input: string, answers: Answers): Promise<string | null>;
-  /** Returns the subnet of a typed self IP that is outside the BIG-IP's subnet, otherwise null. */
-  findSelfIpSubnet(
-    question: Question,
-    input: string,
-    answers: Answers,
-  ): Promise<SelfIpSubnet | null>;
+  /** Returns an offer if the input requires another answer to an earlier question, otherwise null. */
+  findOffer(question: Question, input: string, answers: Answers): Promise<Offer | null>;
   /** Formats the flag for a question, with the value that was passed or else with a placeholder. */
   formatFlag(question: Question, value?: string): string;
   /** Returns whether a flag such as `--bigip-name` can replace this prompt. */
@@ -203,8 +198,8 @@ export class Interview {
     const value = question.confirmsCertificate
       ? await this.confirmFingerprint(question)
       : await this.prompt(question);
-    const offer = await this.findSubnetOffer(question, value);
-    if (offer !== null) return this.offerSubnet(question, value, offer);
+    const offer = await this.findOffer(question, value);
+    if (offer !== null) return this.makeOffer(question, value, offer);
     const answer = { question, value, source: 'prompt' } as const;
 
     // An accepted default is not stored as earlier input, because the default may change when the user goes back and edits
@@ -214,30 +209,29 @@ export class Interview {
     return answer;
   }
 
-  private async findSubnetOffer(question: Question, input: string): Promise<SelfIpSubnet | null> {
-    const offer = await this.script.findSelfIpSubnet(question, input, this.#answers);
-    return offer && this.#history.hasAcceptedFreeSubnet(offer.id) ? offer : null;
+  private async findOffer(question: Question, input: string): Promise<Offer | null> {
+    const offer = await this.script.findOffer(question, input, this.#answers);
+    return offer && this.#history.hasAcceptedProposal(offer.id) ? offer : null;
   }
 
-  /** Offers to replace the proposed subnet with that of the typed self IP. If the user declines, it asks for the self IP again. */
-  private async offerSubnet(
+  /** Asks whether to change the earlier answer. If the user declines, it asks the current question again. */
+  private async makeOffer(
     question: Question,
-    selfIP: string,
-    { id, subnet }: SelfIpSubnet,
+    input: string,
+    { id, value, message, declineLabel }: Offer,
   ): Promise<AnsweredQuestion> {
-    const message = `${selfIP} is outside ${this.#answers.get(id)}. Reserve ${subnet} instead?`;
     const choices = [
       { value: 'yes', name: 'Yes' },
-      { value: 'no', name: 'No, enter another self IP' },
+      { value: 'no', name: declineLabel },
     ];
     const choice = await askChoice(this.runtime, message, choices, 'yes');
     if (choice === 'no') return this.obtainAnswer(question);
 
-    this.#history.acceptOffer(id, subnet);
-    this.#previousInput.set(id, subnet).set(question.id, selfIP);
-    // The default self IP has changed with the subnet, and the history reuses an answer only if its default is current.
+    this.#history.acceptOffer(id, value);
+    this.#previousInput.set(id, value).set(question.id, input);
+    // The question's default may have changed with the earlier answer, and the history reuses an answer only if its default is current.
     const updatedQuestion = await this.script.findNextQuestion(this.#answers);
-    return { question: updatedQuestion ?? question, value: selfIP, source: 'prompt' };
+    return { question: updatedQuestion ?? question, value: input, source: 'prompt' };
   }
 
   private async canSkipPrompt(question: Question): Promise<boolean> {
@@ -312,7 +306,7 @@ export class Interview {
     if (input === GO_BACK) {
       return this.#history.lastPromptId ? null : 'Cannot go back from the first prompt.';
     }
-    const offer = await this.findSubnetOffer(question, input);
+    const offer = await this.findOffer(question, input);
     if (offer !== null) return offer.error && escapeUnprintable(offer.error);
 
     const error = findPlaceholderError(input) ?? (await this.findError(question, input));

@@ -25,7 +25,7 @@ import {
 } from '../pure/questions/adjust-question.ts';
 import { findAnswerConflict } from '../pure/questions/answer-conflicts.ts';
 import { addTunnelCommandsPreview, suggestHostnameAsName } from '../pure/questions/hints.ts';
-import type { Question } from '../pure/questions/question.ts';
+import type { Offer, Question } from '../pure/questions/question.ts';
 import { findNextSiteQuestion } from '../pure/questions/questions.ts';
 import {
   findNextRangeQuestion,
@@ -33,7 +33,7 @@ import {
   findRangeWarning,
   validateRange,
 } from '../pure/questions/range-question.ts';
-import { findSelfIpSubnet, type SelfIpSubnet } from '../pure/questions/self-ip-subnet.ts';
+import { findSubnetOffer } from '../pure/questions/self-ip-subnet.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../pure/questions/validate-answer.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
@@ -190,13 +190,9 @@ class InitScript implements InterviewScript {
       : findUnlikelyPublicIPWarning(question, input, answers, facts);
   }
 
-  async findSelfIpSubnet(
-    question: Question,
-    input: string,
-    answers: Answers,
-  ): Promise<SelfIpSubnet | null> {
+  async findOffer(question: Question, input: string, answers: Answers): Promise<Offer | null> {
     if (!question.id.includes('.selfIP')) return null;
-    return findSelfIpSubnet(question, input, answers, await this.gatherFacts(answers));
+    return findSubnetOffer(question, input, answers, await this.gatherFacts(answers));
   }
 
   formatFlag(question: Question, value?: string): string {

@@ -13,8 +13,8 @@ export interface Question {
   readonly enterHint?: string;
   /** True if the default is only a guess that the user has to confirm. A non-interactive run cannot use such a default. */
   readonly isGuess?: boolean;
-  /** True if the default is merely a free subnet, as opposed to the subnet of the BIG-IP's lease or tunnel. */
-  readonly proposesFreeSubnet?: boolean;
+  /** True if the default is merely a proposal, such as a free subnet. An `Offer` may replace it after the user has accepted it. */
+  readonly isProposal?: boolean;
   readonly isOptional?: boolean;
   /** True if the default is used without prompting, unless it is invalid. The user can still change it before the file is written. */
   readonly isSettled?: boolean;
@@ -35,4 +35,15 @@ export interface Question {
   readonly warning?: Advice;
   /** Preformatted text that is printed above the prompt without wrapping. */
   readonly preview?: string;
+}
+
+/** An offer to change an earlier answer, so that the input at the current prompt becomes valid. */
+export interface Offer {
+  /** The id of the earlier question. */
+  readonly id: string;
+  readonly value: string;
+  readonly message: string;
+  readonly declineLabel: string;
+  /** Why the earlier answer cannot be changed to fit the input, or null if it can. */
+  readonly error: string | null;
 }

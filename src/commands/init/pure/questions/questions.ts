@@ -339,7 +339,7 @@ function* generateFieldQuestion(
 
 function describeFreeSubnet(index: number, answers: Answers, facts: InitFacts): Partial<Question> {
   const isDeviceRead = findDiscoveredBigip(index, answers, facts)?.device !== undefined;
-  return { proposesFreeSubnet: true, note: isDeviceRead ? undefined : EXISTING_SELF_IP_NOTE };
+  return { isProposal: true, note: isDeviceRead ? undefined : EXISTING_SELF_IP_NOTE };
 }
 
 function findFieldPrompt(field: BigipField, isRouted: boolean): string {

@@ -15,24 +15,16 @@ import {
 } from '../../../../util/net/address.ts';
 import type { Answers, InitFacts } from '../answers.ts';
 import { findSubnetError } from './answer-conflicts.ts';
-import type { Question } from './question.ts';
+import type { Offer, Question } from './question.ts';
 import { validateAnswer } from './validate-answer.ts';
 
-export interface SelfIpSubnet {
-  /** The id of the prompt for the BIG-IP's subnet. */
-  readonly id: string;
-  readonly subnet: string;
-  /** Why the BIG-IP cannot have this subnet with this self IP, or null if it can. */
-  readonly error: string | null;
-}
-
-/** Returns the subnet of a typed self IP that is outside the BIG-IP's subnet. Returns null for all other input and prompts. */
-export function findSelfIpSubnet(
+/** Offers the subnet of a typed self IP that is outside the BIG-IP's subnet. Returns null for all other input and prompts. */
+export function findSubnetOffer(
   question: Question,
   input: string,
   answers: Answers,
   facts: InitFacts,
-): SelfIpSubnet | null {
+): Offer | null {
   const selfIP = parseAddress(input);
   if (selfIP === null) return null;
   const keys = BIGIP_KEYS_BY_FAMILY[selfIP.family];
@@ -52,7 +44,8 @@ export function findSelfIpSubnet(
   const error = obstacle
     ? `The self IP is in ${subnet}, which cannot be reserved. ${obstacle}`
     : validateAnswer(question, input, changedAnswers, facts);
-  return { id, subnet, error };
+  const message = `${input} is outside ${answers.get(id)}. Reserve ${subnet} instead?`;
+  return { id, value: subnet, message, declineLabel: 'No, enter another self IP', error };
 }
 
 /** `init` keeps a range that includes the subnet only if the BIG-IP has its lease, which `add` can write in an IPv4 network. */
