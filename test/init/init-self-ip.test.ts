@@ -181,3 +181,89 @@ describe('init makes no offer', () => {
     expect(screen).not.toContain(NOTE);
   });
 });
+
+describe('a self IP as tmsh prints it', () => {
+  const DUAL_STACK = {
+    config:
+      '{"Network":"10.244.0.0/16","EnableIPv6":true,"IPv6Network":"fd00:244::/56","Backend":{"Type":"vxlan"}}',
+  };
+  const WITH_IPV4_VALUES = `${BIGIP},subnet=10.244.100.0/24,selfIP=10.244.100.10,publicIPv6=fd00:10::9,vtepMACv6=00:0c:29:2e:db:97`;
+  const WITHOUT_PUBLIC_IP = '--bigip name=f5,vtepMAC=00:0c:29:2e:db:99';
+
+  it.each(['/16', '%0', '%0/16', '/8'])('is stored without %s', async (suffix) => {
+    const exchanges = [ACCEPT_SUBNET, typeSelfIp(`10.244.255.10${suffix}`), ACCEPT_RANGE, ...WRITE];
+    expect((await init(BIGIP, exchanges)).site.bigips[0].selfIP).toBe('10.244.255.10');
+  });
+
+  it('gets the offer of its subnet, and is plain in the command that resumes', async () => {
+    const { screen } = await init(BIGIP, [
+      ACCEPT_SUBNET,
+      typeSelfIp('10.244.100.10%0/16'),
+      [`Reserve 10.244.100.0/24 ${OFFER}`, ENTER],
+      ['range for nodes:', INTERRUPT],
+    ]);
+    expect(screen).toMatch(/subnet=10\.244\.100\.0\/24,selfIP=10\.244\.100\.10(?![%/])/);
+  });
+
+  it.each([
+    ['10.244.255.10/24', 'With the mask /24'],
+    ['10.244.100.10%0/17', 'With the mask /17'],
+    ['10.244.100.10%2/16', 'is in route domain 2'],
+    ['10.1.10.9/24', "is outside flannel's network"],
+    ['10.244.100.10/33', 'is not an IPv4 address'],
+    ['10.244.100.10/', 'is not an IPv4 address'],
+    ['%0', 'is not an IPv4 address'],
+    ['10.244.61.10/16', 'which cannot be reserved.'],
+  ])('is rejected if it is %s', async (input, reason) => {
+    const { screen } = await init(BIGIP, [ACCEPT_SUBNET, typeSelfIp(input), [reason, INTERRUPT]]);
+    expect(screen).not.toContain(OFFER);
+  });
+
+  it.each([
+    ['/56', 'Reserve fd00:244:0:f0::/64'],
+    ['/64', 'With the mask /64'],
+  ])('is compared with the IPv6 network if its mask is %s', async (mask, response) => {
+    const exchanges: PromptResponse[] = [
+      ['IPv6 pod subnet to reserve:', ENTER],
+      ['overlay IPv6 self IP:', `fd00:244:0:f0::10${mask}${ENTER}`],
+      [response, INTERRUPT],
+    ];
+    expect((await init(WITH_IPV4_VALUES, exchanges, DUAL_STACK)).screen).toContain(response);
+  });
+
+  it("is accepted for the underlay with the VLAN's mask", async () => {
+    const { site } = await init(WITHOUT_PUBLIC_IP, [
+      ['underlay self IP', `10.1.10.9%0/24${ENTER}`],
+      ...ACCEPT_OFFER,
+      ACCEPT_RANGE,
+      ...WRITE,
+    ]);
+    expect(site.bigips[0].publicIP).toBe('10.1.10.9');
+  });
+
+  it.each([
+    ['10.1.10.9%2/24', WITHOUT_PUBLIC_IP, 'is in route domain 2'],
+    ['10.1.10.9/33', WITHOUT_PUBLIC_IP, 'is not an IPv4 address'],
+    ['10.1.10.9%2/24', '--bigip name=f5,mode=static-routes', 'is not an IPv4 address'],
+  ])('is rejected for the underlay if it is %s, with %s', async (input, flags, reason) => {
+    const { screen } = await init(flags, [
+      ['f5: ', input + ENTER],
+      [reason, INTERRUPT],
+    ]);
+    expect(screen).toContain(reason);
+  });
+
+  it.each([
+    ['10.244.100.10/16', '10.244.100.0/24', BIGIP, {}],
+    ['10.244.120.10%0/16', '10.244.120.0/24', BIGIP, {}],
+    ['fd00:244:0:f0::10/56', 'fd00:244:0:f0::/64', WITH_IPV4_VALUES, DUAL_STACK],
+  ])("is corrected from %s to %s at the subnet's prompt", async (input, subnet, flags, keys) => {
+    const exchanges: PromptResponse[] = [
+      ['pod subnet to reserve:', input + ENTER],
+      ["looks like the tunnel's self IP", INTERRUPT],
+    ];
+    const { screen } = await init(flags, exchanges, keys);
+    expect(screen).toContain(subnet);
+    expect(screen).not.toContain('Change it to');
+  });
+});

@@ -18,11 +18,12 @@ import {
 } from '../../../core/site/site.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
+import { explainSelfIpAsSubnet, findSelfIpProblem } from '../../init/pure/self-ip-problems.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
 import { checkSubnetIsExcluded, getRequestedBounds, proposeBounds } from './allocation-range.ts';
 import { checkConfigSupportsAdd, checkRequestedNetwork, type EtcdRead } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
-import { chooseSubnet, explainSelfIpAsSubnet, findSelfIpProblem } from './choose-subnet.ts';
+import { chooseSubnet } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
 import type { AddRequest } from './request.ts';
 

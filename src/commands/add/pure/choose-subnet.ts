@@ -15,7 +15,6 @@ import {
   containsAddress,
   formatSubnet,
   parseIpv4,
-  parseSubnet,
   type Subnet,
 } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
@@ -62,32 +61,6 @@ export function findLeasedSubnet(publicIP: string, leases: readonly Lease[]): Su
         !isNodeLease(lease) && leasePublicIPs(lease).map(addressToString).includes(publicIP),
     ),
   );
-}
-
-/** Explains why a text cannot be the self IP of a tunnel to this network. Returns null if it can. */
-export function findSelfIpProblem(selfIP: string, { network }: AllocationRange): string | null {
-  const address = selfIP.includes('/')
-    ? parseSubnet(selfIP)
-    : parseSubnet(`${selfIP}/${network.length}`);
-  if (address?.family !== 4) return `${selfIP} is not an IPv4 address.`;
-  if (!containsAddress(network, address.base)) {
-    return `${selfIP} is outside flannel's network ${formatSubnet(network)}. Use the self IP on the tunnel, not the one on the nodes' VLAN.`;
-  }
-  if (address.length <= network.length) return null;
-  return `With the mask /${address.length}, the self IP gives the BIG-IP no route to the pods. Change it on the BIG-IP to /${network.length}. If the BIG-IP has other routes to the pods, omit the mask here.`;
-}
-
-/** Explains an argument such as 10.244.100.10/16: a host address with a mask that is wider than a subnet. Returns null for any other text. */
-export function explainSelfIpAsSubnet(
-  text: string,
-  { network, subnetLen }: AllocationRange,
-): string | null {
-  const address = parseSubnet(text);
-  if (address?.family !== 4 || address.length >= subnetLen) return null;
-
-  const subnet = clearHostBits({ ...address, length: subnetLen });
-  if (subnet.base === address.base || !containsAddress(network, address.base)) return null;
-  return `${text} looks like the tunnel's self IP. add needs the BIG-IP's own subnet, such as ${formatSubnet(subnet)}.`;
 }
 
 /** Follows `suggestWorkingSubnet` if the tunnel may already have a self IP. */

@@ -1,5 +1,6 @@
-import { parseRouteDomain, stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
+import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
+import { findRouteDomainProblem } from '../../init/pure/self-ip-problems.ts';
 
 /** The values that the user passed to `add`, or entered at its prompts. They are not validated yet. */
 export interface AddRequest {
@@ -62,13 +63,6 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
     subnetMax: cleanAddress(given.subnetMax),
     keepRange: given.keepRange,
   };
-}
-
-/** Explains why `add` rejects an address in a route domain other than the default one. Returns null for any other text. */
-export function findRouteDomainProblem(address: string): string | null {
-  const routeDomain = parseRouteDomain(address);
-  if (routeDomain === 0) return null;
-  return `${address.trim()} is in route domain ${routeDomain}, but flannel knows no route domains. If the nodes can reach the tunnel in that route domain, use the address without %${routeDomain}.`;
 }
 
 /**

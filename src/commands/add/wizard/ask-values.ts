@@ -7,6 +7,7 @@ import { askChoice, askConfirmation, askText } from '../../../io/output/terminal
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
 import { ETCD_API_PROMPT, FLANNEL_RELEASES } from '../../init/pure/questions/etcd-api-question.ts';
+import { findRouteDomainProblem, findSelfIpProblem } from '../../init/pure/self-ip-problems.ts';
 import {
   findDraftErrorAt,
   parseDraftNetworkConfig,
@@ -15,14 +16,9 @@ import {
 } from '../../init/pure/site-draft.ts';
 import { draftAddedSite } from '../pure/added-site.ts';
 import { describeMissingConfig, type EtcdRead } from '../pure/check-etcd.ts';
-import { findLeasedSubnet, findSelfIpProblem } from '../pure/choose-subnet.ts';
+import { findLeasedSubnet } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
-import {
-  type AddRequest,
-  BIGIP_VALUES,
-  findRouteDomainProblem,
-  type PartialAddRequest,
-} from '../pure/request.ts';
+import { type AddRequest, BIGIP_VALUES, type PartialAddRequest } from '../pure/request.ts';
 
 /**
  * Prompts for the required values that the command line lacks. The caller must ensure that there is a terminal.

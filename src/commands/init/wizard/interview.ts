@@ -14,6 +14,10 @@ import { validateChoice } from '../pure/questions/validate-answer.ts';
 export interface InterviewScript {
   /** Returns the first unanswered question, or null if there is none. */
   findNextQuestion(answers: Answers): Promise<Question | null>;
+  /** Returns an error message about the text at a prompt before it is normalized, or null if there is none. */
+  validateTypedText(question: Question, text: string, answers: Answers): Promise<string | null>;
+  /** Converts the text at a prompt to the input that the methods below check, and that becomes the answer. */
+  normalizeTypedText(question: Question, text: string): string;
   /** Returns the error message for invalid input, or null if the input is valid. */
   validate(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Returns an error message if valid input would cause an error elsewhere in the site file. Only interactive runs check this. */
@@ -279,7 +283,8 @@ export class Interview {
     );
     if (question.choices === undefined) {
       const check = (input: string) => this.checkPromptInput(question, input);
-      return askText(this.runtime, { message, initial, check });
+      const text = await askText(this.runtime, { message, initial, check });
+      return this.script.normalizeTypedText(question, text);
     }
 
     const choices = this.formatChoices(question.choices);
@@ -302,10 +307,14 @@ export class Interview {
   }
 
   /** Returns the error or warning to show below a text prompt, or null to accept the input. */
-  private async checkPromptInput(question: Question, input: string): Promise<string | null> {
-    if (input === GO_BACK) {
+  private async checkPromptInput(question: Question, text: string): Promise<string | null> {
+    if (text === GO_BACK) {
       return this.#history.lastPromptId ? null : 'Cannot go back from the first prompt.';
     }
+    const textError = await this.script.validateTypedText(question, text, this.#answers);
+    if (textError !== null) return escapeUnprintable(textError);
+
+    const input = this.script.normalizeTypedText(question, text);
     const offer = await this.findOffer(question, input);
     if (offer !== null) return offer.error && escapeUnprintable(offer.error);
 

@@ -34,6 +34,7 @@ import {
   validateRange,
 } from '../pure/questions/range-question.ts';
 import { findSubnetOffer } from '../pure/questions/self-ip-subnet.ts';
+import { findTmshInputError, normalizeSelfIp } from '../pure/questions/tmsh-input.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../pure/questions/validate-answer.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
@@ -160,6 +161,19 @@ class InitScript implements InterviewScript {
     const site = buildNewSite(answers, facts, this.flags);
     // An existing site file keeps the Nodes that its author chose.
     return this.opened ? site : excludeNodesUnusedByCis(site, facts.cluster);
+  }
+
+  async validateTypedText(
+    question: Question,
+    text: string,
+    answers: Answers,
+  ): Promise<string | null> {
+    if (!question.id.startsWith('bigips.')) return null;
+    return findTmshInputError(question, text, answers, await this.gatherFacts(answers));
+  }
+
+  normalizeTypedText(question: Question, text: string): string {
+    return normalizeSelfIp(question, text);
   }
 
   async validate(question: Question, input: string, answers: Answers): Promise<string | null> {
