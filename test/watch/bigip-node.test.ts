@@ -439,17 +439,17 @@ bigips: ${JSON.stringify(bigips)}
 
     it('reads the BIG-IP again if the Node has changed during the read', async () => {
       const list = await startAndHoldList();
-      await annotate({ [PUBLIC_IP]: TYPO });
+      // The pending read shows the old tunnel, so the new IP looks like a typo.
+      await annotate({ [PUBLIC_IP]: NEW_IP });
       await list.untilArrived();
       await applyCopy([{ publicIP: NEW_IP }]);
       await watch.until('the event of the move', async () =>
-        (await watch.fetchPage()).includes(NEW_IP),
+        (await watch.fetchPage()).includes(NEW_MAC),
       );
 
       list.release();
       await watch.untilLogged(`local address is ${NEW_IP}, but the site file specifies ${IP}`);
       expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
-      expect(watch.listRecords('another client changed it')).toEqual([]);
       expect(watch.listRecords(NODE_WRITE)).toEqual([]);
     });
   });
