@@ -42,7 +42,8 @@ async function readImpact(site: BigIpSite): Promise<string> {
 }
 
 it('names the interruption in the impact of apply, if flannel has no ConfigMap', async () => {
-  const device = await startDevice();
+  let doesTunnelWork = false;
+  const device = await startDevice({ isAnswering: async () => doesTunnelWork });
   const api = await startApiServer([leaseNode(151, 23)]);
   onTestFinished(() => api.stop());
   const renderSite = (backend: string) => `${siteFileHeader('prod')}subnetManager: kubernetes
@@ -53,12 +54,17 @@ bigips:
     publicIP: 10.1.10.245
     subnet: 10.244.100.0/24
     selfIP: 10.244.100.1
+    cis: false
     management: { url: "${device.url}", ca: "${device.ca}" }
 `;
   const site = new BigIpSite([device], { 'flannel-bigip.yaml': renderSite(OTHER_PORT) });
   expect(await site.run(['apply', '--yes'])).toEndWith(0);
   writeSiteFile(site, renderSite('{ Type: vxlan }'));
+  const keepPort = 'set network.Backend.Port to 4789';
+  expect((await site.run(['doctor'])).stdout).not.toContain(keepPort);
 
+  doesTunnelWork = true;
+  expect((await site.run(['doctor'])).stdout).toContain(keepPort);
   expect(await readImpact(site)).toContain('would change from UDP port 4789 to 8472');
   expect((await site.run(['apply', '--yes'])).stdout).toContain(WARNING);
 });

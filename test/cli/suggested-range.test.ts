@@ -33,13 +33,13 @@ describe('the suggested range', () => {
       const { code, stdout, stderr } = await run(line);
       expect(code).toBe(3);
       expect(stdout + stderr).toMatch(
-        /Set SubnetMin: 10\.244\.61\.0.*may exclude existing nodes.*add SUBNET --dry-run.*doctor/,
+        /Set SubnetMin: 10\.244\.61\.0.*may exclude existing nodes.*add --dry-run SUBNET.*doctor/,
       );
     },
   );
 
   it.each([
-    `add ${SUBNET} --dry-run --public-ip 10.1.10.245 --vtep-mac ${MAC} --endpoints file:store.json`,
+    `add --dry-run ${SUBNET} --public-ip 10.1.10.245 --vtep-mac ${MAC} --endpoints file:store.json`,
     'doctor -f site.yaml --only etcd',
   ])('keeps the nodes, and has no caveat, in %s', async (line) => {
     const { stdout, stderr } = await run(line);

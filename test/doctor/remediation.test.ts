@@ -6,7 +6,7 @@ import { temporaryFolder } from '../support/cli/process.ts';
 import { CONFIG_VALUE, DEFAULT_SITE_YAML, ETCD_PREFIX, nodeLease } from '../support/sites.ts';
 
 const WAIT_BEFORE_APPLY =
-  /until `flannel-bigip list` shows the node's new subnet.*v0\.12.*second start.*`flannel-bigip apply`/;
+  /v0\.12.*second start.*until `flannel-bigip list` shows the node's new subnet.*`flannel-bigip apply`/;
 
 /** Situations that people have reported: doctor names the cause, and its commands end the fault. */
 class Cluster {
@@ -64,9 +64,14 @@ describe("a node that has taken the BIG-IP's subnet", () => {
     expect(fault).toMatchObject({
       message:
         'flannel has allocated the subnet of bigip-1 to node 10.1.10.21. The allocation range in etcd includes that subnet.',
-      fix: ['flannel-bigip apply', 'systemctl restart flanneld   # on 10.1.10.21'],
+      fix: [
+        'flannel-bigip apply',
+        'systemctl restart flanneld   # on 10.1.10.21',
+        'flannel-bigip apply',
+      ],
       advice: expect.stringMatching(WAIT_BEFORE_APPLY),
     });
+    expect((await cluster.run('doctor')).stdout).toMatch(/the last one must wait.*Run:\n/);
 
     const first = await cluster.run('apply --confirm site-a');
     expect(first.stderr).toMatch(/drain the node,? and restart its flanneld/i);

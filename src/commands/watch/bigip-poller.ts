@@ -125,7 +125,7 @@ export class BigipPoller implements Reconciler {
     const cancelWarning = session.clock.startTimer(LATE_REPAIR_WARNING_MS, () => {
       session.service.conditions.log('warn', `Waiting for ${name} before repairing its lease`, {
         source: name,
-        reason: `${name} is ${provider.task ?? 'slow to respond'}. watch must first read the tunnel, which may have moved. If the lease is wrong, ${name} may reach no pod until then.`,
+        reason: `${name} is ${provider.task ?? 'slow to respond'}. watch must first read the tunnel, which may have moved. If the lease is wrong, ${name} may reach no pod during this wait.`,
         fix: `Check the REST service of ${name}. watch continues once the read succeeds or fails.`,
       });
     });

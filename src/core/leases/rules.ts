@@ -49,7 +49,7 @@ export const OTHER_SUBNET_FIX =
  * Follows the restart of flanneld that moves a node off a BIG-IP's subnet. flannel v0.8 to v0.17 deletes the node's lease and exits. At its
  * next start, it deletes any lease for the subnet in `subnet.env`, so the BIG-IP's lease must not exist yet.
  */
-export const APPLY_AFTER_NODE_HAS_MOVED = advise`Wait until ${citeCommand('list')} shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run ${citeCommand('apply')}, or that start deletes the BIG-IP's new lease.`;
+export const APPLY_AFTER_NODE_HAS_MOVED = advise`An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until ${citeCommand('list')} shows the node's new subnet, and only then write the BIG-IP's lease with ${citeCommand('apply')}. Otherwise, flanneld can delete that lease.`;
 
 /** Checks every lease, individually and against the others. Returns the findings by etcd key. */
 export function checkLeases(store: DecodedSnapshot): Map<string, Finding[]> {

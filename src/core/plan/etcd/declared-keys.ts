@@ -343,7 +343,7 @@ function reportReservationNotInSiteFile(
   const message = `Reservation ${lease.name} exists in etcd, but is not declared in the site file.`;
   const prune = citeCommand('apply', '--prune');
   const pruneImpact =
-    'That command also deletes the reservations of other site files, which cuts off their BIG-IPs.';
+    'If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.';
   // Only a BIG-IP in VXLAN mode needs an extra step. In static-routes mode, `apply --prune` itself deletes the old tunnel and
   // self IP.
   const dependentBigip = bigipsNeedingOldLease.find(

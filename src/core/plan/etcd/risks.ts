@@ -152,5 +152,5 @@ function describePortEffect(current: NetworkConfig, desired: NetworkConfig): str
   const keepsDevice = port === 0 && vni === current.vxlan.vni && gbp === current.vxlan.gbp;
   return keepsDevice
     ? `But the new config has no Port, so a flanneld that already uses ${current.vxlan.port} keeps that port even after a restart. Instead of this plan, apply a config with Port: ${DEFAULT_VXLAN_PORT}.`
-    : "A new port can give each node a new MAC, and a BIG-IP's tunnel cannot reach that node's pods until it has the MAC.";
+    : 'A new port can give each node a new MAC. A BIG-IP with a tunnel then reaches no pod until you update the Node annotations and restart CIS. Without CIS, update its FDB records and ARP entries.';
 }

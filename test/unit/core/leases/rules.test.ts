@@ -47,25 +47,25 @@ const almostFull = Array.from({ length: 19 }, (_, i) => node(80 + i));
 const CASES: readonly LiveCase[] = [
   [
     'subnet-held-by-node',
-    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
+    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until `flannel-bigip list` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply`. Otherwise, flanneld can delete that lease.",
     { leases: [node(1, {}, BIGIP_KEY)] },
     { leases: [node(99), reservation('10.244.101.0-24', RESERVATION)] },
   ],
   [
     'subnet-held-by-node',
-    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, run `flannel-bigip apply` to narrow the allocation range, drain the node, and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
+    "error, leaves it out, at 10.244.100.0-24: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, run `flannel-bigip apply` to narrow the allocation range, drain the node, and restart its flanneld. An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until `flannel-bigip list` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply`. Otherwise, flanneld can delete that lease.",
     { config: { ...NETWORK, SubnetMax: undefined }, leases: [node(1, {}, BIGIP_KEY)] },
     { config: { ...NETWORK, SubnetMax: undefined }, leases: [node(99)] },
   ],
   [
     'subnet-held-by-node',
-    "error, leaves it out, at 10.244.100.128-25: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.128-25 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
+    "error, leaves it out, at 10.244.100.128-25: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.128-25 (10.1.10.1). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until `flannel-bigip list` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply`. Otherwise, flanneld can delete that lease.",
     { leases: [node(1, {}, '10.244.100.128-25')] },
     { leases: [node(1, {}, '10.244.101.0-25')] },
   ],
   [
     'subnet-held-by-node',
-    "error, leaves it out, at 10.244.20.0-24&fd00:10:244:64::-64: Subnet fd00:10:244:64::/64 of bigip-1 is already in use by the node with lease 10.244.20.0-24&fd00:10:244:64::-64 (10.1.10.20). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
+    "error, leaves it out, at 10.244.20.0-24&fd00:10:244:64::-64: Subnet fd00:10:244:64::/64 of bigip-1 is already in use by the node with lease 10.244.20.0-24&fd00:10:244:64::-64 (10.1.10.20). Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until `flannel-bigip list` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply`. Otherwise, flanneld can delete that lease.",
     { config: DUAL_NETWORK, leases: [node(20, v6Data, '10.244.20.0-24&fd00:10:244:64::-64')] },
     { config: DUAL_NETWORK, leases: [node(20, v6Data, DUAL_NODE)] },
     dualSite,
@@ -125,7 +125,7 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'undeclared-reservation',
-    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it. That command also deletes the reservations of other site files, which cuts off their BIG-IPs.',
+    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.',
     { leases: [reservation('10.244.101.0-24', RESERVATION)] },
     { leases: [bigipReservation, node(101)] },
   ],

@@ -342,7 +342,7 @@ describe('reservations that the site does not declare', () => {
     );
     expect(changes).toEqual([]);
     expect(findings.find(({ rule }) => rule === 'undeclared-reservation')?.fix?.toString()).toBe(
-      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune` to delete the reservation. That command also deletes the reservations of other site files, which cuts off their BIG-IPs.",
+      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune` to delete the reservation. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.",
     );
   });
 
@@ -420,7 +420,7 @@ describe('a plan for a config that differs', () => {
       'another port',
       { Backend: { Type: 'vxlan', Port: 4789 } },
       [
-        "The VXLAN port changes from 8472 to 4789, which affects 3 running nodes. Pods may be unable to reach each other until flanneld has restarted on every node. A new port can give each node a new MAC, and a BIG-IP's tunnel cannot reach that node's pods until it has the MAC.",
+        'The VXLAN port changes from 8472 to 4789, which affects 3 running nodes. Pods may be unable to reach each other until flanneld has restarted on every node. A new port can give each node a new MAC. A BIG-IP with a tunnel then reaches no pod until you update the Node annotations and restart CIS. Without CIS, update its FDB records and ARP entries.',
       ],
     ],
     ["the kernel's port spelt out", { Backend: { Type: 'vxlan', Port: 8472 } }, []],

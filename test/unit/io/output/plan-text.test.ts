@@ -69,7 +69,7 @@ describe('the text of a plan', () => {
       '      SubnetLen              25 -> 24',
       '      Note                   x -> (not set)',
       '  x error: Subnet 10.244.100.0/24 of bigip-1 is already in use by the node with lease 10.244.100.0-24 (10.1.10.246). [subnet-held-by-node]',
-      "      Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. Wait until `flannel-bigip list` shows the node's new subnet. An old flanneld, such as v0.12, needs a second start for that. Only then run `flannel-bigip apply`, or that start deletes the BIG-IP's new lease.",
+      "      Give the BIG-IP a different subnet, or move the node to a new subnet. To move the node, drain the node and restart its flanneld. An old flanneld, such as v0.12, exits at that restart, and needs a second start. Wait until `flannel-bigip list` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply`. Otherwise, flanneld can delete that lease.",
       '  x error: bigip-1 has the same VTEP MAC, 00:0c:29:2e:db:2e, as the node with lease 10.244.100.0-24 (10.1.10.246). [vtep-mac-of-node]',
       "      Set the VTEP MAC in the site file to the MAC of the BIG-IP's tunnel.",
       '  ! warning: The node with lease 10.244.100.0-24 (10.1.10.246) will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated. [node-outside-config]',

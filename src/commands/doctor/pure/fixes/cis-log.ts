@@ -39,7 +39,7 @@ export function recommendReadingLog(instances: readonly CisDeployment[]): string
 /** @param namedVersion the release of CIS that the user has named, if any */
 export function recommendRestart(
   instances: readonly CisDeployment[],
-  namedVersion: string | null = null,
+  namedVersion: string | null,
   instruction = 'To make CIS read all resources and pods again, restart it',
 ): string {
   const commands = instances.map((cis) =>

@@ -7,7 +7,7 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 
 const WARNING =
-  'If CIS logs that AS3 rejects its declaration, correct that first, because a restarted CIS 2.0.0 to 2.6.1 writes no ARP entries until AS3 accepts one.';
+  'If CIS logs that AS3 rejects a declaration, fix that error first, because a restarted CIS 2.0.0 to 2.6.1 may write no ARP entries until AS3 accepts the declaration.';
 
 /**
  * Returns a sentence, with a leading space, to append to the advice to restart a tunnel's CIS. It is empty if no release can be affected.

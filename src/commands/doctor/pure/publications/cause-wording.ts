@@ -95,7 +95,7 @@ function describeUnknownCause(
     return { message, advice: describeContestedPartition(contestedPartition) };
   if (!isLogRead) return { message, advice: recommendLog(publication, watchers) };
 
-  const restart = guardCisStart(recommendRestart(watchers), null);
+  const restart = guardCisStart(recommendRestart(watchers, null), null);
   return { message, advice: [...listHints(publication, watchers), restart].join(' ') };
 }
 

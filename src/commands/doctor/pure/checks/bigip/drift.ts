@@ -76,12 +76,20 @@ export function reportTunnelDrift(
         });
       } else if (!isSiteDerived) {
         report.warn(id, {
+          advice: suggestKeepingPort(changes),
           ...details,
           message: `${details.message} This difference does not affect traffic.`,
         });
       }
     }
   }
+}
+
+/** A tunnel that carries traffic already has the nodes' port, so the site file may be what is wrong. */
+function suggestKeepingPort(changes: readonly DeviceChange[]): string | undefined {
+  const portChange = changes.flatMap(({ fields }) => fields).find(({ field }) => field === 'port');
+  if (portChange?.before === undefined) return undefined;
+  return `To keep the working port, set network.Backend.Port to ${portChange.before} in the site file instead.`;
 }
 
 /** Without a site file, the faults of the existing self IPs replace the difference from a derived one. */

@@ -44,8 +44,9 @@ export function reportTakenBigipSubnets(
   const applyCommand = citeCommand('apply');
   const restartFix = createFlanneldRestartFix(configChange ? [applyCommand] : [], { on: nodeIPs });
   const remediation = {
-    // The `apply` that writes the lease must wait, so it is not among the commands to paste.
-    commands: restartFix.commands,
+    purpose:
+      'Do not paste these commands together, because the last one must wait until the node has moved.',
+    commands: [...restartFix.commands, applyCommand],
     interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
   };
   const isAnyNodeStaying = nodes.some((node) => keepsSubnetOnRestart(node, site.network.config));
