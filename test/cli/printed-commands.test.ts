@@ -58,6 +58,7 @@ it('suggested commands repeat the --file option', async () => {
     'other.yaml': `${DEFAULT_SITE_YAML}etcd: { endpoints: ["file:store.json"] }\n`,
     'store.json': store,
   });
-  const advice = 'restart its flanneld. Then run `flannel-bigip apply --file other.yaml`';
+  const advice =
+    "`flannel-bigip list --file other.yaml` shows the node's new subnet, and only then write the BIG-IP's lease with `flannel-bigip apply --file other.yaml`";
   expect((await runBuiltCli(['diff', '-f', 'other.yaml'], { cwd })).stdout).toContain(advice);
 });

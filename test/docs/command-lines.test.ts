@@ -43,6 +43,7 @@ const OTHER_PROGRAM_WORDS = [
   '--optimize-for-size',
   '--permanent',
   '--pool-member-type',
+  '--print-value-only',
   '--publish-service',
   '--reuse-values',
   '--snapshot-count',

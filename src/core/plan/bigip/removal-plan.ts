@@ -113,7 +113,7 @@ function checkTunnelIsUnused(
   const count = `${entries.length} ARP ${entries.length === 1 ? 'entry' : 'entries'}`;
   const commands = formatTmshCommandLines(toManualSteps(buildDeleteSteps('arp-entry', entries)));
   const reason = `CIS has ${count} for pods behind the tunnel, such as ${getObjectName(example.path)}.`;
-  const fix = `The following steps stop the traffic to those pods. Remove the Services that CIS exposes, and stop CIS. Then delete any remaining ARP entries:\n${commands}`;
+  const fix = `Remove the Services that CIS exposes, and stop CIS. That will stop the traffic to those pods. Then delete any remaining ARP entries:\n${commands}`;
   return [createTunnelInUseError(reason, fix, tunnelPath), ...memberErrors];
 }
 

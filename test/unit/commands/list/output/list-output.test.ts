@@ -50,7 +50,7 @@ describe('the table of leases', () => {
       'bigip            -            -        -                  -    -        unreadable  -        -         key-unreadable',
       '',
       '  x error: The etcd key bigip is not a valid subnet lease. Because of this key, flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted. [key-unreadable]',
-      '      Run `flannel-bigip remove bigip` to delete the key. Then restart flanneld on every node.',
+      '      Run `flannel-bigip remove bigip` to delete the key. Then restart flanneld on every node. Deleting the key can stop pod traffic until that restart.',
     ]);
   });
 

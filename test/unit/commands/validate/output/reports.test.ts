@@ -150,7 +150,7 @@ describe('the JSON of validate', () => {
               message: expect.any(String),
               path: '/network/Backend/GBP',
               ...placeOf(11, 32, 36),
-              fix: 'Remove GBP.',
+              fix: 'Remove GBP. In a running cluster, that can interrupt traffic, because the nodes get new MACs.',
               help: help('vxlan-gbp'),
               reason: 'tested, <all> of it',
             },

@@ -100,7 +100,8 @@ function rangeFindings(text: string) {
   return findings.filter(({ rule }) => RANGE_RULES.includes(rule));
 }
 
-const PROPOSAL = /^Set (IPv6|)SubnetMin: (\S+) and (?:IPv6|)SubnetMax: (\S+)\.$/;
+const PROPOSAL =
+  /^Set (IPv6|)SubnetMin: (\S+) and (?:IPv6|)SubnetMax: (\S+)\. This range was chosen/;
 
 function withProposal(text: string, fix: string): string {
   const [, names, min, max] = PROPOSAL.exec(fix) ?? [];

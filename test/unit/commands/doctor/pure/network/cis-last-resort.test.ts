@@ -425,8 +425,10 @@ describe('a restart of several CIS Deployments', () => {
   });
 
   it('for a pool or resource states the price of the releases that have a tunnel', () => {
-    expect(recommendRestart([current, old])).toMatch(/may interrupt.*outside the cluster/);
-    expect(recommendRestart([current, { ...old, tunnel: null }])).not.toContain('may interrupt');
-    expect(recommendRestart([{ ...old, tunnel: null }])).not.toContain('ARP');
+    expect(recommendRestart([current, old], null)).toMatch(/may interrupt.*outside the cluster/);
+    expect(recommendRestart([current, { ...old, tunnel: null }], null)).not.toContain(
+      'may interrupt',
+    );
+    expect(recommendRestart([{ ...old, tunnel: null }], null)).not.toContain('ARP');
   });
 });
