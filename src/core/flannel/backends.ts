@@ -84,4 +84,4 @@ export const DEFAULT_VNI = 1;
 export const DEFAULT_VXLAN_PORT = 8472;
 
 export const BACKEND_CHANGE_IMPACT =
-  'A new backend interrupts traffic until every flanneld has restarted.';
+  'A new backend can interrupt traffic until every flanneld has restarted.';

@@ -118,7 +118,7 @@ describe('lease-other-backend with leases in Kubernetes', () => {
         severity: 'warning',
         object: 'node-11',
         message: expect.stringContaining('wireguard'),
-        fix: expect.stringContaining('interrupts traffic'),
+        fix: expect.stringContaining('can interrupt traffic'),
       },
     ]);
   });

@@ -89,7 +89,7 @@ export function reportTunnelDrift(
 function suggestKeepingPort(changes: readonly DeviceChange[]): string | undefined {
   const portChange = changes.flatMap(({ fields }) => fields).find(({ field }) => field === 'port');
   if (portChange?.before === undefined) return undefined;
-  return `To keep the working port, set network.Backend.Port to ${portChange.before} in the site file instead.`;
+  return `If the nodes use the tunnel's current port, set network.Backend.Port to ${portChange.before} in the site file instead.`;
 }
 
 /** Without a site file, the faults of the existing self IPs replace the difference from a derived one. */

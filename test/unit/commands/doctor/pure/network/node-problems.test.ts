@@ -258,7 +258,7 @@ describe('nodes that run another backend than the config says', () => {
     const { changes, findings } = plan(parts);
     expect(changes.filter(({ kind }) => kind === 'device')).toEqual([]);
     expect(findings).toContainEqual(expect.objectContaining({ severity: 'error', message }));
-    const advice = expect.stringContaining('interrupts traffic');
+    const advice = expect.stringContaining('can interrupt traffic');
     expect(findFirstFailure(diagnoseCluster(parts).checks)).toMatchObject({ message, advice });
   });
 
