@@ -21,7 +21,7 @@ export const MOVE_SUBNET_ADVICE =
 
 export const MOVE_SUBNET_IMPACT = 'Moving a BIG-IP that is in use interrupts its traffic.';
 
-export const UNREAD_LEASES_CAVEAT = `This range was chosen without reading the leases, so it may exclude existing nodes. Their pods would be cut off when flanneld restarts. To get a range that includes every node, run ${nameCommand('add', '--dry-run', 'SUBNET')} with the BIG-IP's subnet, and pass its addresses with --public-ip and --vtep-mac. If you have a site file, check the range with ${nameCommand('doctor')} instead. Both commands need access to etcd.`;
+export const UNREAD_LEASES_CAVEAT = `This range was chosen without reading the leases, so it may exclude existing nodes. Their pods would be cut off when flanneld restarts. To get a range that includes every node, run ${nameCommand('add', '--dry-run', 'SUBNET')} with the BIG-IP's subnet. Pass the tunnel's addresses with --public-ip and --vtep-mac. If you have a site file, check the range with ${nameCommand('doctor')} instead. Both commands need access to etcd.`;
 
 /** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
 export function checkRangeExcludesBigips(
