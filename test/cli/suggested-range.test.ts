@@ -21,22 +21,51 @@ network: ${CONFIG}
 bigips: [{ name: bigip-1, subnet: ${SUBNET}, publicIP: 10.1.10.245, vtepMAC: "${MAC}" }]
 `;
 
-function run(line: string, files: Record<string, string> = {}) {
+const caveatWith = (command: string) =>
+  `This range ${CAVEAT}, and cut off their pods. In a running cluster, check it first with \`flannel-bigip ${command}\`.`;
+
+function run(line: string, files: Record<string, string> = {}, columns = 0) {
   const defaults = { 'a.json': CONFIG, 'b.json': CONFIG, 'site.yaml': SITE, 'store.json': STORE };
-  return runCliFast(line.split(' '), { cwd: temporaryFolder({ ...defaults, ...files }) });
+  return runCliFast(line.split(' '), { cwd: temporaryFolder({ ...defaults, ...files }), columns });
 }
 
 describe('the suggested range', () => {
-  it.each([`validate a.json --bigip-subnet ${SUBNET}`, 'validate site.yaml', 'diff -f site.yaml'])(
-    'has a caveat in %s, which reads no leases',
-    async (line) => {
-      const { code, stdout, stderr } = await run(line);
-      expect(code).toBe(3);
-      expect(stdout + stderr).toMatch(
-        /Set SubnetMin: 10\.244\.61\.0.*may exclude existing nodes.*add --dry-run SUBNET.*doctor/,
+  it.each([
+    [`validate a.json --bigip-subnet ${SUBNET}`, `add --dry-run ${SUBNET}`],
+    ['validate site.yaml', 'doctor --file site.yaml'],
+    ['diff -f site.yaml', 'doctor --file site.yaml'],
+  ])('has a caveat in %s, which reads no leases', async (line, command) => {
+    const { code, stdout, stderr } = await run(line);
+    expect(code).toBe(3);
+    expect(stdout + stderr).toContain(
+      `Set SubnetMin: 10.244.61.0 and SubnetMax: 10.244.255.0. ${caveatWith(command)}\n`,
+    );
+  });
+
+  it.each([`a.json --bigip-subnet ${SUBNET}`, 'site.yaml'])(
+    'takes at most four lines for %s, and is the next step only on a condition',
+    async (args) => {
+      const { stdout } = await run(`validate ${args}`, {}, 80);
+      const [fix = ''] = / {4}Set SubnetMin.*`\.$/ms.exec(stdout) ?? [];
+      expect(fix).toContain('flannel-bigip');
+      expect(fix.split('\n').length).toBeLessThanOrEqual(4);
+      expect(stdout).toContain(
+        `Next: flannel-bigip validate --fix ${args}   # if no node is outside that range\n`,
       );
     },
   );
+
+  it('does not send doctor to a manifest that only contains the site', async () => {
+    const manifest = { apiVersion: 'v1', kind: 'ConfigMap', data: { 'site.yaml': SITE } };
+    const result = await run('validate map.json', { 'map.json': JSON.stringify(manifest) });
+    expect(result).toEndWith(3, { stdout: [caveatWith('doctor --file SITE-FILE')] });
+  });
+
+  it('puts no condition on the next step for another error', async () => {
+    const files = { 'a.json': CONFIG.replace('10.244.0.0', '10.244.0.7') };
+    const { stdout } = await run('validate a.json', files, 80);
+    expect(stdout).toContain('--fix a.json   # fix the file and show the changes');
+  });
 
   it.each([
     `add --dry-run ${SUBNET} --public-ip 10.1.10.245 --vtep-mac ${MAC} --endpoints file:store.json`,
@@ -62,6 +91,22 @@ describe('validate --fix', () => {
     expect(code).toBe(0);
     expect(stderr.split(CAVEAT)).toHaveLength(2);
     expect(stdout).not.toContain(CAVEAT);
+  });
+
+  it('names the command that suits each file', async () => {
+    const { stderr } = await run(`${FIX} a.json site.yaml`);
+    expect(stderr.trimEnd().split('\n')).toEqual(
+      [`add --dry-run ${SUBNET}`, 'doctor --file site.yaml'].map(
+        (command) => `note: --fix changed an allocation range. ${caveatWith(command)}`,
+      ),
+    );
+  });
+
+  it('writes a range whose excluded nodes doctor then names', async () => {
+    const cwd = temporaryFolder({ 'site.yaml': SITE, 'store.json': STORE });
+    expect(await runCliFast(['validate', '--fix', 'site.yaml'], { cwd })).toEndWith(0);
+    const result = await runCliFast(['doctor', '--file', 'site.yaml', '--only', 'etcd'], { cwd });
+    expect(result).toEndWith(2, { stdout: ['2 running nodes would get a different subnet'] });
   });
 
   it('prints the caveat if another fix reveals the wrong range', async () => {

@@ -4,7 +4,7 @@
 import { formatAddress, formatSubnet, type Subnet } from '../../util/net/address.ts';
 import type { ConfigField } from '../flannel/config-fields.ts';
 import { type AllocationRange, getRangeBoundKeys } from '../flannel/network-config.ts';
-import { nameCommand } from '../model/advice.ts';
+import { type Advice, type AdvisedCommand, advise, citeCommand } from '../model/advice.ts';
 import { type FileFinding, fileError } from '../model/finding.ts';
 import { assessAllocationRange, type RangeConflict } from './verdict.ts';
 
@@ -21,7 +21,10 @@ export const MOVE_SUBNET_ADVICE =
 
 export const MOVE_SUBNET_IMPACT = 'Moving a BIG-IP that is in use interrupts its traffic.';
 
-export const UNREAD_LEASES_CAVEAT = `This range was chosen without reading the leases, so it may exclude existing nodes. Their pods would be cut off when flanneld restarts. To get a range that includes every node, run ${nameCommand('add', '--dry-run', 'SUBNET')} with the BIG-IP's subnet. Pass the tunnel's addresses with --public-ip and --vtep-mac. If you have a site file, check the range with ${nameCommand('doctor')} instead. Both commands need access to etcd.`;
+/** Warns of a range that was chosen without the leases, and names a command that reads them. */
+export function warnOfUncheckedRange(rangeCheck: AdvisedCommand): Advice {
+  return advise`This range may exclude existing nodes, and cut off their pods. In a running cluster, check it first with ${rangeCheck}.`;
+}
 
 /** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
 export function checkRangeExcludesBigips(
@@ -38,12 +41,18 @@ export function checkRangeExcludesBigips(
     location.findFieldPath(maxField) ?? location.findFieldPath(minField) ?? location.base;
   const format = (address: bigint) => formatAddress(range.family, address);
   const suggestion = suggestRangeFix(verdict);
-  const fix = suggestion.correction ? `${suggestion.fix} ${UNREAD_LEASES_CAVEAT}` : suggestion.fix;
+  const isSiteFile = location.base !== '';
   const findings = reservations
     .filter(({ subnet }) => verdict.includedSubnets.includes(subnet))
     .map(({ name, subnet }) => {
       // All flannel versions can allocate any subnet in the range that has no lease.
       const message = `flannel could allocate ${formatSubnet(subnet)} to a node, but that subnet is reserved for ${name}. The allocation range is ${minField} ${format(range.subnetMin)} to ${maxField} ${format(range.subnetMax)}.`;
+      const rangeCheck = isSiteFile
+        ? citeCommand('doctor')
+        : citeCommand('add', '--dry-run', formatSubnet(subnet));
+      const fix = suggestion.correction
+        ? advise`${suggestion.fix} ${warnOfUncheckedRange(rangeCheck)}`
+        : suggestion.fix;
       return { ...fileError('range-includes-bigip', path, message), ...suggestion, fix };
     });
   if (verdict.kind !== 'no-room') return findings;

@@ -1,5 +1,12 @@
 import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast.ts';
-import { advise, asCommandLine, citeCommand, renderAdvice } from '../model/advice.ts';
+import {
+  type AdvisedCommand,
+  advise,
+  asCommandLine,
+  citeCommand,
+  listCommands,
+  renderAdvice,
+} from '../model/advice.ts';
 import { compareFindings, type FileFinding, fileError } from '../model/finding.ts';
 import { applyTextEdits } from '../site/text-edits.ts';
 import {
@@ -132,7 +139,8 @@ export function findSiteRoot(text: string, fileName: string): SourceNode | null 
 
 export interface FixedDocument {
   readonly text: string;
-  readonly isRangeChanged: boolean;
+  /** The command that checks the new allocation range. Undefined if the range has not changed. */
+  readonly rangeCheck: AdvisedCommand | undefined;
 }
 
 /** Applies all automatic corrections to a file's text. */
@@ -142,18 +150,19 @@ export function applyAutomaticFixes(
   options: LintOptions,
 ): FixedDocument {
   let currentText = text;
-  let isRangeChanged = false;
+  let rangeFinding: FileFinding | undefined;
   for (let round = 0; round < MAX_FIX_ROUNDS; round++) {
     const { findings } = checkDocument(currentText, fileName, options);
     const edits = findings.flatMap((finding) => finding.edits ?? []);
     const fixedText = applyTextEdits(currentText, edits);
     if (fixedText === currentText) break;
     currentText = fixedText;
-    isRangeChanged ||= findings.some(
+    rangeFinding ??= findings.find(
       (finding) => finding.rule === 'range-includes-bigip' && finding.edits !== undefined,
     );
   }
-  return { text: currentText, isRangeChanged };
+  const [rangeCheck] = listCommands(rangeFinding?.fix ?? '');
+  return { text: currentText, rangeCheck };
 }
 
 /** Says how to validate a config that a file does not hold as literal text. */

@@ -1,5 +1,6 @@
 import path from 'node:path';
-import { UNREAD_LEASES_CAVEAT } from '../../../core/allocation/range-findings.ts';
+import { warnOfUncheckedRange } from '../../../core/allocation/range-findings.ts';
+import type { AdvisedCommand } from '../../../core/model/advice.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { type FileFinding, fileError } from '../../../core/model/finding.ts';
 import { mayNeedValidation } from '../../../core/validate/detect.ts';
@@ -15,6 +16,7 @@ import {
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
+import { addFileToCommands } from '../output/next-step.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
 import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearched-files.ts';
@@ -55,7 +57,7 @@ export async function validateFiles(
   const skippedFiles: SkippedFile[] = [];
   const uncheckedLines: UncheckedLine[][] = [];
   let changedCount = 0;
-  let hasWarnedOfRange = false;
+  const printedNotes = new Set<string>();
   for (const foundFile of await findFiles(names, runtime.cwd, options.recursive ?? false)) {
     const checked = await checkFile(foundFile, options, runtime);
     uncheckedLines.push(checked.uncheckedLines ?? []);
@@ -65,11 +67,7 @@ export async function validateFiles(
     }
     files.push(checked.file);
     if (checked.isChanged) changedCount += 1;
-    if (checked.isRangeChanged && !options.dryRun && !hasWarnedOfRange) {
-      const note = `note: --fix changed an allocation range. ${UNREAD_LEASES_CAVEAT}`;
-      writeWrapped(runtime.stderr, note, runtime.env);
-      hasWarnedOfRange = true;
-    }
+    if (!options.dryRun) printRangeNote(checked, printedNotes, runtime);
   }
 
   if (options.recursive) {
@@ -105,8 +103,21 @@ interface CheckedFile {
   readonly file: ValidatedFile;
   /** True if the file was fixed, or would have been without `--dry-run`. */
   readonly isChanged: boolean;
-  /** True if the fixes include another allocation range. */
-  readonly isRangeChanged?: boolean;
+  /** The command that checks the new allocation range, if the fixes include one. */
+  readonly rangeCheck?: AdvisedCommand | undefined;
+}
+
+/** Warns that `--fix` has changed a file's allocation range, unless an earlier file got the same note. */
+function printRangeNote(
+  { file, rangeCheck }: CheckedFile,
+  printedNotes: Set<string>,
+  runtime: Runtime,
+): void {
+  if (rangeCheck === undefined) return;
+  const caveat = addFileToCommands(warnOfUncheckedRange(rangeCheck), file);
+  const note = `note: --fix changed an allocation range. ${runtime.formatAdvice(caveat)}`;
+  if (!printedNotes.has(note)) writeWrapped(runtime.stderr, note, runtime.env);
+  printedNotes.add(note);
 }
 
 async function checkFile(
@@ -147,16 +158,16 @@ async function checkFile(
   if (skipReason !== null)
     return { skipReason, uncheckedLines: listUncheckedLines(name, original) };
 
-  const { text: fixedText, isRangeChanged } = options.fix
+  const { text: fixedText, rangeCheck } = options.fix
     ? await (await import('./fix.ts')).fixFile(file, name, text, options, runtime)
-    : { text, isRangeChanged: false };
+    : { text, rangeCheck: undefined };
   const isFileUnchanged = fixedText === text || options.dryRun;
   const checked = isFileUnchanged ? original : checkDocument(fixedText, name, options.rules);
   const path = formatReportPath(name, runtime);
   return {
     file: { ...checked, file: name, path },
     isChanged: fixedText !== text,
-    isRangeChanged,
+    rangeCheck,
     uncheckedLines: listUncheckedLines(name, checked),
   };
 }

@@ -1,4 +1,3 @@
-import { mapCommands } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
@@ -8,9 +7,13 @@ import { detectAdviceStyle, detectStyle } from '../../../io/output/terminal/styl
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import type { Subnet } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
-import { formatShellOption } from '../../../util/shell-quote.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
-import { chooseStepAfterValidation, formatRuleFlags, type RuleFlags } from '../output/next-step.ts';
+import {
+  addFileToCommands,
+  chooseStepAfterValidation,
+  formatRuleFlags,
+  type RuleFlags,
+} from '../output/next-step.ts';
 import { isFreeOfErrors } from '../output/report.ts';
 import { describeUnfixedErrors, formatValidationSummary } from '../output/text.ts';
 import { checkBigipSubnetFlagApplies, checkValidateArguments } from '../pure/notices.ts';
@@ -44,9 +47,10 @@ export async function reportValidation(
     ...checked,
     files: checked.files.map((file) => ({
       ...file,
-      findings: file.findings.map((finding) =>
-        addFileToCommands(applyStrictMode(finding), file.file),
-      ),
+      findings: file.findings.map((finding) => ({
+        ...applyStrictMode(finding),
+        ...(finding.fix && { fix: addFileToCommands(finding.fix, file) }),
+      })),
     })),
     notices: [
       ...checkValidateArguments(checked, reserved, ignore).map(applyStrictMode),
@@ -81,16 +85,6 @@ export async function reportValidation(
 
   const results = [...validation.files, { findings: validation.notices }];
   return results.every(isFreeOfErrors) ? EXIT.done : EXIT.invalid;
-}
-
-/** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
-function addFileToCommands<F extends FileFinding>(finding: F, file: string): F {
-  if (finding.fix === undefined || file === '-') return finding;
-  const fix = mapCommands(finding.fix, (command) => ({
-    ...command,
-    args: [...command.args, formatShellOption('file', file)],
-  }));
-  return { ...finding, fix };
 }
 
 const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {

@@ -1,4 +1,9 @@
-import { type AdvisedCommand, citeCommand } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  type AdvisedCommand,
+  citeCommand,
+  mapCommands,
+} from '../../../core/model/advice.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import type { ValidatedFile } from './report.ts';
 
@@ -25,6 +30,16 @@ export function formatRuleFlags({
   ];
 }
 
+/** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. `add` takes no file. */
+export function addFileToCommands(fix: Advice, { file, kind }: ValidatedFile): Advice {
+  if (file === '-') return fix;
+  // Only `validate` can read a site that is embedded in another file, such as Helm values.
+  const fileFlag = formatShellOption('file', kind === 'site' ? file : 'SITE-FILE');
+  return mapCommands(fix, (command) =>
+    command.name === 'add' ? command : { ...command, args: [...command.args, fileFlag] },
+  );
+}
+
 /**
  * Chooses the command to suggest after validating a single file: `validate --fix` if all errors can
  * be fixed automatically, or `diff` for a valid site file. Returns null in all other cases.
@@ -41,6 +56,8 @@ export function chooseStepAfterValidation(
   const fileArgument = quoteShellWord(file.file.replace(/^-/, './-'));
   if (errors.length > 0 && errors.every(({ edits }) => edits !== undefined)) {
     const command = citeCommand('validate', '--fix', fileArgument, ...ruleArguments);
+    const changesRange = errors.some(({ rule }) => rule === 'range-includes-bigip');
+    if (changesRange) return [command, 'if no node is outside that range'];
     return [command, 'fix the file and show the changes'];
   }
   if (errors.length === 0 && file.kind === 'site') {

@@ -77,7 +77,7 @@ export function wrapLine(
       const neededWidth = separator.length + displayWidth(fragment);
       if (neededWidth > freeWidth && line.trim() !== '') {
         lines.push(line);
-        line = indent + fragment;
+        line = fitIndent(indent, fragment, width) + fragment;
         freeWidth = width - displayWidth(line);
       } else {
         line += separator + fragment;
@@ -86,6 +86,12 @@ export function wrapLine(
     }
   }
   return [...lines, line].join('\n');
+}
+
+/** Shortens the indentation before a text in backticks, if that makes the text fit the terminal. */
+function fitIndent(indent: string, text: string, width: number): string {
+  const spareWidth = width - displayWidth(text);
+  return text.startsWith('`') && spareWidth >= 0 ? indent.slice(0, spareWidth) : indent;
 }
 
 /**

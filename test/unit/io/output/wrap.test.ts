@@ -22,12 +22,7 @@ describe('wrapping text', () => {
     ['only after the indentation', '  x is wrong', 10, ['  x is', '    wrong']],
     ['before a long path', 'kept in /var/lib/backups', 12, ['kept in', '    /var/lib/backups']],
     ['not within a path', '在 /备份/文件 里', 8, ['在', '    /备份/文件', '    里']],
-    [
-      'not within backticks',
-      'Run `list -o json`, now',
-      16,
-      ['Run', '    `list -o json`,', '    now'],
-    ],
+    ['not within backticks', 'Run `list -o json`, now', 16, ['Run', ' `list -o json`,', '    now']],
     [
       'not within a command',
       'run flannel-bigip bigip apply --replace, then again',
@@ -76,4 +71,15 @@ describe('wrapping text beside a label', () => {
     const text = wrapAfterLabel('- name    ', 'what is wrong with it', { ...PLAIN, width });
     expect(text.split('\n')).toEqual(lines);
   });
+});
+
+it.each([
+  [24, '    '],
+  [21, ' '],
+  [19, '    '],
+])('indents a command less only if that makes it fit %i columns', (width, indent) => {
+  const command = '`flannel-bigip diff`';
+  expect(wrapLine(`    Run ${command} now`, { width }, 4)).toBe(
+    `    Run\n${indent}${command}\n    now`,
+  );
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { UNREAD_LEASES_CAVEAT } from '../../../../../src/core/allocation/range-findings.ts';
 import { checkDocument } from '../../../../../src/core/validate/document.ts';
 import { DUAL, type Edit, edited, SITE, STANDALONE_CONFIG } from './sites.ts';
 
@@ -159,7 +158,7 @@ describe('the message of a finding', () => {
 
   it('suggests an allocation range that excludes the BIG-IP', () => {
     expect(listMessages(SITE, [['10.244.99.0', '10.244.255.0']])).toEqual([
-      `range-includes-bigip: flannel could allocate 10.244.100.0/24 to a node, but that subnet is reserved for bigip-1. The allocation range is SubnetMin 10.244.10.0 to SubnetMax 10.244.255.0. Set SubnetMin: 10.244.10.0 and SubnetMax: 10.244.99.0. ${UNREAD_LEASES_CAVEAT}`,
+      `range-includes-bigip: flannel could allocate 10.244.100.0/24 to a node, but that subnet is reserved for bigip-1. The allocation range is SubnetMin 10.244.10.0 to SubnetMax 10.244.255.0. Set SubnetMin: 10.244.10.0 and SubnetMax: 10.244.99.0. This range may exclude existing nodes, and cut off their pods. In a running cluster, check it first with \`flannel-bigip doctor\`.`,
     ]);
   });
 
@@ -170,7 +169,7 @@ describe('the message of a finding', () => {
     ]);
     expect(messages).toEqual([
       expect.stringMatching(
-        /\. Set SubnetMin: 10.244.13.0 and SubnetMax: 10.244.99.0\. This range was chosen/,
+        /\. Set SubnetMin: 10.244.13.0 and SubnetMax: 10.244.99.0\. This range may exclude/,
       ),
     ]);
   });

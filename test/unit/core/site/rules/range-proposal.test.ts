@@ -101,7 +101,7 @@ function rangeFindings(text: string) {
 }
 
 const PROPOSAL =
-  /^Set (IPv6|)SubnetMin: (\S+) and (?:IPv6|)SubnetMax: (\S+)\. This range was chosen/;
+  /^Set (IPv6|)SubnetMin: (\S+) and (?:IPv6|)SubnetMax: (\S+)\. This range may exclude/;
 
 function withProposal(text: string, fix: string): string {
   const [, names, min, max] = PROPOSAL.exec(fix) ?? [];
