@@ -125,6 +125,28 @@ describe('node repair', () => {
     expect(await run('repair')).toEndWith(0, { stdout: ['[lease-maybe-stale]'] });
   });
 
+  it('warns each time that it moves the FDB entry of a shared MAC, and still moves it', async () => {
+    const otherIP = '10.1.10.153';
+    expect(await run('repair')).toEndWith(0);
+    await client.put(formatLeaseKey(22), nodeLease(otherIP, PEER_MAC), 3600);
+
+    for (const [from, to] of [
+      [PEER_IP, otherIP],
+      [otherIP, PEER_IP],
+    ]) {
+      const { stdout } = await run('repair');
+      for (const text of [
+        '[lease-maybe-stale]',
+        PEER_LEASE,
+        '10.244.22.0-24',
+        `can cut off ${from}`,
+      ])
+        expect(stdout).toContain(text);
+      expect(stdout).not.toContain('--etcd-api');
+      expect(host.bridge('fdb', 'show', 'dev', 'flannel.1')).toContain(`${PEER_MAC} dst ${to}`);
+    }
+  });
+
   it('warns only if it replaces a MAC', async () => {
     expect(await run('repair')).toEndWith(0, { stdout: ['Repaired', without('warning')] });
     host.ip(...`neigh replace 10.244.21.0 lladdr ${PEER_MAC} dev flannel.1 nud stale`.split(' '));

@@ -50,10 +50,10 @@ export function suggestMoreSubnets(range: AllocationRange, leases: readonly Leas
     countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
 
   const keyPrefix = family === 4 ? '' : 'IPv6';
-  const selfIpAdvice = `If you enlarge ${keyPrefix}Network, a tunnel self IP with the mask /${network.length} needs the new mask too, or the BIG-IP cannot reach nodes outside ${formatSubnet(network)}.`;
+  const precautions = `If you enlarge ${keyPrefix}Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /${network.length} then needs the new mask too, or the BIG-IP cannot reach nodes outside ${formatSubnet(network)}.`;
   if (canWiden)
-    return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. ${selfIpAdvice}`;
-  return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${selfIpAdvice}`;
+    return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. ${precautions}`;
+  return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${precautions}`;
 }
 
 function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {

@@ -44,7 +44,6 @@ import { checkUnmanagedConfig } from '../../leases/unmanaged-config.ts';
 import { advise, citeCommand, nameCommand } from '../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
-import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, type ObservedEtcd, type ObservedState } from '../../model/state.ts';
 import {
   type BigIp,
@@ -67,7 +66,7 @@ import {
   rewriteReservationsSharingMac,
   TTL_REMOVED_FIELD,
 } from './key-changes.ts';
-import { changesGbp, FLANNELD_RESTART_IMPACT, onlyRevertsVniToRunningValue } from './restart.ts';
+import { checkFlanneldRestartNeeded, onlyRevertsVniToRunningValue } from './restart.ts';
 import {
   assessConfigRisks,
   assessNodeLeaseOverwriteRisks,
@@ -131,18 +130,19 @@ export function planConfigAndReservations(
         site,
       )
     : [];
+  const nodeLeases = filterNodeLeases(store.leases, site.bigips);
+  const knownNodeLeases = [...nodeLeases, ...nodeReservations.keys()];
   const findings = [
     ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, bigipsNeedingOldLease),
     ...(configChange ? checkWidenedRange(site, store, undeclared, changedKeys) : []),
     ...checkBigipsAreNotNodes(site.bigips, nodeReservations),
-    ...checkFlanneldRestartNeeded(configChange, store, configRisks),
+    ...checkFlanneldRestartNeeded(configChange, store, configRisks, knownNodeLeases),
     ...checkNewNetwork(configChange, store),
     ...checkLostConfig(configChange, store),
     ...(configChange ? checkNodesUseSameEtcdStore(store, otherStore, site) : []),
     ...checkStoresAgree(store, otherStore, site),
   ];
 
-  const nodeLeases = filterNodeLeases(store.leases, site.bigips);
   return {
     changes,
     findings: findings.map((finding) => ({ ...finding, place: 'etcd' })),
@@ -418,28 +418,6 @@ function checkMacChange(
   const message = `Every node will keep an unused FDB entry for the old VTEP MAC ${currentMac}. The entry is harmless.`;
   // flannel v0.12 and v0.20 do not delete the old FDB entry when the MAC of a lease changes.
   return [liveWarning('stale-fdb-entry', lease.stored.key, message)];
-}
-
-/**
- * Warns that a change to the network config takes effect only after flanneld is restarted on every node.
- *
- * @param risks the ways in which the new config would disrupt running nodes
- */
-export function checkFlanneldRestartNeeded(
-  configChange: EtcdChange | undefined,
-  store: DecodedSnapshot,
-  risks: readonly Risk[],
-): Finding[] {
-  if (configChange === undefined || store.snapshot.config === null) return [];
-  if (onlyRevertsVniToRunningValue(configChange, store.leases)) return [];
-
-  const message =
-    'Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup.';
-  const mayInterruptTraffic = risks.length > 0 || changesGbp(configChange, store);
-  const impact = mayInterruptTraffic ? '' : ` ${FLANNELD_RESTART_IMPACT}`;
-  const fix = `After this change, restart flanneld on every node, one node at a time.${impact}`;
-  // All flannel versions read the network config only at startup.
-  return [liveWarning('flanneld-restart', configChange.object, message, fix)];
 }
 
 /**

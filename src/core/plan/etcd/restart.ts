@@ -1,9 +1,11 @@
 /** Determines when flanneld must be restarted, because it does not pick up every change in etcd while it runs. */
 
+import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
-import { isVxlan } from '../../flannel/network-config.ts';
+import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
+import { isNodeLease, isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
+import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import {
   type DecodedSnapshot,
   parseConfigForStore,
@@ -13,8 +15,9 @@ import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unr
 import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases } from '../../leases/rules.ts';
-import type { Change } from '../../model/change.ts';
+import type { Change, EtcdChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
 
 /**
@@ -38,18 +41,77 @@ export function describeFlanneldRestart(unitName: string): string {
   return `Restarting flanneld interrupts no traffic. However, if docker.service requires ${unitName}.service, as on RHEL, Docker restarts too.`;
 }
 
-export const FLANNELD_RESTART_IMPACT = describeFlanneldRestart('flanneld');
+/** Says what else restarts with flanneld, and promises nothing about traffic. */
+export function describeDockerRestart(unitName: string): string {
+  return `If docker.service requires ${unitName}.service, Docker restarts too.`;
+}
+
+/**
+ * Warns that a change to the network config takes effect only after flanneld is restarted on every node.
+ *
+ * @param risks the ways in which the new config would disrupt running nodes
+ */
+export function checkFlanneldRestartNeeded(
+  configChange: EtcdChange | undefined,
+  store: DecodedSnapshot,
+  risks: readonly Risk[],
+  nodeLeases: readonly Lease[] = store.leases.filter(isNodeLease),
+): Finding[] {
+  if (configChange === undefined || store.snapshot.config === null) return [];
+  if (onlyRevertsVniToRunningValue(configChange, store.leases)) return [];
+
+  const message =
+    'Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup.';
+  const cutOffs = describeAddedAddresses(configChange, store);
+  const mayInterruptTraffic =
+    risks.length > 0 ||
+    cutOffs.length > 0 ||
+    // An invalid config does not show the settings with which the nodes run.
+    store.config === null ||
+    changesGbp(configChange, store) ||
+    !keepsNodeSubnets(configChange, store, nodeLeases);
+  const impact = mayInterruptTraffic
+    ? [...cutOffs, describeDockerRestart('flanneld')].join(' ')
+    : describeFlanneldRestart('flanneld');
+  const fix = `After this change, restart flanneld on every node, one node at a time. ${impact}`;
+  // All flannel versions read the network config only at startup.
+  return [liveWarning('flanneld-restart', configChange.object, message, fix)];
+}
+
+/** Warns of each pod network that a change gives more addresses. The BIG-IP and the nodes then treat those addresses as pod IPs. */
+export function describeAddedAddresses(change: Change, store: DecodedSnapshot): string[] {
+  const desired = parseWrittenConfig(change, store);
+  return (['ipv4', 'ipv6'] as const).flatMap((family) => {
+    const before = store.config?.[family]?.network;
+    const after = desired?.[family]?.network;
+    if (!before || !after || subnetContains(before, after)) return [];
+    const key = family === 'ipv4' ? 'Network' : 'IPv6Network';
+    return `${key} changes from ${formatSubnet(before)} to ${formatSubnet(after)}. Any other host at the added addresses can be cut off from the BIG-IP and the pods.`;
+  });
+}
+
+/** Returns whether a change writes a valid config, with which every node keeps its subnet. */
+function keepsNodeSubnets(
+  change: Change,
+  store: DecodedSnapshot,
+  nodeLeases: readonly Lease[],
+): boolean {
+  const desired = parseWrittenConfig(change, store);
+  return desired !== null && nodeLeases.every((lease) => keepsSubnetOnRestart(lease, desired));
+}
+
+/** Returns null unless the change writes a valid network config. */
+function parseWrittenConfig(change: Change, { snapshot }: DecodedSnapshot): NetworkConfig | null {
+  if (change.kind !== 'config' || change.value === null) return null;
+  return parseConfigForStore(change.value, snapshot.api);
+}
 
 /** Returns whether a change turns `GBP` on or off. A starting flanneld recreates a device whose setting differs from the config. */
-export function changesGbp(change: Change, { config, snapshot }: DecodedSnapshot): boolean {
-  if (change.kind !== 'config' || change.value === null || config === null) return false;
-  const desired = parseConfigForStore(change.value, snapshot.api);
-  return (
-    desired !== null &&
-    isVxlan(config) &&
-    isVxlan(desired) &&
-    desired.vxlan.gbp !== config.vxlan.gbp
-  );
+function changesGbp(change: Change, store: DecodedSnapshot): boolean {
+  const { config } = store;
+  const desired = parseWrittenConfig(change, store);
+  if (config === null || desired === null) return false;
+  return isVxlan(config) && isVxlan(desired) && desired.vxlan.gbp !== config.vxlan.gbp;
 }
 
 export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedState): Finding[] {

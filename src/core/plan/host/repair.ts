@@ -68,7 +68,7 @@ export function planHostRepair(
   return {
     ...EMPTY_PLAN,
     changes: [...addressChanges, ...repairs, ...networkRoute, ...removals],
-    findings: warnOfReplacedMacs(compared, stale.fdb),
+    findings: [...warnOfReplacedMacs(compared, stale.fdb), ...warnOfMovedFdbEntries(compared)],
   };
 }
 
@@ -94,6 +94,23 @@ export function warnOfReplacedMacs(
       place: 'host',
     },
   ];
+}
+
+/** A MAC has one FDB entry. If two leases share a MAC, correcting that entry for one lease takes it from the other. */
+export function warnOfMovedFdbEntries(compared: readonly ComparedEntries[]): Finding[] {
+  const tunneled = compared.map(({ entries }) => entries).filter(({ direct }) => direct === null);
+  return compared.flatMap(({ entries: { lease, dev, mac, publicIP }, misdirectedFdb }) =>
+    misdirectedFdb.flatMap(({ dst }) => {
+      const holder = tunneled.find(
+        (other) => other.dev === dev && other.mac === mac && other.publicIP === dst,
+      );
+      if (holder === undefined) return [];
+
+      const message = `The leases ${holder.lease.name} (${dst}) and ${lease.name} (${publicIP}) have the same MAC. The repair takes that MAC's FDB entry from the first lease, which can cut off ${dst} from this host's pods.`;
+      const fix = `Continue only if ${dst} no longer uses the MAC ${mac}.`;
+      return { ...liveWarning('lease-maybe-stale', undefined, message, fix), place: 'host' };
+    }),
+  );
 }
 
 /** Says what a repair without changes has compared. */

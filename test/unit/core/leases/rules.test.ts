@@ -111,14 +111,14 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, a tunnel self IP with the mask /16 needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
+    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /16 then needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
     { config: smallNetwork, leases: full },
     { config: smallNetwork, leases: full.slice(1) },
     smallSite,
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range is nearly exhausted: 1 of 20 subnets are free. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, a tunnel self IP with the mask /16 needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
+    'warning at -: The IPv4 allocation range is nearly exhausted: 1 of 20 subnets are free. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /16 then needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
     { config: mediumNetwork, leases: almostFull },
     { config: mediumNetwork, leases: almostFull.slice(1) },
     buildSite({ network: mediumNetwork }),

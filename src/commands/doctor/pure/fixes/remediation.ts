@@ -9,6 +9,7 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
+import { describeAddedAddresses } from '../../../../core/plan/etcd/restart.ts';
 import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
@@ -62,12 +63,17 @@ export function suggestApply(
 
 /** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
 export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
+  const decision = previewWrites(plan, observed);
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.
-  const findings = listCutOffWarnings(previewWrites(plan, observed), observed, site).filter(
+  const findings = listCutOffWarnings(decision, observed, site).filter(
     ({ rule }) => rule !== 'tunnel-interrupted' || !rejectsBackend(site, observed, () => true),
   );
   const warnings = warnAboutOtherNetwork({ ...plan, findings }, observed).findings;
-  return warnings.map(({ message }) => message).join(' ') || 'nothing';
+  const { etcd } = observed;
+  const addedAddresses = decision.changes.flatMap((change) =>
+    etcd.state === 'read' ? describeAddedAddresses(change, etcd.value.keys) : [],
+  );
+  return [...warnings.map(({ message }) => message), ...addedAddresses].join(' ') || 'nothing';
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

@@ -6,8 +6,13 @@ import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { type Advice, advise, asCommandLine, joinAdvice } from '../../../../core/model/advice.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
-import { describeFlanneldRestart } from '../../../../core/plan/etcd/restart.ts';
+import {
+  describeDockerRestart,
+  describeFlanneldRestart,
+} from '../../../../core/plan/etcd/restart.ts';
+import { compareKernelEntries } from '../../../../core/plan/host/compare-entries.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
+import { warnOfMovedFdbEntries } from '../../../../core/plan/host/repair.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import {
@@ -52,7 +57,10 @@ export function createFixRenderer(
       return 'verb' in command ? render(command) : asCommandLine(command);
     });
     const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
-    const fix = runsApply(remediation) ? addImpact(remediation, applyImpact) : remediation;
+    const cutOffs = runsApply(remediation)
+      ? applyImpact
+      : describeMovedFdbEntries(remediation, localNode, observed);
+    const fix = addImpact(remediation, cutOffs);
     if (observed.leftoverUnit && fix.commands.some(isFlanneldAction))
       return { advice: describeManualFix(addImpact(fix, subnetLoss), advice) };
 
@@ -97,7 +105,7 @@ function addRestartEffects(
   const impact =
     fix.interrupts === 'nothing'
       ? describeFlanneldRestart(unitName)
-      : `${fix.interrupts} If docker.service requires ${unitName}.service, Docker restarts too.`;
+      : `${fix.interrupts} ${describeDockerRestart(unitName)}`;
   const bindingImpact = ` If Docker has BindsTo=${unitName}.service, you must start Docker and the kubelet again afterwards.`;
   return { ...fix, interrupts: boundUnits === undefined ? impact + bindingImpact : impact };
 }
@@ -107,6 +115,22 @@ function runsApply({ commands }: Remediation): boolean {
   return commands
     .filter((command) => typeof command === 'object' && 'name' in command)
     .some(({ name, args }) => name === 'apply' && !args.includes('--prune'));
+}
+
+/** `node repair` corrects the entries of all leases, whichever fault it is advised for. */
+function describeMovedFdbEntries(
+  { commands }: Remediation,
+  localNode: HostNode | null,
+  { etcd }: ObservedState,
+): string {
+  const runsRepair = commands.some(
+    (command) => typeof command === 'object' && 'name' in command && command.name === 'node repair',
+  );
+  if (!runsRepair || localNode === null || etcd.state !== 'read') return 'nothing';
+
+  const { compared } = compareKernelEntries(localNode, etcd.value.keys.leases);
+  const warnings = warnOfMovedFdbEntries(compared);
+  return warnings.map(({ message }) => message).join(' ') || 'nothing';
 }
 
 /**

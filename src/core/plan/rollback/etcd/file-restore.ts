@@ -8,13 +8,13 @@ import { advise, citeWithSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
-import { checkFlanneldRestartNeeded } from '../../etcd/declared-keys.ts';
 import {
   buildConfigChange,
   EMPTY_KEY_PLAN,
   type KeyPlan,
   planSkippingKey,
 } from '../../etcd/key-changes.ts';
+import { checkFlanneldRestartNeeded } from '../../etcd/restart.ts';
 import { assessConfigRisks } from '../../etcd/risks.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */

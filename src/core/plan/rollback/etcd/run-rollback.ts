@@ -24,7 +24,6 @@ import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedEtcd } from '../../../model/state.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
-import { checkFlanneldRestartNeeded } from '../../etcd/declared-keys.ts';
 import {
   buildLeaseRemoval,
   EMPTY_KEY_PLAN,
@@ -33,6 +32,7 @@ import {
   planSkippingKey,
   rewriteReservationsSharingMac,
 } from '../../etcd/key-changes.ts';
+import { checkFlanneldRestartNeeded } from '../../etcd/restart.ts';
 import { assessConfigRisks } from '../../etcd/risks.ts';
 import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
 import {

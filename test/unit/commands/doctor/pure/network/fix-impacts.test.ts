@@ -118,6 +118,23 @@ it('says that a repair from a stale store can replace a right MAC', () => {
   expect(findFix('linux-arp', onHost({ neighbours: [] }))?.interrupts).toBe('nothing');
 });
 
+describe('`apply` with the network 10.240.0.0/13', () => {
+  const network = { ...NETWORK, Network: '10.240.0.0/13' };
+  const site = buildSite({ network });
+
+  it.each(['etcd-config', 'bigip-self-ip'] as const)(
+    'can cut off other hosts, as the fix of %s',
+    (id) => {
+      expect(findFix(id, { site })?.interrupts).toContain('Any other host at the added addresses');
+    },
+  );
+
+  it('is harmless if etcd has that network, and only the mask of the self IP is repaired', () => {
+    const keys = buildSnapshot({ config: network, leases: LEASES });
+    expect(findFix('bigip-self-ip', { site, keys })?.interrupts).toBe('nothing');
+  });
+});
+
 describe('enabling IP forwarding', () => {
   it('opens all interfaces of the node', () => {
     const fix = findFix('linux-ip-forward', onHost({ forwarding: { ipv4: false, ipv6: false } }));
