@@ -251,6 +251,30 @@ describe('a node whose unit and program are called flannel', () => {
     });
   });
 
+  const CLUSTER_ERROR = 'client: etcd cluster is unavailable or misconfigured; error';
+  const IDLE_ERROR = `${CLUSTER_ERROR} #0: unexpected EOF`;
+  const twice = (error: string) => [error, error];
+
+  it.each([
+    [false, twice(IDLE_ERROR)],
+    [false, twice(`${CLUSTER_ERROR} #12: unexpected EOF`)],
+    [false, [IDLE_ERROR, `${CLUSTER_ERROR} #0: EOF`]],
+    [true, twice(`${CLUSTER_ERROR} #0: EOF`)],
+    [true, twice('unexpected EOF')],
+    [true, twice('unexpected end of JSON input')],
+    [true, twice('subnets/x: not a subnet, skipping')],
+    [true, [IDLE_ERROR, ...twice('unexpected end of JSON input')]],
+  ])('reports that flanneld is stuck (%s) if it logs %j', async (isStuck, errors) => {
+    const lines = errors.map((error) => `echo 'E0102 watch.go:44] Watch subnets: ${error}'`);
+    const script = ['#!/bin/sh', ...lines].join('\n');
+    writeFileSync(path.join(host.folder, 'opt/journalctl'), script, { mode: 0o755 });
+    vi.stubEnv('PATH', `${host.folder}/opt:${process.env['PATH']}`);
+    await startProgram('opt/bin/flannel');
+
+    const { stdout } = await checkHost();
+    expect(stdout).toContain(isStuck ? 'has stopped receiving changes' : 'is running');
+  });
+
   it("passes the unit's etcd to the suggested repair, which does not use it otherwise", async () => {
     const store = storeWith({ config: CONFIG }, { ...OWN_LEASE, ...OTHER_LEASE });
     writeFileSync(path.join(host.folder, 'etcd.json'), store);

@@ -48,6 +48,9 @@ const DEFAULT_SUBNET_FILE = '/run/flannel/subnet.env';
 const FLANNELD_LOG_ERRORS =
   /watch subnets: .*|.*has been compacted.*|couldn't fetch network config.*/gi;
 
+/** flanneld logs this error whenever a load balancer closes its idle connection to etcd, and then connects again. */
+const IDLE_CONNECTION_ERROR = /error #\d+: unexpected EOF$/;
+
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
 export async function readProcesses(clock: Clock): Promise<HostProcesses> {
   const { processes, ownNetns, candidates, flanneld, flanneldUnit } = await searchProcesses();
@@ -181,11 +184,12 @@ async function inspectFlanneld(
     readFlanneldRelease(flanneld),
     runHostProgram('journalctl', ['-u', unitName, '-o', 'cat', '-n', '3', '--since', '-1min']),
   ]);
+  const errors = log.stdout.match(FLANNELD_LOG_ERRORS) ?? [];
   return {
     since: new Date(clock.now().getTime() - ageSeconds * 1000).toISOString(),
     release,
     // Take the second error in the log, because flanneld may have recovered if there is only one.
-    complaint: log.stdout.match(FLANNELD_LOG_ERRORS)?.[1] ?? null,
+    complaint: errors.filter((line) => !IDLE_CONNECTION_ERROR.test(line))[1] ?? null,
     ...(runsInPod(flanneld) ? { isPod: true } : {}),
   };
 }
