@@ -139,6 +139,7 @@ function describeSkippedChecks(skipped: readonly Check[], checks: readonly Check
 /** Returns whether a check was skipped only because `doctor` did not run as root on a node. */
 function wasSkippedForLackOfRootOnNode(check: Check, checks: readonly Check[]): boolean {
   if (!isSkippedWithoutCause(check) || getCheckTraits(check.id).provider !== 'host') return false;
+  if (check.isNotApplicable) return false;
 
   // On a node, a check can also be skipped for other reasons, such as a missing site file.
   const isOnNode = checks.some(

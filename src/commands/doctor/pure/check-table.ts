@@ -142,7 +142,7 @@ function listHostSteps(inputs: CheckInputs, context: Context): CheckStep[] {
 }
 
 function listHostPingSteps(inputs: CheckInputs, context: Context): CheckStep[] {
-  const { pingSource, leases } = inputs;
+  const { pingSource, leases, vxlanBackend } = inputs;
   const configSource = selectConfigSource(inputs, context);
   return [
     defineStep({
@@ -152,7 +152,8 @@ function listHostPingSteps(inputs: CheckInputs, context: Context): CheckStep[] {
     }),
     defineStep({
       when: context.extent.kind === 'host' && context.site.bigips.length === 0,
-      needs: configSource,
+      needs: { ...configSource, vxlanBackend },
+      skips: ['packets'],
       run: () => context.report.skip('packets', { message: PACKETS_NOT_SENT }),
     }),
   ];
