@@ -3,6 +3,7 @@ import { isObject } from '../../util/json-object.ts';
 import {
   type Address,
   clearHostBits,
+  containsAddress,
   formatSubnet,
   hasHostBits,
   parseAddress,
@@ -155,7 +156,7 @@ export class BigipEntryReader {
     const isAllocatedByKubernetes = this.isInKubernetes && entry.subnet === undefined;
     const subnet = isAllocatedByKubernetes
       ? UNALLOCATED_SUBNET
-      : this.readSubnet(getTextField(entry, path, keys.subnet), family);
+      : this.readSubnet(getTextField(entry, path, keys.subnet), family, { mayBeSelfIp: true });
     const publicIP = this.readAddress(getTextField(entry, path, keys.publicIP), family);
     const vtepMAC = this.readMac(getTextField(entry, path, keys.vtepMAC), family);
     const selfIP = this.readAddress(getTextField(entry, path, keys.selfIP), family);
@@ -174,7 +175,11 @@ export class BigipEntryReader {
     };
   }
 
-  private readSubnet(field: TextField | null, family: 4 | 6): Subnet | null {
+  private readSubnet(
+    field: TextField | null,
+    family: 4 | 6,
+    { mayBeSelfIp = false } = {},
+  ): Subnet | null {
     if (field === null) return null;
     const subnet = parseLenientSubnet(field.text);
     if (subnet === null || subnet.family !== family) {
@@ -187,7 +192,14 @@ export class BigipEntryReader {
     // The prefix length is more often wrong than the address, so suggest the node subnets' length if that leaves no host bits.
     const range = family === 4 ? this.network?.ipv4 : this.network?.ipv6;
     const resized = { ...subnet, length: range?.subnetLen ?? subnet.length };
-    const corrected = formatSubnet(hasHostBits(resized) ? clearHostBits(subnet) : resized);
+    // A tunnel's self IP, such as 10.244.100.10/16, has a mask that covers the whole network.
+    const isSelfIp =
+      mayBeSelfIp &&
+      range &&
+      subnet.length <= range.network.length &&
+      containsAddress(range.network, subnet.base);
+    const isLengthWrong = isSelfIp || !hasHostBits(resized);
+    const corrected = formatSubnet(clearHostBits(isLengthWrong ? resized : subnet));
     const message = `${field.key} ${field.text} has host bits set. The kernel would reject flannel's route to this subnet.`;
     // flannel clears host bits in `Network`, but no version clears them in a lease. This is therefore an error, not a warning.
     const finding = fileError('host-bits', field.path, message, `Change it to ${corrected}.`);

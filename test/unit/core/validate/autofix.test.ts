@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { applyAutomaticFixes, checkDocument } from '../../../../src/core/validate/document.ts';
 import type { Subnet } from '../../../../src/util/net/address.ts';
 import { parseSubnet } from '../../../../src/util/net/address.ts';
-import { DUAL, edited, SITE } from '../site/rules/sites.ts';
+import { DUAL, edited, ROUTED_PAIR, SITE } from '../site/rules/sites.ts';
 
 const RESERVED = [parseSubnet('10.244.100.0/24')].filter(
   (subnet): subnet is Subnet => subnet !== null,
@@ -256,6 +256,35 @@ describe('--fix on arbitrary configs', () => {
         expect(added.filter((name) => !['SubnetMin', 'SubnetMax'].includes(name))).toEqual([]);
       }),
       { numRuns: 500 },
+    );
+  });
+});
+
+describe("--fix on a BIG-IP's subnet with host bits", () => {
+  it.each([
+    ['10.244.100.0/24', '10.244.100.10/16'],
+    ['10.244.100.0/24', '10.244.100.10/8'],
+    ['fd00:10:244:64::/64', 'fd00:10:244:64::10/48'],
+  ])('writes %s for the self IP %s', (subnet, selfIP) => {
+    expect(applyAutomaticFixes(edited(DUAL, [[subnet, selfIP]]), 'site.yaml', {}).text).toBe(DUAL);
+  });
+
+  const findFix = (text: string) =>
+    checkDocument(text, 'site.yaml').findings.find(({ rule }) => rule === 'host-bits')?.fix;
+
+  it.each([
+    ['10.244.200.10/17', '10.244.128.0/17'],
+    ['10.244.100.10/23', '10.244.100.0/23'],
+    ['10.244.100.130/25', '10.244.100.128/25'],
+    ['10.1.10.245/16', '10.1.0.0/16'],
+  ])('keeps the mask of %s', (input, subnet) => {
+    expect(findFix(SITE.replace('10.244.100.0/24', input))).toBe(`Change it to ${subnet}.`);
+  });
+
+  it('keeps the mask of a key of gateways, which is no self IP', () => {
+    const gateways = '10.1.10.245, gateways: { 10.244.100.10/16: 10.1.10.1 }';
+    expect(findFix(ROUTED_PAIR.replace('10.1.10.245', gateways))).toBe(
+      'Change it to 10.244.0.0/16.',
     );
   });
 });
