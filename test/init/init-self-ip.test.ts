@@ -231,18 +231,27 @@ describe('a self IP as tmsh prints it', () => {
     expect((await init(WITH_IPV4_VALUES, exchanges, DUAL_STACK)).screen).toContain(response);
   });
 
-  it("is accepted for the underlay with the VLAN's mask", async () => {
+  it.each([
+    ['10.1.10.9', '%0/24'],
+    ['10.1.10.0', '/16'],
+    ['10.1.10.0', '/31'],
+    ['10.1.10.0', '/32'],
+    ['10.1.10.0', ''],
+  ])('is accepted for the underlay if it is %s%s', async (address, suffix) => {
     const { site } = await init(WITHOUT_PUBLIC_IP, [
-      ['underlay self IP', `10.1.10.9%0/24${ENTER}`],
+      ['underlay self IP', address + suffix + ENTER],
       ...ACCEPT_OFFER,
       ACCEPT_RANGE,
       ...WRITE,
     ]);
-    expect(site.bigips[0].publicIP).toBe('10.1.10.9');
+    expect(site.bigips[0].publicIP).toBe(address);
   });
 
   it.each([
     ['10.1.10.9%2/24', WITHOUT_PUBLIC_IP, 'is in route domain 2'],
+    ['10.1.10.0/24', WITHOUT_PUBLIC_IP, 'is a network address'],
+    ['10.1.10.8%0/30', WITHOUT_PUBLIC_IP, 'is a network address'],
+    ['10.1.10.0/24', '--bigip name=f5,mode=static-routes', 'is a network address'],
     ['10.1.10.9/33', WITHOUT_PUBLIC_IP, 'is not an IPv4 address'],
     ['10.1.10.9%2/24', '--bigip name=f5,mode=static-routes', 'is not an IPv4 address'],
   ])('is rejected for the underlay if it is %s, with %s', async (input, flags, reason) => {

@@ -1,7 +1,12 @@
 // tmsh prints a self IP with its mask, and sometimes its route domain: `10.244.100.10%0/16`. The site file has only the address.
 
 import { stripDefaultRouteDomain, stripMask } from '../../../../core/model/bigip/addresses.ts';
-import { parseAddress, parseSubnet } from '../../../../util/net/address.ts';
+import {
+  hasHostBits,
+  parseAddress,
+  parseSubnet,
+  subnetSize,
+} from '../../../../util/net/address.ts';
 import {
   type Answers,
   buildSiteDraft,
@@ -23,7 +28,7 @@ export function normalizeSelfIp({ id }: Question, input: string): string {
   return parseAddress(address) || parseSubnet(address) ? stripMask(address) : input;
 }
 
-/** Returns an error message if the route domain or the mask does not fit a prompt for a tunnel's addresses, otherwise null. */
+/** Returns an error message if the route domain or the mask does not fit a prompt for a BIG-IP's addresses, otherwise null. */
 export function findTmshInputError(
   { id }: Question,
   input: string,
@@ -31,6 +36,8 @@ export function findTmshInputError(
   facts: InitFacts,
 ): string | null {
   const [, index, field] = /^bigips\.(\d+)\.(selfIP|publicIP|subnet|ipv6Subnet)/.exec(id) ?? [];
+  if (field === 'publicIP' && isNetworkAddress(stripDefaultRouteDomain(input)))
+    return `${input} is a network address. Enter the BIG-IP's own address in that network.`;
   if (index === undefined || isStaticRoutesSelected(Number(index), answers)) return null;
   const routeDomainProblem = findRouteDomainProblem(input);
   if (routeDomainProblem !== null) return routeDomainProblem;
@@ -42,4 +49,10 @@ export function findTmshInputError(
 
   const findProblem = field === 'selfIP' ? findSelfIpProblem : explainSelfIpAsSubnet;
   return findProblem(stripDefaultRouteDomain(input), range);
+}
+
+/** A network with one or two addresses, such as a /31, has no network address (RFC 3021). */
+function isNetworkAddress(text: string): boolean {
+  const subnet = parseSubnet(text);
+  return subnet !== null && !hasHostBits(subnet) && subnetSize(subnet.family, subnet.length) > 2n;
 }
