@@ -46,7 +46,7 @@ const PROGRAMS = [
   ['nft', 'nftables', 'lab'],
   ['sysctl', 'procps', 'lab'],
   ['haproxy', 'haproxy', 'lab/probe'],
-  ['jq', 'jq', 'lab'],
+  ['jq', 'jq', 'lab', 'docs/etcdctl-recipes'],
   ['openssl', 'openssl', 'connections'],
   ['man', 'man-db', 'release/'],
   ['rpmbuild', 'rpm', 'release/'],
