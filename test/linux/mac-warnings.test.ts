@@ -140,6 +140,7 @@ describe('node repair', () => {
         PEER_LEASE,
         '10.244.22.0-24',
         `can cut off ${from}`,
+        'is stale or belongs to a clone',
       ])
         expect(stdout).toContain(text);
       expect(stdout).not.toContain('--etcd-api');

@@ -71,9 +71,10 @@ export function checkFlanneldRestartNeeded(
     changesGbp(configChange, store) ||
     !keepsNodeSubnets(configChange, store, nodeLeases);
   const impact = mayInterruptTraffic
-    ? [...cutOffs, describeDockerRestart('flanneld')].join(' ')
+    ? describeDockerRestart('flanneld')
     : describeFlanneldRestart('flanneld');
-  const fix = `After this change, restart flanneld on every node, one node at a time. ${impact}`;
+  const instruction = 'After this change, restart flanneld on every node, one node at a time.';
+  const fix = [...cutOffs, instruction, impact].join(' ');
   // All flannel versions read the network config only at startup.
   return [liveWarning('flanneld-restart', configChange.object, message, fix)];
 }

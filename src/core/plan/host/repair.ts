@@ -107,7 +107,7 @@ export function warnOfMovedFdbEntries(compared: readonly ComparedEntries[]): Fin
       if (holder === undefined) return [];
 
       const message = `The leases ${holder.lease.name} (${dst}) and ${lease.name} (${publicIP}) have the same MAC. The repair takes that MAC's FDB entry from the first lease, which can cut off ${dst} from this host's pods.`;
-      const fix = `Continue only if ${dst} no longer uses the MAC ${mac}.`;
+      const fix = `Continue only if ${dst} no longer uses the MAC ${mac}. Otherwise, find out whether the lease ${lease.name} is stale or belongs to a clone.`;
       return { ...liveWarning('lease-maybe-stale', undefined, message, fix), place: 'host' };
     }),
   );

@@ -80,7 +80,7 @@ describe('a restart of flanneld', () => {
     ],
   ])('can cut off other hosts if %s', (change, site, store) => {
     const fix = findFix(site, store);
-    expect(fix).toContain(`${change}. ${CUT_OFF}`);
+    expect(fix).toContain(`${change}. ${CUT_OFF} After this change`);
     expect(fix).toContain(DOCKER);
     expect(fix).not.toContain(PROMISE);
   });
