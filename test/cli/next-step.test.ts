@@ -34,11 +34,11 @@ describe('the next step that is suggested on a terminal', () => {
     [['validate', 's.yaml'], 'flannel-bigip diff --file s.yaml   # preview the changes'],
     [
       ['validate', 'fixable.yaml'],
-      'flannel-bigip validate --fix fixable.yaml   # fix the file and show the changes',
+      'flannel-bigip validate --fix fixable.yaml   # if no node is outside that range',
     ],
     [
       ['validate', 'net-conf.json', '--bigip-subnet', '10.244.100.0/24'],
-      'flannel-bigip validate --fix net-conf.json --bigip-subnet 10.244.100.0/24   # fix the file and show the changes',
+      'flannel-bigip validate --fix net-conf.json --bigip-subnet 10.244.100.0/24   # if no node is outside that range',
     ],
     [['validate', 'broken.yaml'], null],
     [['validate', 'none.yaml'], null],
