@@ -9,8 +9,9 @@ import { PROGRAM } from '../util/project.ts';
 import { createKubectlSelection } from './kubectl-selection.ts';
 import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
-import { reportError } from './report-error.ts';
+import { reportError, reportWarning } from './report-error.ts';
 import { buildCommandArguments, createAdviceFormatter } from './suggested-command.ts';
+import { normalizeSwitches, rejectMistypedDryRun } from './switches.ts';
 import {
   createUnknownCommandError,
   GENERAL_HELP_HINT,
@@ -44,7 +45,8 @@ async function runCommandLine(
     return argv.length === 0 ? EXIT.usage : EXIT.done;
   }
 
-  const { command, flags, notice, next } = invocation;
+  const { command, flags, warnings, notice, next } = invocation;
+  for (const warning of warnings) await reportWarning(warning, argv, runtime);
   // The notice about outdated syntax is shown only at a terminal. In a script, cron would mail it,
   // or it would be mistaken for an error.
   if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
@@ -68,6 +70,7 @@ async function runCommandLine(
 interface Invocation extends Pick<MatchedCommand, 'command' | 'words'> {
   /** The values of the options and positional arguments, keyed by their camelCase names. */
   readonly flags: Readonly<Record<string, unknown>>;
+  readonly warnings: readonly string[];
   /** For a command line of release 0.1, a notice that shows the current equivalent. */
   readonly notice?: string;
   /** The arguments of a second command, which runs if the first one succeeds. */
@@ -105,6 +108,7 @@ export async function parseCommandLine(
     };
   }
 
+  rejectMistypedDryRun(argv);
   try {
     return await parseCurrentSyntax(argv, runtime);
   } catch (error) {
@@ -113,13 +117,13 @@ export async function parseCommandLine(
     const { formatTranslationNotice, translateLegacyCommandLine } = await import(
       './legacy/translate.ts'
     );
-    const translated = translateLegacyCommandLine(argv, runtime);
+    const translated = await translateLegacyCommandLine(argv, runtime);
     if (translated === null) throw error;
 
     const invocation = await parseCurrentSyntax(translated.argv, runtime);
-    const { next } = translated;
+    const { next, warnings } = translated;
     const notice = formatTranslationNotice(translated, PROGRAM);
-    return { ...invocation, notice, ...(next && { next }) };
+    return { ...invocation, warnings, notice, ...(next && { next }) };
   }
 }
 
@@ -135,12 +139,20 @@ async function parseCurrentSyntax(
   if (argv.length === 0) return { printed: await parser.getHelp() };
 
   const { words, printed } = await runParser(parser, argv);
-  if (printed !== '' || argv[0] === COMPLETION_FLAG) return { printed };
+  if (argv[0] === COMPLETION_FLAG) return { printed };
 
+  // The command decides which options are switches, so their values need a second pass.
   const [match] = matches;
+  const { argv: normalizedArgv, warnings } = normalizeSwitches(argv, match?.command.options);
+  if (normalizedArgv.some((word, index) => word !== argv[index])) {
+    const invocation = await parseCurrentSyntax(normalizedArgv, runtime);
+    return 'printed' in invocation ? invocation : { ...invocation, warnings };
+  }
+
+  if (printed !== '') return { printed };
   if (match === undefined) throw createUnknownCommandError(words[0]);
   const flags = expandHomeInFlags(validateCommandLine(match), runtime.env);
-  return { command: match.command, words: match.words, flags };
+  return { command: match.command, words: match.words, flags, warnings };
 }
 
 /** Runs yargs, and returns the positional words together with any text that yargs generated. */

@@ -145,7 +145,9 @@ function addCommands(
         );
         for (const [name, option] of options) {
           const requiresArg = option.type === 'string';
-          subparser.option(name, { group: 'Options:', global: false, requiresArg, ...option });
+          // `doctor` redefines `--verbose` for its help, but its subcommands must still parse that option as a switch.
+          const global = purpose === 'run' && name in GLOBAL_OPTIONS;
+          subparser.option(name, { group: 'Options:', global, requiresArg, ...option });
         }
         if (options.some(([, { hidden }]) => hidden)) subparser.showHidden();
         return addCommands(subparser, command.subcommands, `${words} `, { onMatch, purpose });

@@ -1,4 +1,5 @@
 import { Parser } from 'yargs/helpers';
+import type { WatchLogger } from '../commands/watch/log.ts';
 import { CliError, type ExitCode, formatErrorWithFix } from '../core/model/errors.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
 import {
@@ -7,7 +8,9 @@ import {
   escapeUnprintableLines,
 } from '../io/output/terminal/style.ts';
 import { wrapLine } from '../io/output/terminal/width.ts';
+import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 import { PROGRAM } from '../util/project.ts';
+import { normalizeSwitches } from './switches.ts';
 
 /** Prints an error and returns its exit code. Every error that ends a command passes through here. */
 export async function reportError(
@@ -16,11 +19,11 @@ export async function reportError(
   runtime: Runtime,
 ): Promise<ExitCode> {
   const error = thrown instanceof CliError ? thrown : wrapUnexpectedError(thrown);
-  const stack = argv.includes('--verbose') ? formatCauseChain(thrown) : undefined;
+  const { verbose } = parseLeniently(argv);
+  const stack = verbose ? formatCauseChain(thrown) : undefined;
 
-  if (usesJsonLog(argv)) {
-    const { createWatchLogger } = await import('../commands/watch/log.ts');
-    const log = createWatchLogger(runtime.stderr, 'json', runtime.clock, runtime.formatAdvice);
+  const log = await createJsonLogger(argv, runtime);
+  if (log) {
     log('error', error.message, { fix: error.fix, exitCode: error.exit, stack });
   } else {
     writeLine(runtime.stderr, formatError(error, runtime));
@@ -29,19 +32,37 @@ export async function reportError(
   return error.exit;
 }
 
+/** Prints a warning about the command line. */
+export async function reportWarning(
+  message: string,
+  argv: readonly string[],
+  runtime: Runtime,
+): Promise<void> {
+  const log = await createJsonLogger(argv, runtime);
+  if (log) log('warn', message);
+  else writeWrapped(runtime.stderr, `warning: ${escapeUnprintable(message)}`, runtime.env);
+}
+
 function wrapUnexpectedError(thrown: unknown): CliError {
   return new CliError(`Unexpected error: ${thrown}. This is a bug in ${PROGRAM}.`, {
     fix: 'Run the command again with --verbose to see the stack trace.',
   });
 }
 
-/**
- * Returns whether the command line is `watch --log-format json`. It parses the arguments itself,
- * because the error may be that the command line is invalid.
- */
-function usesJsonLog(argv: readonly string[]): boolean {
-  const { _: words, logFormat } = Parser([...argv], { boolean: ['verbose'] });
-  return words[0] === 'watch' && logFormat === 'json';
+/** Parses the arguments without validating them, because the error may be that the command line is invalid. */
+function parseLeniently(argv: readonly string[]): ReturnType<typeof Parser> {
+  return Parser([...normalizeSwitches(argv).argv], { boolean: ['verbose'] });
+}
+
+/** Returns null unless the command line is `watch --log-format json`. */
+async function createJsonLogger(
+  argv: readonly string[],
+  runtime: Runtime,
+): Promise<WatchLogger | null> {
+  const { _: words, logFormat } = parseLeniently(argv);
+  if (words[0] !== 'watch' || logFormat !== 'json') return null;
+  const { createWatchLogger } = await import('../commands/watch/log.ts');
+  return createWatchLogger(runtime.stderr, 'json', runtime.clock, runtime.formatAdvice);
 }
 
 /**

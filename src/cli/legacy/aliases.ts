@@ -42,14 +42,10 @@ interface LegacyAlias {
   readonly from: string;
   /** If set, the alias applies only to command lines that have at least one of these flags. */
   readonly ifAnyFlag?: readonly string[];
-  /** The current command name, if the command was renamed. */
+  /** The current command name, if the command was renamed. For some flags, `rewrite` selects another command. */
   readonly to?: string;
   /** Flags that release 0.1 accepted but ignored. */
   readonly ignoredFlags?: readonly string[];
-  /**
-   * A flag that takes no value in this command, although it takes one in others, such as `--save`.
-   */
-  readonly booleanFlag?: string;
   /** Converts the arguments and flags. Throws a `CliError` if they have no current equivalent. */
   readonly rewrite?: (line: LegacyCommandLine) => LegacyRewrite;
 }
@@ -132,17 +128,19 @@ export const LEGACY_ALIASES: readonly LegacyAlias[] = [
   { from: 'node repair', ifAnyFlag: ['output'], rewrite: rewriteTextOutput },
   {
     from: 'bigip show',
+    to: 'list',
     rewrite: ({ args }) => ({ words: ['list', ...(args.length > 0 ? args : ['bigip'])] }),
   },
   {
     from: 'bigip diff',
+    to: 'diff',
     rewrite: (line) => ({ words: ['diff'], flags: addOnlyFlagForManagedBigips(line) }),
   },
-  { from: 'bigip apply', booleanFlag: 'save', rewrite: rewriteBigipApply },
-  { from: 'bigip remove', rewrite: rewriteBigipRemove },
-  { from: 'bigip check', rewrite: rewriteBigipCheck },
-  { from: 'bigip fdb sync', rewrite: rewriteFdbSync },
-  { from: 'annotate', rewrite: rewriteAnnotate },
+  { from: 'bigip apply', to: 'apply', rewrite: rewriteBigipApply },
+  { from: 'bigip remove', to: 'remove', rewrite: rewriteBigipRemove },
+  { from: 'bigip check', to: 'doctor', rewrite: rewriteBigipCheck },
+  { from: 'bigip fdb sync', to: 'apply', rewrite: rewriteFdbSync },
+  { from: 'annotate', to: 'node annotate', rewrite: rewriteAnnotate },
   { from: 'doctor', ifAnyFlag: ['scope', 'host', 'subnet-env'], rewrite: rewriteDoctor },
   { from: 'diff', ifAnyFlag: ['from', 'to'], rewrite: rewriteDiffToMigrateDryRun },
   { from: 'diff', ifAnyFlag: ['scope'], rewrite: rewriteScope },
@@ -305,9 +303,10 @@ function rewriteAnnotate({ args, flags }: LegacyCommandLine): LegacyRewrite {
   if (!isLocalNode && nodeNames.length === 0) {
     return { words: [check ? 'diff' : 'apply'], ...onlyNodes };
   }
+  const isDryRun = check || flags['dry-run'];
   return {
     words: ['node', 'annotate'],
-    flags: { ...otherFlags, node: isLocalNode ? undefined : nodeNames, 'dry-run': check },
+    flags: { ...otherFlags, node: isLocalNode ? undefined : nodeNames, 'dry-run': isDryRun },
     hiddenFlags: { check },
     usesNodes: true,
   };

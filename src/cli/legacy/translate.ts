@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { Parser } from 'yargs/helpers';
+import { loadCommandsToParse } from '../../commands/index.ts';
 import { type Site, selectsCluster } from '../../core/site/site.ts';
 import { getKubeconfigFromEnvironment } from '../../engine/connect/nodes.ts';
-import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
+import { findCommand, type OptionTable } from '../../io/command-line/define-command.ts';
+import { ETCD_OPTIONS, YES_OPTION } from '../../io/command-line/options.ts';
 import { expandHomeInFlags, getHomeFolder } from '../../io/files/home-folder.ts';
 import { tryReadSiteFile } from '../../io/files/read-site-file.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
@@ -11,6 +13,7 @@ import type { Runtime } from '../../io/output/runtime.ts';
 import { resolveKubeconfigList } from '../../providers/kubernetes/credentials/kubeconfig-paths.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { stripPasswordFromFlag } from '../suggested-command.ts';
+import { normalizeSwitches } from '../switches.ts';
 import { GENERAL_HELP_HINT, requireOptionValue } from '../validate-command-line.ts';
 import {
   LEGACY_ALIASES,
@@ -27,6 +30,7 @@ export interface TranslatedCommandLine extends Pick<LegacyRewrite, 'siteFileSett
   readonly recommendedArgv: readonly string[];
   /** The arguments of a second command, which runs if the first one succeeds. */
   readonly next: readonly string[] | null;
+  readonly warnings: readonly string[];
 }
 
 /**
@@ -34,10 +38,10 @@ export interface TranslatedCommandLine extends Pick<LegacyRewrite, 'siteFileSett
  *
  * @throws CliError (exit 64) if the command line has no current equivalent
  */
-export function translateLegacyCommandLine(
+export async function translateLegacyCommandLine(
   argv: readonly string[],
   runtime: Runtime,
-): TranslatedCommandLine | null {
+): Promise<TranslatedCommandLine | null> {
   const parsed = parseLegacyArguments(argv);
   const alias = LEGACY_ALIASES.find(
     ({ from, ifAnyFlag }) =>
@@ -46,8 +50,10 @@ export function translateLegacyCommandLine(
   );
   if (alias === undefined || parsed.flags['help']) return null;
 
-  const { words, flags: allFlags } =
-    alias.booleanFlag === undefined ? parsed : parseLegacyArguments(argv, alias.booleanFlag);
+  const commandWords = (alias.to ?? alias.from).split(' ');
+  const options = await loadLegacyOptions(commandWords);
+  const normalized = normalizeSwitches(argv, options);
+  const { words, flags: allFlags } = parseLegacyArguments(normalized.argv, options);
   for (const [name, value] of Object.entries(allFlags)) {
     requireOptionValue(`--${name}`, value, GENERAL_HELP_HINT);
   }
@@ -61,7 +67,7 @@ export function translateLegacyCommandLine(
         (selectsCluster(readSite()?.kubernetes) || getKubeconfigFromEnvironment(runtime)),
     );
   const rewritten = {
-    words: [...(alias.to ?? alias.from).split(' '), ...args],
+    words: [...commandWords, ...args],
     flags,
     ...alias.rewrite?.({ args, flags, readSite, hasCluster }),
   };
@@ -78,16 +84,25 @@ export function translateLegacyCommandLine(
     argv: [...recommendedArgv, ...formatFlags({ ...hiddenFlags, unchanged })],
     recommendedArgv,
     next: next ? [next.command, ...formatFlags(next.flags)] : null,
+    warnings: normalized.warnings,
     ...(siteFileSetting && { siteFileSetting }),
   };
+}
+
+/** Returns the switches of release 0.1 and the options of the current command, which a legacy command line may mix. */
+async function loadLegacyOptions(commandWords: readonly string[]): Promise<OptionTable> {
+  const command = findCommand(await loadCommandsToParse(commandWords), commandWords);
+  const legacySwitches = LEGACY_BOOLEAN_FLAGS.map((name) => [name, { type: 'boolean' }]);
+  return { ...Object.fromEntries(legacySwitches), ...YES_OPTION, ...command?.options };
 }
 
 /** Matches the commands whose JSON outcome `in-sync` was called `unchanged` in release 0.1. */
 const COMMANDS_WITH_RENAMED_OUTCOME = /^(diff|apply|remove|node annotate)\b/;
 
 /** Splits a command line of release 0.1 into positional words and flags. */
-function parseLegacyArguments(argv: readonly string[], ...extraBooleanFlags: readonly string[]) {
-  const booleanFlags = [...LEGACY_BOOLEAN_FLAGS, ...extraBooleanFlags];
+function parseLegacyArguments(argv: readonly string[], options: OptionTable = {}) {
+  const switches = Object.keys(options).filter((name) => options[name]?.type === 'boolean');
+  const booleanFlags = [...LEGACY_BOOLEAN_FLAGS, ...switches];
   const takesValue = (flag = '') =>
     /^-/.test(flag) && !booleanFlags.includes(flag.replace(/^--/, ''));
 

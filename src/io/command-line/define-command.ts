@@ -68,3 +68,12 @@ async function throwMissingSubcommand(): Promise<never> {
 export function getCommandName({ usage }: Pick<Command, 'usage'>): string {
   return usage.replace(/ .*/, '');
 }
+
+/** Finds a command or subcommand by the words of its full name. */
+export function findCommand(
+  commands: readonly Command[],
+  [word, ...rest]: readonly string[],
+): Command | undefined {
+  const command = commands.find((candidate) => getCommandName(candidate) === word);
+  return rest.length === 0 ? command : findCommand(command?.subcommands ?? [], rest);
+}

@@ -1,18 +1,13 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { loadCommands } from '../../../src/commands/index.ts';
-import { type Command, getCommandName } from '../../../src/io/command-line/define-command.ts';
+import { findCommand } from '../../../src/io/command-line/define-command.ts';
 import { listUnusableAdvice } from '../../support/cli/usable-advice.ts';
 
 /** Matches a call that cites a command, with its arguments, which may contain one level of calls. */
 const CITATION =
   /(?:citeCommand|nameCommand|citeWithSiteFile)\(\s*'([a-z -]+)'((?:[^()]|\([^()]*\))*)\)/g;
 const FLAG_ARGUMENT = /(?:['`]--|formatShellOption\(')([a-z-]+)/g;
-
-function findCommand(commands: readonly Command[], [word, ...rest]: string[]): Command | undefined {
-  const command = commands.find((candidate) => getCommandName(candidate) === word);
-  return rest.length === 0 ? command : findCommand(command?.subcommands ?? [], rest);
-}
 
 it('every command that the source cites accepts the flags that it is cited with', async () => {
   const commands = await loadCommands();
