@@ -4,7 +4,7 @@ import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { nodeLease, siteFileHeader, storeWith } from '../support/sites.ts';
 
-const CAVEAT = 'may exclude existing nodes';
+const CAVEAT = 'existing nodes';
 const CONFIG = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
 const SUBNET = '10.244.60.0/24';
 const MAC = '00:0c:29:2e:db:2e';
@@ -22,7 +22,9 @@ bigips: [{ name: bigip-1, subnet: ${SUBNET}, publicIP: 10.1.10.245, vtepMAC: "${
 `;
 
 const caveatWith = (command: string) =>
-  `This range ${CAVEAT}, and cut off their pods. In a running cluster, check it first with \`flannel-bigip ${command}\`.`;
+  command.startsWith('add')
+    ? `That range is only for a new cluster, because it may cut off ${CAVEAT}. For a running cluster, copy the range from \`flannel-bigip ${command}\`.`
+    : `This range may exclude ${CAVEAT}, and cut off their pods. In a running cluster, check it first with \`flannel-bigip ${command}\`.`;
 
 function run(line: string, files: Record<string, string> = {}, columns = 0) {
   const defaults = { 'a.json': CONFIG, 'b.json': CONFIG, 'site.yaml': SITE, 'store.json': STORE };
@@ -42,16 +44,17 @@ describe('the suggested range', () => {
     );
   });
 
-  it.each([`a.json --bigip-subnet ${SUBNET}`, 'site.yaml'])(
+  it.each([
+    [`a.json --bigip-subnet ${SUBNET}`, 'only for a new cluster'],
+    ['site.yaml', 'if no node is outside that range'],
+  ])(
     'takes at most four lines for %s, and is the next step only on a condition',
-    async (args) => {
+    async (args, condition) => {
       const { stdout } = await run(`validate ${args}`, {}, 80);
       const [fix = ''] = / {4}Set SubnetMin.*`\.$/ms.exec(stdout) ?? [];
       expect(fix).toContain('flannel-bigip');
       expect(fix.split('\n').length).toBeLessThanOrEqual(4);
-      expect(stdout).toContain(
-        `Next: flannel-bigip validate --fix ${args}   # if no node is outside that range\n`,
-      );
+      expect(stdout).toContain(`Next: flannel-bigip validate --fix ${args}   # ${condition}\n`);
     },
   );
 

@@ -123,7 +123,10 @@ function createAddJob(
       if (refusal) throw refusal;
       return plan;
     },
-    listPlanNotes: () => latest.notes ?? [],
+    listPlanNotes() {
+      const { notes = [], dryRunNotes = [] } = latest;
+      return options.dryRun ? [...notes, ...dryRunNotes] : notes;
+    },
     listRemainingSteps: () => latest.remainingSteps ?? [],
     adviseOnWrites(report) {
       const hasPrintedSteps = report.outcome === 'applied' && options.output === 'table';

@@ -23,6 +23,9 @@ export const MOVE_SUBNET_IMPACT = 'Moving a BIG-IP that is in use interrupts its
 
 /** Warns of a range that was chosen without the leases, and names a command that reads them. */
 export function warnOfUncheckedRange(rangeCheck: AdvisedCommand): Advice {
+  // `doctor` checks the range in the site file, whereas `add` reads no file, and plans a range of its own.
+  if (rangeCheck.name === 'add')
+    return advise`That range is only for a new cluster, because it may cut off existing nodes. For a running cluster, copy the range from ${rangeCheck}.`;
   return advise`This range may exclude existing nodes, and cut off their pods. In a running cluster, check it first with ${rangeCheck}.`;
 }
 

@@ -1,7 +1,7 @@
 // `add` has no site file. It drafts a site from its flags and the keys in etcd, as `init` would, and `apply` plans that site.
 // The site is drafted again after every read, so that a plan never reverts what another client has written in the meantime.
 
-import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
+import { describeRangeCapacity, formatRangeBounds } from '../../../core/allocation/capacity.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { editRangeInConfigText } from '../../../core/flannel/range-text.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
@@ -34,6 +34,8 @@ export interface AddedSite {
   readonly warnings: readonly Finding[];
   /** Sentences that explain the subnet and the range that `add` has chosen. */
   readonly notes: readonly string[];
+  /** Only a dry run shows an unchanged range, because `validate` tells its users to copy the range from there. */
+  readonly dryRunNotes: readonly string[];
 }
 
 /**
@@ -149,5 +151,6 @@ function excludeBigipFromRange(
         ? [`New allocation range ${describeRangeCapacity(newRange, otherLeases)}.`]
         : []),
     ],
+    dryRunNotes: isRangeNew ? [] : [`Unchanged allocation range ${formatRangeBounds(newRange)}.`],
   };
 }

@@ -51,13 +51,17 @@ export function checkSubnetIsExcluded(
   if (kind === 'excluded') return null;
 
   if (keepRange || (hasLease && kind !== 'can-narrow')) {
-    const message = `The allocation range includes ${formatSubnet(subnet)}, so a node could take that subnet if the BIG-IP's lease is ever deleted.`;
+    const reason =
+      kind === 'between-nodes'
+        ? ' Nodes have subnets on both sides of that subnet, so a range without it would cut some of them off.'
+        : '';
+    const message = `The allocation range includes ${formatSubnet(subnet)}, so a node could take that subnet if the BIG-IP's lease is ever deleted.${reason}`;
     // `tryAcquireLease` in flannel's `subnet/etcdv2/local_manager.go` reuses any lease of the node's previous subnet.
     const v2Exception =
       api === 'v2'
         ? ' flannel v0.8 to v0.17 also overwrites the lease if a node still has that subnet in its subnet.env. Check /run/flannel/subnet.env on stopped nodes before they start flanneld.'
         : '';
-    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception}`;
+    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception} Once the lease exists, pass --ignore ${RULE} to validate.`;
     return liveWarning(RULE, undefined, message, fix);
   }
   if (kind === 'between-nodes') {

@@ -34,6 +34,7 @@ export interface AddPlan {
   /** The site that was drafted for the BIG-IP. */
   readonly site?: Site;
   readonly notes?: readonly string[];
+  readonly dryRunNotes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
   /** True if `remainingSteps` starts with the check of the tunnel. The engine may still put a restart of flanneld before that list. */
   readonly startsWithTunnelCheck?: boolean;
@@ -86,6 +87,7 @@ export function planAdd(
     plan,
     site: draft.site,
     notes: draft.notes,
+    dryRunNotes: draft.dryRunNotes,
     remainingSteps: steps,
     startsWithTunnelCheck,
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),

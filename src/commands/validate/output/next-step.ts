@@ -2,6 +2,7 @@ import {
   type Advice,
   type AdvisedCommand,
   citeCommand,
+  listCommands,
   mapCommands,
 } from '../../../core/model/advice.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
@@ -56,8 +57,10 @@ export function chooseStepAfterValidation(
   const fileArgument = quoteShellWord(file.file.replace(/^-/, './-'));
   if (errors.length > 0 && errors.every(({ edits }) => edits !== undefined)) {
     const command = citeCommand('validate', '--fix', fileArgument, ...ruleArguments);
-    const changesRange = errors.some(({ rule }) => rule === 'range-includes-bigip');
-    if (changesRange) return [command, 'if no node is outside that range'];
+    const rangeError = errors.find(({ rule }) => rule === 'range-includes-bigip');
+    const [rangeCheck] = listCommands(rangeError?.fix ?? '');
+    if (rangeCheck?.name === 'add') return [command, 'only for a new cluster'];
+    if (rangeError) return [command, 'if no node is outside that range'];
     return [command, 'fix the file and show the changes'];
   }
   if (errors.length === 0 && file.kind === 'site') {
