@@ -32,9 +32,15 @@ describe.each([
     async (output) => {
       const args = [...buildArgs(etcd, api), '-o', output];
       await Promise.all([store.fill({}), otherStore.fill({})]);
-      await otherStore.put('/other/config', WIDE_CONFIG);
       const withoutKeys = await runBuiltCli(args);
       expect(withoutKeys).toEndWith(0, { stderr: '' });
+
+      await otherStore.put('/other/config', WIDE_CONFIG);
+      expect(await runBuiltCli(args)).toEndWith(0, {
+        stdout: withoutKeys.stdout,
+        stderr:
+          'warning: Another prefix has a network config. To use that network, pass:\n  --prefix /other\n',
+      });
 
       await otherStore.fill(clusterKeys());
       const result = await runBuiltCli(args);

@@ -77,8 +77,11 @@ export const listLeasesCommand = defineCommand({
     }
 
     const loaded = await loadSiteForListing(flags, runtime);
+    const shouldLookElsewhere = ({ snapshot }: DecodedSnapshot) =>
+      !flags.watch && !hasFlannelKeys(snapshot);
     const readOptions = {
-      readOtherStore: ({ snapshot }: DecodedSnapshot) => !flags.watch && !hasFlannelKeys(snapshot),
+      readOtherStore: shouldLookElsewhere,
+      searchNetworks: shouldLookElsewhere,
       readTtls: flags.ttl === true || flags.output === 'wide',
     };
     const leaseProvider =

@@ -12,6 +12,7 @@ import { vxlanBigips } from '../../../core/site/site.ts';
 import type { CheckId } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import type { Input, MissingInput } from './check-steps.ts';
+import { adviseOnPrefixEnding } from './checks/etcd/etcd-prefix.ts';
 import { isOutsideCluster, reportNotANode } from './checks/host/host.ts';
 import type { DiagnosisBasis } from './diagnosis-basis.ts';
 import {
@@ -137,6 +138,7 @@ function requireNetworkConfig({ observed: { etcd } }: DiagnosisBasis): Input<nul
       message: `There is no valid flannel network config in ${etcd.at}.`,
       advice:
         findNestedNetwork(etcd.value.keys)?.fix ??
+        adviseOnPrefixEnding(etcd.value.keys.snapshot) ??
         'Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api.',
       impact: BREAKS_CHECKS,
     });

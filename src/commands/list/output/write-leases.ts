@@ -1,7 +1,7 @@
 import { describeConfigLimit } from '../../../core/flannel/exceeded-limits.ts';
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { suggestParentPrefix } from '../../../core/leases/other-prefixes.ts';
+import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
 import {
   type Advice,
   advise,
@@ -57,8 +57,9 @@ export async function printLeaseList(
   const leases = await addStaticRouteStates(rows, observed, site);
   for (const warning of explainUnknownRoutes(observed))
     writeLine(stderr, escapeUnprintable(warning));
-  const emptyListWarning = suggestOtherStore(observed) ?? explainMissingLeases(etcdKeys);
-  if (emptyListWarning !== null) writeAdvice(stderr, emptyListWarning, runtime);
+  const emptyListWarning = suggestOtherStore(observed) ?? explainMissingLeases(observed);
+  const etcdWarning = emptyListWarning ?? warnOfOtherPrefixes(observed);
+  if (etcdWarning !== null) writeAdvice(stderr, etcdWarning, runtime);
 
   if (output === 'json' || output === 'yaml') {
     await writeDocument(stdout, output, renderAdviceIn(leaseListToJson(leases), formatAdvice));
@@ -105,12 +106,17 @@ function suggestOtherStore({ etcd }: ObservedState): Advice | null {
   return advise`warning: etcd's ${keys.snapshot.api} store is selected, but only its ${api} store has flannel's keys under this prefix. To list the leases there, run:${onOwnLine(list)}`;
 }
 
+function warnOfOtherPrefixes({ etcd }: ObservedState): Advice | null {
+  const advice = etcd.state === 'read' ? suggestPrefixes(etcd.value.networks) : null;
+  return advice && `warning: ${advice}`;
+}
+
 /** Names the prefix or the network config if either explains why etcd has no leases. */
-function explainMissingLeases(etcdKeys: DecodedSnapshot | null): Advice | null {
-  if (etcdKeys === null || etcdKeys.leases.length > 0) return null;
-  const { snapshot, config } = etcdKeys;
+function explainMissingLeases({ etcd }: ObservedState): Advice | null {
+  if (etcd.state !== 'read' || etcd.value.keys.leases.length > 0) return null;
+  const { snapshot, config } = etcd.value.keys;
   if (snapshot.config === null) {
-    const prefixAdvice = suggestParentPrefix(snapshot.prefix, []);
+    const prefixAdvice = suggestParentPrefix(snapshot.prefix, etcd.value.networks);
     return prefixAdvice && `warning: The prefix is probably wrong. ${prefixAdvice}`;
   }
   if (config !== null) return null;

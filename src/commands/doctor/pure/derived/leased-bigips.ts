@@ -26,6 +26,7 @@ import {
   parseAddress,
   subnetContains,
 } from '../../../../util/net/address.ts';
+import { adviseOnPrefixEnding } from '../checks/etcd/etcd-prefix.ts';
 
 const SELF_IP_FIX = "Specify the IPv4 self IP of the BIG-IP's tunnel.";
 const LIST_FIX = advise`To see the leases, run ${citeCommand('list')}.`;
@@ -37,12 +38,14 @@ const LIST_FIX = advise`To see the leases, run ${citeCommand('list')}.`;
  */
 export function deriveSiteFromLeases(
   placeholder: Site,
-  { config, leases }: DecodedSnapshot,
+  { config, leases, snapshot }: DecodedSnapshot,
   selfIPs: readonly string[],
 ): Site {
   if (!config?.ipv4) {
     throw new CliError('etcd has no valid flannel network config for IPv4.', {
-      fix: advise`Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api. If flannel stores its leases in Kubernetes, create a site file with ${nameCommand('init')}.`,
+      fix:
+        adviseOnPrefixEnding(snapshot) ??
+        advise`Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api. If flannel stores its leases in Kubernetes, create a site file with ${nameCommand('init')}.`,
     });
   }
 

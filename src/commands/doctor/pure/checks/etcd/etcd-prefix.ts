@@ -4,10 +4,12 @@ import {
   configKey,
   type DecodedSnapshot,
   formatEtcdPrefix,
+  hasFlannelKeys,
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
 import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
+import { suggestParentPrefix } from '../../../../../core/leases/other-prefixes.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig, vxlanBigips } from '../../../../../core/site/site.ts';
@@ -96,13 +98,21 @@ export function reportEmptyPrefix(
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
         : `${message}.`,
       remediation: otherConfigs?.remediation,
-      advice: advise`Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}${restoreAdvice}`,
+      advice:
+        adviseOnPrefixEnding(snapshot) ??
+        advise`Check --prefix, etcd.prefix and the etcd endpoints against flanneld's settings.${creationAdvice}${hasBothStores ? ` ${ETCD_STORE_BY_FLANNEL_VERSION}` : ''}${restoreAdvice}`,
       impact: MAY_BREAK_ALL_PATHS,
     });
   }
 
   const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
   report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
+}
+
+/** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */
+export function adviseOnPrefixEnding(snapshot: Snapshot): string | null {
+  const advice = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, []);
+  return advice && `${advice}\nAlso check flanneld's --etcd-prefix for the same mistake.`;
 }
 
 export function reportNestedNetwork(network: NestedNetwork, { site, report }: CheckContext): void {
