@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import { V2Store } from '../../src/providers/etcd/v2/store.ts';
+import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { createEtcdTestConnection } from '../support/etcd/connection.ts';
 import { V2TestClient, type V2TestResponse } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -66,12 +67,34 @@ describe('removing a lease from the v2 store', () => {
         outcome: 'stale',
         key,
         revision: String(saved.node?.modifiedIndex),
+        hasSetTtl: true,
       });
       const response = await http.send('GET', key);
       expect(response.node).toEqual({ ...saved.node });
       expect(await eventsUnder(key, put.index)).toEqual(['compareAndSwap', 'set']);
     },
   );
+
+  it('says that remove has set a TTL, if flanneld then renews the lease', async () => {
+    const connection = ['--endpoints', etcd.endpoints.join(), '--prefix', store.prefix];
+    const removing = runBuiltCli(['remove', '10.244.100.0/24', '--yes', ...connection]);
+    await http.send('GET', key, { wait: 'true', waitIndex: String(put.index + 1) });
+    await http.put(key, VALUE, 86_400);
+
+    const result = await removing;
+    expect(result).toEndWith(1, { stderr: [`${key} was not deleted`, 'a TTL of one second'] });
+    expect(result.stderr).not.toContain('Nothing was changed');
+  });
+
+  it('sets no TTL if another client has written the key first', async () => {
+    await http.put(key, VALUE);
+    expect(await store.write(removal)).toEqual({
+      outcome: 'stale',
+      key,
+      revision: expect.any(String),
+    });
+    expect(await expirationOf(key)).toBeNull();
+  });
 
   it('succeeds if another client deletes the key before it expires', async () => {
     const writing = store.write(removal);

@@ -20,7 +20,13 @@ export interface GuardedWrite
 export type KeyWriteResult =
   | { readonly outcome: 'aborted' }
   | { readonly outcome: 'done'; readonly revision: string }
-  | { readonly outcome: 'stale'; readonly key: string; readonly revision: string | null };
+  | {
+      readonly outcome: 'stale';
+      readonly key: string;
+      readonly revision: string | null;
+      /** True if a deletion on the v2 store had already given the key its short TTL. */
+      readonly hasSetTtl?: true;
+    };
 
 /**
  * A store of flannel's keys: etcd v2, etcd v3 or a file.

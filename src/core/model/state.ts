@@ -366,7 +366,7 @@ export interface WriteResult {
   readonly status: 'done' | 'moved' | 'failed' | 'unknown';
   readonly error?: CliError;
   /** True if a write that needs several requests has failed after the first one took effect. Its error says what was written. */
-  readonly isPartial?: true;
+  readonly isPartial?: true | undefined;
   /** Says how a successful write differs from the planned change. */
   readonly warning?: string;
   /** The key's new revision in etcd. */

@@ -289,11 +289,13 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       );
       if (result.outcome === 'aborted') return null;
       if (result.outcome === 'stale') {
-        const message = `${result.key} was not overwritten, because another client changed it after it was read.`;
+        const message = result.hasSetTtl
+          ? `${result.key} was not deleted. It was given a TTL of one second, but another client rewrote it before it expired, possibly with a new TTL.`
+          : `${result.key} was not overwritten, because another client changed it after it was read.`;
         const error = new CliError(message, {
           fix: advise`Run ${SHOW_STATE_COMMAND} to review the current state, then run the same command again.`,
         });
-        return { change, status: 'moved', error };
+        return { change, status: 'moved', error, isPartial: result.hasSetTtl };
       }
       if (change.kind === 'config')
         this.#writtenConfigRevision = value === null ? null : result.revision;

@@ -188,7 +188,8 @@ export class V2Store implements KeyStore {
       const current = await this.readKey(change.key);
       const revision = extractRevision(current);
       if (revision === null) return { outcome: 'done', revision: current.index };
-      if (revision !== put.revision) return { outcome: 'stale', key: change.key, revision };
+      if (revision !== put.revision)
+        return { outcome: 'stale', key: change.key, revision, hasSetTtl: true };
       if (this.clock.monotonicMs() > deadline) {
         const message = `Timed out while deleting ${change.key}. The key was set to expire after one second, but it still exists.`;
         throw new StoreError('timeout', message, {
