@@ -32,7 +32,6 @@ export async function reportError(
   return error.exit;
 }
 
-/** Prints a warning about the command line. */
 export async function reportWarning(
   message: string,
   argv: readonly string[],

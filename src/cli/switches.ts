@@ -76,8 +76,8 @@ export function rejectMistypedDryRun(argv: readonly string[]): void {
     const isLongOption = word.startsWith('--') && index < endOfOptions;
     if (isLongOption || !/^\p{Dash}+dry\p{Dash}run(=|$)/iu.test(word.trim())) continue;
     throw usageError(
-      `The argument "${word}" would not start a dry run.`,
-      'Type --dry-run with two plain hyphens, and not after a separate "--".',
+      `The argument "${word}" is not read as an option, so the command was not run.`,
+      index > endOfOptions ? 'Put --dry-run before "--".' : 'Type --dry-run with two hyphens.',
     );
   }
 }

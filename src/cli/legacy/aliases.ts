@@ -297,13 +297,13 @@ function rewriteAnnotate({ args, flags }: LegacyCommandLine): LegacyRewrite {
   const { check, self, remove, node, ...otherFlags } = flags;
   const isLocalNode = self || otherFlags['wait'] !== undefined;
   const nodeNames = [...args, ...splitListFlag(node)];
-
-  const onlyNodes = { flags: { ...otherFlags, only: 'nodes' }, usesNodes: true };
-  if (remove) return { words: ['remove', ...nodeNames], ...onlyNodes };
-  if (!isLocalNode && nodeNames.length === 0) {
-    return { words: [check ? 'diff' : 'apply'], ...onlyNodes };
-  }
   const isDryRun = check || flags['dry-run'];
+
+  const onlyNodes = { ...otherFlags, only: 'nodes', ...(remove && { 'dry-run': isDryRun }) };
+  if (remove) return { words: ['remove', ...nodeNames], flags: onlyNodes, usesNodes: true };
+  if (!isLocalNode && nodeNames.length === 0) {
+    return { words: [check ? 'diff' : 'apply'], flags: onlyNodes, usesNodes: true };
+  }
   return {
     words: ['node', 'annotate'],
     flags: { ...otherFlags, node: isLocalNode ? undefined : nodeNames, 'dry-run': isDryRun },

@@ -147,6 +147,11 @@ describe.each(['remove lb --ignore-not-found', 'bigip remove lb', 'apply --adopt
   },
 );
 
+it('annotate --remove becomes a dry run with --check', async () => {
+  expect(await parse('annotate --remove --check')).toMatchObject({ flags: { dryRun: true } });
+  expect((await parse('annotate --remove')).flags).not.toHaveProperty('dryRun');
+});
+
 describe('an unknown value', () => {
   it('gets one printable warning, and does not stop the command', async () => {
     const word = '--verbose=2\u001b[2J';
