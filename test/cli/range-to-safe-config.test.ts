@@ -95,6 +95,17 @@ describe('with all nodes on one side of the subnet', () => {
     expect(await run(ciLine)).toEndWith(0);
   });
 
+  it('the plan says to widen a range in etcd that already excludes the nodes', async () => {
+    const cluster = { bigip: 60, nodes: [23, 41, 57], config: configWithRange(61, 255) };
+    const { run, commitRange, ciLine, dryRunLine } = await failInCi(cluster);
+    const flag = extract(/widen the range with (\S+)/, (await run(dryRunLine)).stdout);
+    const plan = await run(`${dryRunLine} ${flag} 10.244.1.0`);
+    expect(plan.stdout).not.toContain('widen the range');
+
+    expect(await commitRange(plan.stdout)).toEqual([1, 59]);
+    expect(await run(ciLine)).toEndWith(0);
+  });
+
   it('--keep-range does not claim that nodes are on both sides', async () => {
     const { run } = await startCluster({ bigip: 100, nodes: [12, 88] });
     const plan = await run(`add --dry-run 10.244.100.0/24 ${ADDRESSES} --keep-range`);
@@ -104,7 +115,7 @@ describe('with all nodes on one side of the subnet', () => {
 });
 
 describe('with nodes on both sides of the subnet', () => {
-  const IGNORE_FLAG = /Once the lease exists, pass (--ignore \S+) to validate/;
+  const IGNORE_FLAG = /Once the lease exists, pass (--ignore \S+) to the validate command/;
   const WITHOUT_LEASE = { bigip: 100, nodes: [5, 81, 103] };
 
   it('a BIG-IP with a lease keeps the range, and CI ignores only that rule', async () => {

@@ -53,7 +53,7 @@ export function checkSubnetIsExcluded(
   if (keepRange || (hasLease && kind !== 'can-narrow')) {
     const reason =
       kind === 'between-nodes'
-        ? ' Nodes have subnets on both sides of that subnet, so a range without it would cut some of them off.'
+        ? ' Nodes lie on both sides of that subnet, so excluding it would cut off some nodes.'
         : '';
     const message = `The allocation range includes ${formatSubnet(subnet)}, so a node could take that subnet if the BIG-IP's lease is ever deleted.${reason}`;
     // `tryAcquireLease` in flannel's `subnet/etcdv2/local_manager.go` reuses any lease of the node's previous subnet.
@@ -61,7 +61,7 @@ export function checkSubnetIsExcluded(
       api === 'v2'
         ? ' flannel v0.8 to v0.17 also overwrites the lease if a node still has that subnet in its subnet.env. Check /run/flannel/subnet.env on stopped nodes before they start flanneld.'
         : '';
-    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception} Once the lease exists, pass --ignore ${RULE} to validate.`;
+    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception} Once the lease exists, pass --ignore ${RULE} to the validate command.`;
     return liveWarning(RULE, undefined, message, fix);
   }
   if (kind === 'between-nodes') {

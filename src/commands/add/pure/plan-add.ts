@@ -138,6 +138,10 @@ function adaptFinding(finding: Finding): Finding {
     const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
     return { ...finding, fix };
   }
+  if (finding.rule === 'node-outside-config') {
+    const fix = 'If the node is out of range, widen the range with --subnet-min or --subnet-max.';
+    return { ...finding, fix };
+  }
   return finding;
 }
 

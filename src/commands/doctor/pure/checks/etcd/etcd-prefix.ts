@@ -112,7 +112,7 @@ export function reportEmptyPrefix(
 /** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */
 export function adviseOnPrefixEnding(snapshot: Snapshot): string | null {
   const advice = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, []);
-  return advice && `${advice}\nAlso check flanneld's --etcd-prefix for the same mistake.`;
+  return advice && `${advice}\nAlso check flanneld's --etcd-prefix, and any site file.`;
 }
 
 export function reportNestedNetwork(network: NestedNetwork, { site, report }: CheckContext): void {
