@@ -3,6 +3,7 @@
  * property names must not change.
  */
 
+import type { Subnet } from '../../util/net/address.ts';
 import type { Span } from '../../util/syntax/ast.ts';
 import type { FlanneldRestartScope } from '../flannel/unreadable-entry.ts';
 import { type Advice, renderAdvice } from './advice.ts';
@@ -91,6 +92,8 @@ export interface FileFinding extends Finding {
    * Kubernetes then replaces, or the backend for a tunnel, which static routes do not need.
    */
   readonly appliesOnlyToEtcd?: boolean;
+  /** The subnet from `--bigip-subnet` that the finding concerns. */
+  readonly givenSubnet?: Subnet;
   /** The name of a required key that is missing. */
   readonly missingKey?: string;
   /** An edit that fixes the finding and is safe to apply automatically. */

@@ -43,7 +43,13 @@ export type { LintOptions, LocatedFinding } from './lint.ts';
 /** The kind of a validated file. `manifest` covers every file with an embedded config, from a ConfigMap to a shell script. */
 export type DocumentKind = 'site' | 'network-config' | 'manifest';
 
+/** One site or network config of a file. Its findings are the same objects as those of the file. */
+export interface CheckedConfig extends LintResult {
+  readonly source: EmbeddedConfig;
+}
+
 export interface CheckedDocument extends LintResult {
+  readonly configs?: readonly CheckedConfig[];
   /** Null if the kind of the file cannot be determined. */
   readonly kind: DocumentKind | null;
   /** True if the file contains a site or a network config, or was evidently meant to. */
@@ -185,7 +191,7 @@ function checkConfigs(
   options: LintOptions,
   uncheckedFix = '',
 ): CheckResult {
-  const results = configs.map((config) => lintEmbeddedConfig(config, options));
+  const results = configs.map((source) => ({ ...lintEmbeddedConfig(source, options), source }));
   const [firstConfig] = configs;
   const isStandalone = configs.length === 1 && firstConfig?.isWholeDocument;
   const isUnchecked = results.every((result) => result.isUnchecked);
@@ -200,6 +206,7 @@ function checkConfigs(
     parsedSite: null,
     ...(isStandalone ? results[0] : {}),
     kind: isStandalone ? DOCUMENT_KINDS[firstConfig.kind] : 'manifest',
+    configs: results,
     isRecognised: true,
     inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
     isUnchecked,
@@ -269,11 +276,10 @@ function checkPossibleNetworkConfig(
   const config: EmbeddedConfig = {
     kind: 'config',
     parsed: { ok: true, root },
-    excerpt: createWholeTextExcerpt(text),
+    excerpt: { ...createWholeTextExcerpt(text), edit: () => null },
     isWholeDocument: true,
     mustBeText: false,
     inKubernetes: false,
   };
-  const result = checkConfigs([config], options);
-  return { ...result, findings: result.findings.map(({ edits: _, ...finding }) => finding) };
+  return checkConfigs([config], options);
 }

@@ -7,6 +7,7 @@ import {
   type SourceNode,
 } from '../../util/syntax/ast.ts';
 import type { FlannelRelease } from '../flannel/flannel-release.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
 import type { EtcdApi } from '../flannel/snapshot.ts';
 import { type FileFinding, fileError, type RuleId } from '../model/finding.ts';
 import { checkNetworkConfig } from '../site/check-network.ts';
@@ -52,6 +53,8 @@ export interface LintResult {
   readonly ignored: readonly IgnoredFinding[];
   /** True if the config cannot be validated because it has template placeholders instead of values, or its errors are in doubt. */
   readonly isUnchecked: boolean;
+  /** The values that flanneld would read from etcd. Absent for a site, and for a config that is invalid, uncertain or not for etcd. */
+  readonly etcdNetwork?: NetworkConfig;
 }
 
 /**
@@ -118,7 +121,7 @@ function lineHasTemplateTag(text: string, offset: number): boolean {
 
 function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintResult {
   const { parsed, excerpt, inKubernetes } = config;
-  const { findings, ignored } = runNetworkRules(config, options);
+  const { findings, ignored, network } = runNetworkRules(config, options);
   const baseResult = { site: null, parsedSite: null, ignored };
 
   const errors = findings.filter(({ severity }) => severity === 'error');
@@ -148,7 +151,8 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
   const applicableFindings = inKubernetes
     ? findings.filter(({ appliesOnlyToEtcd }) => !appliesOnlyToEtcd)
     : findings;
-  return { ...baseResult, findings: applicableFindings, isUnchecked: false };
+  const etcdNetwork = network && !inKubernetes ? { etcdNetwork: network } : {};
+  return { ...baseResult, ...etcdNetwork, findings: applicableFindings, isUnchecked: false };
 }
 
 function runNetworkRules(
@@ -161,7 +165,7 @@ function runNetworkRules(
     leaseSubnets = [],
   }: EmbeddedConfig,
   options: LintOptions,
-): Pick<LintResult, 'findings' | 'ignored'> {
+): Pick<LintResult, 'findings' | 'ignored'> & { readonly network?: NetworkConfig | null } {
   if (!parsed.ok) return { findings: toSyntaxFindings(parsed, true), ignored: [] };
   const { root } = parsed;
   if (mustBeText) {
@@ -194,7 +198,11 @@ function runNetworkRules(
 
   const ignoreEntries = ignore.map((rule) => ({ rule, place: null, reason: '--ignore', path: '' }));
   const { findings: reported, ignored } = selectReportedFindings(findings, ignoreEntries, root);
-  return { findings: attachEdits(reported, { root, network: root, text }), ignored };
+  return {
+    findings: attachEdits(reported, { root, network: root, text }),
+    ignored,
+    network: config,
+  };
 }
 
 /** Converts the correction of each finding to text edits. */

@@ -18,6 +18,7 @@ import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
 import { addFileToCommands } from '../output/next-step.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
+import { matchSubnetsToNetworks } from '../pure/several-networks.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
 import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearched-files.ts';
 
@@ -84,7 +85,7 @@ export async function validateFiles(
     runtime,
   );
   return {
-    files,
+    files: matchSubnetsToNetworks(files, options.rules.reserved ?? []),
     skippedFiles,
     uncheckedLines: uncheckedLines.flat(),
     unchecked: { templates: [...listSkipped('template'), ...templates], markdown },

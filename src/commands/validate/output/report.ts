@@ -2,7 +2,11 @@
 
 import type { FileFinding, Severity } from '../../../core/model/finding.ts';
 import type { IgnoredFinding } from '../../../core/site/ignore.ts';
-import type { DocumentKind, LocatedFinding } from '../../../core/validate/document.ts';
+import type {
+  CheckedConfig,
+  DocumentKind,
+  LocatedFinding,
+} from '../../../core/validate/document.ts';
 import type { OmittedCheck } from '../../../core/validate/omitted-checks.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../../../util/printable.ts';
 import { docsPageUrl } from '../../../util/project.ts';
@@ -17,6 +21,7 @@ export interface ValidatedFile {
   readonly kind: DocumentKind | null;
   /** True if the file configures a flannel that stores its leases in Kubernetes. */
   readonly inKubernetes?: boolean;
+  readonly configs?: readonly CheckedConfig[];
   readonly omittedChecks?: readonly OmittedCheck[];
   /** True if nothing in the file could be checked. */
   readonly isUnchecked?: boolean;

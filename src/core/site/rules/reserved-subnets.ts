@@ -25,7 +25,12 @@ export function checkReservedSubnets(
     const reservations = familySubnets.map((subnet) => ({ subnet, name: 'the BIG-IP', path }));
     return [
       ...checkRangeExcludesBigips(reservations, range, location),
-      ...familySubnets.flatMap((subnet) => checkBigipSubnet(subnet, range, path)),
+      ...familySubnets.flatMap((subnet) =>
+        checkBigipSubnet(subnet, range, path).map((finding) => ({
+          ...finding,
+          givenSubnet: subnet,
+        })),
+      ),
       ...checkSubnetOverlaps(reservations),
     ];
   });
