@@ -161,6 +161,7 @@ describe('Node annotations', () => {
     const kubeconfig = cluster.kubeconfig('annotator');
     return {
       run: (line: string) => run(`${line} --yes --kubeconfig ${kubeconfig}`),
+      readNodes: () => JSON.stringify(cluster.store.all()),
       listAnnotatedMacs: () =>
         DEFAULT_TEST_NODES.map(({ mac }) => mac).filter((mac) =>
           JSON.stringify(cluster.store.all()).includes(mac),
@@ -192,4 +193,17 @@ describe('Node annotations', () => {
 
     expect(listAnnotatedMacs()).toEqual(macs);
   });
+
+  it.each(['annotate --remove --dry-run', 'annotate --remove --node node-151 --dry-run'])(
+    '%s writes nothing',
+    async (line) => {
+      const { run, readNodes } = await startCluster();
+      expect(await run('annotate')).toEndWith(0);
+      const annotatedNodes = readNodes();
+
+      expect(await run(line)).toEndWith(0, { stdout: ['node-151'] });
+
+      expect(readNodes()).toBe(annotatedNodes);
+    },
+  );
 });

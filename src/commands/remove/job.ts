@@ -10,7 +10,7 @@ import {
   onOwnLine,
 } from '../../core/model/advice.ts';
 import type { Change } from '../../core/model/change.ts';
-import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
+import { CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
@@ -57,7 +57,7 @@ export async function removeBigipsAndLeases(
   access: ProviderAccess,
   { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
-  let allowsMissingTargets = ignoreNotFound;
+  let isFirstPlan = true;
   const removals: Change[] = [];
   let latestState: ObservedState | null = null;
   let unfinishedDeletions: readonly StoredLease[] = [];
@@ -75,12 +75,13 @@ export async function removeBigipsAndLeases(
       if (only('etcd')) {
         unfinishedDeletions = findUnfinishedDeletions(observed, options.backupDir, runtime);
       }
-      if (!allowsMissingTargets) {
+      if (isFirstPlan) {
         const missing = findUnknownRemovalTargets(targets, observed, site, unfinishedDeletions);
-        rejectMissingTargets(missing, observed, options, runtime);
+        if (ignoreNotFound) rejectDryRunAsName(missing);
+        else rejectMissingTargets(missing, observed, options, runtime);
       }
       // The job plans again after the removal, when the targets are expected to be missing.
-      allowsMissingTargets = true;
+      isFirstPlan = false;
       const plan = planRemoval(targets, observed, site, only, force, unfinishedDeletions);
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
@@ -127,10 +128,11 @@ function rejectMissingTargets(
   runtime: Runtime,
 ): void {
   const [first] = missing;
-  if (first === undefined) return;
+  // A lease is known to be missing only if etcd was read.
+  if (first === undefined || etcd.state !== 'read') return;
 
   const message = `No lease was found for ${missing.join(', ')}. Nothing was changed.`;
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const { leases } = etcd.value.keys;
   const suggestions = missing.flatMap((target) => {
     const byPublicIP = suggestLeasesWithPublicIP(target, leases);
     return byPublicIP.length > 0 ? byPublicIP : suggestLeasesContainingAddress(target, leases);
@@ -189,4 +191,12 @@ function suggestLeasesContainingAddress(target: string, leases: readonly StoredL
       : advise`If you mean to remove that lease, run:${onOwnLine(citeCommand('remove', formatSubnet(subnet)))}`;
     return advise`${target} is in ${formatSubnet(subnet)}, the subnet of ${leaseLabel}. ${nextStep}`;
   });
+}
+
+/** `--ignore-not-found` would skip a mistyped `--dry-run`, after which the other targets would really be removed. */
+function rejectDryRunAsName(unmatchedNames: readonly string[]): void {
+  const name = unmatchedNames.find((word) => /^dryrun$/i.test(word.replace(/[\p{Dash}\s]/gu, '')));
+  if (name === undefined) return;
+  const fix = 'For a dry run, type --dry-run with two hyphens, before any separate "--".';
+  throw usageError(`The argument "${name}" is not an option. Nothing was changed.`, fix);
 }

@@ -105,15 +105,15 @@ export function planRemoval(
   return mergePlans([plan, { ...EMPTY_PLAN, findings, risks }]);
 }
 
-/** Returns the arguments of `remove` that match no BIG-IP, lease or unfinished deletion. Returns none if etcd was not read. */
+/** Returns the arguments of `remove` that match no BIG-IP, lease or unfinished deletion. If etcd was not read, no lease matches. */
 export function findUnknownRemovalTargets(
   targets: readonly string[],
   observed: ObservedState,
   site: Site | null,
   unfinishedDeletions: readonly StoredLease[],
 ): string[] {
-  if (observed.etcd.state !== 'read') return [];
-  const leases = [...observed.etcd.value.keys.leases, ...unfinishedDeletions];
+  const storedLeases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const leases = [...storedLeases, ...unfinishedDeletions];
   return targets.filter((target) => {
     const isBigip = site?.bigips.some(({ name }) => name === target);
     return !isBigip && findMatchingLeases(target, leases, site).length === 0;
