@@ -60,6 +60,22 @@ describe('doctor --only host without a site file', () => {
     expect(await checkHost('-o', 'html')).toEndWith(0, { stdout: ['linux-route'] });
   });
 
+  it('keeps subnet.env if the lease is empty, and names a check that says how to repair it', async () => {
+    const store = path.join(host.folder, 'etcd.json');
+    writeFileSync(store, storeWith({ config: CONFIG_VALUE }, { 'subnets/10.244.20.0-24': '' }));
+    writeFileSync(path.join(host.folder, 'subnet.env'), 'FLANNEL_SUBNET=10.244.20.1/24\n');
+    installFlanneld(`--etcd-endpoints=file:${store}`);
+
+    const result = await checkHost('--subnet-file', 'subnet.env');
+    expect(result).toEndWith(2, { stdout: ['First failure: linux-node', 'Keep '] });
+    expect(result.stdout).not.toMatch(/allocated to|rm \S*subnet\.env/);
+
+    const [, command = ''] = /`flannel-bigip\s+(doctor\s+--only[^`]*)`/.exec(result.stdout) ?? [];
+    expect(await host.run(...command.split(/\s+/))).toEndWith(2, {
+      stdout: ['flannel-bigip remove 10.244.20.0-24'],
+    });
+  });
+
   it("prefers --endpoints to flanneld's settings", async () => {
     installFlanneld('--etcd-endpoints=http://127.0.0.1:1 --etcd-prefix=/elsewhere');
     expect(await checkHost('--endpoints', 'file:etcd.json')).toEndWith(2, {

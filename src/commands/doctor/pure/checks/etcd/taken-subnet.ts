@@ -4,9 +4,10 @@ import { filterNodeLeases } from '../../../../../core/leases/bigip-lease.ts';
 import {
   APPLY_AFTER_NODE_HAS_MOVED,
   findBigipSubnetHeldByNode,
+  formatLeaseArgument,
   OTHER_SUBNET_FIX,
 } from '../../../../../core/leases/rules.ts';
-import { citeCommand } from '../../../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { EtcdChange } from '../../../../../core/model/change.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
@@ -49,6 +50,7 @@ export function reportTakenBigipSubnets(
     commands: [...restartFix.commands, applyCommand],
     interrupts: `The pods on ${nodeList} will lose connectivity, because a restart of flanneld gives their node a new subnet. Drain the node first, and recreate the pods afterwards.`,
   };
+  const unreadable = nodes.find((node) => formatLeasePublicIP(node) === null);
   const isAnyNodeStaying = nodes.some((node) => keepsSubnetOnRestart(node, site.network.config));
 
   report.problem(configChange ? 'etcd-config' : 'etcd-bigip-lease', {
@@ -59,10 +61,15 @@ export function reportTakenBigipSubnets(
     ...(isAnyNodeStaying
       ? { advice: OTHER_SUBNET_FIX }
       : { remediation, advice: APPLY_AFTER_NODE_HAS_MOVED }),
+    ...(unreadable && {
+      message: `Lease ${unreadable.name} has a BIG-IP's subnet and a TTL, but no readable public IP. It may be a node's, or the BIG-IP's own.`,
+      remediation: undefined,
+      advice: advise`If a node has that subnet in its subnet.env, give the BIG-IP another subnet. Otherwise, run ${citeCommand('remove', formatLeaseArgument(unreadable), '--force')}, restart flanneld on every node, and run ${applyCommand}.`,
+    }),
     impact: MAY_BREAK_ALL_PATHS,
   });
   if (configChange) {
-    const message = "The BIG-IP's lease cannot be written until the node has a different subnet";
+    const message = "The BIG-IP's lease cannot be written while another lease has its subnet";
     report.problem('etcd-bigip-lease', {
       message,
       subjects: bigipNames,

@@ -3,7 +3,12 @@ import { DEFAULT_FLANNELD_UNIT } from '../../../../../core/flannel/flanneld-unit
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { forFlanneldUnit, nameCommand } from '../../../../../core/model/advice.ts';
+import {
+  advise,
+  citeCommand,
+  forFlanneldUnit,
+  nameCommand,
+} from '../../../../../core/model/advice.ts';
 import type { ObservedState } from '../../../../../core/model/state.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.ts';
@@ -101,12 +106,20 @@ function findNewSubnetHolder(
 }
 
 /**
- * Reports that this node's former subnet now belongs to another node. The fix deletes `subnet.env`,
- * because flannel v0.8 to v0.17 would otherwise reclaim that subnet at startup.
+ * Reports that another lease has this node's former subnet. If that lease is known to be another node's, the fix deletes
+ * `subnet.env`, because flannel v0.8 to v0.17 would otherwise reclaim that subnet at startup.
  */
 function reportReallocatedSubnet({ host }: HostNode, newHolder: Lease, report: Report): void {
+  const holderIP = formatLeasePublicIP(newHolder);
+  if (holderIP === null) {
+    const message = `Lease ${newHolder.name} has the subnet in ${host.subnetEnv.path}, but no readable public IP. It may be this node's own lease.`;
+    const advice = advise`Keep that file, and repair the lease before flanneld restarts. Otherwise, this node may get a new subnet. To see what is wrong with the lease, run ${citeCommand('doctor', '--only', 'etcd')}.`;
+    report.problem('linux-node', { message, advice, impact: MAY_BREAK_LOCAL_NODE });
+    report.skip('linux-flanneld', { message: 'Requires a readable lease for this node' });
+    return;
+  }
   report.problem('linux-node', {
-    message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${formatLeasePublicIP(newHolder) ?? 'another node'}.`,
+    message: `This node has no lease. Its former subnet ${newHolder.name} is now allocated to ${holderIP}.`,
     remediation: createFlanneldRestartFix([`rm ${quoteShellWord(host.subnetEnv.path)}`]),
     advice: `Then restart Docker or the CNI plugin and recreate the pods, because the node gets a new subnet. ${LIVE_RESTORE_ADVICE}`,
     impact: MAY_BREAK_LOCAL_NODE,
