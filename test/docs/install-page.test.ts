@@ -29,6 +29,25 @@ it('the commands in docs/guides/install.md install the npm tarball without a clo
   expect(output).toContain(path.join(prefix, 'bin/flannel-bigip'));
 });
 
+it('the commands for a user without root install into the home folder', () => {
+  const section = readPage('docs/guides/install.md').find(({ title }) => title === 'Without root');
+  const commands = section?.blocks.find(({ kind }) => kind === 'fence')?.text ?? '';
+  const home = temporaryFolder();
+  const env = {
+    ...process.env,
+    HOME: home,
+    npm_config_cache: temporaryFolder(),
+    npm_config_offline: 'true',
+  };
+
+  const script = `${commands.replaceAll('VERSION', packageJson.version)}command -v flannel-bigip`;
+  const cwd = path.dirname(packNpmTarball());
+  const output = execFileSync('sh', ['-ec', script], { cwd, env, encoding: 'utf8', stdio: 'pipe' });
+
+  expect(output).toContain(`flannel-bigip ${packageJson.version} `);
+  expect(output).toContain(path.join(home, '.local/bin/flannel-bigip'));
+});
+
 it.each(['docs/guides/install.md', 'examples/ci/gitlab-ci.yml'])(
   '%s installs from a Git URL with the flag that npm 12 requires',
   (file) => {
