@@ -119,6 +119,11 @@ function buildRemoveLeaseCommand(lease: StoredLease) {
   return citeCommand('remove', formatLeaseArgument(lease));
 }
 
+export function adviseOnLeftoverLease(lease: Lease): Advice {
+  const remove = citeCommand('remove', quoteShellWord(lease.name), '--force');
+  return advise`The lease ${lease.name}${formatPublicIpNote(lease)} may be left over from a host that is gone or has a new IP. It then expires within 24 hours, if it has a TTL. If no host has that IP, you can delete the lease now with ${remove}. Deleting a lease that is in use cuts off its host's pods.`;
+}
+
 function reportUnreadableKey(lease: StoredLease, store: DecodedSnapshot): Finding {
   const { api } = store.snapshot;
   const nested = lease.name === 'config' ? findNestedNetwork(store) : null;
@@ -376,7 +381,7 @@ export function checkNodesFitConfig(store: DecodedSnapshot, site: Site): Finding
     });
 }
 
-function formatPublicIpNote(lease: StoredLease): string {
+export function formatPublicIpNote(lease: Lease): string {
   const publicIP = findByFamily(4, leasePublicIPs(lease));
   return publicIP === null ? '' : ` (${addressToString(publicIP)})`;
 }

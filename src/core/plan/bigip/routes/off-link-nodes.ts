@@ -11,10 +11,11 @@ import {
 } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { CNI_DRIVERS } from '../../../cni/registry.ts';
-import type { Lease } from '../../../flannel/lease.ts';
+import { type Lease, leasePublicIPs } from '../../../flannel/lease.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { listLeaseNodeAddresses } from '../../../leases/node-addresses.ts';
+import { adviseOnLeftoverLease } from '../../../leases/rules.ts';
 import { type Advice, advise, asSiteEdit, joinDistinctAdvice } from '../../../model/advice.ts';
 import {
   appendRouteDomain,
@@ -67,7 +68,7 @@ export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkN
   return [...groupBy(nodes, describeWorkingPath)].flatMap(([path, group]) => {
     if (path === undefined)
       return createOffLinkNodeFindings(input, group).map((finding) =>
-        appendIgnoreNodesHint(finding, input),
+        appendLeftoverLeaseHint(appendIgnoreNodesHint(finding, input), group, input),
       );
 
     const reachableNodes = group.map((node) => ({ ...node, isCutOff: false }));
@@ -86,6 +87,18 @@ function appendIgnoreNodesHint(finding: Finding, { site, leases }: OffLinkInput)
   const hint =
     'If no pool needs the pods on these nodes, exclude the nodes with a label selector in kubernetes.ignoreNodes.';
   return { ...finding, fix: advise`${finding.fix ?? ''} ${hint}` };
+}
+
+/** Explains how to delete a lease in etcd that may be left over. It names only one lease, because the others may be in use. */
+function appendLeftoverLeaseHint(finding: Finding, nodes: OffLinkNode[], input: OffLinkInput) {
+  const mayBeLeftOver = ({ lease, address }: OffLinkNode) =>
+    finding.nodes?.includes(lease.name) &&
+    leasePublicIPs(lease).some(({ value }) => value === address.value) &&
+    !input.cluster.isNodeReady(lease.name);
+  const suspect = nodes.find(mayBeLeftOver);
+  if (suspect === undefined || storesSubnetsInKubernetes(input.site)) return finding;
+  const hint = adviseOnLeftoverLease(suspect.lease);
+  return { ...finding, fix: advise`${finding.fix ?? ''}\n${hint}` };
 }
 
 function createOffLinkNodeFindings(
