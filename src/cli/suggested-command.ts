@@ -31,10 +31,15 @@ const WITHOUT_ETCD_FLAGS: FlagOverrides = Object.fromEntries(
 /** Creates the `Runtime.formatAdvice` of a run, which prints only those alternatives that the user of this command can follow. */
 export function createAdviceFormatter(
   { usage, options, listUnusableOptions }: Command,
-  flags: Readonly<Record<string, unknown>>,
+  givenFlags: Readonly<Record<string, unknown>>,
   cwd: string,
   kubectl: KubectlSelection,
 ): AdviceFormatter {
+  const unusableOptions = listUnusableOptions?.(givenFlags as never) ?? [];
+  // In `validate --live`, --file names a network config, which other commands would take for a site file.
+  const flags: typeof givenFlags = unusableOptions.includes('file')
+    ? { ...givenFlags, file: undefined }
+    : givenFlags;
   // Except in `migrate`, --from names a support bundle, which contains its site file.
   const readsBundle = usage !== 'migrate' && flags['from'] !== undefined;
   const isAvailable = (prerequisite: Prerequisite) => {
@@ -43,8 +48,7 @@ export function createAdviceFormatter(
     if (prerequisite === 'site file')
       return readsBundle || flags['file'] !== undefined || findDefaultSiteFile(cwd) !== null;
     const option = prerequisite.slice('--'.length);
-    if (listUnusableOptions?.(flags as never).includes(option)) return false;
-    return options[option]?.describe !== undefined;
+    return !unusableOptions.includes(option) && options[option]?.describe !== undefined;
   };
   return (advice) => {
     const text = formatAdviceWithFlags(joinAdvice(resolveAdviceParts(advice, isAvailable)), flags);

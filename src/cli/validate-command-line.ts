@@ -10,7 +10,7 @@ import {
   getCommandName,
   type OptionTable,
 } from '../io/command-line/define-command.ts';
-import { GLOBAL_OPTIONS } from '../io/command-line/options.ts';
+import { ETCD_OPTIONS, GLOBAL_OPTIONS } from '../io/command-line/options.ts';
 import { ownValue } from '../util/json-object.ts';
 import { PROGRAM } from '../util/project.ts';
 import { maskPasswordInAddress } from '../util/redact.ts';
@@ -37,7 +37,7 @@ export function validateCommandLine({
   const remainingArgs = positionals.slice(words.split(' ').length).map(String);
 
   if (words === 'apply') rejectFlagsOfAdd(options);
-  if (words === 'validate') rejectEndpointsFlag(options);
+  if (words === 'validate') rejectEtcdFlagsWithoutLive(options);
   if (words === 'add' || words === 'diff') rejectSubnetFlag(options, words);
   if (words === 'add' || words === 'diff') rejectSelfIpFlag(options);
   if (words === 'add') rejectFileFlag(options);
@@ -87,13 +87,14 @@ function rejectFlagsOfAdd(flags: Readonly<Record<string, unknown>>): void {
   );
 }
 
-function rejectEndpointsFlag(flags: Readonly<Record<string, unknown>>): void {
-  if (flags['endpoints'] === undefined) return;
-  const doctor = onOwnLine(citeCommand('doctor', '--only', 'etcd'));
-  throw usageError(
-    'Unknown option --endpoints. validate checks only files.',
-    formatAdviceWithFlags(advise`To check the network config in etcd, run:${doctor}`, flags),
+function rejectEtcdFlagsWithoutLive(flags: Readonly<Record<string, unknown>>): void {
+  const name = Object.keys(ETCD_OPTIONS).find(
+    (flag) => flags[Parser.camelCase(flag)] !== undefined,
   );
+  if (name === undefined || flags['live']) return;
+  const doctor = onOwnLine(citeCommand('doctor', '--only', 'etcd'));
+  const fix = advise`Add --live to compare a file with the leases in etcd. To check the network config in etcd itself, run:${doctor}`;
+  throw usageError(`--${name} requires --live.`, formatAdviceWithFlags(fix, flags));
 }
 
 function rejectSubnetFlag(

@@ -5,7 +5,7 @@
 export const COMMAND_DESCRIPTIONS = {
   add: "Add a BIG-IP's lease to flannel's network in etcd, without a site file",
   init: 'Create a site file, interactively or from the live state',
-  validate: 'Validate site files, flannel network configs and ConfigMaps offline',
+  validate: 'Validate site files, flannel network configs and ConfigMaps',
   diff: 'Show what apply or add would change (exit code 2 if there are differences)',
   apply: 'Update the BIG-IPs, Nodes and etcd to match the site file',
   watch: 'Continuously reconcile the live state with the site file',

@@ -23,12 +23,13 @@ const SERVICE_FLAGS = [
   'kubeconfig',
 ];
 
-/** A subcommand without an entry has the flags of its parent. */
+/** A subcommand without an entry has the flags of its parent. `validate` accepts etcd's flags only with `--live`, which advice puts first. */
 export const TARGET_FLAGS_BY_COMMAND: Readonly<Record<string, readonly string[]>> = {
   add: Object.keys({ ...ETCD_OPTIONS, ...KUBERNETES_OPTIONS }),
   init: ALL_FLAGS,
   'init fill': ['file', 'timeout', ...Object.keys(BIGIP_OPTIONS)],
   validate: ['file'],
+  'validate --live': Object.keys(ETCD_OPTIONS),
   diff: ALL_FLAGS,
   apply: ALL_FLAGS,
   watch: ALL_FLAGS.filter((flag) => flag !== 'node-list'),

@@ -38,7 +38,7 @@ describe('the next step that is suggested on a terminal', () => {
     ],
     [
       ['validate', 'net-conf.json', '--bigip-subnet', '10.244.100.0/24'],
-      'flannel-bigip validate --fix net-conf.json --bigip-subnet 10.244.100.0/24   # only for a new cluster',
+      'flannel-bigip validate --live net-conf.json --bigip-subnet 10.244.100.0/24',
     ],
     [['validate', 'broken.yaml'], null],
     [['validate', 'none.yaml'], null],

@@ -21,10 +21,11 @@ network: ${CONFIG}
 bigips: [{ name: bigip-1, subnet: ${SUBNET}, publicIP: 10.1.10.245, vtepMAC: "${MAC}" }]
 `;
 
+const recommendLive = (file: string) =>
+  `In a running cluster, \`flannel-bigip validate --live ${file} --bigip-subnet ${SUBNET}\` looks for a range that includes every node.`;
+const RISK = `This range may exclude ${CAVEAT}, and cut off their pods.`;
 const caveatWith = (command: string) =>
-  command.startsWith('add')
-    ? `That range is only for a new cluster, because it may cut off ${CAVEAT}. For a running cluster, copy the range from \`flannel-bigip ${command}\`.`
-    : `This range may exclude ${CAVEAT}, and cut off their pods. In a running cluster, check it first with \`flannel-bigip ${command}\`.`;
+  `${RISK} In a running cluster, check it first with \`flannel-bigip ${command}\`.`;
 
 function run(line: string, files: Record<string, string> = {}, columns = 0) {
   const defaults = { 'a.json': CONFIG, 'b.json': CONFIG, 'site.yaml': SITE, 'store.json': STORE };
@@ -33,7 +34,6 @@ function run(line: string, files: Record<string, string> = {}, columns = 0) {
 
 describe('the suggested range', () => {
   it.each([
-    [`validate a.json --bigip-subnet ${SUBNET}`, `add --dry-run ${SUBNET}`],
     ['validate site.yaml', 'doctor --file site.yaml'],
     ['diff -f site.yaml', 'doctor --file site.yaml'],
   ])('has a caveat in %s, which reads no leases', async (line, command) => {
@@ -44,19 +44,34 @@ describe('the suggested range', () => {
     );
   });
 
+  it('leads with the running cluster for a network config', async () => {
+    expect(await run(`validate a.json --bigip-subnet ${SUBNET}`)).toEndWith(3, {
+      stdout: [
+        `    ${recommendLive('a.json')} In a new cluster, set SubnetMin: 10.244.61.0 and SubnetMax: 10.244.255.0.\n`,
+      ],
+    });
+  });
+
   it.each([
-    [`a.json --bigip-subnet ${SUBNET}`, 'only for a new cluster'],
-    ['site.yaml', 'if no node is outside that range'],
-  ])(
-    'takes at most four lines for %s, and is the next step only on a condition',
-    async (args, condition) => {
-      const { stdout } = await run(`validate ${args}`, {}, 80);
-      const [fix = ''] = / {4}Set SubnetMin.*`\.$/ms.exec(stdout) ?? [];
-      expect(fix).toContain('flannel-bigip');
-      expect(fix.split('\n').length).toBeLessThanOrEqual(4);
-      expect(stdout).toContain(`Next: flannel-bigip validate --fix ${args}   # ${condition}\n`);
-    },
-  );
+    [
+      'net-conf.json --strict --bigip-subnet 10.244.100.0/24',
+      '--live net-conf.json --bigip-subnet 10.244.100.0/24',
+    ],
+    ['site.yaml', '--fix site.yaml   # if no node is outside that range'],
+  ])('takes at most four lines of 80 columns for %s', async (args, nextStep) => {
+    const { stdout } = await run(`validate ${args}`, { 'net-conf.json': CONFIG }, 80);
+    const [fix = ''] = /^ {4}(?:Set SubnetMin|In a running).*(?=\n1 file)/ms.exec(stdout) ?? [];
+    expect(fix).toContain('flannel-bigip');
+    expect(fix.split('\n').length).toBeLessThanOrEqual(4);
+    expect(fix).not.toMatch(/^.{81}/m);
+    expect(stdout).toContain(`Next: flannel-bigip validate ${nextStep}\n`);
+  });
+
+  it('names a command with the subnets of all BIG-IPs, and the ignored rules', async () => {
+    const flags = `--bigip-subnet ${SUBNET},10.244.61.0/24 --ignore key-case`;
+    const { stdout } = await run(`validate a.json ${flags}`);
+    expect(stdout.split(`\`flannel-bigip validate --live a.json ${flags}\``)).toHaveLength(3);
+  });
 
   it('does not send doctor to a manifest that only contains the site', async () => {
     const manifest = { apiVersion: 'v1', kind: 'ConfigMap', data: { 'site.yaml': SITE } };
@@ -89,19 +104,21 @@ describe('the suggested range', () => {
 describe('validate --fix', () => {
   const FIX = `validate --fix --bigip-subnet ${SUBNET}`;
 
-  it.each(['text', 'json'])('prints the caveat once on stderr, with -o %s', async (format) => {
-    const { code, stdout, stderr } = await run(`${FIX} a.json b.json -o ${format}`);
+  it.each(['text', 'json'])('prints the caveat on stderr, with -o %s', async (format) => {
+    const { code, stdout, stderr } = await run(`${FIX} a.json -o ${format}`);
     expect(code).toBe(0);
     expect(stderr.split(CAVEAT)).toHaveLength(2);
     expect(stdout).not.toContain(CAVEAT);
   });
 
   it('names the command that suits each file', async () => {
-    const { stderr } = await run(`${FIX} a.json site.yaml`);
+    const { stderr } = await run(`${FIX} a.json b.json site.yaml`);
     expect(stderr.trimEnd().split('\n')).toEqual(
-      [`add --dry-run ${SUBNET}`, 'doctor --file site.yaml'].map(
-        (command) => `note: --fix changed an allocation range. ${caveatWith(command)}`,
-      ),
+      [
+        `${RISK} ${recommendLive('a.json')}`,
+        `${RISK} ${recommendLive('b.json')}`,
+        caveatWith('doctor --file site.yaml'),
+      ].map((caveat) => `note: --fix changed an allocation range. ${caveat}`),
     );
   });
 
@@ -126,7 +143,7 @@ describe('validate --fix', () => {
 
   it('leaves the caveat to the finding in a dry run', async () => {
     const result = await run(`${FIX} a.json --dry-run`);
-    expect(result).toEndWith(3, { stdout: [CAVEAT] });
+    expect(result).toEndWith(3, { stdout: [recommendLive('a.json')] });
     expect(result.stderr).not.toContain(CAVEAT);
   });
 });

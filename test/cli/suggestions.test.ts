@@ -27,7 +27,7 @@ describe('validate', () => {
   it('answers --endpoints with a doctor command that works as printed', async () => {
     await store.fill(KEYS);
     const result = await runOnEtcd('validate --etcd-api v3');
-    expect(result).toEndWith(64, { stderr: ['Unknown option --endpoints.'] });
+    expect(result).toEndWith(64, { stderr: ['--endpoints requires --live.'] });
 
     const [command = ''] = listCommands(result);
     expect(command).toMatch(/^doctor --only etcd --endpoints \S+ --etcd-api v3$/);

@@ -2,6 +2,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
+import { WIDE_CONFIG } from '../add/keys.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -102,6 +103,22 @@ describe(FLANNEL_GUIDE, () => {
       'remove 0',
     ]);
     expect(hasBigipLease()).toBe(false);
+  });
+
+  it('links to a recipe that corrects a network config, or checks a kept range', async () => {
+    const { cwd, env, listGuideCommands } = await createEtcdCluster();
+    const writeDefaultRange = () => writeFileSync(path.join(cwd, 'net-conf.json'), WIDE_CONFIG);
+    const listRecipe = (title: string) => listCommands('docs/guides/ci-and-rollback.md', title);
+
+    writeDefaultRange();
+    const recipe = listRecipe('A network config in Git');
+    expect(await runCommands(recipe, cwd, env)).toEqual(['validate 0', 'validate 0', 'validate 0']);
+
+    writeDefaultRange();
+    const checks = listRecipe("If the range has to include the BIG-IP's subnet");
+    expect(await runCommands(checks, cwd, env)).toEqual(['validate 0', 'diff 2']);
+    await runCommands(listGuideCommands('Nodes on both sides of the subnet'), cwd, env);
+    expect(await runCommands(checks, cwd, env)).toEqual(['validate 0', 'diff 0']);
   });
 
   it("keeps the range, replaces the BIG-IP's MAC, and deletes a dead node's lease", async () => {

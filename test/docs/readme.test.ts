@@ -54,6 +54,12 @@ it("the README's line for CI passes", async () => {
   expect(await terminal.ended).toMatchObject({ code: 0 });
 });
 
+it("the README's line with --live checks the example's nodes", async () => {
+  const { terminal } = pasteIntoShell(findScript('flannel-bigip validate --live'));
+  await terminal.waitForText('Checked 2 nodes');
+  expect(await terminal.ended).toMatchObject({ code: 0 });
+});
+
 it("the README's line for the wizard works with the defaults, and leaves the clone unchanged", async () => {
   const { clone, terminal } = pasteIntoShell(findScript('flannel-bigip init --endpoints'));
   const responses = [

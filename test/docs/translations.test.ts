@@ -17,6 +17,7 @@ it('the Chinese quick start uses only commands of the English guides', () => {
     'docs/guides/flannel-etcd.md',
     'docs/guides/flannel-site-file.md',
     'docs/guides/diagnose.md',
+    'docs/guides/ci-and-rollback.md',
   ].flatMap(listCommands);
   const chineseCommands = listCommands('docs/zh/quick-start.md');
   expect(chineseCommands).toEqual(expect.arrayContaining(['validate --fix', 'apply', 'doctor']));

@@ -42,6 +42,14 @@ test('only validate loads the shell parser', () => {
   ).toEqual(['src/commands/validate/command.ts']);
 });
 
+test("validate loads etcd's code only for --live", () => {
+  const loadsEtcd = (entry: string) =>
+    findLoadedModules(entry).some((file) => file.startsWith('src/providers/etcd/'));
+
+  expect(loadsEtcd('src/commands/validate/command.ts')).toBe(false);
+  expect(loadsEtcd('src/commands/validate/live.ts')).toBe(true);
+});
+
 /** Lists the source files in the chunks that a process has loaded, from the coverage that V8 wrote for it. */
 function listLoadedSources(coverageFolder: string): string[] {
   const scripts: { url: string }[] = readdirSync(coverageFolder).flatMap(

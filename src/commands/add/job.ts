@@ -123,10 +123,7 @@ function createAddJob(
       if (refusal) throw refusal;
       return plan;
     },
-    listPlanNotes() {
-      const { notes = [], dryRunNotes = [] } = latest;
-      return options.dryRun ? [...notes, ...dryRunNotes] : notes;
-    },
+    listPlanNotes: () => latest.notes ?? [],
     listRemainingSteps: () => latest.remainingSteps ?? [],
     adviseOnWrites(report) {
       const hasPrintedSteps = report.outcome === 'applied' && options.output === 'table';

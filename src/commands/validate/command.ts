@@ -6,8 +6,10 @@ import { parseIgnorableRule } from '../../core/site/ignore.ts';
 import { readScript } from '../../core/validate/shell/etcd-writes.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import {
+  assignHelpGroup,
   DRY_RUN_OPTION,
   defineOutputOption,
+  ETCD_OPTIONS,
   SITE_FILE_OPTION,
 } from '../../io/command-line/options.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
@@ -32,6 +34,10 @@ export const validateCommand = defineCommand({
       type: 'boolean',
       alias: 'r',
       describe: 'Validate all files in the given directories',
+    },
+    live: {
+      type: 'boolean',
+      describe: "Also compare one file's network config with the leases in etcd",
     },
     strict: {
       type: 'boolean',
@@ -66,12 +72,18 @@ export const validateCommand = defineCommand({
       describe: 'File name to show in reports for standard input',
     },
     ...defineOutputOption('text', 'json', 'sarif', 'junit', 'github'),
+    ...assignHelpGroup(ETCD_OPTIONS, 'etcd, with --live (can also be set in the environment):'),
   },
+  listUnusableOptions: ({ live }) => (live ? ['file'] : []),
   examples: [
     ['flannel-bigip validate flannel-bigip.yaml', 'Validate a site file'],
     [
       'flannel-bigip validate net-conf.json --bigip-subnet 10.244.100.0/24',
       "Check that flannel cannot allocate the BIG-IP's subnet to a node",
+    ],
+    [
+      'flannel-bigip validate --live net-conf.json --bigip-subnet 10.244.100.0/24',
+      'Also check that every node in etcd keeps its subnet',
     ],
     [
       "flannel-bigip validate 'sites/**/*.yaml' -o sarif > out.sarif",
@@ -88,10 +100,13 @@ export const validateCommand = defineCommand({
     const ignore = (flags.ignore ?? []).flatMap((text) => text.split(',').map(parseIgnoredRule));
     const release = flags.flannel === undefined ? undefined : parseReleaseFlag(flags.flannel);
 
+    const live = flags.live ? await import('./live.ts') : undefined;
+    const comparer = live?.createComparer(flags, runtime);
+
     const paths = [flags.files ?? [], flags.file ?? []].flat();
     const checked = await validateFiles(
       paths.length > 0 ? paths : [chooseDefaultFile(flags.stdinFilename, runtime.cwd)],
-      { ...flags, rules: { reserved, ignore, release, readScript } },
+      { ...flags, rules: { reserved, ignore, release, readScript }, comparer },
       runtime,
     );
     return reportValidation(checked, { reserved, ignore }, flags, runtime);

@@ -8,7 +8,9 @@ import {
   subnetRange,
   subnetSize,
 } from '../../util/net/address.ts';
+import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import { type AllocationRange, getDefaultAllocationRange } from '../flannel/network-config.ts';
+import { listLeasedSubnets } from './verdict.ts';
 
 /**
  * Proposes a free subnet for a BIG-IP. The first choice is the highest subnet above flannel's `SubnetMax`. The second is a
@@ -51,6 +53,11 @@ export function proposeBigipSubnet(
     search(lowest, belowNodes) ??
     search(lowest, highest);
   return base === null ? null : { family, base, length: subnetLen };
+}
+
+export function proposeFreeSubnet(range: AllocationRange, leases: readonly Lease[]): Subnet | null {
+  const nodeSubnets = listLeasedSubnets(leases.filter(isNodeLease), range.family);
+  return proposeBigipSubnet(range, listLeasedSubnets(leases, range.family), nodeSubnets);
 }
 
 /** Finds the highest base address from `from` to `to` at which a subnet is free, or null if none is. */

@@ -23,10 +23,15 @@ export const MOVE_SUBNET_IMPACT = 'Moving a BIG-IP that is in use interrupts its
 
 /** Warns of a range that was chosen without the leases, and names a command that reads them. */
 export function warnOfUncheckedRange(rangeCheck: AdvisedCommand): Advice {
-  // `doctor` checks the range in the site file, whereas `add` reads no file, and plans a range of its own.
-  if (rangeCheck.name === 'add')
-    return advise`That range is only for a new cluster, because it may cut off existing nodes. For a running cluster, copy the range from ${rangeCheck}.`;
-  return advise`This range may exclude existing nodes, and cut off their pods. In a running cluster, check it first with ${rangeCheck}.`;
+  const remedy =
+    rangeCheck.name === 'validate'
+      ? recommendLiveValidation(rangeCheck)
+      : advise`In a running cluster, check it first with ${rangeCheck}.`;
+  return advise`This range may exclude existing nodes, and cut off their pods. ${remedy}`;
+}
+
+function recommendLiveValidation(command: AdvisedCommand): Advice {
+  return advise`In a running cluster, ${command} looks for a range that includes every node.`;
 }
 
 /** Reports each BIG-IP subnet that flannel could allocate to a node, and suggests an allocation range that avoids them. */
@@ -44,18 +49,21 @@ export function checkRangeExcludesBigips(
     location.findFieldPath(maxField) ?? location.findFieldPath(minField) ?? location.base;
   const format = (address: bigint) => formatAddress(range.family, address);
   const suggestion = suggestRangeFix(verdict);
-  const isSiteFile = location.base !== '';
+  const suggestUncheckedRange = (narrowedRange: AllocationRange, subnet: Subnet) => {
+    const isSiteFile = location.base !== '';
+    if (isSiteFile) return advise`${suggestion.fix} ${warnOfUncheckedRange(citeCommand('doctor'))}`;
+    const live = citeCommand('validate', '--live', `--bigip-subnet ${formatSubnet(subnet)}`);
+    return advise`${recommendLiveValidation(live)} In a new cluster, set ${formatRangeEdit(narrowedRange).settings}.`;
+  };
   const findings = reservations
     .filter(({ subnet }) => verdict.includedSubnets.includes(subnet))
     .map(({ name, subnet }) => {
       // All flannel versions can allocate any subnet in the range that has no lease.
       const message = `flannel could allocate ${formatSubnet(subnet)} to a node, but that subnet is reserved for ${name}. The allocation range is ${minField} ${format(range.subnetMin)} to ${maxField} ${format(range.subnetMax)}.`;
-      const rangeCheck = isSiteFile
-        ? citeCommand('doctor')
-        : citeCommand('add', '--dry-run', formatSubnet(subnet));
-      const fix = suggestion.correction
-        ? advise`${suggestion.fix} ${warnOfUncheckedRange(rangeCheck)}`
-        : suggestion.fix;
+      const fix =
+        verdict.kind === 'can-narrow'
+          ? suggestUncheckedRange(verdict.narrowedRange, subnet)
+          : suggestion.fix;
       return { ...fileError('range-includes-bigip', path, message), ...suggestion, fix };
     });
   if (verdict.kind !== 'no-room') return findings;
@@ -65,20 +73,23 @@ export function checkRangeExcludesBigips(
   return [...findings, fileError('range-empty', path, message)];
 }
 
+/** Returns the edit that sets a range, and its text, as in "SubnetMin: 10.244.1.0 and SubnetMax: 10.244.99.0". */
+export function formatRangeEdit({ family, subnetMin, subnetMax }: AllocationRange) {
+  const [minField, maxField] = getRangeBoundKeys(family);
+  const min = formatAddress(family, subnetMin);
+  const max = formatAddress(family, subnetMax);
+  const correction = { fields: { [minField]: min, [maxField]: max } };
+  return { settings: `${minField}: ${min} and ${maxField}: ${max}`, correction };
+}
+
 /** Returns the fix for a range that includes a BIG-IP's subnet. If a narrower range exists, it also returns that as an edit. */
 export function suggestRangeFix(
   verdict: RangeConflict,
 ): { fix: string } & Pick<FileFinding, 'correction'> {
   switch (verdict.kind) {
     case 'can-narrow': {
-      const { family, subnetMin, subnetMax } = verdict.narrowedRange;
-      const [minField, maxField] = getRangeBoundKeys(family);
-      const min = formatAddress(family, subnetMin);
-      const max = formatAddress(family, subnetMax);
-      return {
-        fix: `Set ${minField}: ${min} and ${maxField}: ${max}.`,
-        correction: { fields: { [minField]: min, [maxField]: max } },
-      };
+      const { settings, correction } = formatRangeEdit(verdict.narrowedRange);
+      return { fix: `Set ${settings}.`, correction };
     }
     case 'between-nodes':
       return {

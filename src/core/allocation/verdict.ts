@@ -2,7 +2,7 @@
 // but a node outside the range loses its subnet when flanneld restarts. Every command gets its answer from `assessAllocationRange`.
 
 import { findByFamily, type Subnet, sameSubnet, subnetsOverlap } from '../../util/net/address.ts';
-import { isBigipSubnetInRange } from '../flannel/allocation.ts';
+import { isBigipSubnetInRange, overlapsAllocationRange } from '../flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../flannel/lease.ts';
 import type { AllocationRange } from '../flannel/network-config.ts';
 import { proposeAllocationRange } from './narrow-range.ts';
@@ -72,7 +72,7 @@ export function listNewlyIncludedReservations<L extends Lease>(
   leases: readonly L[],
 ): L[] {
   const isIncludedBy = (range: AllocationRange, { subnets }: Lease) =>
-    subnets.some((subnet) => isBigipSubnetInRange(subnet, range));
+    subnets.some((subnet) => overlapsAllocationRange(subnet, range));
   return leases.filter(
     (lease) =>
       !isNodeLease(lease) && isIncludedBy(newRange, lease) && !isIncludedBy(oldRange, lease),
@@ -86,6 +86,6 @@ export function listLeasedSubnets(leases: readonly Lease[], family: 4 | 6): read
     .filter((subnet) => subnet !== null);
 }
 
-function includesSubnet(subnets: readonly Subnet[], subnet: Subnet): boolean {
+export function includesSubnet(subnets: readonly Subnet[], subnet: Subnet): boolean {
   return subnets.some((candidate) => sameSubnet(candidate, subnet));
 }

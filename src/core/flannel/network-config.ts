@@ -295,6 +295,15 @@ function isUnsetNetwork(network: Subnet | undefined): boolean {
   return network === undefined || (network.base === 0n && network.length === 0);
 }
 
+/** Lists the allocation range of each address family that a config enables. */
+export function listRanges(config: NetworkConfig | null | undefined): AllocationRange[] {
+  return [config?.ipv4, config?.ipv6].flatMap((range) => range ?? []);
+}
+
+export function listNetworks(config: NetworkConfig | undefined): Subnet[] {
+  return listRanges(config).map(({ network }) => network);
+}
+
 /** Returns whether a network config selects the vxlan backend. Ignores case. */
 export function isVxlan(config: NetworkConfig): boolean {
   return config.backendType.toLowerCase() === 'vxlan';

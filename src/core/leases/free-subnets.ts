@@ -7,34 +7,39 @@ import type { Lease } from '../flannel/lease.ts';
 import {
   type AllocationRange,
   getDefaultAllocationRange,
+  listRanges,
   type NetworkConfig,
 } from '../flannel/network-config.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 
-/** Warns if less than a tenth of an allocation range is free for new nodes. */
-export function checkFreeSubnetCount(leases: readonly Lease[], config: NetworkConfig): Finding[] {
-  return [config.ipv4, config.ipv6].flatMap((range): Finding[] => {
-    if (range === null) return [];
-    const { free, total } = countUnleasedSubnets(range, leases);
-    if (free * 10n >= total) return [];
+/** Returns whether less than a tenth of an allocation range is free for new nodes. */
+export function isNearlyFull(range: AllocationRange, leases: readonly Lease[]): boolean {
+  const { free, total } = countUnleasedSubnets(range, leases);
+  return free * 10n < total;
+}
 
-    const message =
-      free === 0n
-        ? describeFullRange(range)
-        : `The IPv${range.family} allocation range is nearly exhausted: ${free} of ${total} subnets are free.`;
-    const fix = suggestMoreSubnets(range, leases);
-    return [liveWarning('range-nearly-exhausted', undefined, message, fix)];
-  });
+/** Warns about each allocation range that is nearly full. */
+export function checkFreeSubnetCount(leases: readonly Lease[], config: NetworkConfig): Finding[] {
+  return listRanges(config).flatMap((range) => checkFreeSubnets(range, leases));
+}
+
+export function checkFreeSubnets(range: AllocationRange, leases: readonly Lease[]): Finding[] {
+  if (!isNearlyFull(range, leases)) return [];
+  const { free, total } = countUnleasedSubnets(range, leases);
+  const message =
+    free === 0n
+      ? describeFullRange(range)
+      : `The IPv${range.family} allocation range is nearly exhausted: ${free} of ${total} subnets are free.`;
+  const fix = suggestMoreSubnets(range, leases);
+  return [liveWarning('range-nearly-exhausted', undefined, message, fix)];
 }
 
 /** Lists the allocation ranges in which every subnet is leased, IPv4 first. */
 export function listFullRanges(leases: readonly Lease[], config: NetworkConfig): AllocationRange[] {
-  return [config.ipv4, config.ipv6]
-    .filter((range) => range !== null)
-    .filter((range) => {
-      const { free, total } = countUnleasedSubnets(range, leases);
-      return free === 0n && total > 0n;
-    });
+  return listRanges(config).filter((range) => {
+    const { free, total } = countUnleasedSubnets(range, leases);
+    return free === 0n && total > 0n;
+  });
 }
 
 export function describeFullRange(range: AllocationRange): string {
@@ -56,7 +61,7 @@ export function suggestMoreSubnets(range: AllocationRange, leases: readonly Leas
   return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${precautions}`;
 }
 
-function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {
+export function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {
   const leasedSubnets = leases.flatMap(({ subnets }) => subnets);
   return countFreeSubnets(range, leasedSubnets);
 }

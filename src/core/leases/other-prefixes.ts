@@ -1,6 +1,6 @@
 import { formatShellOption } from '../../util/shell-quote.ts';
-import { configKey, formatPrefixArgument } from '../flannel/snapshot.ts';
-import type { NetworkConfigLocation } from '../model/state.ts';
+import { configKey, formatEtcdPrefix, formatPrefixArgument } from '../flannel/snapshot.ts';
+import type { EtcdRead, NetworkConfigLocation, ObservedEtcd } from '../model/state.ts';
 
 /** Matches a key that flanneld can read as its network config. flanneld removes repeated slashes from its prefix. */
 const CONFIG_KEY_PATTERN = /^(?!.*\/\/)(.*)\/config$/s;
@@ -39,4 +39,21 @@ export function suggestParentPrefix(
   const advice = `flannel appends ${ending} to the prefix itself, so pass:\n  ${formatShellOption('prefix', formatPrefixArgument(parent))}`;
   const otherPrefixAdvice = suggestPrefixes(configs.filter(({ key }) => key !== configKey(parent)));
   return otherPrefixAdvice === null ? advice : `${advice}\n${otherPrefixAdvice}`;
+}
+
+export function describeMissingConfig({ address, value: etcd }: EtcdRead): {
+  message: string;
+  fix: string;
+} {
+  return {
+    message: `${address ?? 'etcd'} has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
+    fix:
+      suggestOtherPrefixes(etcd) ??
+      'If flanneld already runs, compare --endpoints and --prefix with its settings.',
+  };
+}
+
+/** Names the prefixes of other flannel networks in this etcd. Returns null if none was found. */
+export function suggestOtherPrefixes({ keys, networks }: ObservedEtcd): string | null {
+  return suggestPrefixes(networks.filter(({ key }) => key !== configKey(keys.snapshot.prefix)));
 }

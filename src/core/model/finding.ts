@@ -92,8 +92,10 @@ export interface FileFinding extends Finding {
    * Kubernetes then replaces, or the backend for a tunnel, which static routes do not need.
    */
   readonly appliesOnlyToEtcd?: boolean;
-  /** The subnet from `--bigip-subnet` that the finding concerns. */
-  readonly givenSubnet?: Subnet;
+  /** The subnet from `--bigip-subnet` that the finding concerns, and the pod network against which it was checked. */
+  readonly given?: { readonly subnet: Subnet; readonly network: Subnet };
+  /** True if the leases in etcd have confirmed a fault. The finding can then not be ignored, whatever its rule. */
+  readonly isConfirmed?: boolean;
   /** The name of a required key that is missing. */
   readonly missingKey?: string;
   /** An edit that fixes the finding and is safe to apply automatically. */

@@ -385,3 +385,6 @@ export interface WriteResult {
 export function getKnownNodes(nodes: ObservedState['nodes']): readonly KubeNode[] {
   return nodes.state === 'read' ? nodes.value : [];
 }
+
+/** A successful read of etcd, with the address that messages name. */
+export type EtcdRead = Extract<ObservedState['etcd'], { state: 'read' }>;

@@ -129,7 +129,7 @@ export function selectReportedFindings(
 }
 
 function matchesFinding({ rule, place: scope }: IgnoreEntry, finding: FileFinding): boolean {
-  if (rule !== finding.rule) return false;
+  if (rule !== finding.rule || finding.isConfirmed) return false;
   return scope === null || finding.path === scope || finding.path.startsWith(`${scope}/`);
 }
 

@@ -43,13 +43,13 @@ export type { LintOptions, LocatedFinding } from './lint.ts';
 /** The kind of a validated file. `manifest` covers every file with an embedded config, from a ConfigMap to a shell script. */
 export type DocumentKind = 'site' | 'network-config' | 'manifest';
 
-/** One site or network config of a file. Its findings are the same objects as those of the file. */
-export interface CheckedConfig extends LintResult {
-  readonly source: EmbeddedConfig;
-}
+/** One site or network config of a file, with its own result. */
+export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
 
 export interface CheckedDocument extends LintResult {
   readonly configs?: readonly CheckedConfig[];
+  /** The sentences with which `validate --live` sums up its comparison with etcd. */
+  readonly notes?: readonly string[];
   /** Null if the kind of the file cannot be determined. */
   readonly kind: DocumentKind | null;
   /** True if the file contains a site or a network config, or was evidently meant to. */

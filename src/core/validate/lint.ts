@@ -42,7 +42,15 @@ export interface LintOptions {
   readonly ignore?: readonly RuleId[];
   /** Without it, a script is only searched for JSON objects, as any other text is. */
   readonly readScript?: ScriptReader;
+  /** Set by `validate --live`. It replaces the findings about a valid config's range, before `ignore` applies. */
+  readonly compareWithLeases?: (findings: FileFinding[], config: ValidConfig) => FileFinding[];
 }
+
+/** A network config that flannel accepts, with its effective values and its syntax tree. */
+export type ValidConfig = EmbeddedConfig & {
+  readonly network: NetworkConfig;
+  readonly root: SourceNode;
+};
 
 export interface LintResult {
   /** The parsed site. It is null for a network config, and for a site with errors. */
@@ -156,16 +164,10 @@ function lintNetworkConfig(config: EmbeddedConfig, options: LintOptions): LintRe
 }
 
 function runNetworkRules(
-  {
-    parsed,
-    excerpt: { text },
-    mustBeText,
-    inKubernetes,
-    isForRecentFlannel,
-    leaseSubnets = [],
-  }: EmbeddedConfig,
+  source: EmbeddedConfig,
   options: LintOptions,
 ): Pick<LintResult, 'findings' | 'ignored'> & { readonly network?: NetworkConfig | null } {
+  const { parsed, mustBeText, inKubernetes, isForRecentFlannel, leaseSubnets = [] } = source;
   if (!parsed.ok) return { findings: toSyntaxFindings(parsed, true), ignored: [] };
   const { root } = parsed;
   if (mustBeText) {
@@ -190,19 +192,18 @@ function runNetworkRules(
   const otherLeaseSubnets = leaseSubnets.filter(
     (subnet) => !reserved.some((given) => sameSubnet(given, subnet)),
   );
-  const findings = [
+  let findings = [
     ...configFindings,
     ...(config ? checkRangeExcludesScriptLeases(otherLeaseSubnets, config, root) : []),
     ...(inKubernetes ? checkUnusedAllocationKeys(root) : []),
   ];
+  if (config && options.compareWithLeases && !inKubernetes)
+    findings = options.compareWithLeases(findings, { ...source, network: config, root });
 
   const ignoreEntries = ignore.map((rule) => ({ rule, place: null, reason: '--ignore', path: '' }));
   const { findings: reported, ignored } = selectReportedFindings(findings, ignoreEntries, root);
-  return {
-    findings: attachEdits(reported, { root, network: root, text }),
-    ignored,
-    network: config,
-  };
+  const document = { root, network: root, text: source.excerpt.text };
+  return { findings: attachEdits(reported, document), ignored, network: config };
 }
 
 /** Converts the correction of each finding to text edits. */

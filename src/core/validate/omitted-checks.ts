@@ -35,11 +35,14 @@ export function listUncheckedParts(
   configs: readonly EmbeddedConfig[],
   results: readonly LintResult[],
 ): UncheckedPart[] {
-  const parts = configs.flatMap(({ doubt, excerpt, parsed }, index) => {
-    if (doubt === undefined && !results[index]?.isUnchecked) return [];
-    const { start } = parsed.ok ? parsed.root.span : { start: 0 };
-    const span = excerpt.span({ start, end: start + 1 });
-    return { span, reason: DOUBTS[doubt ?? 'placeholders'] };
+  const parts = configs.flatMap((config, index) => {
+    if (config.doubt === undefined && !results[index]?.isUnchecked) return [];
+    return { span: findConfigStart(config), reason: DOUBTS[config.doubt ?? 'placeholders'] };
   });
   return parts.toSorted((a, b) => a.span.start - b.span.start);
+}
+
+export function findConfigStart({ excerpt, parsed }: EmbeddedConfig): Span {
+  const { start } = parsed.ok ? parsed.root.span : { start: 0 };
+  return excerpt.span({ start, end: start + 1 });
 }

@@ -4,7 +4,7 @@ import type { Subnet } from '../../util/net/address.ts';
 import type { SourceNode } from '../../util/syntax/ast.ts';
 import { checkRangeExcludesBigips } from '../allocation/range-findings.ts';
 import { parseLeaseKey } from '../flannel/lease-key.ts';
-import type { NetworkConfig } from '../flannel/network-config.ts';
+import { listRanges, type NetworkConfig } from '../flannel/network-config.ts';
 import type { FileFinding } from '../model/finding.ts';
 import { createConfigLocation } from '../site/check-network.ts';
 import type { EtcdWrite } from './shell/etcd-writes.ts';
@@ -29,8 +29,7 @@ export function checkRangeExcludesScriptLeases(
   root: SourceNode,
 ): FileFinding[] {
   const location = createConfigLocation(root, '');
-  const findings = [config.ipv4, config.ipv6].flatMap((range) => {
-    if (range === null) return [];
+  const findings = listRanges(config).flatMap((range) => {
     const reservations = subnets
       .filter(({ family }) => family === range.family)
       .map((subnet) => ({

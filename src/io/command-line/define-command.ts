@@ -34,7 +34,7 @@ export interface Command {
   readonly describe: string;
   readonly arguments: OptionTable;
   readonly options: OptionTable;
-  /** Lists the options that the command would reject together with these flags, so that advice does not name them. */
+  /** Lists the options that the command would reject or use differently together with these flags, so that advice does not name them. */
   readonly listUnusableOptions?: (flags: never) => readonly string[];
   /** Each line must fit into 80 columns of the help. Continue a longer command with a backslash and a line break. */
   readonly examples: readonly (readonly [command: string, explanation: string])[];

@@ -12,7 +12,7 @@ import {
 } from '../../core/flannel/snapshot.ts';
 import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
 import { suggestParentPrefix, suggestPrefixes } from '../../core/leases/other-prefixes.ts';
-import { advise } from '../../core/model/advice.ts';
+import { advise, ifAvailable } from '../../core/model/advice.ts';
 import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
@@ -217,8 +217,7 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
   throw failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' });
 }
 
-const SELECT_STORE_FIX =
-  'Select a store with --etcd-api v2 or --etcd-api v3, or set etcd.api in the site file.';
+const SELECT_STORE_FIX = advise`Select a store with --etcd-api v2 or --etcd-api v3${ifAvailable('--file', ', or set etcd.api in the site file')}.`;
 const SITE_PREFIX_FIX = 'In a site file, set etcd.prefix.';
 const NEW_NETWORK_FIX =
   'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';

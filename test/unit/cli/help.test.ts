@@ -136,9 +136,18 @@ it('repeats exactly the site and connection flags that the help of a suggested c
   const checkCommand = (command: Command, parentWords: readonly string[]) => {
     const words = [...parentWords, getCommandName(command)];
     const listedFlags = targetFlags.filter((flag) => command.options[flag]?.describe);
-    expect(formatSuggestedCommand(words.join(' '), flags)).toBe(
-      ['flannel-bigip', ...words, ...listedFlags.map((flag) => `--${flag}`)].join(' '),
-    );
+    const expectFlags = (line: string, names: readonly string[]) =>
+      expect(formatSuggestedCommand(line, flags)).toBe(
+        ['flannel-bigip', line, ...names.map((flag) => `--${flag}`)].join(' '),
+      );
+    if (words.join(' ') === 'validate') {
+      // etcd's flags need `--live`, which takes no site file.
+      expectFlags('validate', ['file']);
+      expectFlags(
+        'validate --live',
+        listedFlags.filter((flag) => flag !== 'file'),
+      );
+    } else expectFlags(words.join(' '), listedFlags);
     for (const subcommand of command.subcommands) checkCommand(subcommand, words);
   };
 

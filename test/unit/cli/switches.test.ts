@@ -11,6 +11,7 @@ const OFF = ['false', 'f', '0', 'no', 'n', 'off', 'none', 'never', 'null', '', '
 const REQUIRED_ARGUMENTS: Record<string, string> = {
   'doctor trace': ' shop.example.com',
   'doctor bundle': ' bundle.tgz',
+  validate: ' --live',
   restore: ' backup.json',
   migrate: ' --from v2 --to v3',
   completion: ' bash',

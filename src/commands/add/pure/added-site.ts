@@ -1,7 +1,7 @@
 // `add` has no site file. It drafts a site from its flags and the keys in etcd, as `init` would, and `apply` plans that site.
 // The site is drafted again after every read, so that a plan never reverts what another client has written in the meantime.
 
-import { describeRangeCapacity, formatRangeBounds } from '../../../core/allocation/capacity.ts';
+import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { editRangeInConfigText } from '../../../core/flannel/range-text.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
@@ -9,6 +9,7 @@ import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { EtcdRead } from '../../../core/model/state.ts';
 import { PLACEHOLDER_BIGIP_NAME } from '../../../core/plan/bigip-name.ts';
 import {
   MAC_FROM_DEVICE,
@@ -20,8 +21,13 @@ import { formatSubnet } from '../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
 import { explainSelfIpAsSubnet, findSelfIpProblem } from '../../init/pure/self-ip-problems.ts';
 import type { FlannelDocument } from '../../init/pure/site-draft.ts';
-import { checkSubnetIsExcluded, getRequestedBounds, proposeBounds } from './allocation-range.ts';
-import { checkConfigSupportsAdd, checkRequestedNetwork, type EtcdRead } from './check-etcd.ts';
+import {
+  adviseOnWidening,
+  checkSubnetIsExcluded,
+  getRequestedBounds,
+  proposeBounds,
+} from './allocation-range.ts';
+import { checkConfigSupportsAdd, checkRequestedNetwork } from './check-etcd.ts';
 import { checkOtherLeases, findCurrentLease } from './check-leases.ts';
 import { chooseSubnet } from './choose-subnet.ts';
 import { buildDraft, readDraft, selectNetwork } from './draft.ts';
@@ -34,8 +40,8 @@ export interface AddedSite {
   readonly warnings: readonly Finding[];
   /** Sentences that explain the subnet and the range that `add` has chosen. */
   readonly notes: readonly string[];
-  /** Only a dry run shows an unchanged range, because `validate` tells its users to copy the range from there. */
-  readonly dryRunNotes: readonly string[];
+  /** The fix for nodes that are outside the range. */
+  readonly wideningAdvice: string | null;
 }
 
 /**
@@ -151,6 +157,6 @@ function excludeBigipFromRange(
         ? [`New allocation range ${describeRangeCapacity(newRange, otherLeases)}.`]
         : []),
     ],
-    dryRunNotes: isRangeNew ? [] : [`Unchanged allocation range ${formatRangeBounds(newRange)}.`],
+    wideningAdvice: adviseOnWidening(subnet, newRange, otherLeases, hasLease),
   };
 }

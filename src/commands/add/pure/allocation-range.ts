@@ -3,6 +3,7 @@
 import { formatRangeBounds } from '../../../core/allocation/capacity.ts';
 import { describeEnclosedSubnets } from '../../../core/allocation/range-findings.ts';
 import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
+import { isBetweenNodes, widenRangeToNodes } from '../../../core/allocation/widen-range.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { RangeBounds } from '../../../core/flannel/range-text.ts';
@@ -14,6 +15,8 @@ import { createRefusal } from './refusal.ts';
 import type { AddRequest } from './request.ts';
 
 const RULE = 'range-includes-bigip';
+const WRITE_LEASE_FIRST =
+  "write the BIG-IP's lease first: pass --keep-range, and neither --subnet-min nor --subnet-max.";
 
 export function getRequestedBounds({ subnetMin, subnetMax }: AddRequest): RangeBounds {
   return { ...(subnetMin && { SubnetMin: subnetMin }), ...(subnetMax && { SubnetMax: subnetMax }) };
@@ -61,12 +64,12 @@ export function checkSubnetIsExcluded(
       api === 'v2'
         ? ' flannel v0.8 to v0.17 also overwrites the lease if a node still has that subnet in its subnet.env. Check /run/flannel/subnet.env on stopped nodes before they start flanneld.'
         : '';
-    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception} Once the lease exists, pass --ignore ${RULE} to the validate command.`;
+    const fix = `Do not delete the lease while the BIG-IP is in use.${v2Exception}`;
     return liveWarning(RULE, undefined, message, fix);
   }
   if (kind === 'between-nodes') {
     const message = `The subnet lies between the subnets of nodes. ${describeEnclosedSubnets([subnet])}`;
-    const fix = `${suggestWorkingSubnet(range, otherLeases)} ${NEW_SELF_IP_ADVICE} To keep ${formatSubnet(subnet)}, pass --keep-range, which writes only the lease.`;
+    const fix = `${suggestWorkingSubnet(range, otherLeases)} ${NEW_SELF_IP_ADVICE} To keep ${formatSubnet(subnet)}, ${WRITE_LEASE_FIRST}`;
     return createRefusal(RULE, message, fix);
   }
   const message = `The allocation range would be ${formatRangeBounds(range)}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;
@@ -75,4 +78,24 @@ export function checkSubnetIsExcluded(
     message,
     'Choose another subnet, or other values for --subnet-min and --subnet-max.',
   );
+}
+
+/** Names the flags with which the range includes every node. Returns null if a wider range would include no further node. */
+export function adviseOnWidening(
+  subnet: Subnet,
+  range: AllocationRange,
+  otherLeases: readonly Lease[],
+  hasLease: boolean,
+): string | null {
+  const { subnetMin, subnetMax } = widenRangeToNodes(range, otherLeases);
+  const flags = [
+    ...(subnetMin < range.subnetMin ? [`--subnet-min ${formatAddress(4, subnetMin)}`] : []),
+    ...(subnetMax > range.subnetMax ? [`--subnet-max ${formatAddress(4, subnetMax)}`] : []),
+  ];
+  if (flags.length === 0) return null;
+
+  const widening = `run add with ${flags.join(' ')}, and without --keep-range.`;
+  if (hasLease || !isBetweenNodes(subnet, range, otherLeases))
+    return `To widen the range, ${widening}`;
+  return `A wider range would include ${formatSubnet(subnet)}, so ${WRITE_LEASE_FIRST} Then ${widening}`;
 }

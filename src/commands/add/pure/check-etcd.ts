@@ -3,18 +3,15 @@
 
 import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
-import { configKey, formatEtcdPrefix, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
+import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
-import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
+import { describeMissingConfig, suggestParentPrefix } from '../../../core/leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import type { ObservedEtcd, ObservedState } from '../../../core/model/state.ts';
+import type { EtcdRead, ObservedEtcd } from '../../../core/model/state.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
-
-/** A successful read of etcd, with the address that messages name. */
-export type EtcdRead = Extract<ObservedState['etcd'], { state: 'read' }>;
 
 /** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
 export function checkEtcdSupportsAdd(etcd: ObservedEtcd): Finding | null {
@@ -91,21 +88,4 @@ export function checkPrefixEnding(etcd: EtcdRead): Finding | null {
   return fix === null
     ? null
     : createRefusal('config-missing', describeMissingConfig(etcd).message, fix);
-}
-
-export function describeMissingConfig({ address, value: etcd }: EtcdRead): {
-  message: string;
-  fix: string;
-} {
-  return {
-    message: `${address ?? 'etcd'} has no network config under ${formatEtcdPrefix(etcd.keys.snapshot.prefix)}.`,
-    fix:
-      suggestOtherPrefixes(etcd) ??
-      'If flanneld already runs, compare --endpoints and --prefix with its settings.',
-  };
-}
-
-/** Names the prefixes of other flannel networks in this etcd. Returns null if none was found. */
-export function suggestOtherPrefixes({ keys, networks }: ObservedEtcd): string | null {
-  return suggestPrefixes(networks.filter(({ key }) => key !== configKey(keys.snapshot.prefix)));
 }

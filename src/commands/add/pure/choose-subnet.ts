@@ -1,5 +1,5 @@
-import { proposeBigipSubnet } from '../../../core/allocation/propose-subnet.ts';
-import { assessAllocationRange, listLeasedSubnets } from '../../../core/allocation/verdict.ts';
+import { proposeFreeSubnet } from '../../../core/allocation/propose-subnet.ts';
+import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
 import {
   ipv4Subnet,
   isNodeLease,
@@ -73,11 +73,6 @@ export function suggestWorkingSubnet(range: AllocationRange, leases: readonly Le
   return canExclude(subnet, range, leases)
     ? `Choose another subnet, such as ${formatSubnet(subnet)}.`
     : `${NO_WORKING_SUBNET} With --keep-range, you can use ${formatSubnet(subnet)}.`;
-}
-
-function proposeFreeSubnet(range: AllocationRange, leases: readonly Lease[]): Subnet | null {
-  const nodeSubnets = listLeasedSubnets(leases.filter(isNodeLease), 4);
-  return proposeBigipSubnet(range, listLeasedSubnets(leases, 4), nodeSubnets);
 }
 
 function canExclude(subnet: Subnet, range: AllocationRange, leases: readonly Lease[]): boolean {

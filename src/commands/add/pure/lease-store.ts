@@ -9,6 +9,7 @@ import {
 import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases, filterPodLeases } from '../../../core/leases/bigip-lease.ts';
 import { isMachineNode } from '../../../core/leases/from-nodes.ts';
+import { suggestOtherPrefixes } from '../../../core/leases/other-prefixes.ts';
 import {
   type Advice,
   advise,
@@ -25,7 +26,6 @@ import { findNodeReservations } from '../../../core/plan/nodes/node-reservations
 import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
-import { suggestOtherPrefixes } from './check-etcd.ts';
 import { createRefusal } from './refusal.ts';
 import type { PartialAddRequest } from './request.ts';
 

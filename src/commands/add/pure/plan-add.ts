@@ -3,23 +3,19 @@ import {
   type KubeSubnetManager,
 } from '../../../core/flannel/annotations.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
+import { suggestOtherPrefixes } from '../../../core/leases/other-prefixes.ts';
 import { type Advice, advise } from '../../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
 import type { CliError } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import { type EtcdRead, getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import type { Site } from '../../../core/site/site.ts';
-import { draftAddedSite } from './added-site.ts';
-import {
-  checkEtcdSupportsAdd,
-  checkPrefixEnding,
-  type EtcdRead,
-  suggestOtherPrefixes,
-} from './check-etcd.ts';
+import { type AddedSite, draftAddedSite } from './added-site.ts';
+import { checkEtcdSupportsAdd, checkPrefixEnding } from './check-etcd.ts';
 import { assessLeaseReplacement } from './check-leases.ts';
 import { checkLeaseStore, isEtcdUsedByNodes } from './lease-store.ts';
 import { convertRefusalToError } from './refusal.ts';
@@ -34,7 +30,6 @@ export interface AddPlan {
   /** The site that was drafted for the BIG-IP. */
   readonly site?: Site;
   readonly notes?: readonly string[];
-  readonly dryRunNotes?: readonly string[];
   readonly remainingSteps?: readonly Advice[];
   /** True if `remainingSteps` starts with the check of the tunnel. The engine may still put a restart of flanneld before that list. */
   readonly startsWithTunnelCheck?: boolean;
@@ -72,7 +67,8 @@ export function planAdd(
   const isNewCluster =
     applyPlan.findings.some(({ rule }) => rule === 'new-network') &&
     nodes.every(({ annotations }) => detectAnnotationWriter(annotations) === null);
-  const plan = adaptPlan(applyPlan, [...draft.warnings, ...warnings], etcd, isNewCluster);
+  const addedSite = { ...draft, warnings: [...draft.warnings, ...warnings] };
+  const plan = adaptPlan(applyPlan, addedSite, etcd, isNewCluster);
   if (isNewCluster) return { plan, notes: draft.notes, conclusion: START_NEW_CLUSTER };
 
   const { leases } = etcd.value.keys;
@@ -87,7 +83,6 @@ export function planAdd(
     plan,
     site: draft.site,
     notes: draft.notes,
-    dryRunNotes: draft.dryRunNotes,
     remainingSteps: steps,
     startsWithTunnelCheck,
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),
@@ -104,7 +99,7 @@ function refuse(error: Finding, warnings: readonly Finding[]): AddPlan {
 /** Adapts the plan of `apply`, which assumes that the site has all BIG-IPs of the cluster, and owns their subnets. */
 function adaptPlan(
   plan: Plan,
-  warnings: readonly Finding[],
+  { warnings, wideningAdvice }: AddedSite,
   etcd: EtcdRead,
   isNewCluster: boolean,
 ): Plan {
@@ -117,7 +112,7 @@ function adaptPlan(
     .map((finding) =>
       finding.rule === 'new-network'
         ? adaptNewNetworkWarning(finding, etcd, isNewCluster)
-        : adaptFinding(finding),
+        : adaptFinding(finding, wideningAdvice),
     );
   return {
     ...plan,
@@ -127,7 +122,7 @@ function adaptPlan(
 }
 
 /** Leaves the instruction to restart flanneld to the remaining steps, and names flags instead of the site file. */
-function adaptFinding(finding: Finding): Finding {
+function adaptFinding(finding: Finding, wideningAdvice: string | null): Finding {
   if (finding.rule === 'flanneld-restart') {
     const message = "The new range needs a restart of each node's flanneld, one at a time.";
     const fix =
@@ -138,10 +133,8 @@ function adaptFinding(finding: Finding): Finding {
     const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
     return { ...finding, fix };
   }
-  if (finding.rule === 'node-outside-config') {
-    const fix = 'If the node is out of range, widen the range with --subnet-min or --subnet-max.';
-    return { ...finding, fix };
-  }
+  if (finding.rule === 'node-outside-config' && wideningAdvice !== null)
+    return { ...finding, fix: wideningAdvice };
   return finding;
 }
 

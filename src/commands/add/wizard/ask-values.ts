@@ -1,7 +1,9 @@
+import { describeMissingConfig } from '../../../core/leases/other-prefixes.ts';
 import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
+import type { EtcdRead } from '../../../core/model/state.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
@@ -15,7 +17,6 @@ import {
   validateDraftBigipField,
 } from '../../init/pure/site-draft.ts';
 import { draftAddedSite } from '../pure/added-site.ts';
-import { describeMissingConfig, type EtcdRead } from '../pure/check-etcd.ts';
 import { findLeasedSubnet } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
 import { type AddRequest, BIGIP_VALUES, type PartialAddRequest } from '../pure/request.ts';

@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { warnOfUncheckedRange } from '../../../core/allocation/range-findings.ts';
 import type { AdvisedCommand } from '../../../core/model/advice.ts';
-import { CliError } from '../../../core/model/errors.ts';
+import { CliError, usageError } from '../../../core/model/errors.ts';
 import { type FileFinding, fileError } from '../../../core/model/finding.ts';
 import { mayNeedValidation } from '../../../core/validate/detect.ts';
 import { type CheckedDocument, checkDocument } from '../../../core/validate/document.ts';
@@ -16,14 +16,22 @@ import {
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
-import { addFileToCommands } from '../output/next-step.ts';
+import { addFileToCommands, type RuleFlags } from '../output/next-step.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
 import { matchSubnetsToNetworks } from '../pure/several-networks.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
 import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearched-files.ts';
 
-export interface ValidateFilesOptions {
+/** Reads etcd for `--live`, and returns the rule that compares a file with it. `complete` adds the summary to the file's final result. */
+export type Comparer = (
+  offline: CheckedDocument,
+  fileName: string,
+  rules: LintOptions,
+) => Promise<LintOptions & { complete(document: CheckedDocument): CheckedDocument }>;
+
+export interface ValidateFilesOptions extends RuleFlags {
   readonly rules: LintOptions;
+  readonly comparer?: Comparer | undefined;
   readonly recursive?: boolean | undefined;
   readonly fix?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
@@ -47,19 +55,22 @@ interface SkippedFile {
  * Validates all files that the given paths, patterns and folders refer to. With `fix`, it also
  * prints and writes the automatic fixes.
  *
- * @throws CliError if asked to fix standard input (exit 64), or if a write fails (exit 1)
+ * @throws CliError if the flags do not suit the files (exit 64), or if etcd cannot be read or a write fails (exit 1)
  */
 export async function validateFiles(
   names: readonly string[],
   options: ValidateFilesOptions,
   runtime: Runtime,
 ): Promise<CheckedFiles> {
+  const foundFiles = await findFiles(names, runtime.cwd, options.recursive ?? false);
+  if (options.live && foundFiles.length > 1)
+    throw usageError(`--live takes one file, but the command line selects ${foundFiles.length}.`);
+
   const files: ValidatedFile[] = [];
   const skippedFiles: SkippedFile[] = [];
   const uncheckedLines: UncheckedLine[][] = [];
   let changedCount = 0;
-  const printedNotes = new Set<string>();
-  for (const foundFile of await findFiles(names, runtime.cwd, options.recursive ?? false)) {
+  for (const foundFile of foundFiles) {
     const checked = await checkFile(foundFile, options, runtime);
     uncheckedLines.push(checked.uncheckedLines ?? []);
     if ('skipReason' in checked) {
@@ -68,7 +79,7 @@ export async function validateFiles(
     }
     files.push(checked.file);
     if (checked.isChanged) changedCount += 1;
-    if (!options.dryRun) printRangeNote(checked, printedNotes, runtime);
+    printRangeNote(checked, options, runtime);
   }
 
   if (options.recursive) {
@@ -108,17 +119,13 @@ interface CheckedFile {
   readonly rangeCheck?: AdvisedCommand | undefined;
 }
 
-/** Warns that `--fix` has changed a file's allocation range, unless an earlier file got the same note. */
-function printRangeNote(
-  { file, rangeCheck }: CheckedFile,
-  printedNotes: Set<string>,
-  runtime: Runtime,
-): void {
-  if (rangeCheck === undefined) return;
-  const caveat = addFileToCommands(warnOfUncheckedRange(rangeCheck), file);
+/** Warns that `--fix` has changed a file's allocation range. */
+function printRangeNote(checked: CheckedFile, options: ValidateFilesOptions, runtime: Runtime) {
+  const { file, rangeCheck } = checked;
+  if (rangeCheck === undefined || options.dryRun) return;
+  const caveat = addFileToCommands(warnOfUncheckedRange(rangeCheck), file, options);
   const note = `note: --fix changed an allocation range. ${runtime.formatAdvice(caveat)}`;
-  if (!printedNotes.has(note)) writeWrapped(runtime.stderr, note, runtime.env);
-  printedNotes.add(note);
+  writeWrapped(runtime.stderr, note, runtime.env);
 }
 
 async function checkFile(
@@ -131,18 +138,7 @@ async function checkFile(
   }
 > {
   const { file } = foundFile;
-  if ('problem' in foundFile) {
-    const { problem } = foundFile;
-    const explanation =
-      problem === 'nothing-in-folder'
-        ? explainUncheckedFiles(await findTemplatesAndMarkdownFiles([file], runtime))
-        : null;
-    return buildUnreadableResult(
-      file,
-      { ...LOOKUP_FINDINGS[problem](file), ...explanation },
-      runtime,
-    );
-  }
+  if ('problem' in foundFile) return reportLookupProblem(foundFile, runtime);
 
   const isFromFolder = foundFile.from === 'folder';
   const text = await readTextOrError(file, runtime);
@@ -159,11 +155,14 @@ async function checkFile(
   if (skipReason !== null)
     return { skipReason, uncheckedLines: listUncheckedLines(name, original) };
 
+  const live = await options.comparer?.(original, name, options.rules);
+  const rules = { ...options.rules, ...live };
   const { text: fixedText, rangeCheck } = options.fix
-    ? await (await import('./fix.ts')).fixFile(file, name, text, options, runtime)
+    ? await (await import('./fix.ts')).fixFile(file, name, text, { ...options, rules }, runtime)
     : { text, rangeCheck: undefined };
-  const isFileUnchanged = fixedText === text || options.dryRun;
-  const checked = isFileUnchanged ? original : checkDocument(fixedText, name, options.rules);
+  const finalText = options.dryRun ? text : fixedText;
+  const recheck = () => checkDocument(finalText, name, rules);
+  const checked = live?.complete(recheck()) ?? (finalText === text ? original : recheck());
   const path = formatReportPath(name, runtime);
   return {
     file: { ...checked, file: name, path },
@@ -171,6 +170,18 @@ async function checkFile(
     rangeCheck,
     uncheckedLines: listUncheckedLines(name, checked),
   };
+}
+
+async function reportLookupProblem(
+  { file, problem }: Extract<FoundFile, { problem: unknown }>,
+  runtime: Runtime,
+): Promise<CheckedFile> {
+  const explanation =
+    problem === 'nothing-in-folder'
+      ? explainUncheckedFiles(await findTemplatesAndMarkdownFiles([file], runtime))
+      : null;
+  const finding = { ...LOOKUP_FINDINGS[problem](file), ...explanation };
+  return buildUnreadableResult(file, finding, runtime);
 }
 
 function listUncheckedLines(

@@ -1,3 +1,4 @@
+import type { Advice } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
@@ -11,10 +12,9 @@ import { REPORT_FORMATTERS } from '../output/index.ts';
 import {
   addFileToCommands,
   chooseStepAfterValidation,
-  formatRuleFlags,
   type RuleFlags,
 } from '../output/next-step.ts';
-import { isFreeOfErrors } from '../output/report.ts';
+import { isFreeOfErrors, type ValidatedFile } from '../output/report.ts';
 import { describeUnfixedErrors, formatValidationSummary } from '../output/text.ts';
 import { checkBigipSubnetFlagApplies, checkValidateArguments } from '../pure/notices.ts';
 import type { CheckedFiles, FileSkipReason } from './files.ts';
@@ -43,17 +43,22 @@ export async function reportValidation(
     options.strict && finding.rule !== 'curl-request' && !isUnusedAllocationKeyWarning(finding)
       ? { ...finding, severity: 'error' }
       : finding;
+  // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
+  const completeCommands = (fix: Advice, file: ValidatedFile) =>
+    options.live ? runtime.formatAdvice(fix) : addFileToCommands(fix, file, options);
+  // The offline run may need this rule ignored, and its flags must also work with `--live`.
+  const neededIgnores = ignore.filter((rule) => !options.live || rule !== 'range-includes-bigip');
   const validation = {
     ...checked,
     files: checked.files.map((file) => ({
       ...file,
       findings: file.findings.map((finding) => ({
         ...applyStrictMode(finding),
-        ...(finding.fix && { fix: addFileToCommands(finding.fix, file) }),
+        ...(finding.fix && { fix: completeCommands(finding.fix, file) }),
       })),
     })),
     notices: [
-      ...checkValidateArguments(checked, reserved, ignore).map(applyStrictMode),
+      ...checkValidateArguments(checked, reserved, neededIgnores).map(applyStrictMode),
       // The warning that `--bigip-subnet` has no effect is not made an error, because earlier releases accepted the flag with `--strict`.
       ...(reserved.length > 0 ? checkBigipSubnetFlagApplies(checked) : []),
     ],
@@ -78,9 +83,7 @@ export async function reportValidation(
   }
 
   const step =
-    options.output === 'text'
-      ? chooseStepAfterValidation(validation.files, formatRuleFlags(options))
-      : null;
+    options.output === 'text' ? chooseStepAfterValidation(validation.files, options) : null;
   if (step !== null) printNextStep(runtime, 'table', ...step);
 
   const results = [...validation.files, { findings: validation.notices }];

@@ -27,6 +27,7 @@ export function formatJsonReport(validation: ValidationResult): string {
     summary: summarizeValidation(validation),
     problems: notices.map((notice) => findingToJson(notice, null)),
     unchecked: validation.uncheckedLines ?? [],
+    live: files[0]?.notes,
   };
   return `${formatJson(document, 2)}\n`;
 }

@@ -14,15 +14,11 @@ export interface RuleFlags {
   readonly ignore?: readonly string[] | undefined;
   readonly flannel?: string | undefined;
   readonly strict?: boolean | undefined;
+  readonly live?: boolean | undefined;
 }
 
 /** Converts the flags back to shell arguments, so that a suggested command can repeat them. */
-export function formatRuleFlags({
-  bigipSubnet = [],
-  ignore = [],
-  flannel,
-  strict,
-}: RuleFlags): string[] {
+function formatRuleFlags({ bigipSubnet = [], ignore = [], flannel, strict }: RuleFlags): string[] {
   return [
     ...bigipSubnet.map((subnet) => formatShellOption('bigip-subnet', subnet)),
     ...ignore.map((rule) => formatShellOption('ignore', rule)),
@@ -31,35 +27,49 @@ export function formatRuleFlags({
   ];
 }
 
-/** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. `add` takes no file. */
-export function addFileToCommands(fix: Advice, { file, kind }: ValidatedFile): Advice {
-  if (file === '-') return fix;
+/** A leading dash would make the file name look like a flag. */
+const formatFileArgument = (file: string) => quoteShellWord(file.replace(/^-(?=.)/, './-'));
+
+/** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
+export function addFileToCommands(
+  fix: Advice,
+  { file, kind }: ValidatedFile,
+  flags: RuleFlags,
+): Advice {
   // Only `validate` can read a site that is embedded in another file, such as Helm values.
   const fileFlag = formatShellOption('file', kind === 'site' ? file : 'SITE-FILE');
-  return mapCommands(fix, (command) =>
-    command.name === 'add' ? command : { ...command, args: [...command.args, fileFlag] },
-  );
+  const ruleArguments = formatRuleFlags({ ...flags, strict: false });
+  return mapCommands(fix, (command) => {
+    const { name, args } = command;
+    if (name !== 'validate')
+      return file === '-' ? command : { ...command, args: [...args, fileFlag] };
+    // A finding names only its own subnet, but a range must avoid all given subnets.
+    const ownSubnet = flags.bigipSubnet ? [] : args.filter((argument) => argument !== '--live');
+    return citeCommand(name, '--live', formatFileArgument(file), ...ownSubnet, ...ruleArguments);
+  });
 }
 
 /**
- * Chooses the command to suggest after validating a single file: `validate --fix` if all errors can
- * be fixed automatically, or `diff` for a valid site file. Returns null in all other cases.
+ * Chooses the command to suggest after validating a single file: `validate --fix` if all errors can be fixed automatically,
+ * `validate --live` if that would guess a range, or `diff` for a valid site file. Returns null in all other cases.
  */
 export function chooseStepAfterValidation(
   files: readonly ValidatedFile[],
-  ruleArguments: readonly string[],
+  flags: RuleFlags,
 ): [command: AdvisedCommand, purpose: string] | null {
   const [file] = files;
   if (file === undefined || files.length > 1 || file.file === '-') return null;
 
   const errors = file.findings.filter(({ severity }) => severity === 'error');
-  // A leading dash would make the file name look like a flag.
-  const fileArgument = quoteShellWord(file.file.replace(/^-/, './-'));
+  const fileArgument = formatFileArgument(file.file);
   if (errors.length > 0 && errors.every(({ edits }) => edits !== undefined)) {
-    const command = citeCommand('validate', '--fix', fileArgument, ...ruleArguments);
+    const fixArguments = ['--fix', fileArgument, ...formatRuleFlags(flags)];
+    if (flags.live) return [citeCommand('validate', '--live', ...fixArguments), ''];
+
+    const command = citeCommand('validate', ...fixArguments);
     const rangeError = errors.find(({ rule }) => rule === 'range-includes-bigip');
     const [rangeCheck] = listCommands(rangeError?.fix ?? '');
-    if (rangeCheck?.name === 'add') return [command, 'only for a new cluster'];
+    if (rangeCheck?.name === 'validate') return [rangeCheck, ''];
     if (rangeError) return [command, 'if no node is outside that range'];
     return [command, 'fix the file and show the changes'];
   }

@@ -1,32 +1,22 @@
 /** Defines the result of `validate`, and the helpers that all of its output formats share. */
 
 import type { FileFinding, Severity } from '../../../core/model/finding.ts';
-import type { IgnoredFinding } from '../../../core/site/ignore.ts';
-import type {
-  CheckedConfig,
-  DocumentKind,
-  LocatedFinding,
-} from '../../../core/validate/document.ts';
-import type { OmittedCheck } from '../../../core/validate/omitted-checks.ts';
+import type { CheckedDocument } from '../../../core/validate/document.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../../../util/printable.ts';
 import { docsPageUrl } from '../../../util/project.ts';
 import type { LineIndex, Span } from '../../../util/syntax/ast.ts';
 import { withFullStop } from '../../../util/wording.ts';
 
-export interface ValidatedFile {
+/** What is known only about a file that could be read. */
+type FileDetail = 'configs' | 'notes' | 'inKubernetes' | 'omittedChecks' | 'isUnchecked';
+
+export interface ValidatedFile
+  extends Pick<CheckedDocument, 'kind' | 'findings' | 'ignored'>,
+    Partial<Pick<CheckedDocument, FileDetail>> {
   /** The file name as the user typed it, or as it was found in a folder. */
   readonly file: string;
   /** The path for CI reports. It is relative to the checkout, or absolute if the file is outside the checkout. */
   readonly path: string;
-  readonly kind: DocumentKind | null;
-  /** True if the file configures a flannel that stores its leases in Kubernetes. */
-  readonly inKubernetes?: boolean;
-  readonly configs?: readonly CheckedConfig[];
-  readonly omittedChecks?: readonly OmittedCheck[];
-  /** True if nothing in the file could be checked. */
-  readonly isUnchecked?: boolean;
-  readonly findings: readonly LocatedFinding[];
-  readonly ignored: readonly IgnoredFinding[];
   /** Null if the file could not be read. */
   readonly lines: LineIndex | null;
 }

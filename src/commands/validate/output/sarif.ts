@@ -1,4 +1,4 @@
-import type { FileFinding } from '../../../core/model/finding.ts';
+import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import type { LocatedFinding } from '../../../core/validate/document.ts';
 import { FILE_RULES } from '../../../generated/rule-ids.ts';
 import { RULE_TEXTS } from '../../../generated/rule-texts.ts';
@@ -19,13 +19,23 @@ import {
 const SCHEMA_URL =
   'https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json';
 
+/** The rules for files, and those for the live state that `--live` reports. */
+const RULES: readonly RuleId[] = [
+  ...FILE_RULES,
+  'node-outside-config',
+  'subnet-held-by-node',
+  'undeclared-reservation',
+  'range-nearly-exhausted',
+  'no-node-leases',
+];
+
 /** Describes flannel-bigip and its rules to the SARIF consumer. */
 const TOOL_DRIVER = {
   name: PROGRAM,
   version: VERSION,
   semanticVersion: VERSION,
   informationUri: START_PAGE_URL,
-  rules: FILE_RULES.map((id) => {
+  rules: RULES.map((id) => {
     const { level, summary, description, fix, markdown } = RULE_TEXTS[id];
     return {
       id,
@@ -75,7 +85,7 @@ export function formatSarifReport(validation: ValidationResult): string {
 }
 
 function findRuleIndex({ rule }: FileFinding): number {
-  return (FILE_RULES as readonly string[]).indexOf(rule);
+  return RULES.indexOf(rule);
 }
 
 /** Converts a path to a URI reference (RFC 3986). GitHub resolves relative references against the checkout. */

@@ -1,6 +1,7 @@
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import type { AdviceStyle, Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
+import { escapeUnprintable } from '../../../util/printable.ts';
 import { MAX_CONFIG_MIB } from '../../../util/syntax/ast.ts';
 import { pluralize } from '../../../util/wording.ts';
 import { describeOmittedChecks, describeUncheckedLines } from './omitted-checks.ts';
@@ -10,22 +11,25 @@ import { summarizeValidation, type ValidationResult } from './report.ts';
 export function formatTextReport(validation: ValidationResult, style: AdviceStyle): string {
   const { files, notices } = validation;
   const notes = describeUncheckedLines(validation).map((note) => wrapLine(note, style, 4));
+  const summaryLines = formatValidationSummary(validation, style).split('\n');
   return [
     ...files.flatMap(({ file, findings, lines }) =>
       findings.map((finding) => formatFileFinding(file, finding, lines, style)),
     ),
     ...notes,
     ...notices.map((notice) => formatFileFinding(null, notice, null, style)),
-    wrapLine(formatValidationSummary(validation, style), style, 2),
+    ...summaryLines.map((line) => wrapLine(line, style, 2)),
     '',
   ].join('\n');
 }
 
-/** Formats the last line of `validate`, which counts the files and findings, and says what was not checked. */
+/** Formats the summary, which counts the files and findings, and says what was not checked. `--live` adds lines about etcd. */
 export function formatValidationSummary(validation: ValidationResult, style: Style): string {
   const counts = formatCounts(validation, style);
   const omissions = describeOmittedChecks(validation);
-  return omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
+  const summary = omissions.length === 0 ? counts : `${counts}. ${omissions.join(' ')}`;
+  const etcdNotes = validation.files.flatMap(({ notes = [] }) => notes);
+  return [summary, ...etcdNotes.map(escapeUnprintable)].join('\n');
 }
 
 /** Says how many errors `--fix` cannot correct. Returns null if there are none. */
@@ -34,7 +38,9 @@ export function describeUnfixedErrors({ files }: ValidationResult): string | nul
     .flatMap(({ findings }) => findings)
     .filter(({ severity, edits }) => severity === 'error' && edits === undefined).length;
   if (count === 0) return null;
-  return `--fix cannot correct ${pluralize(count, 'error')} above. Make the changes manually, and run the command again.`;
+  // A range that `--live` has declined to write is no safer if the user copies it.
+  const action = files[0]?.notes ? 'Follow the advice' : 'Make the changes manually';
+  return `--fix cannot correct ${pluralize(count, 'error')} above. ${action}, and run the command again.`;
 }
 
 function formatCounts(validation: ValidationResult, style: Style): string {

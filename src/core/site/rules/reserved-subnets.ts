@@ -23,14 +23,13 @@ export function checkReservedSubnets(
     }
 
     const reservations = familySubnets.map((subnet) => ({ subnet, name: 'the BIG-IP', path }));
+    const checkSubnet = (subnet: Subnet) => {
+      const given = { subnet, network: range.network };
+      return checkBigipSubnet(subnet, range, path).map((finding) => ({ ...finding, given }));
+    };
     return [
       ...checkRangeExcludesBigips(reservations, range, location),
-      ...familySubnets.flatMap((subnet) =>
-        checkBigipSubnet(subnet, range, path).map((finding) => ({
-          ...finding,
-          givenSubnet: subnet,
-        })),
-      ),
+      ...familySubnets.flatMap(checkSubnet),
       ...checkSubnetOverlaps(reservations),
     ];
   });

@@ -1,0 +1,53 @@
+// `validate` loads this file, and with it etcd's code, only for `--live`.
+
+import { addRestoreAdviceForV2 } from '../../core/leases/lost-keys.ts';
+import { describeMissingConfig, suggestParentPrefix } from '../../core/leases/other-prefixes.ts';
+import { advise, citeCommand } from '../../core/model/advice.ts';
+import { CliError, usageError } from '../../core/model/errors.ts';
+import type { EtcdRead } from '../../core/model/state.ts';
+import { type ConnectionFlags, resolveEtcdAccess } from '../../engine/connect/providers.ts';
+import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
+import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
+import type { Comparer } from './jobs/files.ts';
+import { buildCluster } from './pure/live/cluster.ts';
+import { completeDocument, reviseFindings } from './pure/live/compare-file.ts';
+
+export function createComparer(flags: ConnectionFlags, runtime: Runtime): Comparer {
+  return async ({ kind, configs = [] }, fileName, { reserved = [] }) => {
+    if (configs.some(({ source }) => source.kind === 'site')) {
+      const file = formatShellOption('file', kind === 'site' ? fileName : 'SITE-FILE');
+      const fix = advise`To compare it with the live state, run ${citeCommand('diff', file)}.`;
+      throw usageError(`--live takes a network config, but ${fileName} describes a site.`, fix);
+    }
+    const networks = configs.flatMap(({ etcdNetwork }) => etcdNetwork ?? []);
+    const etcd = networks.length > 0 ? await readEtcd(flags, runtime) : undefined;
+    const cluster = etcd && buildCluster(etcd, [...reserved], networks);
+    return {
+      compareWithLeases: (findings, config) => reviseFindings(findings, config, cluster),
+      complete: (document) => completeDocument(document, cluster),
+    };
+  };
+}
+
+/** @throws CliError (exit 1) if etcd cannot be read, or has no network config under the prefix */
+async function readEtcd(flags: ConnectionFlags, runtime: Runtime): Promise<EtcdRead> {
+  const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
+    // If both stores are empty, either one leads to the error about the missing config.
+    apiIfEmpty: 'v3',
+    searchNetworks: ({ snapshot }) => snapshot.config === null,
+  });
+  const access = { ...NO_PROVIDERS, etcd: openForReading(new EtcdProvider(etcdAccess)) };
+  const { etcd } = await withProviders(access, runtime, (providers) => providers.read());
+  if (etcd.state !== 'read') throw etcd.why;
+  const { keys, other, networks } = etcd.value;
+  if (keys.snapshot.config !== null) return etcd;
+
+  const { message, fix } = describeMissingConfig(etcd);
+  const advice = other?.snapshot.config
+    ? `The other store has one. Pass --etcd-api ${other.snapshot.api}.`
+    : addRestoreAdviceForV2(`${fix}\nFor a new cluster, omit --live.`, keys.snapshot);
+  const parentAdvice = suggestParentPrefix(keys.snapshot.prefix, networks);
+  throw new CliError(message, { fix: parentAdvice ?? advice });
+}

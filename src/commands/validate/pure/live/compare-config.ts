@@ -1,0 +1,98 @@
+import {
+  includesSubnet,
+  listNewlyIncludedReservations,
+} from '../../../../core/allocation/verdict.ts';
+import { fitsNetwork, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
+import { overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
+import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
+import { getRangeBoundKeys, listRanges } from '../../../../core/flannel/network-config.ts';
+import { checkFreeSubnets } from '../../../../core/leases/free-subnets.ts';
+import { CHECK_FLANNELD_STORE } from '../../../../core/leases/other-store.ts';
+import { type FileFinding, fileError, fileWarning } from '../../../../core/model/finding.ts';
+import { createConfigLocation } from '../../../../core/site/check-network.ts';
+import type { ValidConfig } from '../../../../core/validate/lint.ts';
+import { findByFamily, type Subnet } from '../../../../util/net/address.ts';
+import { pluralize } from '../../../../util/wording.ts';
+import { checkSubnet, listHolders } from './check-subnet.ts';
+import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
+import { proposeRange, type RangeContext, suggestRange } from './suggest-range.ts';
+
+const IMPACT = 'When its flanneld restarts, each gets another subnet, which cuts off its pods.';
+const MISFIT_FIX =
+  'Check that this file, --endpoints and --prefix belong to the same cluster. If such a node no longer exists, its lease is left over, and expires within 24 hours.';
+
+/** Compares one network config with a cluster. */
+export function compareConfig(config: ValidConfig, cluster: Cluster): FileFinding[] {
+  const { network, root, leaseSubnets = [] } = config;
+  const { givenSubnets, leases, nodes, etcdConfig } = cluster;
+  const { findFieldPath } = createConfigLocation(root, '');
+  const networkPath = findFieldPath('Network') ?? '';
+
+  const findings: FileFinding[] = [];
+  let obstacle: string | null = null;
+  const misfits = listMisfits(nodes, network, fitsNetwork);
+  if (misfits.length > 0) {
+    const message = `This config's Network, SubnetLen or address families do not fit ${pluralize(misfits.length, 'node')}: ${describeLeases(misfits)}. ${IMPACT}`;
+    findings.push(fileError('node-outside-config', networkPath, message, MISFIT_FIX));
+    obstacle = 'some nodes do not fit this config. Correct that first.';
+  } else if (givenSubnets.some((subnet) => listHolders(subnet, leases).length > 0)) {
+    obstacle = "a lease with a TTL uses a BIG-IP's subnet. Correct that first.";
+  } else if (!leases.some(isNodeLease)) {
+    const message = 'No node was checked, because etcd has no lease with a TTL under this prefix.';
+    findings.push(fileWarning('no-node-leases', networkPath, message, CHECK_FLANNELD_STORE));
+    obstacle = 'etcd has no node leases. For a new cluster, omit --live.';
+  }
+
+  const otherSubnets = leaseSubnets.filter((subnet) => !includesSubnet(givenSubnets, subnet));
+  const allSubnets = [...givenSubnets, ...otherSubnets];
+  const rangeFindings = listRanges(network).flatMap((range) => {
+    const etcdRange = findByFamily(range.family, listRanges(etcdConfig));
+    const bigipSubnets = allSubnets.filter(({ family }) => family === range.family);
+    const [minKey, maxKey] = getRangeBoundKeys(range.family);
+    const hasNodeBelow = widenRangeToNodes(range, nodes).subnetMin < range.subnetMin;
+    const path = findFieldPath(hasNodeBelow ? minKey : maxKey) ?? networkPath;
+    const context = { ...cluster, network, range, path, etcdRange, bigipSubnets };
+    return checkRange(misfits.length > 0 ? { ...context, nodes: [] } : context, obstacle);
+  });
+  return [...findings, ...rangeFindings];
+}
+
+/** @param obstacle a clause that says why no range can be suggested, or null */
+function checkRange(context: RangeContext, obstacle: string | null): FileFinding[] {
+  const { range, path, nodes, leases, bigipSubnets } = context;
+  const newRange = obstacle ? range : proposeRange(context);
+  const suggestion = obstacle
+    ? { fix: `No range is suggested, because ${obstacle}` }
+    : suggestRange(newRange, context);
+
+  const findings: FileFinding[] = [];
+  for (const subnet of bigipSubnets) findings.push(...checkSubnet(subnet, suggestion, context));
+  const isInRange = (subnet: Subnet) => overlapsAllocationRange(subnet, range);
+  const outsiders = nodes.filter(({ subnets }) => !subnets.some(isInRange));
+  if (outsiders.length > 0) {
+    const message = `The allocation range excludes ${pluralize(outsiders.length, 'node')}: ${describeLeases(outsiders)}. ${IMPACT}`;
+    findings.push({ ...fileError('node-outside-config', path, message), ...suggestion });
+  }
+
+  const condition = newRange === range ? '' : ' That applies to the suggested range.';
+  for (const { rule, message, fix } of checkFreeSubnets(newRange, leases))
+    findings.push(fileWarning(rule, path, message + condition, fix));
+  return [...findings, ...checkOtherReservations(context)];
+}
+
+/** Warns about other leases without TTL that are inside only one of two ranges: the file's, and that in etcd. */
+function checkOtherReservations(context: RangeContext): FileFinding[] {
+  const { range, etcdRange, path, otherReservations } = context;
+  if (etcdRange === null) return [];
+  const leaving = listNewlyIncludedReservations(range, etcdRange, otherReservations);
+  const entering = listNewlyIncludedReservations(etcdRange, range, otherReservations);
+  const warn = (leases: Lease[], verb: string, impact: string) => {
+    const message = `Unlike the range in etcd, this range ${verb} leases without a TTL: ${describeLeases(leases)}. ${impact}`;
+    const fix = "Keep a node's subnet in the range, and pass a BIG-IP's with --bigip-subnet.";
+    return leases.length > 0 ? [fileWarning('undeclared-reservation', path, message, fix)] : [];
+  };
+  return [
+    ...warn(leaving, 'leaves out', "If one is a node's, a restart of flanneld cuts off its pods."),
+    ...warn(entering, 'includes', "If one is a BIG-IP's, only that lease protects its subnet."),
+  ];
+}

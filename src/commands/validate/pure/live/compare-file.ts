@@ -1,0 +1,74 @@
+// `validate --live` checks a file as it does offline, but replaces every verdict on an allocation range that was made without the leases.
+
+import { advise } from '../../../../core/model/advice.ts';
+import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
+import type { CheckedConfig, CheckedDocument } from '../../../../core/validate/document.ts';
+import type { LocatedFinding, ValidConfig } from '../../../../core/validate/lint.ts';
+import { findConfigStart } from '../../../../core/validate/omitted-checks.ts';
+import { pluralize } from '../../../../util/wording.ts';
+import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
+import { compareConfig } from './compare-config.ts';
+
+const NOT_COMPARED = 'This config was not compared with the leases';
+const NOTHING_COMPARED = fileError(
+  'no-network-config',
+  '',
+  'No network config in this file could be compared with etcd.',
+  'Pass a file with the valid and literal config that is written to this etcd, or omit --live.',
+);
+
+/** Replaces the offline findings about a config's range. A config that is not compared keeps them, but gets no range. */
+export function reviseFindings(offline: FileFinding[], config: ValidConfig, cluster?: Cluster) {
+  const isAboutRange = ({ rule }: FileFinding) => rule === 'range-includes-bigip';
+  const otherFindings = offline.filter((finding) => !isAboutRange(finding));
+  if (cluster?.usesConfig(config.network) && !config.doubt)
+    return [...otherFindings, ...compareConfig(config, cluster)];
+
+  const fix = `${NOT_COMPARED}, so no range is suggested.`;
+  const withoutRange = ({ correction: _, ...finding }: FileFinding) => ({ ...finding, fix });
+  return [...otherFindings, ...offline.filter(isAboutRange).map(withoutRange)];
+}
+
+/** Adds to a file's final result what was compared, and what was not. */
+export function completeDocument(document: CheckedDocument, cluster?: Cluster): CheckedDocument {
+  const { configs = [], uncheckedParts: offlineParts = [] } = document;
+  const omitted = configs.filter(
+    ({ etcdNetwork }) => !etcdNetwork || !cluster?.usesConfig(etcdNetwork),
+  );
+  const uncheckedParts = [...offlineParts, ...omitted.flatMap(explainOmission)];
+  const findings = document.findings.map(explainAutomaticFix);
+  if (cluster === undefined || omitted.length === configs.length)
+    return { ...document, uncheckedParts, findings: [...findings, NOTHING_COMPARED] };
+
+  // An error about a given subnet may still be dropped, if that subnet is for another network.
+  const isValid = findings.every(({ severity, given }) => severity !== 'error' || given);
+  const notes = [`Compared with ${cluster.at}.`, ...(isValid ? describePass(cluster) : [])];
+  return { ...document, uncheckedParts, findings, notes };
+}
+
+function explainAutomaticFix(finding: LocatedFinding): LocatedFinding {
+  if (!finding.correction || !('fields' in finding.correction)) return finding;
+  const explanation = finding.edits
+    ? '--fix can write it to the file.'
+    : '--fix does not write it, because a key is misspelled or duplicated, or this text cannot be edited safely.';
+  return { ...finding, fix: advise`${finding.fix ?? ''} ${explanation}` };
+}
+
+/** Says why a config was not compared, unless the offline result already lists it as not checked. */
+function explainOmission({ source, etcdNetwork, isUnchecked }: CheckedConfig) {
+  if (isUnchecked || source.doubt) return [];
+  let cause = etcdNetwork ? 'its network does not overlap the one in etcd' : 'it has errors';
+  if (source.inKubernetes) cause = 'its flannel stores its leases in Kubernetes';
+  return { span: findConfigStart(source), reason: `${NOT_COMPARED}, because ${cause}.` };
+}
+
+function describePass({ nodes, etcdConfig }: Cluster): string[] {
+  const kept = `Checked ${pluralize(nodes.length, 'node')}. With this file, every node keeps its subnet.`;
+  const notes = nodes.length > 0 ? [kept] : [];
+  if (etcdConfig === null)
+    return [...notes, 'The network config in etcd is invalid, so only the leases were used.'];
+
+  const excluded = listMisfits(nodes, etcdConfig);
+  const reminder = `The network config in etcd still excludes ${pluralize(excluded.length, 'node')}: ${describeLeases(excluded)}. Write this file to etcd before flanneld restarts there, or those pods will be cut off.`;
+  return excluded.length > 0 ? [...notes, reminder] : notes;
+}
