@@ -42,6 +42,8 @@ const IMAGE_RATIO_LIMIT = { image: RELEASE_RATIO_LIMIT };
 const LATENCY_LIMITS = { 'npm command': RELEASE_RATIO_LIMIT, image: RELEASE_RATIO_LIMIT };
 /** This leaves a margin below the limit of 256 MiB that the manifests set. */
 const IMAGE_MEMORY_LIMIT = { image: { limit: 235, unit: 'MB' } };
+/** The last release whose `validate` had no code for etcd. */
+const OFFLINE_VALIDATE_RELEASE = '0.14.4';
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
 
 const { values: options, positionals } = parseArgs({
@@ -95,10 +97,15 @@ function printMemory(title, megabytes, limit) {
 function printDurationRatio(
   title,
   command,
-  { reference, limit, referenceName = formatCommand(reference), runs = DEFAULT_RUNS },
+  {
+    reference,
+    limit,
+    referenceName = formatCommand(reference),
+    runs = DEFAULT_RUNS,
+    // `diff` exits with status 2 when it finds changes.
+    exitCodes: expectedExitCodes = [0, 2],
+  },
 ) {
-  // `diff` exits with status 2 when it finds changes.
-  const expectedExitCodes = [0, 2];
   const durations = [];
   const referenceDurations = [];
   for (let run = 0; run < runs; run++) {
@@ -419,6 +426,39 @@ async function printEtcdBenchmarks(endpoint) {
   printPeakMemory(`npm build: list, ${LEASE_COUNT} leases: memory`, list);
 }
 
+/** Prints what `--live` costs `validate`: without that flag against an earlier release, and with it against `list`. */
+async function printValidationCost() {
+  const subnet = ['--bigip-subnet', '10.244.100.0/24'];
+  const offline = ['validate', path.join(root, 'examples/net-conf.json'), ...subnet];
+  printDurationRatio('npm build: validate, network config', [...npmBuild, ...offline], {
+    reference: [...(await prepareRelease(OFFLINE_VALIDATE_RELEASE)), ...offline],
+    referenceName: `that of ${OFFLINE_VALIDATE_RELEASE}`,
+    limit: 1.1,
+    runs: 31,
+  });
+
+  const etcd = await startEtcd(mkdtempSync(path.join(folder, 'validate-')));
+  try {
+    await writeLeases(etcd.endpoint, 0, LEASE_COUNT);
+    // The range includes the BIG-IP's subnet and excludes half of the nodes, so each run has to find a new one.
+    const config = { Network: '10.0.0.0/8', SubnetMin: '10.55.0.0', Backend: { Type: 'vxlan' } };
+    writeFileSync(path.join(folder, 'net-conf.json'), JSON.stringify(config));
+    const connection = ['--etcd-api', 'v3', '--endpoints', etcd.endpoint];
+    const live = [...npmBuild, 'validate', '--live', 'net-conf.json', ...subnet, ...connection];
+    const list = [...npmBuild, 'list', ...connection];
+
+    const title = `npm build: validate --live, ${LEASE_COUNT} leases`;
+    const comparison = { reference: list, referenceName: 'list', limit: 1.25, exitCodes: [0, 3] };
+    printDurationRatio(title, live, comparison);
+    printDurationRatio('  with --fix --dry-run', [...live, '--fix', '--dry-run'], comparison);
+    const megabytes = measurePeakMegabytes(live);
+    const description = `list (${megabytes.toFixed(0)} MB)`;
+    printRatio('  peak memory', megabytes / measurePeakMegabytes(list), description, 1.25);
+  } finally {
+    etcd.stop();
+  }
+}
+
 /** Runs a benchmark that needs a real API server, unless kube-apiserver is not installed. */
 async function runIfApiServerIsInstalled(printBenchmark) {
   addCondaProgramsToPath();
@@ -474,6 +514,7 @@ async function printAllBenchmarks() {
   await printNodeListCost();
   await printPollingLoad();
   printStartupBenchmarks();
+  await printValidationCost();
   const etcd = await startEtcd(folder);
   try {
     await printEtcdBenchmarks(etcd.endpoint);
@@ -492,6 +533,7 @@ const BENCHMARKS_BY_NAME = new Map([
   ['publications', () => runIfApiServerIsInstalled(printPublicationCost)],
   ['node-list', printNodeListCost],
   ['polling', printPollingLoad],
+  ['validate', printValidationCost],
 ]);
 
 try {

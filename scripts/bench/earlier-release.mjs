@@ -5,6 +5,7 @@ import { buildCommit } from '../lib/build-commit.mjs';
 
 const COMMITS_BY_VERSION = {
   '0.14.1': '511ef9c4eee2146d0d29bbac45e5b1e012dedd59',
+  '0.14.4': '45163a88e820cae1afc1f5d664fb47e7aa40238d',
 };
 
 /**
