@@ -18,6 +18,8 @@ export interface Cluster {
   readonly file?: string;
   /** Further leases with a TTL, by name. */
   readonly otherNodes?: Readonly<Record<string, string>>;
+  /** Further keys without a TTL, by name. */
+  readonly otherKeys?: Readonly<Record<string, string>>;
 }
 
 export const subnetOf = (octet: number) => `10.244.${octet}.0/24`;
@@ -46,7 +48,7 @@ export function createWorkspace(cluster: Cluster, fileName = 'net-conf.json') {
   const toKeys = (octets: readonly number[], getValue: (octet: number) => string) =>
     Object.fromEntries(octets.map((octet) => [`subnets/10.244.${octet}.0-24`, getValue(octet)]));
   const store = storeWith(
-    { config, ...toKeys(reserved, () => LEASE_VALUE) },
+    { config, ...toKeys(reserved, () => LEASE_VALUE), ...cluster.otherKeys },
     { ...toKeys(nodes, leaseOfNode), ...otherNodes },
   );
   const cwd = temporaryFolder({ [fileName]: file, 'store.json': store });

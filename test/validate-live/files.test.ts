@@ -51,6 +51,34 @@ describe('a script', () => {
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
+  it.each([
+    'etcdctl put /coreos.com/network/config "$(cat net-conf.json)"',
+    put('/coreos.com/network/config', '{"Network":"10.244.0.0/16",}'),
+  ])('gets no range from --fix beside %s', async (otherWrite) => {
+    const file = script(otherWrite, put('/staging/network/config', WIDE_CONFIG));
+    const workspace = createWorkspace({ nodes: NODES, file }, 'setup.sh');
+    expect((await workspace.validate(`${BIGIP} --fix`)).text).toContain('several configs');
+    expect(workspace.isFileUnchanged()).toBe(true);
+  });
+
+  it('gets a range from --fix if its only config reaches etcdctl through a file', async () => {
+    const write = 'etcdctl put /coreos.com/network/config "$(cat config.json)"';
+    const file = script("cat > config.json <<'EOF'", WIDE_CONFIG, 'EOF', write);
+    const { validate, readFile } = createWorkspace({ nodes: NODES, file }, 'setup.sh');
+    expect((await validate(`${BIGIP} --fix`)).code).toBe(0);
+    expect(readFile()).toContain('"SubnetMax": "10.244.59.0"');
+  });
+
+  it('gets no range from --fix that includes its own lease before etcd has it', async () => {
+    const file = script(
+      put('/coreos.com/network/config', configOf([1, 59])),
+      put('/coreos.com/network/subnets/10.244.60.0-24', LEASE_VALUE),
+    );
+    const workspace = createWorkspace({ nodes: [23, 88], file }, 'setup.sh');
+    expect((await workspace.validate('--bigip-subnet 10.244.200.0/24 --fix')).code).toBe(3);
+    expect(workspace.isFileUnchanged()).toBe(true);
+  });
+
   it("gets a range only for etcd's network, and names the other config", async () => {
     const staging = inNetwork(WIDE_CONFIG, '10.80');
     const file = twoNetworks(WIDE_CONFIG, staging);
@@ -121,7 +149,7 @@ describe('--fix', () => {
   it('leaves the range while a misspelled key may be meant to set it', async () => {
     const file = WIDE_CONFIG.replace('{', '{"SubnetMx":"10.244.59.0",');
     const workspace = createWorkspace({ nodes: NODES, file });
-    expect((await workspace.validate(`${BIGIP} --fix`)).text).toMatch(/does not write.*misspelled/);
+    expect((await workspace.validate(`${BIGIP} --fix`)).text).toMatch(/cannot write.*misspelled/);
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
@@ -188,8 +216,10 @@ describe('the command line', () => {
     });
   });
 
-  it('changes no file if etcd is unreachable', async () => {
-    const file = WIDE_CONFIG.replace('0.0/16', '0.7/16');
+  it.each([
+    WIDE_CONFIG.replace('0.0/16', '0.7/16'),
+    WIDE_CONFIG.replace('"Network"', '"SubnetLen":"24","network"'),
+  ])('does not change %s if etcd is unreachable', async (file) => {
     const { run, isFileUnchanged } = createWorkspace({ nodes: NODES, file });
     expect(await run(`validate --live net-conf.json --fix ${BIGIP} ${UNREACHABLE}`)).toEndWith(1);
     expect(isFileUnchanged()).toBe(true);
@@ -218,6 +248,13 @@ describe('every format', () => {
       expect(stdout + stderr).toContain('store.json');
     },
   );
+
+  it('an ignored offline finding names the file in its command', async () => {
+    const line = `validate net-conf.json ${BIGIP} --ignore range-includes-bigip -o json`;
+    expect(await createWorkspace({ nodes: NODES }).run(line)).toEndWith(0, {
+      stdout: [`validate --live net-conf.json ${BIGIP}`],
+    });
+  });
 
   it('SARIF describes the rule of each result', async () => {
     const { stdout } = await createWorkspace(FAILING).run(`${LINE} sarif`);

@@ -1,3 +1,5 @@
+import { appendFileSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { WIDE_CONFIG } from '../add/keys.ts';
 import { configOf, createWorkspace, leaseOfNode, readRange, subnetOf } from './cluster.ts';
@@ -122,12 +124,18 @@ describe('nodes outside the range', () => {
   });
 });
 
-describe('nodes that no range can include', () => {
+describe('the network and its address families', () => {
   const dualStack = (extraKeys = '') =>
     WIDE_CONFIG.replace('{', `{"EnableIPv6":true,"IPv6Network":"fd00:10::/56",${extraKeys}`);
+  const dualStackLease = (octet: number) =>
+    JSON.stringify({
+      ...JSON.parse(leaseOfNode(octet)),
+      PublicIPv6: `fd01::${octet}`,
+      BackendV6Data: { VNI: 1, VtepMAC: `5a:7d:2e:91:0d:${octet}` },
+    });
   const dualStackNodes = (...octets: number[]) =>
     Object.fromEntries(
-      octets.map((n) => [`subnets/10.244.${n}.0-24&fd00:10:0:${n}::-64`, leaseOfNode(n)]),
+      octets.map((n) => [`subnets/10.244.${n}.0-24&fd00:10:0:${n}::-64`, dualStackLease(n)]),
     );
   const DUAL_STACK_CLUSTER = { nodes: [], otherNodes: dualStackNodes(23, 41), config: dualStack() };
 
@@ -136,7 +144,7 @@ describe('nodes that no range can include', () => {
     ['SubnetLen', { nodes: [23], file: WIDE_CONFIG.replace('{', '{"SubnetLen":25,') }],
     ['IPv6 that is turned on', { nodes: [23], file: dualStack() }],
     ['IPv6 that is turned off', { ...DUAL_STACK_CLUSTER, file: WIDE_CONFIG }],
-  ])('get an error without a range: %s', async (_, cluster) => {
+  ])('a node that does not fit gets an error without a range: %s', async (_, cluster) => {
     const workspace = createWorkspace(cluster);
     const { rules, text, report } = await workspace.validate(`${bigip(60)} --fix`);
     expect(rules.filter((rule) => rule === NODE_ERROR)).toHaveLength(1);
@@ -146,7 +154,7 @@ describe('nodes that no range can include', () => {
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
-  it('are not the nodes of a dual-stack network, which gets both ranges', async () => {
+  it('a dual-stack network gets both ranges', async () => {
     const { validate, readFile } = createWorkspace(DUAL_STACK_CLUSTER);
     const result = await validate(`--fix ${bigip(60)},fd00:10:0:60::/64`);
     expect(result).toMatchObject({ code: 0, rules: [] });
@@ -156,11 +164,36 @@ describe('nodes that no range can include', () => {
     });
   });
 
-  it('a dual-stack lease is left to init, which gets no network config as its file', async () => {
-    const { run } = createWorkspace(DUAL_STACK_CLUSTER);
-    const { stdout } = await run(`validate --live -f net-conf.json ${bigip(30)}`);
-    expect(stdout).toContain('flannel-bigip init');
+  it('a dual-stack BIG-IP between nodes gets its lease as advised', async () => {
+    const { run, cwd, validate } = createWorkspace(DUAL_STACK_CLUSTER);
+    const flags = `${bigip(30)},fd00:10:0:30::/64`;
+    const { stdout } = await run(`validate --live -f net-conf.json ${flags}`);
     expect(stdout).not.toMatch(/flannel-bigip add|--file/);
+
+    const [, init = ''] = /^ +flannel-bigip (init .*)/m.exec(stdout) ?? [];
+    expect(await run(`${init} --yes`)).toEndWith(0);
+    appendFileSync(
+      path.join(cwd, 'flannel-bigip.yaml'),
+      `bigips:
+  - { name: bigip-1, subnet: 10.244.30.0/24, publicIP: 10.1.10.245, vtepMAC: "00:0c:29:2e:db:2e",
+      ipv6Subnet: "fd00:10:0:30::/64", publicIPv6: "fd01::245", vtepMACv6: "00:0c:29:2e:db:2f" }
+ignore: [{ rule: range-includes-bigip, reason: Nodes are on both sides. }]
+`,
+    );
+    expect(await run('apply --yes')).toEndWith(0, { stdout: ['1 change'] });
+    expect(await validate(`${flags} ${IGNORE}`)).toMatchObject({ code: 0, rules: [] });
+  });
+
+  it("the IPv6 half of a BIG-IP's lease is watched if only its IPv4 subnet is given", async () => {
+    const cluster = {
+      ...DUAL_STACK_CLUSTER,
+      config: dualStack('"SubnetMax":"10.244.59.0","IPv6SubnetMax":"fd00:10:0:5f::",'),
+      file: dualStack('"SubnetMax":"10.244.59.0",'),
+      otherKeys: { 'subnets/10.244.60.0-24&fd00:10:0:60::-64': dualStackLease(60) },
+    };
+    const { rules, text } = await createWorkspace(cluster).validate(bigip(60));
+    expect(rules).toEqual(['warning undeclared-reservation']);
+    expect(text).toContain('fd00:10:0:60::/64');
   });
 
   it("an IPv6 range is not written without the BIG-IP's IPv6 subnet", async () => {

@@ -88,7 +88,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
     expect(readRange(readFile())).toEqual(range);
     expect(screen).toContain(`Compared with etcd ${api} at ${etcd.endpoints[0]}`);
     expect(screen).toContain(
-      `Checked ${cluster.nodes.length} nodes. With this file, every node keeps`,
+      `Checked ${cluster.nodes.length} nodes. With the compared config, every node keeps`,
     );
     expect(screen.includes('before flanneld restarts')).toBe(cluster.range !== undefined);
 
@@ -189,7 +189,8 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       async (flags) => {
         const add = await prepareAdd({ bigip: 100, nodes: [7, 23, 161], range: [1, 120] });
         const { screen } = await add(`--dry-run ${flags}`);
-        const leaseFlag = extract(/write the BIG-IP's lease first: pass (--[\w-]+)/, screen);
+        expect(screen).toContain('write the lease first');
+        const leaseFlag = extract(/(?:pass|in a run with) (--keep-range)/, screen);
 
         const lease = await add(`--yes ${leaseFlag}`);
         expect(lease.code).toBe(0);

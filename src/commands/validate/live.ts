@@ -14,16 +14,18 @@ import type { Comparer } from './jobs/files.ts';
 import { buildCluster } from './pure/live/cluster.ts';
 import { completeDocument, reviseFindings } from './pure/live/compare-file.ts';
 
-export function createComparer(flags: ConnectionFlags, runtime: Runtime): Comparer {
+type LiveFlags = ConnectionFlags & { readonly fix?: boolean | undefined };
+
+export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
   return async ({ kind, configs = [] }, fileName, { reserved = [] }) => {
     if (configs.some(({ source }) => source.kind === 'site')) {
       const file = formatShellOption('file', kind === 'site' ? fileName : 'SITE-FILE');
       const fix = advise`To compare it with the live state, run ${citeCommand('diff', file)}.`;
       throw usageError(`--live takes a network config, but ${fileName} describes a site.`, fix);
     }
-    const networks = configs.flatMap(({ etcdNetwork }) => etcdNetwork ?? []);
-    const etcd = networks.length > 0 ? await readEtcd(flags, runtime) : undefined;
-    const cluster = etcd && buildCluster(etcd, [...reserved], networks);
+    const needsEtcd = flags.fix || configs.some(({ etcdNetwork }) => etcdNetwork);
+    const etcd = needsEtcd ? await readEtcd(flags, runtime) : undefined;
+    const cluster = etcd && buildCluster(etcd, [...reserved], [...configs]);
     return {
       compareWithLeases: (findings, config) => reviseFindings(findings, config, cluster),
       complete: (document) => completeDocument(document, cluster),

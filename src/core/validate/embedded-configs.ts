@@ -48,6 +48,8 @@ export interface EmbeddedConfig {
   readonly isForRecentFlannel?: boolean;
   /** The subnets of the BIG-IP leases that the same file writes to etcd. */
   readonly leaseSubnets?: readonly Subnet[];
+  /** True if the file has one write of a config to etcd, and one JSON text for it. */
+  readonly hasOnlyWrite?: boolean;
   /** Set if flannel may get something other than this text. */
   readonly doubt?: Doubt | undefined;
   /** True if the error in `parsed` comes from the shell's syntax, whatever the values of the variables are. */
@@ -124,9 +126,9 @@ export function findEmbeddedConfigs(
     jsonConfigs.length === 1 && configWrites.length === 1 ? configWrites[0] : undefined;
   const configsWithLeases = configs.map((config) => {
     const write = soleWrite ?? configWrites.find(({ value }) => value === config.excerpt);
-    return write
-      ? { ...config, leaseSubnets: listBigipLeaseSubnets(writes, write.prefix) }
-      : config;
+    if (write === undefined) return config;
+    const leaseSubnets = listBigipLeaseSubnets(writes, write.prefix);
+    return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
   return { configs: configsWithLeases, curlRequests };
 }

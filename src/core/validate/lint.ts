@@ -197,8 +197,8 @@ function runNetworkRules(
     ...(config ? checkRangeExcludesScriptLeases(otherLeaseSubnets, config, root) : []),
     ...(inKubernetes ? checkUnusedAllocationKeys(root) : []),
   ];
-  if (config && options.compareWithLeases && !inKubernetes)
-    findings = options.compareWithLeases(findings, { ...source, network: config, root });
+  const valid = config && { ...source, network: config, root, leaseSubnets: otherLeaseSubnets };
+  if (valid && !inKubernetes) findings = options.compareWithLeases?.(findings, valid) ?? findings;
 
   const ignoreEntries = ignore.map((rule) => ({ rule, place: null, reason: '--ignore', path: '' }));
   const { findings: reported, ignored } = selectReportedFindings(findings, ignoreEntries, root);

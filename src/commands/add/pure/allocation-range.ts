@@ -15,8 +15,6 @@ import { createRefusal } from './refusal.ts';
 import type { AddRequest } from './request.ts';
 
 const RULE = 'range-includes-bigip';
-const WRITE_LEASE_FIRST =
-  "write the BIG-IP's lease first: pass --keep-range, and neither --subnet-min nor --subnet-max.";
 
 export function getRequestedBounds({ subnetMin, subnetMax }: AddRequest): RangeBounds {
   return { ...(subnetMin && { SubnetMin: subnetMin }), ...(subnetMax && { SubnetMax: subnetMax }) };
@@ -69,7 +67,7 @@ export function checkSubnetIsExcluded(
   }
   if (kind === 'between-nodes') {
     const message = `The subnet lies between the subnets of nodes. ${describeEnclosedSubnets([subnet])}`;
-    const fix = `${suggestWorkingSubnet(range, otherLeases)} ${NEW_SELF_IP_ADVICE} To keep ${formatSubnet(subnet)}, ${WRITE_LEASE_FIRST}`;
+    const fix = `${suggestWorkingSubnet(range, otherLeases)} ${NEW_SELF_IP_ADVICE} To keep ${formatSubnet(subnet)}, pass --keep-range, which writes only the lease. If you also need --subnet-min or --subnet-max, write the lease first, and pass those in a second run.`;
     return createRefusal(RULE, message, fix);
   }
   const message = `The allocation range would be ${formatRangeBounds(range)}, so flannel could allocate ${formatSubnet(subnet)} to a node.`;
@@ -97,5 +95,5 @@ export function adviseOnWidening(
   const widening = `run add with ${flags.join(' ')}, and without --keep-range.`;
   if (hasLease || !isBetweenNodes(subnet, range, otherLeases))
     return `To widen the range, ${widening}`;
-  return `A wider range would include ${formatSubnet(subnet)}, so ${WRITE_LEASE_FIRST} Then ${widening}`;
+  return `A range with every node includes ${formatSubnet(subnet)}, so write the lease first, in a run with --keep-range. Once the lease exists, ${widening}`;
 }

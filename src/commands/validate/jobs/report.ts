@@ -1,4 +1,3 @@
-import type { Advice } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
@@ -44,18 +43,19 @@ export async function reportValidation(
       ? { ...finding, severity: 'error' }
       : finding;
   // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
-  const completeCommands = (fix: Advice, file: ValidatedFile) =>
-    options.live ? runtime.formatAdvice(fix) : addFileToCommands(fix, file, options);
+  const completeFix = <F extends FileFinding>(finding: F, file: ValidatedFile): F => {
+    if (finding.fix === undefined) return finding;
+    if (options.live) return { ...finding, fix: runtime.formatAdvice(finding.fix) };
+    return { ...finding, fix: addFileToCommands(finding.fix, file, options) };
+  };
   // The offline run may need this rule ignored, and its flags must also work with `--live`.
   const neededIgnores = ignore.filter((rule) => !options.live || rule !== 'range-includes-bigip');
   const validation = {
     ...checked,
     files: checked.files.map((file) => ({
       ...file,
-      findings: file.findings.map((finding) => ({
-        ...applyStrictMode(finding),
-        ...(finding.fix && { fix: completeCommands(finding.fix, file) }),
-      })),
+      findings: file.findings.map((finding) => completeFix(applyStrictMode(finding), file)),
+      ignored: file.ignored.map((item) => ({ ...item, finding: completeFix(item.finding, file) })),
     })),
     notices: [
       ...checkValidateArguments(checked, reserved, neededIgnores).map(applyStrictMode),

@@ -23,13 +23,13 @@ export function checkReservedSubnets(
     }
 
     const reservations = familySubnets.map((subnet) => ({ subnet, name: 'the BIG-IP', path }));
-    const checkSubnet = (subnet: Subnet) => {
+    const checkGivenSubnet = (subnet: Subnet) => {
       const given = { subnet, network: range.network };
       return checkBigipSubnet(subnet, range, path).map((finding) => ({ ...finding, given }));
     };
     return [
       ...checkRangeExcludesBigips(reservations, range, location),
-      ...familySubnets.flatMap(checkSubnet),
+      ...familySubnets.flatMap(checkGivenSubnet),
       ...checkSubnetOverlaps(reservations),
     ];
   });

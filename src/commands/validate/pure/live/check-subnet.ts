@@ -14,10 +14,10 @@ import type { RangeContext, Suggestion } from './suggest-range.ts';
 const RULE = 'range-includes-bigip';
 const ADD_FLAGS = '--keep-range --public-ip IP --vtep-mac MAC';
 
-/** Lists the leases with a TTL that overlap a subnet. */
-export function listHolders(subnet: Subnet, leases: readonly Lease[]): Lease[] {
+/** Finds a lease with a TTL that overlaps a subnet. */
+export function findHolder(subnet: Subnet, leases: readonly Lease[]): Lease | undefined {
   const overlaps = ({ subnets }: Lease) => subnets.some((held) => subnetsOverlap(held, subnet));
-  return leases.filter(isNodeLease).filter(overlaps);
+  return leases.filter(isNodeLease).find(overlaps);
 }
 
 /** Reports a BIG-IP's subnet that a node has, or could get. Only the warning about a subnet that its lease protects can be ignored. */
@@ -39,9 +39,9 @@ function judgeSubnet(subnet: Subnet, suggestion: Suggestion, context: RangeConte
   const isIncluded = isBigipSubnetInRange(subnet, range);
   const writeLease = adviseWritingLease(subnet, context);
 
-  const holders = listHolders(subnet, leases);
-  if (holders.length > 0) {
-    const message = `The lease ${describeLeases(holders)} uses ${subject}, and has a TTL, as the leases of nodes do.`;
+  const holder = findHolder(subnet, leases);
+  if (holder !== undefined) {
+    const message = `The lease ${describeLeases([holder])} uses ${subject}, and has a TTL, as the leases of nodes do.`;
     const fix = advise`If that IP is a node's, check --bigip-subnet, or ${adviseOtherSubnet(context)} If it is the BIG-IP's own, replace it with a lease without TTL. ${writeLease}`;
     return fileError(isIncluded ? RULE : 'subnet-held-by-node', path, message, fix);
   }
@@ -63,9 +63,9 @@ function judgeSubnet(subnet: Subnet, suggestion: Suggestion, context: RangeConte
 }
 
 function adviseWritingLease(subnet: Subnet, { network }: RangeContext): Advice {
-  const init = citeCommand('init', '--bigip https://BIGIP-ADDRESS');
+  const init = citeCommand('init', '--from-live');
   if (network.ipv6 !== null)
-    return advise`A dual-stack lease needs a site file. Once the tunnel has its self IPs, create the file with this command, and apply it:${onOwnLine(init)}`;
+    return advise`A dual-stack lease needs a site file. Create one with the command below. Enter the BIG-IP with both of its subnets under bigips, and the rule ${RULE} under ignore. Then apply that file.${onOwnLine(init)}`;
   const add = citeCommand('add', formatSubnet(subnet), ADD_FLAGS);
   return advise`Run this command with the local address and the MAC of the BIG-IP's tunnel:${onOwnLine(add)}`;
 }

@@ -8,6 +8,7 @@ import {
 } from '../../../../core/flannel/network-config.ts';
 import { formatPublicIpNote } from '../../../../core/leases/rules.ts';
 import type { EtcdRead } from '../../../../core/model/state.ts';
+import type { CheckedConfig } from '../../../../core/validate/document.ts';
 import {
   findByFamily,
   formatSubnet,
@@ -19,11 +20,13 @@ import { truncatedList } from '../../../../util/wording.ts';
 /** What etcd and `--bigip-subnet` tell about a cluster, and which configs of a file may be meant for it. */
 export type Cluster = ReturnType<typeof buildCluster>;
 
-export function buildCluster(etcd: EtcdRead, givenSubnets: Subnet[], configs: NetworkConfig[]) {
+export function buildCluster(etcd: EtcdRead, givenSubnets: Subnet[], configs: CheckedConfig[]) {
   const { keys } = etcd.value;
   const leases: Lease[] = keys.leases.filter(({ subnets }) => subnets.length > 0);
   const isGiven = (subnet: Subnet) => includesSubnet(givenSubnets, subnet);
-  const otherLeases = leases.filter(({ subnets }) => !subnets.some(isGiven));
+  const reservations = leases
+    .filter((lease) => !isNodeLease(lease))
+    .map((lease) => ({ ...lease, subnets: lease.subnets.filter((subnet) => !isGiven(subnet)) }));
 
   // If the config in etcd is invalid, the leases show which network it is.
   const etcdSubnets = keys.config
@@ -32,17 +35,20 @@ export function buildCluster(etcd: EtcdRead, givenSubnets: Subnet[], configs: Ne
   const overlapsEtcd = (cidr: Subnet) => etcdSubnets.some((subnet) => subnetsOverlap(subnet, cidr));
   const usesConfig = (config: NetworkConfig) =>
     configs.length === 1 || listNetworks(config).some(overlapsEtcd);
+  // A config with unknown values may be this cluster's too, unless it only stands for the write of a literal one.
+  const mayBeUsed = ({ etcdNetwork, source }: CheckedConfig) =>
+    etcdNetwork ? usesConfig(etcdNetwork) : !source.inKubernetes && !source.hasOnlyWrite;
   return {
     at: etcd.at,
     etcdConfig: keys.config,
     givenSubnets,
     leases,
     /** The leases with a TTL. One that has a given subnet is omitted, because it may be a BIG-IP's. */
-    nodes: otherLeases.filter(isNodeLease),
-    /** The leases without TTL that have no given subnet. Each may be a node's, or another BIG-IP's. */
-    otherReservations: otherLeases.filter((lease) => !isNodeLease(lease)),
+    nodes: leases.filter((lease) => isNodeLease(lease) && !lease.subnets.some(isGiven)),
+    /** The leases without TTL, reduced to the subnets that were not given. Each may be a node's, or another BIG-IP's. */
+    otherReservations: reservations,
     usesConfig,
-    configCount: configs.filter(usesConfig).length,
+    configCount: configs.filter(mayBeUsed).length,
   };
 }
 

@@ -1,7 +1,4 @@
-import {
-  includesSubnet,
-  listNewlyIncludedReservations,
-} from '../../../../core/allocation/verdict.ts';
+import { listNewlyIncludedReservations } from '../../../../core/allocation/verdict.ts';
 import { fitsNetwork, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
 import { overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
@@ -13,11 +10,12 @@ import { createConfigLocation } from '../../../../core/site/check-network.ts';
 import type { ValidConfig } from '../../../../core/validate/lint.ts';
 import { findByFamily, type Subnet } from '../../../../util/net/address.ts';
 import { pluralize } from '../../../../util/wording.ts';
-import { checkSubnet, listHolders } from './check-subnet.ts';
+import { checkSubnet, findHolder } from './check-subnet.ts';
 import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
 import { proposeRange, type RangeContext, suggestRange } from './suggest-range.ts';
 
-const IMPACT = 'When its flanneld restarts, each gets another subnet, which cuts off its pods.';
+const IMPACT =
+  'Such a node gets another subnet when its flanneld restarts, which cuts off its pods.';
 const MISFIT_FIX =
   'Check that this file, --endpoints and --prefix belong to the same cluster. If such a node no longer exists, its lease is left over, and expires within 24 hours.';
 
@@ -35,16 +33,16 @@ export function compareConfig(config: ValidConfig, cluster: Cluster): FileFindin
     const message = `This config's Network, SubnetLen or address families do not fit ${pluralize(misfits.length, 'node')}: ${describeLeases(misfits)}. ${IMPACT}`;
     findings.push(fileError('node-outside-config', networkPath, message, MISFIT_FIX));
     obstacle = 'some nodes do not fit this config. Correct that first.';
-  } else if (givenSubnets.some((subnet) => listHolders(subnet, leases).length > 0)) {
+  } else if (givenSubnets.some((subnet) => findHolder(subnet, leases))) {
     obstacle = "a lease with a TTL uses a BIG-IP's subnet. Correct that first.";
   } else if (!leases.some(isNodeLease)) {
     const message = 'No node was checked, because etcd has no lease with a TTL under this prefix.';
     findings.push(fileWarning('no-node-leases', networkPath, message, CHECK_FLANNELD_STORE));
-    obstacle = 'etcd has no node leases. For a new cluster, omit --live.';
+    obstacle =
+      "only a lease with a TTL is known to be a node's. Omit --live only if the cluster has no nodes yet.";
   }
 
-  const otherSubnets = leaseSubnets.filter((subnet) => !includesSubnet(givenSubnets, subnet));
-  const allSubnets = [...givenSubnets, ...otherSubnets];
+  const allSubnets = [...givenSubnets, ...leaseSubnets];
   const rangeFindings = listRanges(network).flatMap((range) => {
     const etcdRange = findByFamily(range.family, listRanges(etcdConfig));
     const bigipSubnets = allSubnets.filter(({ family }) => family === range.family);

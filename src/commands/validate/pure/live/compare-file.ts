@@ -41,7 +41,9 @@ export function completeDocument(document: CheckedDocument, cluster?: Cluster): 
     return { ...document, uncheckedParts, findings: [...findings, NOTHING_COMPARED] };
 
   // An error about a given subnet may still be dropped, if that subnet is for another network.
-  const isValid = findings.every(({ severity, given }) => severity !== 'error' || given);
+  const isValid = findings.every(
+    ({ severity, given }) => severity !== 'error' || (given && omitted.length > 0),
+  );
   const notes = [`Compared with ${cluster.at}.`, ...(isValid ? describePass(cluster) : [])];
   return { ...document, uncheckedParts, findings, notes };
 }
@@ -50,7 +52,7 @@ function explainAutomaticFix(finding: LocatedFinding): LocatedFinding {
   if (!finding.correction || !('fields' in finding.correction)) return finding;
   const explanation = finding.edits
     ? '--fix can write it to the file.'
-    : '--fix does not write it, because a key is misspelled or duplicated, or this text cannot be edited safely.';
+    : '--fix cannot write it while a key is misspelled or duplicated, or if it cannot edit this text safely.';
   return { ...finding, fix: advise`${finding.fix ?? ''} ${explanation}` };
 }
 
@@ -63,7 +65,7 @@ function explainOmission({ source, etcdNetwork, isUnchecked }: CheckedConfig) {
 }
 
 function describePass({ nodes, etcdConfig }: Cluster): string[] {
-  const kept = `Checked ${pluralize(nodes.length, 'node')}. With this file, every node keeps its subnet.`;
+  const kept = `Checked ${pluralize(nodes.length, 'node')}. With the compared config, every node keeps its subnet.`;
   const notes = nodes.length > 0 ? [kept] : [];
   if (etcdConfig === null)
     return [...notes, 'The network config in etcd is invalid, so only the leases were used.'];

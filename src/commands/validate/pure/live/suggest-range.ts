@@ -63,11 +63,11 @@ export function suggestRange(newRange: AllocationRange, context: RangeContext): 
 function findGuess(newRange: AllocationRange, context: RangeContext): string | null {
   const { range, etcdRange, givenSubnets, leases, otherReservations } = context;
   if (context.configCount > 1)
-    return 'the file has several configs for this network. Use the range only in the config for this etcd and prefix.';
+    return 'the file has several configs that may be for this network. Use the range only in the config for this etcd and prefix.';
   if (!givenSubnets.some((subnet) => subnetContains(range.network, subnet)))
     return `no BIG-IP subnet in ${formatSubnet(range.network)} was given, and the range may include one. Pass each with --bigip-subnet.`;
 
-  const unleasedSubnet = givenSubnets
+  const unleasedSubnet = context.bigipSubnets
     .filter((subnet) => isBigipSubnetInRange(subnet, newRange))
     .find((subnet) => !leases.some(({ subnets }) => includesSubnet(subnets, subnet)));
   if (unleasedSubnet !== undefined)
