@@ -29,6 +29,9 @@ export const leaseOfNode = (octet: number) =>
 
 export const configOf = (range?: Range) => (range ? configWithRange(...range) : WIDE_CONFIG);
 
+/** Three nodes inside the range, and a BIG-IP with its lease just above it. */
+export const HEALTHY = { nodes: [12, 47, 88], reserved: [100], config: configOf([1, 99]) };
+
 /** Reads the IPv4 range of a network config, with flannel's defaults. */
 export function readRange(config: string): Range {
   const { SubnetMin = '10.244.1.0', SubnetMax = '10.244.255.0' } = JSON.parse(config);

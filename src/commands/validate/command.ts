@@ -148,6 +148,8 @@ function parseBigipSubnet(text: string): Subnet {
 }
 
 function parseIgnoredRule(text: string): RuleId {
+  // Only `--live` reports this rule, so a site file cannot ignore it.
+  if (text === 'backend-differs') return text;
   const parsed = parseIgnorableRule(text);
   if ('rule' in parsed) return parsed.rule;
   throw usageError(`Invalid value for --ignore. ${parsed.objection}`, parsed.fix);

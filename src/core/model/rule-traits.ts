@@ -120,6 +120,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'public-ip-of-node': ORDINARY,
   'vtep-mac-of-node': ORDINARY,
   'node-outside-config': ORDINARY,
+  'backend-differs': ORDINARY,
   'range-nearly-exhausted': ALLOCATION_RANGE,
   'undeclared-reservation': ORDINARY,
   'subnets-overlap': LEASE_CONFLICT,

@@ -48,8 +48,10 @@ export async function reportValidation(
     if (options.live) return { ...finding, fix: runtime.formatAdvice(finding.fix) };
     return { ...finding, fix: addFileToCommands(finding.fix, file, options) };
   };
-  // The offline run may need this rule ignored, and its flags must also work with `--live`.
-  const neededIgnores = ignore.filter((rule) => !options.live || rule !== 'range-includes-bigip');
+  // The same flags must work with and without `--live`, and after a planned change of the backend has reached etcd.
+  const mayBeUnused = (rule: RuleId) =>
+    rule === 'backend-differs' || (options.live && rule === 'range-includes-bigip');
+  const neededIgnores = ignore.filter((rule) => !mayBeUnused(rule));
   const validation = {
     ...checked,
     files: checked.files.map((file) => ({

@@ -76,9 +76,10 @@ function listViolatedRules(findings: readonly FileFinding[]): readonly RuleId[] 
 }
 
 /** Lists the rules that `validate` checked for a file. If the file's kind is unknown, only the rules that it violates are listed. */
-function listCheckedRules({ kind, findings }: ValidatedFile): readonly RuleId[] {
+function listCheckedRules({ kind, findings, ignored }: ValidatedFile): readonly RuleId[] {
   const applicableRules = kind === null ? [] : RULES_BY_DOCUMENT_KIND[kind];
-  return [...new Set([...applicableRules, ...listViolatedRules(findings)])];
+  const ignoredRules = ignored.map(({ finding }) => finding.rule);
+  return [...new Set([...applicableRules, ...listViolatedRules(findings), ...ignoredRules])];
 }
 
 function formatTestSuite(

@@ -27,6 +27,7 @@ const RULES: readonly RuleId[] = [
   'undeclared-reservation',
   'range-nearly-exhausted',
   'no-node-leases',
+  'backend-differs',
 ];
 
 /** Describes flannel-bigip and its rules to the SARIF consumer. */

@@ -4,15 +4,15 @@ import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
-import { isNodeLease, isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
+import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import {
   type DecodedSnapshot,
   parseConfigForStore,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
+import { doAllNodesPublishVni } from '../../flannel/tunnel-changes.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
-import { matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases } from '../../leases/rules.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
@@ -22,7 +22,7 @@ import type { ObservedState, WriteResult } from '../../model/state.ts';
 
 /**
  * Returns whether a config change only sets the VNI that all nodes already use, according to their leases. This happens if
- * the VNI in etcd was edited and no flanneld has restarted since. Leases from flannel before v0.14 do not include the VNI.
+ * the VNI in etcd was edited and no flanneld has restarted since.
  */
 export function onlyRevertsVniToRunningValue(
   { fields }: Change,
@@ -30,10 +30,7 @@ export function onlyRevertsVniToRunningValue(
 ): boolean {
   const [changedField, ...otherFields] = fields;
   if (changedField?.field !== 'Backend.VNI' || otherFields.length > 0) return false;
-  const vni = Number(changedField.after ?? changedField.byDefault);
-  return leases
-    .filter(isNodeLease)
-    .every(({ value }) => isReadableLeaseValue(value) && matchesPublishedVni(vni, value.vni));
+  return doAllNodesPublishVni(leases, Number(changedField.after ?? changedField.byDefault));
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */

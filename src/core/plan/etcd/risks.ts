@@ -2,10 +2,10 @@ import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
-import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
+import { listTunnelChanges } from '../../flannel/tunnel-changes.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { describeOtherClusterId, findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { findReservationInUnconfirmedSubnet } from '../../leases/unconfirmed-subnet.ts';
@@ -119,26 +119,11 @@ function describeTunnelChanges(
   desired: NetworkConfig,
   nodeCount: number,
 ): string[] {
-  const formatFamilies = (config: NetworkConfig) =>
-    [config.ipv4 && 'IPv4', config.ipv6 && 'IPv6'].filter(Boolean).join(' and ');
-  const portNote = describePortEffect(current, desired);
-  const settings: [
-    label: string,
-    before: string | number,
-    after: string | number,
-    note?: string,
-  ][] = [
-    ['The flannel backend', current.backendType.toLowerCase(), desired.backendType.toLowerCase()],
-    ['The address family', formatFamilies(current), formatFamilies(desired)],
-    ['The VNI', current.vxlan.vni, desired.vxlan.vni],
-    ['The VXLAN port', effectiveVxlanPort(current), effectiveVxlanPort(desired), portNote],
-  ];
-  return settings
-    .filter(([, before, after]) => before !== after)
-    .map(([label, before, after, note]) => {
-      const message = `${label} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
-      return note ? `${message} ${note}` : message;
-    });
+  return listTunnelChanges(current, desired).map(({ setting, before, after }) => {
+    const message = `The ${setting} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+    const note = setting === 'VXLAN port' ? describePortEffect(current, desired) : '';
+    return note ? `${message} ${note}` : message;
+  });
 }
 
 /**

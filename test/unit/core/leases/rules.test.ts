@@ -270,6 +270,7 @@ describe('the rules for leases in etcd', () => {
     const below = ['key-unreadable', 'value-unreadable', 'lease-expires', 'other-store-in-use'];
     expect(LIVE_RULES.filter((rule) => !covered.includes(rule) && !below.includes(rule))).toEqual([
       'cluster-id-differs',
+      'backend-differs',
       'lease-no-vni',
       'config-missing',
       'vtep-mac-unverified',

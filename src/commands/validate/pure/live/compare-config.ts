@@ -10,6 +10,7 @@ import { createConfigLocation } from '../../../../core/site/check-network.ts';
 import type { ValidConfig } from '../../../../core/validate/lint.ts';
 import { findByFamily, type Subnet } from '../../../../util/net/address.ts';
 import { pluralize } from '../../../../util/wording.ts';
+import { checkBackend } from './check-backend.ts';
 import { checkSubnet, findHolder } from './check-subnet.ts';
 import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
 import { proposeRange, type RangeContext, suggestRange } from './suggest-range.ts';
@@ -26,7 +27,7 @@ export function compareConfig(config: ValidConfig, cluster: Cluster): FileFindin
   const { findFieldPath } = createConfigLocation(root, '');
   const networkPath = findFieldPath('Network') ?? '';
 
-  const findings: FileFinding[] = [];
+  const findings = checkBackend(network, findFieldPath('Backend') ?? networkPath, cluster);
   let obstacle: string | null = null;
   const misfits = listMisfits(nodes, network, fitsNetwork);
   if (misfits.length > 0) {

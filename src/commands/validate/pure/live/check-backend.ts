@@ -1,0 +1,30 @@
+import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import {
+  doAllNodesPublishVni,
+  listTunnelChanges,
+} from '../../../../core/flannel/tunnel-changes.ts';
+import { type FileFinding, fileWarning } from '../../../../core/model/finding.ts';
+import type { Cluster } from './cluster.ts';
+
+const FIX = "Use etcd's value. If you have planned this change, pass --ignore backend-differs.";
+
+/** Warns if a config has another backend type, VNI or VXLAN port than the config in etcd. */
+export function checkBackend(config: NetworkConfig, path: string, cluster: Cluster): FileFinding[] {
+  const { etcdConfig, leases } = cluster;
+  if (etcdConfig === null || leases.length === 0) return [];
+
+  const staysVxlan = isVxlan(etcdConfig) && isVxlan(config);
+  // Leases that match both VNIs, as when no lease has a TTL, do not show which VNI the nodes run.
+  const returnsToRunningVni =
+    doAllNodesPublishVni(leases, config.vxlan.vni) &&
+    !doAllNodesPublishVni(leases, etcdConfig.vxlan.vni);
+  const changes = listTunnelChanges(etcdConfig, config).filter(({ setting }) => {
+    if (setting === 'VNI') return staysVxlan && !returnsToRunningVni;
+    return setting === 'VXLAN port' ? staysVxlan : setting === 'flannel backend';
+  });
+
+  return changes.map(({ setting, before, after }) => {
+    const message = `The ${setting} is ${after} in this config, but ${before} in etcd. Once a node uses the new value, its pods can be cut off from the nodes and BIG-IPs that still use etcd's.`;
+    return fileWarning('backend-differs', path, message, FIX);
+  });
+}
