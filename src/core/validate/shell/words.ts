@@ -128,10 +128,11 @@ function readPart(part: WordPart, script: Script, isQuoted = false): Excerpt {
   const { source, format, variables } = script;
   const decode = (value: string, quoting: 'raw' | 'shell', start: number, end: number): Excerpt => {
     const encoded = source.text.slice(start, end);
-    const excerpt =
-      format === 'unit'
-        ? createExcerpt(encoded.replace(/\\(["'\\])/g, '$1'), { start, end }, 'shell', source.text)
-        : createExcerpt(value, { start, end }, quoting, source.text);
+    // systemd reads escapes inside single quotes too. If the text has none, an edit adds none, so that it also works in a shell.
+    const hasUnitEscapes = format === 'unit' && (quoting === 'shell' || encoded.includes('\\'));
+    const excerpt = hasUnitEscapes
+      ? createExcerpt(encoded.replace(/\\(["'\\])/g, '$1'), { start, end }, 'shell', source.text)
+      : createExcerpt(value, { start, end }, quoting, source.text);
     return chainExcerptMappings(source, excerpt);
   };
 
