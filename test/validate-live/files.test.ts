@@ -32,14 +32,25 @@ describe('a file whose config cannot be compared', () => {
   ])('exits with 3 and says why: %s (%#)', async (name, file, reason) => {
     const { run } = createWorkspace({ nodes: NODES, file }, name);
     const result = await run(`validate --live ${name} ${BIGIP} ${UNREACHABLE}`);
-    expect(result).toEndWith(3, { stdout: [reason, 'could be compared with etcd'] });
+    expect(result).toEndWith(3, { stdout: [reason, '--live'] });
+    expect(result.stdout.match(/\[no-network-config\]/g)).toHaveLength(1);
     expect(result.stdout).not.toContain('keeps its subnet');
+  });
+
+  it('gets a command that compares the rendered template with the same etcd', async () => {
+    const file = WIDE_CONFIG.replace('10.244.0.0/16', '{{ cidr }}');
+    const { cwd, validate } = createWorkspace({ nodes: NODES, file });
+    const { text } = await validate(`${BIGIP} --endpoints file:store.json`);
+    const [, line = ''] = /`flannel-bigip (.*?)`/.exec(text) ?? [];
+    expect(await runBuiltCli(line.split(' '), { cwd, input: configOf([50, 99]) })).toEndWith(3, {
+      stdout: ['excludes 2 nodes', "includes the BIG-IP's subnet"],
+    });
   });
 });
 
 describe('a script', () => {
   const twoNetworks = (first: string, second: string) =>
-    script(put('/prod/network/config', first), put('/staging/network/config', second));
+    script(put('/coreos.com/network/config', first), put('/staging/network/config', second));
   const BOTH_SUBNETS = `${BIGIP},10.80.60.0/24`;
 
   it("with two configs for etcd's network gets no range from --fix", async () => {
@@ -153,6 +164,23 @@ describe('--fix', () => {
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
+  it.each([
+    ["'", '"'],
+    ["'", '\\"'],
+    ['"', '\\"'],
+  ])('keeps the quotes of a unit that has %s around %s', async (outer, inner) => {
+    const toUnit = (config: string) =>
+      `[Service]\nExecStartPre=/usr/bin/etcdctl set /coreos.com/network/config ${outer}${config.replaceAll('"', inner)}${outer}\n`;
+    const file = toUnit('{"Network":"10.244.0.0/16", "Backend": {"Type": "vxlan"}}');
+    const { validate, readFile } = createWorkspace({ nodes: NODES, file }, 'flanneld.service');
+    expect((await validate(`${BIGIP} --fix`)).code).toBe(0);
+    expect(readFile()).toBe(
+      toUnit(
+        '{"Network":"10.244.0.0/16", "SubnetMin": "10.244.1.0", "SubnetMax": "10.244.59.0", "Backend": {"Type": "vxlan"}}',
+      ),
+    );
+  });
+
   it('shows the range in a dry run, and writes nothing', async () => {
     const { run, isFileUnchanged } = createWorkspace({ nodes: NODES });
     expect(await run(`validate --live net-conf.json ${BIGIP} --fix --dry-run`)).toEndWith(3, {
@@ -206,6 +234,14 @@ describe('the command line', () => {
     writeFileSync(path.join(cwd, 'flannel-bigip.yaml'), site);
     const args = ['validate', '--live', 'net-conf.json', '--endpoints', 'file:store.json'];
     expect(await runBuiltCli(args, { cwd })).toEndWith(0, { stdout: ['/coreos.com/network'] });
+  });
+
+  it.each(['-', '--stdin-filename a.json'])('offers no --fix for %s', async (input) => {
+    const { cwd } = createWorkspace({ nodes: NODES });
+    const args = `validate --live ${input} ${BIGIP} --endpoints file:store.json`.split(' ');
+    const result = await runBuiltCli(args, { cwd, input: WIDE_CONFIG, columns: 200 });
+    expect(result).toEndWith(3, { stdout: ['SubnetMax: 10.244.59.0'] });
+    expect(result.stdout).not.toContain('--fix');
   });
 
   it('reads standard input', async () => {

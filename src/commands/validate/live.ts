@@ -5,30 +5,41 @@ import { describeMissingConfig, suggestParentPrefix } from '../../core/leases/ot
 import { advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
 import type { EtcdRead } from '../../core/model/state.ts';
+import type { CheckedDocument } from '../../core/validate/document.ts';
+import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
 import { type ConnectionFlags, resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import type { Comparer } from './jobs/files.ts';
+import { checkWritesToDefaultPrefix } from './pure/live/check-prefix.ts';
 import { buildCluster } from './pure/live/cluster.ts';
-import { completeDocument, reviseFindings } from './pure/live/compare-file.ts';
+import { completeDocument, rejectDocument, reviseFindings } from './pure/live/compare-file.ts';
 
 type LiveFlags = ConnectionFlags & { readonly fix?: boolean | undefined };
 
 export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
-  return async ({ kind, configs = [] }, fileName, { reserved = [] }) => {
+  return async ({ kind, configs = [], configKeys = [] }, fileName, { reserved = [] }) => {
     if (configs.some(({ source }) => source.kind === 'site')) {
       const file = formatShellOption('file', kind === 'site' ? fileName : 'SITE-FILE');
       const fix = advise`To compare it with the live state, run ${citeCommand('diff', file)}.`;
       throw usageError(`--live takes a network config, but ${fileName} describes a site.`, fix);
     }
+
+    const isPrefixChosen = isEtcdSettingOverridden('prefix', flags, runtime);
+    const prefixError = isPrefixChosen ? null : checkWritesToDefaultPrefix(configKeys);
+    if (prefixError !== null) {
+      const complete = (document: CheckedDocument) => rejectDocument(document, prefixError);
+      return { compareWithLeases: reviseFindings, complete, forbidsFix: true };
+    }
+
     const needsEtcd = flags.fix || configs.some(({ etcdNetwork }) => etcdNetwork);
     const etcd = needsEtcd ? await readEtcd(flags, runtime) : undefined;
     const cluster = etcd && buildCluster(etcd, [...reserved], [...configs]);
     return {
       compareWithLeases: (findings, config) => reviseFindings(findings, config, cluster),
-      complete: (document) => completeDocument(document, cluster),
+      complete: (document, offersFix) => completeDocument(document, offersFix, cluster),
     };
   };
 }

@@ -1,5 +1,6 @@
 import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast.ts';
 import {
+  type Advice,
   type AdvisedCommand,
   advise,
   asCommandLine,
@@ -48,6 +49,8 @@ export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
 
 export interface CheckedDocument extends LintResult {
   readonly configs?: readonly CheckedConfig[];
+  /** The etcd keys to which the file's scripts may write a network config. */
+  readonly configKeys?: readonly string[];
   /** The sentences with which `validate --live` sums up its comparison with etcd. */
   readonly notes?: readonly string[];
   /** Null if the kind of the file cannot be determined. */
@@ -81,7 +84,7 @@ const UNKNOWN_FILE_ERROR = createNoConfigError(
   'Start a site file with apiVersion: flannel-bigip/v1. Give a network config a "Network" key, or name its file net-conf.json.',
 );
 
-function createNoConfigError(message: string, fix: string): FileFinding {
+function createNoConfigError(message: string, fix: Advice): FileFinding {
   return { ...fileError('no-network-config', '', message, fix), span: { start: 0, end: 0 } };
 }
 
@@ -92,7 +95,7 @@ export function checkDocument(
   options: LintOptions = {},
 ): CheckedDocument {
   const source = parseJsonOrYaml(text, fileName);
-  const { configs, curlRequests } = findEmbeddedConfigs(
+  const { configs, curlRequests, configKeys } = findEmbeddedConfigs(
     createWholeTextExcerpt(text),
     fileName,
     source,
@@ -111,7 +114,7 @@ export function checkDocument(
 
   const result =
     selectedConfigs.length > 0
-      ? checkConfigs(selectedConfigs, options, suggestCheckingResult(fileName, text))
+      ? checkConfigs(selectedConfigs, options, suggestCheckingResult(fileName, text, options))
       : checkUnrecognisedFile(text, fileName, source, options);
   // An `--ignore` for a finding in a comment does not count as unused.
   const ignoredInComments = comments
@@ -129,6 +132,7 @@ export function checkDocument(
   ];
   return {
     ...result,
+    configKeys,
     ignored: [...result.ignored, ...ignoredInComments, ...ignoredRequests],
     lines: new LineIndex(text),
     findings: findings.toSorted(compareFindings),
@@ -172,24 +176,23 @@ export function applyAutomaticFixes(
 }
 
 /** Says how to validate a config that a file does not hold as literal text. */
-function suggestCheckingResult(fileName: string, text: string): string {
-  const validate = asCommandLine(citeCommand('validate', '-'));
-  if (isScriptOrTerraformFile(fileName, text)) {
-    return renderAdvice(
-      advise`Pipe the resulting JSON or Helm values to \`${validate}\`, or move them to a file of their own.`,
-    );
-  }
+function suggestCheckingResult(fileName: string, text: string, options: LintOptions): Advice {
+  const validate = options.compareWithLeases
+    ? asCommandLine(citeCommand('validate', '--live', '-'))
+    : renderAdvice(asCommandLine(citeCommand('validate', '-')));
+  if (isScriptOrTerraformFile(fileName, text))
+    return advise`Pipe the resulting JSON or Helm values to \`${validate}\`, or move them to a file of their own.`;
   const renderer = /\{\{.*\.Values\b/.test(text)
     ? advise`, for example with \`helm template . | ${validate}\``
     : advise` with \`${validate}\``;
-  return renderAdvice(advise`Validate the rendered output${renderer}.`);
+  return advise`Validate the rendered output${renderer}.`;
 }
 
 /** @param uncheckedFix the advice for a file in which nothing could be checked */
 function checkConfigs(
   configs: readonly EmbeddedConfig[],
   options: LintOptions,
-  uncheckedFix = '',
+  uncheckedFix: Advice = '',
 ): CheckResult {
   const results = configs.map((source) => ({ ...lintEmbeddedConfig(source, options), source }));
   const [firstConfig] = configs;

@@ -91,16 +91,17 @@ export const VARIABLES_FILE_NAME = /\.(tf|tfvars|pkr|pkrvars)\.json$/i;
 const FILE_PATH_KEYS = ['path', 'dest', 'filename'];
 const FILE_CONTENT_KEYS = ['content', 'contents', 'value'];
 
-/** Finds every site and flannel network config in a parsed file, and the curl requests of its scripts. */
+/** Finds every site and flannel network config in a parsed file, and the curl requests and config keys of its scripts. */
 export function findEmbeddedConfigs(
   source: Excerpt,
   fileName: string,
   parsed: ParsedSource,
   readScript: ScriptReader = () => UNREAD_SCRIPT,
-): { readonly configs: EmbeddedConfig[]; readonly curlRequests: CurlRequest[] } {
+): Readonly<{ configs: EmbeddedConfig[]; curlRequests: CurlRequest[]; configKeys: string[] }> {
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
   const writes: EtcdWrite[] = [];
   const curlRequests: CurlRequest[] = [];
+  const configKeys = new Set<string>();
   const configs = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
@@ -113,6 +114,7 @@ export function findEmbeddedConfigs(
       const reading = readScript(script);
       for (const write of reading.writes) writes.push(write);
       for (const request of reading.curlRequests) curlRequests.push(request);
+      for (const key of reading.configKeys) configKeys.add(key);
       return reading;
     },
   });
@@ -130,7 +132,7 @@ export function findEmbeddedConfigs(
     const leaseSubnets = listBigipLeaseSubnets(writes, write.prefix);
     return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
-  return { configs: configsWithLeases, curlRequests };
+  return { configs: configsWithLeases, curlRequests, configKeys: [...configKeys] };
 }
 
 function findConfigsInDocuments(

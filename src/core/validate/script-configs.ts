@@ -19,6 +19,7 @@ export type ScriptReader = (script: Excerpt) => ScriptReading;
 
 export const UNREAD_SCRIPT: ScriptReading = {
   writes: [],
+  configKeys: [],
   curlRequests: [],
   hereDocs: [],
   unparsed: null,
@@ -100,6 +101,11 @@ export function findConfigTexts(
     ...(mayHideWrite ? [{ excerpt: unparsed, doubt: 'unparsed' as const }] : []),
     ...(fileName === null ? [] : findGeneratedConfigs(source, fileName, configs.length > 0)),
   ];
+}
+
+export function mayWriteNetworkConfig(write: EtcdWrite): boolean {
+  if (write.leaseName !== null) return false;
+  return FLANNEL_PREFIX.test(write.prefix) || describeWrite(write, false).length > 0;
 }
 
 /** Returns the value of a write of the key `config`. Returns none if that key belongs to another program. */

@@ -22,12 +22,18 @@ import { matchSubnetsToNetworks } from '../pure/several-networks.ts';
 import { explainUncheckedFiles, type UncheckedFiles } from '../pure/unchecked-files.ts';
 import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearched-files.ts';
 
-/** Reads etcd for `--live`, and returns the rule that compares a file with it. `complete` adds the summary to the file's final result. */
+interface Comparison extends LintOptions {
+  /** Adds the summary to the file's final result. */
+  complete(document: CheckedDocument, offersFix: boolean): CheckedDocument;
+  readonly forbidsFix?: true;
+}
+
+/** Reads etcd for `--live`, and returns the rule that compares a file with it. */
 export type Comparer = (
   offline: CheckedDocument,
   fileName: string,
   rules: LintOptions,
-) => Promise<LintOptions & { complete(document: CheckedDocument): CheckedDocument }>;
+) => Promise<Comparison>;
 
 export interface ValidateFilesOptions extends RuleFlags {
   readonly rules: LintOptions;
@@ -149,7 +155,8 @@ async function checkFile(
     return buildUnreadableResult(file, fileError('unreadable-file', '', message, fix), runtime);
   }
 
-  const name = file === '-' ? (options.stdinFilename ?? file) : file;
+  const isStdin = file === '-';
+  const name = isStdin ? (options.stdinFilename ?? file) : file;
   const original = checkDocument(text, name, options.rules);
   const skipReason = isFromFolder ? findSkipReason(original) : null;
   if (skipReason !== null)
@@ -157,15 +164,17 @@ async function checkFile(
 
   const live = await options.comparer?.(original, name, options.rules);
   const rules = { ...options.rules, ...live };
-  const { text: fixedText, rangeCheck } = options.fix
+  const shouldFix = options.fix && !live?.forbidsFix;
+  const { text: fixedText, rangeCheck } = shouldFix
     ? await (await import('./fix.ts')).fixFile(file, name, text, { ...options, rules }, runtime)
     : { text, rangeCheck: undefined };
   const finalText = options.dryRun ? text : fixedText;
   const recheck = () => checkDocument(finalText, name, rules);
-  const checked = live?.complete(recheck()) ?? (finalText === text ? original : recheck());
+  const checked =
+    live?.complete(recheck(), !isStdin) ?? (finalText === text ? original : recheck());
   const path = formatReportPath(name, runtime);
   return {
-    file: { ...checked, file: name, path },
+    file: { ...checked, file: name, path, isStdin },
     isChanged: fixedText !== text,
     rangeCheck,
     uncheckedLines: listUncheckedLines(name, checked),

@@ -10,6 +10,7 @@ import { escapeUnprintable } from '../../../util/printable.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
 import {
   addFileToCommands,
+  addRuleFlagsToCommands,
   chooseStepAfterValidation,
   type RuleFlags,
 } from '../output/next-step.ts';
@@ -45,7 +46,11 @@ export async function reportValidation(
   // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
   const completeFix = <F extends FileFinding>(finding: F, file: ValidatedFile): F => {
     if (finding.fix === undefined) return finding;
-    if (options.live) return { ...finding, fix: runtime.formatAdvice(finding.fix) };
+    if (options.live)
+      return {
+        ...finding,
+        fix: runtime.formatAdvice(addRuleFlagsToCommands(finding.fix, options)),
+      };
     return { ...finding, fix: addFileToCommands(finding.fix, file, options) };
   };
   // The same flags must work with and without `--live`, and after a planned change of the backend has reached etcd.
@@ -79,7 +84,7 @@ export async function reportValidation(
     );
   }
 
-  const unfixedNote = options.fix ? describeUnfixedErrors(validation) : null;
+  const unfixedNote = options.fix ? describeUnfixedErrors(validation, options.live) : null;
   if (unfixedNote !== null && options.output === 'text') {
     writeWrapped(runtime.stdout, unfixedNote, runtime.env);
   }

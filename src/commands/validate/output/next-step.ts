@@ -30,6 +30,14 @@ function formatRuleFlags({ bigipSubnet = [], ignore = [], flannel, strict }: Rul
 /** A leading dash would make the file name look like a flag. */
 const formatFileArgument = (file: string) => quoteShellWord(file.replace(/^-(?=.)/, './-'));
 
+/** Repeats the flags that affect the findings in each `validate` command of a fix. */
+export function addRuleFlagsToCommands(fix: Advice, flags: RuleFlags): Advice {
+  return mapCommands(fix, (command) => {
+    const ruleArguments = command.name === 'validate' ? formatRuleFlags(flags) : [];
+    return { ...command, args: [...command.args, ...ruleArguments] };
+  });
+}
+
 /** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
 export function addFileToCommands(
   fix: Advice,
@@ -58,7 +66,7 @@ export function chooseStepAfterValidation(
   flags: RuleFlags,
 ): [command: AdvisedCommand, purpose: string] | null {
   const [file] = files;
-  if (file === undefined || files.length > 1 || file.file === '-') return null;
+  if (file === undefined || files.length > 1 || file.isStdin) return null;
 
   const errors = file.findings.filter(({ severity }) => severity === 'error');
   const fileArgument = formatFileArgument(file.file);

@@ -15,6 +15,7 @@ export interface ValidatedFile
     Partial<Pick<CheckedDocument, FileDetail>> {
   /** The file name as the user typed it, or as it was found in a folder. */
   readonly file: string;
+  readonly isStdin?: boolean;
   /** The path for CI reports. It is relative to the checkout, or absolute if the file is outside the checkout. */
   readonly path: string;
   /** Null if the file could not be read. */

@@ -33,13 +33,13 @@ export function formatValidationSummary(validation: ValidationResult, style: Sty
 }
 
 /** Says how many errors `--fix` cannot correct. Returns null if there are none. */
-export function describeUnfixedErrors({ files }: ValidationResult): string | null {
+export function describeUnfixedErrors({ files }: ValidationResult, isLive = false): string | null {
   const count = files
     .flatMap(({ findings }) => findings)
     .filter(({ severity, edits }) => severity === 'error' && edits === undefined).length;
   if (count === 0) return null;
   // A range that `--live` has declined to write is no safer if the user copies it.
-  const action = files[0]?.notes ? 'Follow the advice' : 'Make the changes manually';
+  const action = isLive ? 'Follow the advice' : 'Make the changes manually';
   return `--fix cannot correct ${pluralize(count, 'error')} above. ${action}, and run the command again.`;
 }
 

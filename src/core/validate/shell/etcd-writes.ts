@@ -4,11 +4,13 @@ import type { Span } from '../../../util/syntax/ast.ts';
 import { type Excerpt, sliceExcerpt } from '../source-map.ts';
 import { createAlterationTest } from './altered-text.ts';
 import { listShellCommands, type ShellCommand } from './commands.ts';
+import { findConfigKey, UNKNOWN_KEY } from './config-keys.ts';
 import { CURL_CUSTOMIZATION, type CurlRequest, readCurlRequest } from './curl-request.ts';
 import { parseScript } from './parse-script.ts';
 import type { ShellWord } from './words.ts';
 
 export interface EtcdWrite {
+  readonly key: string;
   /** flannel's etcd prefix, without a leading slash. It may contain placeholders. */
   readonly prefix: string;
   /** The name of the key under `subnets/`, or null if the key is the network config. */
@@ -24,6 +26,8 @@ export interface EtcdWrite {
 /** What the shell parser has found in a script. */
 export interface ScriptReading {
   readonly writes: readonly EtcdWrite[];
+  /** The keys to which the script may write a network config. They may contain placeholders. */
+  readonly configKeys: readonly string[];
   /** The requests of the curl commands whose arguments are all understood. */
   readonly curlRequests: readonly CurlRequest[];
   /** The here-documents, with their variables expanded. */
@@ -46,19 +50,23 @@ const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[
 export function readScript(file: Excerpt): ScriptReading {
   const script = parseScript(file);
   const { commands, hereDocs } = listShellCommands(script);
-  const writes = joinBrokenLines(commands).flatMap((command) => {
-    const write = isOnlyPrinted(command)
-      ? null
-      : (readEtcdctlWrite(command) ?? readCurlWrite(command));
-    if (write === null) return [];
-    return command.mayEvaluate ? { ...write, value: undefined } : write;
-  });
+  const writes: EtcdWrite[] = [];
+  const mayHideWrite = script.unparsed !== null && /etcdctl|\/v2\/keys/i.test(file.text);
+  const configKeys = mayHideWrite ? [UNKNOWN_KEY] : [];
+  for (const command of joinBrokenLines(commands)) {
+    if (isOnlyPrinted(command)) continue;
+    const write = readEtcdctlWrite(command) ?? readCurlWrite(command);
+    if (write !== null) writes.push(command.mayEvaluate ? { ...write, value: undefined } : write);
+    const configKey = findConfigKey(command, write);
+    if (configKey !== null) configKeys.push(configKey);
+  }
   const curlRequests = (CURL_CUSTOMIZATION.test(file.text) ? [] : commands)
     .filter((command) => !isOnlyPrinted(command) && !command.mayEvaluate)
     .flatMap(({ words }) => readCurlRequest(words) ?? []);
   const unparsed =
     script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
-  return { writes, curlRequests, hereDocs, unparsed, isAltered: createAlterationTest(script) };
+  const isAltered = createAlterationTest(script);
+  return { writes, configKeys, curlRequests, hereDocs, unparsed, isAltered };
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {
@@ -123,6 +131,7 @@ function createWrite(
   const { prefix, leaseName = null } = FLANNEL_KEY.exec(key)?.groups ?? {};
   if (prefix === undefined) return null;
   return {
+    key,
     prefix: prefix.trim().split('/').filter(Boolean).join('/'),
     leaseName,
     words,

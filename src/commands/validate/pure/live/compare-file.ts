@@ -4,7 +4,7 @@ import { advise } from '../../../../core/model/advice.ts';
 import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
 import type { CheckedConfig, CheckedDocument } from '../../../../core/validate/document.ts';
 import type { LocatedFinding, ValidConfig } from '../../../../core/validate/lint.ts';
-import { findConfigStart } from '../../../../core/validate/omitted-checks.ts';
+import { findConfigStart, type UncheckedPart } from '../../../../core/validate/omitted-checks.ts';
 import { pluralize } from '../../../../util/wording.ts';
 import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
 import { compareConfig } from './compare-config.ts';
@@ -18,7 +18,11 @@ const NOTHING_COMPARED = fileError(
 );
 
 /** Replaces the offline findings about a config's range. A config that is not compared keeps them, but gets no range. */
-export function reviseFindings(offline: FileFinding[], config: ValidConfig, cluster?: Cluster) {
+export function reviseFindings(
+  offline: FileFinding[],
+  config: ValidConfig,
+  cluster?: Cluster,
+): FileFinding[] {
   const isAboutRange = ({ rule }: FileFinding) => rule === 'range-includes-bigip';
   const otherFindings = offline.filter((finding) => !isAboutRange(finding));
   if (cluster?.usesConfig(config.network) && !config.doubt)
@@ -30,15 +34,21 @@ export function reviseFindings(offline: FileFinding[], config: ValidConfig, clus
 }
 
 /** Adds to a file's final result what was compared, and what was not. */
-export function completeDocument(document: CheckedDocument, cluster?: Cluster): CheckedDocument {
+export function completeDocument(
+  document: CheckedDocument,
+  offersFix: boolean,
+  cluster?: Cluster,
+): CheckedDocument {
   const { configs = [], uncheckedParts: offlineParts = [] } = document;
   const omitted = configs.filter(
     ({ etcdNetwork }) => !etcdNetwork || !cluster?.usesConfig(etcdNetwork),
   );
   const uncheckedParts = [...offlineParts, ...omitted.flatMap(explainOmission)];
-  const findings = document.findings.map(explainAutomaticFix);
-  if (cluster === undefined || omitted.length === configs.length)
-    return { ...document, uncheckedParts, findings: [...findings, NOTHING_COMPARED] };
+  const findings = offersFix ? document.findings.map(explainAutomaticFix) : document.findings;
+  if (cluster === undefined || omitted.length === configs.length) {
+    const error = findings.find(({ rule }) => rule === NOTHING_COMPARED.rule) ?? NOTHING_COMPARED;
+    return rejectDocument({ ...document, uncheckedParts }, error);
+  }
 
   // An error about a given subnet may still be dropped, if that subnet is for another network.
   const isValid = findings.every(
@@ -46,6 +56,12 @@ export function completeDocument(document: CheckedDocument, cluster?: Cluster): 
   );
   const notes = [`Compared with ${cluster.at}.`, ...(isValid ? describePass(cluster) : [])];
   return { ...document, uncheckedParts, findings, notes };
+}
+
+/** Ends the findings of a file with the one error that says why nothing was compared. */
+export function rejectDocument(document: CheckedDocument, error: FileFinding): CheckedDocument {
+  const otherFindings = document.findings.filter(({ rule }) => rule !== error.rule);
+  return { ...document, findings: [...otherFindings, error] };
 }
 
 function explainAutomaticFix(finding: LocatedFinding): LocatedFinding {
@@ -57,11 +73,11 @@ function explainAutomaticFix(finding: LocatedFinding): LocatedFinding {
 }
 
 /** Says why a config was not compared, unless the offline result already lists it as not checked. */
-function explainOmission({ source, etcdNetwork, isUnchecked }: CheckedConfig) {
+function explainOmission({ source, etcdNetwork, isUnchecked }: CheckedConfig): UncheckedPart[] {
   if (isUnchecked || source.doubt) return [];
   let cause = etcdNetwork ? 'its network does not overlap the one in etcd' : 'it has errors';
   if (source.inKubernetes) cause = 'its flannel stores its leases in Kubernetes';
-  return { span: findConfigStart(source), reason: `${NOT_COMPARED}, because ${cause}.` };
+  return [{ span: findConfigStart(source), reason: `${NOT_COMPARED}, because ${cause}.` }];
 }
 
 function describePass({ nodes, etcdConfig }: Cluster): string[] {
