@@ -21,7 +21,11 @@ async function runCheck(name) {
   const stdio = ['ignore', 'pipe', 'pipe'];
   const child = spawn('npm', ['run', '--silent', name], { cwd: root, stdio });
   // A check has no timeouts, so it mostly takes the CPU time that the tests leave while they wait.
-  setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  try {
+    setPriority(child.pid, constants.priority.PRIORITY_BELOW_NORMAL);
+  } catch {
+    // Under `nice -n 19`, this would raise the priority, which only root may do. The check works with any priority.
+  }
   const [stdout, stderr, [status]] = await Promise.all([
     text(child.stdout),
     text(child.stderr),

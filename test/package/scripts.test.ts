@@ -12,12 +12,13 @@ function runWithOnlyNode(
   file: string,
   args: readonly string[] = [],
   env: Record<string, string> = {},
+  launcher: readonly string[] = [],
 ) {
   const programFolder = temporaryFolder();
   writeFileSync(path.join(programFolder, 'npm'), '#!/bin/sh\n', { mode: 0o755 });
   return runCli(args, {
     cwd: process.cwd(),
-    command: [process.execPath, file],
+    command: ['/usr/bin/env', ...launcher, process.execPath, file],
     env: { PATH: programFolder, ...env },
   });
 }
@@ -114,13 +115,13 @@ it('npm run test:setup lists the missing programs on a system without apt-get', 
 
 describe('npm test without etcd', () => {
   /** Runs the script in a clone whose build does nothing, and whose Vitest prints its arguments. */
-  function runTestScript(env: Record<string, string>) {
+  function runTestScript(env: Record<string, string>, launcher: readonly string[] = []) {
     const root = bareClone();
     const vitestFolder = path.join(root, 'node_modules/vitest');
     mkdirSync(vitestFolder, { recursive: true });
     writeFileSync(path.join(vitestFolder, 'vitest.mjs'), 'console.log(...process.argv.slice(2));');
     writeFileSync(path.join(root, 'scripts/build/build.mjs'), '');
-    return runWithOnlyNode(path.join(root, 'scripts/test/test.mjs'), [], env);
+    return runWithOnlyNode(path.join(root, 'scripts/test/test.mjs'), [], env, launcher);
   }
 
   it('runs the unit tests, and says what it skipped', async () => {
@@ -130,6 +131,17 @@ describe('npm test without etcd', () => {
     expect(result.stdout).toMatch(
       /^run test\/unit\nSkipped all but the unit tests, because PATH has no etcd,/,
     );
+  });
+
+  it('goes on if it may not raise the priority of its checks', async () => {
+    const dropPrivilege = ['/usr/bin/setpriv', '--bounding-set=-sys_nice', '--inh-caps=-sys_nice'];
+    const launcher = [
+      '/usr/bin/nice',
+      '-n',
+      '19',
+      ...(process.getuid?.() === 0 ? dropPrivilege : []),
+    ];
+    expect(await runTestScript({ CI: 'true' }, launcher)).toEndWith(0, { stderr: '' });
   });
 
   it('skips nothing in CI', async () => {
