@@ -22,4 +22,5 @@ jobs:
             sites/**/*.yaml
             etcd/net-conf.json
           bigip-subnet: 10.244.100.0/24
+          # GitHub also opens an alert for an ignored finding, although the report marks it as suppressed.
           upload-sarif: true

@@ -18,6 +18,7 @@ import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
 import { addCutOffWarnings, listPromptWarnings } from '../core/plan/lease-warnings.ts';
+import { listKnownNodeLeases } from '../core/plan/nodes/node-reservations.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../io/output/plan/plan-json.ts';
@@ -421,10 +422,11 @@ class JobRun {
     for (const file of listBackupsWithOldValues(result))
       this.#printer.printMessage(`The previous values are backed up in ${file}`);
 
+    const nodeLeases = listKnownNodeLeases(report.observed, job.getDesiredState?.());
     const restarts =
       writeError instanceof WriteConflictError
         ? []
-        : describeRequiredRestarts(report.observed, result.written);
+        : describeRequiredRestarts(report.observed, result.written, nodeLeases);
     const otherSteps =
       writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {

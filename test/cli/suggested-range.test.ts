@@ -1,6 +1,6 @@
 /** A range that is chosen without the leases can exclude nodes. Here, it excludes both nodes, which lie below the BIG-IP's subnet. */
 import { describe, expect, it } from 'vitest';
-import { runCliFast } from '../support/cli/built-cli.ts';
+import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { nodeLease, siteFileHeader, storeWith } from '../support/sites.ts';
 
@@ -111,6 +111,21 @@ describe('validate --fix', () => {
     expect(stdout).not.toContain(CAVEAT);
   });
 
+  it.each(['a.json', 'site.yaml'])('ends with the uncounted caveat for %s', async (name) => {
+    const cwd = temporaryFolder({ 'a.json': CONFIG, 'site.yaml': SITE });
+    const line = `${name === 'a.json' ? FIX : 'validate --fix'} --strict ${name}`;
+    const { code, screen } = await runWithPromptsInProcess(line.split(' '), cwd, [], {
+      columns: 400,
+    });
+    expect(code).toBe(0);
+    expect(screen).toContain('all valid, 0 warnings, 1 fixed');
+    expect(screen).toMatch(/\nwarning: --fix changed an allocation range\..*\n(?: .*\n)*$/);
+  });
+
+  it('prints the caveat if a later file stops the run', async () => {
+    expect(await run(`${FIX} a.json -`)).toEndWith(64, { stderr: [CAVEAT] });
+  });
+
   it('names the command that suits each file', async () => {
     const { stderr } = await run(`${FIX} a.json b.json site.yaml`);
     expect(stderr.trimEnd().split('\n')).toEqual(
@@ -118,7 +133,7 @@ describe('validate --fix', () => {
         `${RISK} ${recommendLive('a.json')}`,
         `${RISK} ${recommendLive('b.json')}`,
         caveatWith('doctor --file site.yaml'),
-      ].map((caveat) => `note: --fix changed an allocation range. ${caveat}`),
+      ].map((caveat) => `warning: --fix changed an allocation range. ${caveat}`),
     );
   });
 

@@ -112,8 +112,14 @@ describe(FLANNEL_GUIDE, () => {
 
     writeDefaultRange();
     const recipe = listRecipe('A network config in Git');
-    expect(await runCommands(recipe, cwd, env)).toEqual(['validate 0', 'validate 0', 'validate 0']);
+    expect(await runCommands(recipe, cwd, env)).toEqual([
+      'validate 0',
+      'validate 0',
+      'validate 0',
+      'add 0',
+    ]);
 
+    cpSync('examples/quick-start/store.json', path.join(cwd, 'store.json'));
     writeDefaultRange();
     const checks = listRecipe("If the range has to include the BIG-IP's subnet");
     expect(await runCommands(checks, cwd, env)).toEqual(['validate 0', 'diff 2']);

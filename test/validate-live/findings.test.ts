@@ -74,6 +74,14 @@ it('does not widen the range over a lease with a TTL that has the subnet', async
   expect(result.text).not.toContain('SubnetMin:');
 });
 
+it.each(['10.244.101.128/25', '10.244.100.0/23'])('names a node that overlaps %s', async (cidr) => {
+  const workspace = createWorkspace({ nodes: [7, 101], config: configOf([1, 99]) });
+  const { rules, text } = await workspace.validate(`--bigip-subnet ${cidr} --fix`);
+  expect(rules).toContain('error subnet-held-by-node');
+  expect(text).toContain('10.244.101.0/24 (10.1.11.101) uses');
+  expect(workspace.isFileUnchanged()).toBe(true);
+});
+
 describe('nodes outside the range', () => {
   it('get one error with their number and the first few', async () => {
     const cluster = { nodes: [2, 3, 4, 5, 6, 40], config: configOf([10, 99]) };
@@ -257,6 +265,13 @@ describe('a suggested range that is nearly full', () => {
     const { validate, readFile } = createWorkspace({ ...CLUSTER, config: configOf([10, 255]) });
     expect(await validate(`${bigip(60)} --fix`)).toMatchObject({ code: 0, rules: [] });
     expect(readRange(readFile())).toEqual([10, 59]);
+  });
+
+  it('is not extended over another lease without TTL', async () => {
+    const workspace = createWorkspace({ ...CLUSTER, reserved: [30], config: configOf([10, 255]) });
+    const { text } = await workspace.validate(`${bigip(60)} --fix`);
+    expect(text).toContain('SubnetMin: 10.244.31.0 and SubnetMax: 10.244.59.0');
+    expect(workspace.isFileUnchanged()).toBe(true);
   });
 
   it.each(['', '--fix'])('gets a warning if that is impossible, with "%s"', async (flag) => {

@@ -22,6 +22,26 @@ const cluster = fc.record({
 
 const isIn = ([min, max]: Range, subnet: number) => subnet >= min && subnet <= max;
 
+/** Returns the widest range around the nodes that stays within the given bounds, and stops before each barrier. */
+function growAround([first, last]: Range, bounds: number[], barriers: number[]): Range {
+  const lowest = barriers.filter((subnet) => subnet < first).map((subnet) => subnet + 1);
+  const highest = barriers.filter((subnet) => subnet > last).map((subnet) => subnet - 1);
+  return [
+    Math.max(Math.min(first, ...bounds), ...lowest),
+    Math.min(Math.max(last, ...bounds), ...highest),
+  ];
+}
+
+/** The range has run full below the BIG-IP, which random clusters rarely do. */
+const FULL_RANGE = {
+  nodes: [1, 2],
+  otherReservations: [],
+  bigips: [3],
+  leasedBigipCount: 1,
+  fileRange: [2, 20] as Range,
+  etcdRange: [1, 2] as Range,
+};
+
 it('writes a range only if nothing is guessed, and changes nothing in a second run', async () => {
   const outcomes = { written: 0, withheld: 0, passed: 0 };
 
@@ -49,10 +69,16 @@ it('writes a range only if nothing is guessed, and changes nothing in a second r
     const isWritten = !workspace.isFileUnchanged();
 
     const nodeSpan: Range = [Math.min(...nodes), Math.max(...nodes)];
+    const narrowed = growAround(nodeSpan, [...fileRange], bigips);
+    const [min, max] = growAround(narrowed, [...etcdRange], [...bigips, ...others]);
+    const leased = new Set([...nodes, ...reserved].filter((subnet) => isIn([min, max], subnet)));
+    const acceptsWiderRange = world.isIgnored && nodes.length > 0 && leased.size === max - min + 1;
+    const mayBeIncluded = (bigip: number) =>
+      isIn(nodeSpan, bigip) || (acceptsWiderRange && isIn(fileRange, bigip));
     const isSafe =
       nodes.every((node) => isIn(fixedRange, node) && !bigips.includes(node)) &&
       bigips.every(
-        (bigip) => !isIn(fixedRange, bigip) || (reserved.includes(bigip) && isIn(nodeSpan, bigip)),
+        (bigip) => !isIn(fixedRange, bigip) || (reserved.includes(bigip) && mayBeIncluded(bigip)),
       );
     expect(code).toBe(isSafe ? 0 : 3);
 
@@ -77,6 +103,9 @@ it('writes a range only if nothing is guessed, and changes nothing in a second r
     outcomes.withheld += Number(!isSafe);
   });
 
-  await fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, {
+    numRuns: 300,
+    examples: [[{ ...FULL_RANGE, isIgnored: true }], [{ ...FULL_RANGE, isIgnored: false }]],
+  });
   expect(Math.min(...Object.values(outcomes))).toBeGreaterThan(5);
 });

@@ -20,10 +20,6 @@ describe('a script that writes its config only under another prefix', () => {
     [[set(OTHER_KEY)], '/atomic.io/network'],
     [['PREFIX=/atomic.io/network', set('$PREFIX/config')], '/atomic.io/network'],
     [[`curl -X PUT ${URL}${OTHER_KEY} -d value="$CONFIG"`], '/atomic.io/network'],
-    [
-      [WRITE_FILE, `curl -X PUT ${URL}${OTHER_KEY} --data-urlencode value@config.json`],
-      '/atomic.io/network',
-    ],
     [[WRITE_FILE, 'etcdctl put k8s_1/net-a/config < config.json'], 'k8s_1/net-a'],
     [[set('/a/config'), set('/a/config'), set('/b/config')], '/a or --prefix /b'],
     [[set('/a/config'), SET_DNS], '/a'],
@@ -77,6 +73,7 @@ it.each([
   [[set(OTHER_KEY), set('{{ key }}')]],
   [[set(OTHER_KEY), `curl -X PUT ${URL}$PREFIX/config -d value="$CONFIG"`]],
   [[set(OTHER_KEY), 'curl -X PUT "$URL" -d value="$CONFIG"']],
+  [[set(OTHER_KEY), `curl -X PUT ${URL}/coreos.com/network/config --data-urlencode value@a.json`]],
   [[WRITE_FILE, SET_DNS]],
   [[WRITE_FILE, 'kubectl config set a b --kubeconfig /root/.kube/config']],
 ])('a script that may be for the default prefix is compared and fixed: %j', async (lines) => {

@@ -1,5 +1,6 @@
 import { type FlannelRelease, parseFlannelRelease } from '../../core/flannel/flannel-release.ts';
 import { parseLenientSubnet } from '../../core/flannel/lenient-cidr.ts';
+import { type Advice, advise } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { RuleId } from '../../core/model/finding.ts';
 import { parseIgnorableRule } from '../../core/site/ignore.ts';
@@ -13,6 +14,7 @@ import {
   SITE_FILE_OPTION,
 } from '../../io/command-line/options.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { writeAdvice } from '../../io/output/terminal/write-wrapped.ts';
 import { formatSubnet, hasHostBits, type Subnet } from '../../util/net/address.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { validateFiles } from './jobs/files.ts';
@@ -104,12 +106,22 @@ export const validateCommand = defineCommand({
     const comparer = live?.createComparer(flags, runtime);
 
     const paths = [flags.files ?? [], flags.file ?? []].flat();
-    const checked = await validateFiles(
-      paths.length > 0 ? paths : [chooseDefaultFile(flags.stdinFilename, runtime.cwd)],
-      { ...flags, rules: { reserved, ignore, release, readScript }, comparer },
-      runtime,
-    );
-    return reportValidation(checked, { reserved, ignore }, flags, runtime);
+    const caveats: Advice[] = [];
+    const onUncheckedRange = (caveat: Advice) => caveats.push(caveat);
+    try {
+      const checked = await validateFiles(
+        paths.length > 0 ? paths : [chooseDefaultFile(flags.stdinFilename, runtime.cwd)],
+        { ...flags, rules: { reserved, ignore, release, readScript }, comparer, onUncheckedRange },
+        runtime,
+      );
+      return await reportValidation(checked, { reserved, ignore }, flags, runtime);
+    } finally {
+      // The caveats must follow "all valid", and must not be lost if a later file stops the run.
+      for (const caveat of caveats) {
+        const warning = advise`warning: --fix changed an allocation range. ${caveat}`;
+        writeAdvice(runtime.stderr, warning, runtime);
+      }
+    }
   },
 });
 

@@ -20,7 +20,7 @@ import { completeDocument, rejectDocument, reviseFindings } from './pure/live/co
 type LiveFlags = ConnectionFlags & { readonly fix?: boolean | undefined };
 
 export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
-  return async ({ kind, configs = [], configKeys = [] }, fileName, { reserved = [] }) => {
+  return async ({ kind, configs = [], configKeys = [] }, fileName, rules) => {
     if (configs.some(({ source }) => source.kind === 'site')) {
       const file = formatShellOption('file', kind === 'site' ? fileName : 'SITE-FILE');
       const fix = advise`To compare it with the live state, run ${citeCommand('diff', file)}.`;
@@ -36,10 +36,10 @@ export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
 
     const needsEtcd = flags.fix || configs.some(({ etcdNetwork }) => etcdNetwork);
     const etcd = needsEtcd ? await readEtcd(flags, runtime) : undefined;
-    const cluster = etcd && buildCluster(etcd, [...reserved], [...configs]);
+    const cluster = etcd && buildCluster(etcd, rules, [...configs]);
     return {
       compareWithLeases: (findings, config) => reviseFindings(findings, config, cluster),
-      complete: (document, offersFix) => completeDocument(document, offersFix, cluster),
+      complete: (document) => completeDocument(document, cluster),
     };
   };
 }
@@ -49,6 +49,7 @@ async function readEtcd(flags: ConnectionFlags, runtime: Runtime): Promise<EtcdR
   const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
     // If both stores are empty, either one leads to the error about the missing config.
     apiIfEmpty: 'v3',
+    readOtherStore: () => true,
     searchNetworks: ({ snapshot }) => snapshot.config === null,
   });
   const access = { ...NO_PROVIDERS, etcd: openForReading(new EtcdProvider(etcdAccess)) };

@@ -65,17 +65,15 @@ export function assessAllocationRange(
   return { kind: hasRoom ? 'between-nodes' : 'no-room', ...subnets };
 }
 
-/** Lists the leases without TTL that the new range includes, and the old one does not. Such a lease may be another BIG-IP's. */
-export function listNewlyIncludedReservations<L extends Lease>(
-  oldRange: AllocationRange,
-  newRange: AllocationRange,
+/** Lists the leases without TTL that are inside one range, and outside another. Such a lease may be another BIG-IP's. */
+export function listReservations<L extends Lease>(
   leases: readonly L[],
+  { inside, outside }: Record<'inside' | 'outside', AllocationRange>,
 ): L[] {
   const isIncludedBy = (range: AllocationRange, { subnets }: Lease) =>
     subnets.some((subnet) => overlapsAllocationRange(subnet, range));
   return leases.filter(
-    (lease) =>
-      !isNodeLease(lease) && isIncludedBy(newRange, lease) && !isIncludedBy(oldRange, lease),
+    (lease) => !isNodeLease(lease) && isIncludedBy(inside, lease) && !isIncludedBy(outside, lease),
   );
 }
 

@@ -2,6 +2,7 @@
 // flanneld on Linux does not use the VNI of a lease, but v0.14 to v0.23 hold that field in 16 bits. They skip a lease with a larger
 // VNI, and publish their own VNI modulo 65536.
 
+import { isNodeLease, isReadableLeaseValue, type Lease } from './lease.ts';
 import type { NetworkConfig } from './network-config.ts';
 
 export const MIN_WINDOWS_VNI = 4096;
@@ -28,4 +29,11 @@ export function isWrongLeaseVni(leaseVni: number | null, config: NetworkConfig):
 /** Returns whether a node that publishes `publishedVni` in its lease may be using the network's VNI. */
 export function matchesPublishedVni(networkVni: number, publishedVni: number | null): boolean {
   return publishedVni === networkVni || publishedVni === networkVni % (MAX_LEASE_VNI + 1);
+}
+
+/** Returns whether the lease of every node matches a VNI. Leases from flannel before v0.14 do not include the VNI. */
+export function doAllNodesPublishVni(leases: readonly Lease[], vni: number): boolean {
+  return leases
+    .filter(isNodeLease)
+    .every(({ value }) => isReadableLeaseValue(value) && matchesPublishedVni(vni, value.vni));
 }

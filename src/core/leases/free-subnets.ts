@@ -47,21 +47,25 @@ export function describeFullRange(range: AllocationRange): string {
   return `The IPv${range.family} allocation range of ${pluralize(Number(total), 'subnet')} is full, so a new node cannot get a subnet.`;
 }
 
+export function canWidenRange(range: AllocationRange, leases: readonly Lease[]): boolean {
+  const widestRange = getDefaultAllocationRange(range.network, range.subnetLen);
+  return countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
+}
+
 /** Advises a wider allocation range, or a larger network if the network has no free subnet outside the range. */
 export function suggestMoreSubnets(range: AllocationRange, leases: readonly Lease[]): string {
   const { family, network, subnetLen } = range;
-  const widestRange = getDefaultAllocationRange(network, subnetLen);
-  const canWiden =
-    countUnleasedSubnets(widestRange, leases).free > countUnleasedSubnets(range, leases).free;
-
   const keyPrefix = family === 4 ? '' : 'IPv6';
   const precautions = `If you enlarge ${keyPrefix}Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /${network.length} then needs the new mask too, or the BIG-IP cannot reach nodes outside ${formatSubnet(network)}.`;
-  if (canWiden)
+  if (canWidenRange(range, leases))
     return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. ${precautions}`;
   return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${precautions}`;
 }
 
-export function countUnleasedSubnets(range: AllocationRange, leases: readonly Lease[]) {
+export function countUnleasedSubnets(
+  range: AllocationRange,
+  leases: readonly Lease[],
+): ReturnType<typeof countFreeSubnets> {
   const leasedSubnets = leases.flatMap(({ subnets }) => subnets);
   return countFreeSubnets(range, leasedSubnets);
 }

@@ -381,7 +381,12 @@ export function checkNodesFitConfig(store: DecodedSnapshot, site: Site): Finding
     });
 }
 
-export function formatPublicIpNote(lease: Lease): string {
+/** Names a lease, as in "10.244.5.0/24 (10.1.10.151)". */
+export function describeLease(lease: Lease): string {
+  return lease.subnets.map(formatSubnet).join(' with ') + formatPublicIpNote(lease);
+}
+
+function formatPublicIpNote(lease: Lease): string {
   const publicIP = findByFamily(4, leasePublicIPs(lease));
   return publicIP === null ? '' : ` (${addressToString(publicIP)})`;
 }

@@ -49,7 +49,8 @@ export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
 
 export interface CheckedDocument extends LintResult {
   readonly configs?: readonly CheckedConfig[];
-  /** The etcd keys to which the file's scripts may write a network config. */
+  readonly isStdin?: boolean;
+  /** The etcd keys to which the file's scripts write network configs. Empty if a write may have been missed. */
   readonly configKeys?: readonly string[];
   /** The sentences with which `validate --live` sums up its comparison with etcd. */
   readonly notes?: readonly string[];
@@ -178,7 +179,7 @@ export function applyAutomaticFixes(
 /** Says how to validate a config that a file does not hold as literal text. */
 function suggestCheckingResult(fileName: string, text: string, options: LintOptions): Advice {
   const validate = options.compareWithLeases
-    ? asCommandLine(citeCommand('validate', '--live', '-'))
+    ? asCommandLine(citeCommand('validate', '--live'))
     : renderAdvice(asCommandLine(citeCommand('validate', '-')));
   if (isScriptOrTerraformFile(fileName, text))
     return advise`Pipe the resulting JSON or Helm values to \`${validate}\`, or move them to a file of their own.`;

@@ -26,7 +26,12 @@ import type { Doubt } from './doubts.ts';
 import { isChartValues, renderChartConfig } from './helm-values.ts';
 import { isManifest, refersToFlannelConfigMap, usesKubeSubnetManager } from './manifest.ts';
 import { type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
-import { findConfigTexts, type ScriptReader, UNREAD_SCRIPT } from './script-configs.ts';
+import {
+  findConfigTexts,
+  isForFlannel,
+  type ScriptReader,
+  UNREAD_SCRIPT,
+} from './script-configs.ts';
 import { listBigipLeaseSubnets } from './script-leases.ts';
 import type { CurlRequest } from './shell/curl-request.ts';
 import type { EtcdWrite } from './shell/etcd-writes.ts';
@@ -101,7 +106,7 @@ export function findEmbeddedConfigs(
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
   const writes: EtcdWrite[] = [];
   const curlRequests: CurlRequest[] = [];
-  const configKeys = new Set<string>();
+  let mayHaveOtherWrites = false;
   const configs = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
@@ -114,7 +119,7 @@ export function findEmbeddedConfigs(
       const reading = readScript(script);
       for (const write of reading.writes) writes.push(write);
       for (const request of reading.curlRequests) curlRequests.push(request);
-      for (const key of reading.configKeys) configKeys.add(key);
+      if (reading.mayHaveOtherWrites) mayHaveOtherWrites = true;
       return reading;
     },
   });
@@ -132,7 +137,9 @@ export function findEmbeddedConfigs(
     const leaseSubnets = listBigipLeaseSubnets(writes, write.prefix);
     return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
-  return { configs: configsWithLeases, curlRequests, configKeys: [...configKeys] };
+  const areWritesKnown = !mayHaveOtherWrites && configs.every(({ doubt }) => doubt !== 'unparsed');
+  const keys = areWritesKnown ? configWrites.filter(isForFlannel).map(({ key }) => key) : [];
+  return { configs: configsWithLeases, curlRequests, configKeys: [...new Set(keys)] };
 }
 
 function findConfigsInDocuments(

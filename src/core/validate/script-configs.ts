@@ -19,7 +19,6 @@ export type ScriptReader = (script: Excerpt) => ScriptReading;
 
 export const UNREAD_SCRIPT: ScriptReading = {
   writes: [],
-  configKeys: [],
   curlRequests: [],
   hereDocs: [],
   unparsed: null,
@@ -103,8 +102,7 @@ export function findConfigTexts(
   ];
 }
 
-export function mayWriteNetworkConfig(write: EtcdWrite): boolean {
-  if (write.leaseName !== null) return false;
+export function isForFlannel(write: EtcdWrite): boolean {
   return FLANNEL_PREFIX.test(write.prefix) || describeWrite(write, false).length > 0;
 }
 

@@ -1,11 +1,12 @@
 import { isReadableLease } from '../../../core/flannel/lease.ts';
 import type { ObservedState, WriteResult } from '../../../core/model/state.ts';
-import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
+import { describeRequiredRestarts, warnOfExcludedNodes } from '../../../core/plan/etcd/restart.ts';
+import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import type { AddPlan } from './plan-add.ts';
 
 /** Repeats the result of a successful run. It names the first remaining step only if nothing has to come before that step. */
 export function describeClosingRow(
-  { startsWithTunnelCheck }: AddPlan,
+  { startsWithTunnelCheck, site }: AddPlan,
   observed: ObservedState,
   written: readonly WriteResult[],
 ): string {
@@ -15,7 +16,10 @@ export function describeClosingRow(
   if (!startsWithTunnelCheck || !leases.every(isReadableLease))
     return `${result} Scroll up, and read the whole output before you start step 1.`;
 
-  return describeRequiredRestarts(observed, written).length > 0
-    ? `${result} Now restart flanneld (step 1). First scroll up for the precautions.`
-    : `${result} Now check the BIG-IP's tunnel (step 1).`;
+  const nodeLeases = listKnownNodeLeases(observed, site);
+  if (describeRequiredRestarts(observed, written, nodeLeases).length === 0)
+    return `${result} Now check the BIG-IP's tunnel (step 1).`;
+  return site && warnOfExcludedNodes(nodeLeases, site.network.config)
+    ? `${result} Now restart flanneld, except on the nodes that step 1 names above.`
+    : `${result} Now restart flanneld (step 1). First scroll up for the precautions.`;
 }

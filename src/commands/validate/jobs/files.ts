@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { warnOfUncheckedRange } from '../../../core/allocation/range-findings.ts';
-import type { AdvisedCommand } from '../../../core/model/advice.ts';
+import type { Advice } from '../../../core/model/advice.ts';
 import { CliError, usageError } from '../../../core/model/errors.ts';
 import { type FileFinding, fileError } from '../../../core/model/finding.ts';
 import { mayNeedValidation } from '../../../core/validate/detect.ts';
@@ -14,7 +14,6 @@ import {
   VERBATIM_CONFIG_FILE,
 } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
-import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { type FoundFile, findFiles } from '../files/find-files.ts';
 import { addFileToCommands, type RuleFlags } from '../output/next-step.ts';
 import type { UncheckedLine, ValidatedFile, ValidationResult } from '../output/report.ts';
@@ -24,7 +23,7 @@ import { findTemplatesAndMarkdownFiles, listUncheckedTemplates } from './unsearc
 
 interface Comparison extends LintOptions {
   /** Adds the summary to the file's final result. */
-  complete(document: CheckedDocument, offersFix: boolean): CheckedDocument;
+  complete(document: CheckedDocument): CheckedDocument;
   readonly forbidsFix?: true;
 }
 
@@ -43,6 +42,8 @@ export interface ValidateFilesOptions extends RuleFlags {
   readonly dryRun?: boolean | undefined;
   readonly stdinFilename?: string | undefined;
   readonly output: string;
+  /** Gets the caveat for each file whose allocation range `--fix` has changed without the leases. */
+  onUncheckedRange(caveat: Advice): void;
 }
 
 export interface CheckedFiles extends Omit<ValidationResult, 'notices'> {
@@ -85,7 +86,6 @@ export async function validateFiles(
     }
     files.push(checked.file);
     if (checked.isChanged) changedCount += 1;
-    printRangeNote(checked, options, runtime);
   }
 
   if (options.recursive) {
@@ -121,17 +121,6 @@ interface CheckedFile {
   readonly file: ValidatedFile;
   /** True if the file was fixed, or would have been without `--dry-run`. */
   readonly isChanged: boolean;
-  /** The command that checks the new allocation range, if the fixes include one. */
-  readonly rangeCheck?: AdvisedCommand | undefined;
-}
-
-/** Warns that `--fix` has changed a file's allocation range. */
-function printRangeNote(checked: CheckedFile, options: ValidateFilesOptions, runtime: Runtime) {
-  const { file, rangeCheck } = checked;
-  if (rangeCheck === undefined || options.dryRun) return;
-  const caveat = addFileToCommands(warnOfUncheckedRange(rangeCheck), file, options);
-  const note = `note: --fix changed an allocation range. ${runtime.formatAdvice(caveat)}`;
-  writeWrapped(runtime.stderr, note, runtime.env);
 }
 
 async function checkFile(
@@ -169,16 +158,14 @@ async function checkFile(
     ? await (await import('./fix.ts')).fixFile(file, name, text, { ...options, rules }, runtime)
     : { text, rangeCheck: undefined };
   const finalText = options.dryRun ? text : fixedText;
-  const recheck = () => checkDocument(finalText, name, rules);
-  const checked =
-    live?.complete(recheck(), !isStdin) ?? (finalText === text ? original : recheck());
-  const path = formatReportPath(name, runtime);
-  return {
-    file: { ...checked, file: name, path, isStdin },
-    isChanged: fixedText !== text,
-    rangeCheck,
-    uncheckedLines: listUncheckedLines(name, checked),
-  };
+  const checkFinalText = () =>
+    live || finalText !== text ? checkDocument(finalText, name, rules) : original;
+  const checked = live?.complete({ ...checkFinalText(), isStdin }) ?? checkFinalText();
+  const result = { ...checked, file: name, path: formatReportPath(name, runtime), isStdin };
+  if (rangeCheck !== undefined)
+    options.onUncheckedRange(addFileToCommands(warnOfUncheckedRange(rangeCheck), result, options));
+  const uncheckedLines = listUncheckedLines(name, checked);
+  return { file: result, isChanged: fixedText !== text, uncheckedLines };
 }
 
 async function reportLookupProblem(

@@ -32,8 +32,7 @@ export async function fixFile(
   // With a machine-readable format, standard output must contain only the report.
   const stream = options.output === 'text' ? runtime.stdout : runtime.stderr;
   stream.write(formatUnifiedDiff(name, text, fixed.text, detectStyle(stream, runtime.env)));
-  if (!options.dryRun) {
-    await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, fixed.text));
-  }
+  if (options.dryRun) return { ...fixed, rangeCheck: undefined };
+  await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, fixed.text));
   return fixed;
 }

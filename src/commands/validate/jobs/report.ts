@@ -10,7 +10,6 @@ import { escapeUnprintable } from '../../../util/printable.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
 import {
   addFileToCommands,
-  addRuleFlagsToCommands,
   chooseStepAfterValidation,
   type RuleFlags,
 } from '../output/next-step.ts';
@@ -46,12 +45,10 @@ export async function reportValidation(
   // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
   const completeFix = <F extends FileFinding>(finding: F, file: ValidatedFile): F => {
     if (finding.fix === undefined) return finding;
-    if (options.live)
-      return {
-        ...finding,
-        fix: runtime.formatAdvice(addRuleFlagsToCommands(finding.fix, options)),
-      };
-    return { ...finding, fix: addFileToCommands(finding.fix, file, options) };
+    // With `--live`, only the advice for a template names `validate`, which is to read the rendered text from standard input.
+    const input = options.live ? { ...file, file: '-' } : file;
+    const fix = addFileToCommands(finding.fix, input, options);
+    return { ...finding, fix: options.live ? runtime.formatAdvice(fix) : fix };
   };
   // The same flags must work with and without `--live`, and after a planned change of the backend has reached etcd.
   const mayBeUnused = (rule: RuleId) =>

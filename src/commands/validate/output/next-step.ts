@@ -30,14 +30,6 @@ function formatRuleFlags({ bigipSubnet = [], ignore = [], flannel, strict }: Rul
 /** A leading dash would make the file name look like a flag. */
 const formatFileArgument = (file: string) => quoteShellWord(file.replace(/^-(?=.)/, './-'));
 
-/** Repeats the flags that affect the findings in each `validate` command of a fix. */
-export function addRuleFlagsToCommands(fix: Advice, flags: RuleFlags): Advice {
-  return mapCommands(fix, (command) => {
-    const ruleArguments = command.name === 'validate' ? formatRuleFlags(flags) : [];
-    return { ...command, args: [...command.args, ...ruleArguments] };
-  });
-}
-
 /** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
 export function addFileToCommands(
   fix: Advice,

@@ -12,10 +12,9 @@ type FileDetail = 'configs' | 'notes' | 'inKubernetes' | 'omittedChecks' | 'isUn
 
 export interface ValidatedFile
   extends Pick<CheckedDocument, 'kind' | 'findings' | 'ignored'>,
-    Partial<Pick<CheckedDocument, FileDetail>> {
+    Partial<Pick<CheckedDocument, FileDetail | 'isStdin'>> {
   /** The file name as the user typed it, or as it was found in a folder. */
   readonly file: string;
-  readonly isStdin?: boolean;
   /** The path for CI reports. It is relative to the checkout, or absolute if the file is outside the checkout. */
   readonly path: string;
   /** Null if the file could not be read. */

@@ -5,6 +5,7 @@ import { addWatchHistory } from '../../../core/model/state.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
 import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { combineRoundResults, type RoundResult, type WatchSession } from '../session.ts';
@@ -99,7 +100,8 @@ async function restoreLease(
   const { written, conditions } = await session.writer.runTask(CONDITION_KEYS.lease(bigip), task);
   if (written !== null && written.length > 0) {
     service.leaseRestores.record(bigip);
-    for (const restartNote of describeRequiredRestarts(observed, written)) {
+    const nodeLeases = listKnownNodeLeases(observed);
+    for (const restartNote of describeRequiredRestarts(observed, written, nodeLeases)) {
       service.conditions.log('warn', restartNote);
     }
   }

@@ -2,19 +2,19 @@
 
 import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
-import { truncatedList } from '../../../util/wording.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
-import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import {
   type DecodedSnapshot,
   parseConfigForStore,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
-import { doAllNodesPublishVni } from '../../flannel/tunnel-changes.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
+import { doAllNodesPublishVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
-import { checkLeases } from '../../leases/rules.ts';
+import { checkLeases, describeLease } from '../../leases/rules.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -60,18 +60,21 @@ export function checkFlanneldRestartNeeded(
   const message =
     'Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
+  const desired = parseWrittenConfig(configChange, store);
+  const exclusion = warnOfExcludedNodes(nodeLeases, desired);
   const mayInterruptTraffic =
     risks.length > 0 ||
     cutOffs.length > 0 ||
     // An invalid config does not show the settings with which the nodes run.
     store.config === null ||
     changesGbp(configChange, store) ||
-    !keepsNodeSubnets(configChange, store, nodeLeases);
+    desired === null ||
+    !nodeLeases.every((lease) => keepsSubnetOnRestart(lease, desired));
   const impact = mayInterruptTraffic
     ? describeDockerRestart('flanneld')
     : describeFlanneldRestart('flanneld');
-  const instruction = 'After this change, restart flanneld on every node, one node at a time.';
-  const fix = [...cutOffs, instruction, impact].join(' ');
+  const instruction = `After this change, restart flanneld on ${exclusion ? 'all other nodes' : 'every node'}, one node at a time.`;
+  const fix = [...cutOffs, exclusion, instruction, impact].filter(Boolean).join(' ');
   // All flannel versions read the network config only at startup.
   return [liveWarning('flanneld-restart', configChange.object, message, fix)];
 }
@@ -88,14 +91,13 @@ export function describeAddedAddresses(change: Change, store: DecodedSnapshot): 
   });
 }
 
-/** Returns whether a change writes a valid config, with which every node keeps its subnet. */
-function keepsNodeSubnets(
-  change: Change,
-  store: DecodedSnapshot,
-  nodeLeases: readonly Lease[],
-): boolean {
-  const desired = parseWrittenConfig(change, store);
-  return desired !== null && nodeLeases.every((lease) => keepsSubnetOnRestart(lease, desired));
+/** Names every node that a restart of flanneld with this config would cut off. Returns an empty string if there is none. */
+export function warnOfExcludedNodes(nodes: readonly Lease[], config: NetworkConfig | null): string {
+  const names = nodes
+    .filter((lease) => config && isReadableLease(lease) && !keepsSubnetOnRestart(lease, config))
+    .map(describeLease);
+  if (names.length === 0) return '';
+  return `The network config excludes ${pluralize(names.length, 'node')}: ${names.join(', ')}. Do not restart flanneld on such a node until the config includes it, or it is drained. A restart would cut off its pods.`;
 }
 
 /** Returns null unless the change writes a valid network config. */
@@ -128,6 +130,7 @@ export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedSta
 export function describeRequiredRestarts(
   { etcd }: ObservedState,
   results: readonly WriteResult[],
+  nodeLeases: readonly Lease[],
 ): string[] {
   if (etcd.state !== 'read') return [];
   const { keys: store } = etcd.value;
@@ -160,9 +163,17 @@ export function describeRequiredRestarts(
     .map(({ name }) => escapeUnprintable(name));
   // An invalid key or lease can cut off each node until its flanneld restarts, so a gradual restart would prolong the outage.
   const isUrgent = scopes.length > 0 || remainingInvalidKeys.length > 0;
-  const instruction = `restart flanneld ${RESTART_SCOPE_TEXT[scope]}${isUrgent ? '' : ', one node at a time'}`;
-  if (remainingInvalidKeys.length === 0) return [`To complete the change, ${instruction}.`];
-  return [
-    `Delete the remaining invalid keys first: ${truncatedList(remainingInvalidKeys)}. Then ${instruction}.`,
-  ];
+
+  const configChange = appliedChanges.findLast(({ kind }) => kind === 'config');
+  const config = configChange ? parseWrittenConfig(configChange, store) : store.config;
+  const unchangedNodes = nodeLeases.filter(({ object }) => !changedKeys.has(object));
+  const exclusion = warnOfExcludedNodes(unchangedNodes, config);
+  const where =
+    exclusion && scope === 'every-node' ? 'on all other nodes' : RESTART_SCOPE_TEXT[scope];
+  const instruction = `restart flanneld ${where}${isUrgent ? '' : ', one node at a time'}`;
+  const step =
+    remainingInvalidKeys.length === 0
+      ? `To complete the change, ${instruction}.`
+      : `Delete the remaining invalid keys first: ${truncatedList(remainingInvalidKeys)}. Then ${instruction}.`;
+  return [`${exclusion} ${step}`.trim()];
 }

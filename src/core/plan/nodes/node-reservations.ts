@@ -4,7 +4,7 @@
  */
 
 import { isNodeLease, type Lease } from '../../flannel/lease.ts';
-import { filterPodLeases, findBigipForLease } from '../../leases/bigip-lease.ts';
+import { filterNodeLeases, filterPodLeases, findBigipForLease } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { asSiteEdit } from '../../model/advice.ts';
@@ -36,6 +36,13 @@ export function findNodeReservations(
         .map((lease) => [lease, node.name] as const),
     ),
   );
+}
+
+/** Lists the leases in etcd that are known to be nodes': those with a TTL, and the reservations of the Nodes that were read. */
+export function listKnownNodeLeases({ etcd, nodes }: ObservedState, site?: Site | null): Lease[] {
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const reservations = findNodeReservations(leases, getKnownNodes(nodes), site?.kubernetes.nodes);
+  return [...filterNodeLeases(leases, site?.bigips ?? []), ...reservations.keys()];
 }
 
 /**

@@ -4,12 +4,12 @@ import type { Span } from '../../../util/syntax/ast.ts';
 import { type Excerpt, sliceExcerpt } from '../source-map.ts';
 import { createAlterationTest } from './altered-text.ts';
 import { listShellCommands, type ShellCommand } from './commands.ts';
-import { findConfigKey, UNKNOWN_KEY } from './config-keys.ts';
 import { CURL_CUSTOMIZATION, type CurlRequest, readCurlRequest } from './curl-request.ts';
 import { parseScript } from './parse-script.ts';
 import type { ShellWord } from './words.ts';
 
 export interface EtcdWrite {
+  /** The key as the command has it. It is a placeholder if the script may change a variable in it. */
   readonly key: string;
   /** flannel's etcd prefix, without a leading slash. It may contain placeholders. */
   readonly prefix: string;
@@ -26,8 +26,8 @@ export interface EtcdWrite {
 /** What the shell parser has found in a script. */
 export interface ScriptReading {
   readonly writes: readonly EtcdWrite[];
-  /** The keys to which the script may write a network config. They may contain placeholders. */
-  readonly configKeys: readonly string[];
+  /** True if the script may write a config with a command that is not among `writes`. */
+  readonly mayHaveOtherWrites?: boolean;
   /** The requests of the curl commands whose arguments are all understood. */
   readonly curlRequests: readonly CurlRequest[];
   /** The here-documents, with their variables expanded. */
@@ -43,6 +43,9 @@ const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
 const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
+/** Matches a write with etcdctl whose key has a variable or a template tag, or a write of JSON or a file with curl. */
+const POSSIBLE_CONFIG_WRITE = / (?:set|put|mk|update) (?:-\S* )*\S*[${]| value(?:@|=\s*[{$])/;
+
 /** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
 const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
 
@@ -50,23 +53,27 @@ const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[
 export function readScript(file: Excerpt): ScriptReading {
   const script = parseScript(file);
   const { commands, hereDocs } = listShellCommands(script);
-  const writes: EtcdWrite[] = [];
-  const mayHideWrite = script.unparsed !== null && /etcdctl|\/v2\/keys/i.test(file.text);
-  const configKeys = mayHideWrite ? [UNKNOWN_KEY] : [];
-  for (const command of joinBrokenLines(commands)) {
-    if (isOnlyPrinted(command)) continue;
-    const write = readEtcdctlWrite(command) ?? readCurlWrite(command);
-    if (write !== null) writes.push(command.mayEvaluate ? { ...write, value: undefined } : write);
-    const configKey = findConfigKey(command, write);
-    if (configKey !== null) configKeys.push(configKey);
-  }
+  const writes = joinBrokenLines(commands).flatMap((command) => {
+    const write = isOnlyPrinted(command)
+      ? null
+      : (readEtcdctlWrite(command) ?? readCurlWrite(command));
+    if (write === null) return [];
+    return command.mayEvaluate ? { ...write, value: undefined } : write;
+  });
   const curlRequests = (CURL_CUSTOMIZATION.test(file.text) ? [] : commands)
     .filter((command) => !isOnlyPrinted(command) && !command.mayEvaluate)
     .flatMap(({ words }) => readCurlRequest(words) ?? []);
   const unparsed =
     script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
+  const mayHaveOtherWrites = commands.some(isUnrecognizedWrite);
   const isAltered = createAlterationTest(script);
-  return { writes, configKeys, curlRequests, hereDocs, unparsed, isAltered };
+  return { writes, mayHaveOtherWrites, curlRequests, hereDocs, unparsed, isAltered };
+}
+
+function isUnrecognizedWrite(command: ShellCommand): boolean {
+  const line = command.words.map(({ text }) => text).join(' ');
+  const mayWriteConfig = /etcd|curl|"Network"/i.test(line) && POSSIBLE_CONFIG_WRITE.test(line);
+  return mayWriteConfig && (readEtcdctlWrite(command) ?? readCurlWrite(command)) === null;
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {
@@ -130,8 +137,9 @@ function createWrite(
 ): EtcdWrite | null {
   const { prefix, leaseName = null } = FLANNEL_KEY.exec(key)?.groups ?? {};
   if (prefix === undefined) return null;
+  const mayChange = words.some(({ text, isUncertain }) => isUncertain && text.includes(key));
   return {
-    key,
+    key: mayChange ? '$UNKNOWN' : key,
     prefix: prefix.trim().split('/').filter(Boolean).join('/'),
     leaseName,
     words,

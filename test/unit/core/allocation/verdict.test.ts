@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { formatRangeBounds } from '../../../../src/core/allocation/capacity.ts';
 import {
   assessAllocationRange,
-  listNewlyIncludedReservations,
+  listReservations,
 } from '../../../../src/core/allocation/verdict.ts';
 import type { Lease } from '../../../../src/core/flannel/lease.ts';
 import type { AllocationRange } from '../../../../src/core/flannel/network-config.ts';
@@ -111,7 +111,6 @@ describe('the verdict on an allocation range', () => {
 
 it('lists only the leases without TTL that a wider range newly includes', () => {
   const leases = [reservation(50), node(110), reservation(120), reservation(200)];
-  expect(listNewlyIncludedReservations(rangeFrom(1, 99), rangeFrom(1, 150), leases)).toEqual([
-    reservation(120),
-  ]);
+  const ranges = { inside: rangeFrom(1, 150), outside: rangeFrom(1, 99) };
+  expect(listReservations(leases, ranges)).toEqual([reservation(120)]);
 });

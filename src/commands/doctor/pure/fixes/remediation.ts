@@ -9,10 +9,11 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
-import { describeAddedAddresses } from '../../../../core/plan/etcd/restart.ts';
+import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
 import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
+import { listKnownNodeLeases } from '../../../../core/plan/nodes/node-reservations.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { FixCommand, FlanneldAction, Observations, Remediation } from '../check.ts';
@@ -62,7 +63,8 @@ export function suggestApply(
 }
 
 /** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
-export function describeCutOffs(plan: Plan, { observed, site }: Observations): string {
+export function describeCutOffs(plan: Plan, observations: Observations): string {
+  const { observed, site } = observations;
   const decision = previewWrites(plan, observed);
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.
   const findings = listCutOffWarnings(decision, observed, site).filter(
@@ -73,7 +75,21 @@ export function describeCutOffs(plan: Plan, { observed, site }: Observations): s
   const addedAddresses = decision.changes.flatMap((change) =>
     etcd.state === 'read' ? describeAddedAddresses(change, etcd.value.keys) : [],
   );
-  return [...warnings.map(({ message }) => message), ...addedAddresses].join(' ') || 'nothing';
+  // The fix for a range in the site file writes the config too. It narrows the range, and so includes no further node.
+  const writesConfig =
+    decision.changes.some(({ kind }) => kind === 'config') ||
+    observations.findings.some(({ rule }) => rule === 'range-includes-bigip');
+  const nodeLeases = writesConfig ? listKnownNodeLeases(observed, site) : [];
+  const exclusion = warnOfExcludedNodes(nodeLeases, site.network.config);
+  const impacts = [...warnings.map(({ message }) => message), ...addedAddresses, exclusion];
+  return impacts.join(' ').trim() || 'nothing';
+}
+
+/** Advises the restart that follows a change of the range in etcd. Without a site file, the site has the config that is in etcd. */
+export function adviseRestart({ observed, site }: Observations): string {
+  const exclusion = warnOfExcludedNodes(listKnownNodeLeases(observed, site), site.network.config);
+  if (exclusion === '') return 'Then restart flanneld on each node, one at a time.';
+  return `${exclusion} After the change, restart flanneld on all other nodes, one at a time.`;
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

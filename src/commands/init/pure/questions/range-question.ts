@@ -1,10 +1,7 @@
 // The prompt for flannel's allocation range. It follows the prompts for the BIG-IPs, because the range must exclude their subnets.
 
 import { describeRangeCapacity, formatRangeBounds } from '../../../../core/allocation/capacity.ts';
-import {
-  listLeasedSubnets,
-  listNewlyIncludedReservations,
-} from '../../../../core/allocation/verdict.ts';
+import { listLeasedSubnets, listReservations } from '../../../../core/allocation/verdict.ts';
 import { getRangeBoundKeys } from '../../../../core/flannel/network-config.ts';
 import { type Family, formatSubnet } from '../../../../util/net/address.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
@@ -92,7 +89,8 @@ function describeIncludedReservation(
     listDraftRanges(draft, facts).find((candidate) => candidate.range.family === family) ?? {};
   if (!range || !current) return null;
 
-  const reservations = listNewlyIncludedReservations(current, range, facts.etcdState?.leases ?? []);
+  const leases = facts.etcdState?.leases ?? [];
+  const reservations = listReservations(leases, { inside: range, outside: current });
   const [addedSubnet] = listLeasedSubnets(reservations, family).map(formatSubnet);
   return addedSubnet === undefined
     ? null

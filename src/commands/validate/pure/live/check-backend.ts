@@ -1,8 +1,6 @@
+import { listTunnelChanges } from '../../../../core/flannel/compare-config.ts';
 import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
-import {
-  doAllNodesPublishVni,
-  listTunnelChanges,
-} from '../../../../core/flannel/tunnel-changes.ts';
+import { doAllNodesPublishVni } from '../../../../core/flannel/windows-vni.ts';
 import { type FileFinding, fileWarning } from '../../../../core/model/finding.ts';
 import type { Cluster } from './cluster.ts';
 

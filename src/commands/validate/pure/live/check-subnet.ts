@@ -6,10 +6,13 @@ import { isBetweenNodes, widenRangeToNodes } from '../../../../core/allocation/w
 import { isBigipSubnetInRange } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../core/model/advice.ts';
-import { fileError, fileWarning } from '../../../../core/model/finding.ts';
+import { type FileFinding, fileError, fileWarning } from '../../../../core/model/finding.ts';
 import { formatSubnet, type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
 import { describeLeases } from './cluster.ts';
 import type { RangeContext, Suggestion } from './suggest-range.ts';
+
+/** `isAccepted` is true if the user has accepted a range that includes the subnet, as a last resort. */
+type SubnetContext = RangeContext & Readonly<{ suggestion: Suggestion; isAccepted: boolean }>;
 
 const RULE = 'range-includes-bigip';
 const ADD_FLAGS = '--keep-range --public-ip IP --vtep-mac MAC';
@@ -21,8 +24,8 @@ export function findHolder(subnet: Subnet, leases: readonly Lease[]): Lease | un
 }
 
 /** Reports a BIG-IP's subnet that a node has, or could get. Only the warning about a subnet that its lease protects can be ignored. */
-export function checkSubnet(subnet: Subnet, suggestion: Suggestion, context: RangeContext) {
-  const finding = judgeSubnet(subnet, suggestion, context);
+export function checkSubnet(subnet: Subnet, context: SubnetContext): FileFinding[] {
+  const finding = judgeSubnet(subnet, context);
   if (finding === null) return [];
   const isConfirmed = finding.severity === 'error';
   if (context.givenSubnets.includes(subnet)) return [{ ...finding, isConfirmed }];
@@ -33,8 +36,8 @@ export function checkSubnet(subnet: Subnet, suggestion: Suggestion, context: Ran
   return [{ ...fileWarning(rule, path, `${origin} ${message}`, fix), isConfirmed }];
 }
 
-function judgeSubnet(subnet: Subnet, suggestion: Suggestion, context: RangeContext) {
-  const { range, path, leases } = context;
+function judgeSubnet(subnet: Subnet, context: SubnetContext): FileFinding | null {
+  const { range, path, leases, suggestion, isAccepted } = context;
   const subject = `the BIG-IP's subnet ${formatSubnet(subnet)}`;
   const isIncluded = isBigipSubnetInRange(subnet, range);
   const writeLease = adviseWritingLease(subnet, context);
@@ -47,6 +50,7 @@ function judgeSubnet(subnet: Subnet, suggestion: Suggestion, context: RangeConte
   }
   if (!isBetweenNodes(subnet, range, leases)) {
     const message = `The allocation range ${formatRangeBounds(range)} includes ${subject}. Whenever the BIG-IP's lease is missing, flannel can give that subnet to a node.`;
+    if (isAccepted) return fileWarning(RULE, path, message, 'Do not delete that lease.');
     return isIncluded ? { ...fileError(RULE, path, message), ...suggestion } : null;
   }
 

@@ -1,26 +1,39 @@
 import { includesSubnet } from '../../../../core/allocation/verdict.ts';
 import { isAllocatableSubnet } from '../../../../core/flannel/allocation.ts';
-import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
+import { isNodeLease, isReadableLease, type Lease } from '../../../../core/flannel/lease.ts';
 import {
   listNetworks,
   listRanges,
   type NetworkConfig,
 } from '../../../../core/flannel/network-config.ts';
-import { formatPublicIpNote } from '../../../../core/leases/rules.ts';
+import { describeLease } from '../../../../core/leases/rules.ts';
 import type { EtcdRead } from '../../../../core/model/state.ts';
-import type { CheckedConfig } from '../../../../core/validate/document.ts';
-import {
-  findByFamily,
-  formatSubnet,
-  type Subnet,
-  subnetsOverlap,
-} from '../../../../util/net/address.ts';
+import type { CheckedConfig, LintOptions } from '../../../../core/validate/document.ts';
+import { findByFamily, type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 
 /** What etcd and `--bigip-subnet` tell about a cluster, and which configs of a file may be meant for it. */
-export type Cluster = ReturnType<typeof buildCluster>;
+export interface Cluster {
+  readonly etcd: EtcdRead;
+  readonly etcdConfig: NetworkConfig | null;
+  readonly givenSubnets: readonly Subnet[];
+  readonly ignoresRangeRule: boolean;
+  readonly leases: readonly Lease[];
+  /** The leases with a TTL. One that has a given subnet is omitted, because it may be a BIG-IP's. */
+  readonly nodes: readonly Lease[];
+  /** The leases without TTL, reduced to the subnets that were not given. Each may be a node's, or another BIG-IP's. */
+  readonly otherReservations: readonly Lease[];
+  readonly readableReservations: readonly Lease[];
+  readonly configCount: number;
+  usesConfig(config: NetworkConfig): boolean;
+}
 
-export function buildCluster(etcd: EtcdRead, givenSubnets: Subnet[], configs: CheckedConfig[]) {
+export function buildCluster(
+  etcd: EtcdRead,
+  rules: LintOptions,
+  configs: CheckedConfig[],
+): Cluster {
+  const { reserved: givenSubnets = [], ignore = [] } = rules;
   const { keys } = etcd.value;
   const leases: Lease[] = keys.leases.filter(({ subnets }) => subnets.length > 0);
   const isGiven = (subnet: Subnet) => includesSubnet(givenSubnets, subnet);
@@ -39,21 +52,25 @@ export function buildCluster(etcd: EtcdRead, givenSubnets: Subnet[], configs: Ch
   const mayBeUsed = ({ etcdNetwork, source }: CheckedConfig) =>
     etcdNetwork ? usesConfig(etcdNetwork) : !source.inKubernetes && !source.hasOnlyWrite;
   return {
-    at: etcd.at,
+    etcd,
     etcdConfig: keys.config,
     givenSubnets,
+    ignoresRangeRule: ignore.includes('range-includes-bigip'),
     leases,
-    /** The leases with a TTL. One that has a given subnet is omitted, because it may be a BIG-IP's. */
     nodes: leases.filter((lease) => isNodeLease(lease) && !lease.subnets.some(isGiven)),
-    /** The leases without TTL, reduced to the subnets that were not given. Each may be a node's, or another BIG-IP's. */
     otherReservations: reservations,
+    readableReservations: leases.filter((lease) => !isNodeLease(lease) && isReadableLease(lease)),
     usesConfig,
     configCount: configs.filter(mayBeUsed).length,
   };
 }
 
 /** Lists the nodes that do not fit a config. Its address families count too, because a node loses its IPv4 subnet if IPv6 is turned off. */
-export function listMisfits(nodes: Lease[], config: NetworkConfig, fits = isAllocatableSubnet) {
+export function listMisfits(
+  nodes: readonly Lease[],
+  config: NetworkConfig,
+  fits = isAllocatableSubnet,
+): Lease[] {
   const ranges = listRanges(config);
   const fitsConfig = ({ subnets }: Lease) =>
     subnets.length === ranges.length &&
@@ -63,6 +80,5 @@ export function listMisfits(nodes: Lease[], config: NetworkConfig, fits = isAllo
 
 /** Lists the first few leases, as in "10.244.5.0/24 (10.1.10.151)". */
 export function describeLeases(leases: readonly Lease[]): string {
-  const formatSubnets = ({ subnets }: Lease) => subnets.map(formatSubnet).join(' with ');
-  return truncatedList(leases.map((lease) => formatSubnets(lease) + formatPublicIpNote(lease)));
+  return truncatedList(leases.map(describeLease));
 }

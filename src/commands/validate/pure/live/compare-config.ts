@@ -1,4 +1,4 @@
-import { listNewlyIncludedReservations } from '../../../../core/allocation/verdict.ts';
+import { listReservations } from '../../../../core/allocation/verdict.ts';
 import { fitsNetwork, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
 import { overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
@@ -13,7 +13,13 @@ import { pluralize } from '../../../../util/wording.ts';
 import { checkBackend } from './check-backend.ts';
 import { checkSubnet, findHolder } from './check-subnet.ts';
 import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
-import { proposeRange, type RangeContext, suggestRange } from './suggest-range.ts';
+import {
+  adviseOnFullRange,
+  isLastResort,
+  proposeRange,
+  type RangeContext,
+  suggestRange,
+} from './suggest-range.ts';
 
 const IMPACT =
   'Such a node gets another subnet when its flanneld restarts, which cuts off its pods.';
@@ -30,7 +36,8 @@ export function compareConfig(config: ValidConfig, cluster: Cluster): FileFindin
   const findings = checkBackend(network, findFieldPath('Backend') ?? networkPath, cluster);
   let obstacle: string | null = null;
   const misfits = listMisfits(nodes, network, fitsNetwork);
-  if (misfits.length > 0) {
+  const doNodesFit = misfits.length === 0;
+  if (!doNodesFit) {
     const message = `This config's Network, SubnetLen or address families do not fit ${pluralize(misfits.length, 'node')}: ${describeLeases(misfits)}. ${IMPACT}`;
     findings.push(fileError('node-outside-config', networkPath, message, MISFIT_FIX));
     obstacle = 'some nodes do not fit this config. Correct that first.';
@@ -50,32 +57,38 @@ export function compareConfig(config: ValidConfig, cluster: Cluster): FileFindin
     const [minKey, maxKey] = getRangeBoundKeys(range.family);
     const hasNodeBelow = widenRangeToNodes(range, nodes).subnetMin < range.subnetMin;
     const path = findFieldPath(hasNodeBelow ? minKey : maxKey) ?? networkPath;
-    const context = { ...cluster, network, range, path, etcdRange, bigipSubnets };
-    return checkRange(misfits.length > 0 ? { ...context, nodes: [] } : context, obstacle);
+    const context = { ...cluster, network, range, path, etcdRange, bigipSubnets, doNodesFit };
+    return checkRange(context, obstacle);
   });
   return [...findings, ...rangeFindings];
 }
 
 /** @param obstacle a clause that says why no range can be suggested, or null */
 function checkRange(context: RangeContext, obstacle: string | null): FileFinding[] {
-  const { range, path, nodes, leases, bigipSubnets } = context;
-  const newRange = obstacle ? range : proposeRange(context);
+  const { range, path, nodes, leases, bigipSubnets, doNodesFit } = context;
+  const isAccepted = (subnet: Subnet) =>
+    !obstacle && context.ignoresRangeRule && isLastResort(subnet, context);
+  const subnetsToExclude = bigipSubnets.filter((subnet) => !isAccepted(subnet));
+  const newRange = obstacle ? range : proposeRange({ ...context, bigipSubnets: subnetsToExclude });
   const suggestion = obstacle
     ? { fix: `No range is suggested, because ${obstacle}` }
     : suggestRange(newRange, context);
 
-  const findings: FileFinding[] = [];
-  for (const subnet of bigipSubnets) findings.push(...checkSubnet(subnet, suggestion, context));
+  const findings = bigipSubnets.flatMap((subnet) =>
+    checkSubnet(subnet, { ...context, suggestion, isAccepted: !subnetsToExclude.includes(subnet) }),
+  );
   const isInRange = (subnet: Subnet) => overlapsAllocationRange(subnet, range);
   const outsiders = nodes.filter(({ subnets }) => !subnets.some(isInRange));
-  if (outsiders.length > 0) {
+  if (doNodesFit && outsiders.length > 0) {
     const message = `The allocation range excludes ${pluralize(outsiders.length, 'node')}: ${describeLeases(outsiders)}. ${IMPACT}`;
     findings.push({ ...fileError('node-outside-config', path, message), ...suggestion });
   }
 
   const condition = newRange === range ? '' : ' That applies to the suggested range.';
-  for (const { rule, message, fix } of checkFreeSubnets(newRange, leases))
-    findings.push(fileWarning(rule, path, message + condition, fix));
+  for (const { rule, message, fix } of checkFreeSubnets(newRange, leases)) {
+    const options = obstacle ? null : adviseOnFullRange(newRange, context);
+    findings.push(fileWarning(rule, path, message + condition, options ?? fix));
+  }
   return [...findings, ...checkOtherReservations(context)];
 }
 
@@ -83,8 +96,8 @@ function checkRange(context: RangeContext, obstacle: string | null): FileFinding
 function checkOtherReservations(context: RangeContext): FileFinding[] {
   const { range, etcdRange, path, otherReservations } = context;
   if (etcdRange === null) return [];
-  const leaving = listNewlyIncludedReservations(range, etcdRange, otherReservations);
-  const entering = listNewlyIncludedReservations(etcdRange, range, otherReservations);
+  const leaving = listReservations(otherReservations, { inside: etcdRange, outside: range });
+  const entering = listReservations(otherReservations, { inside: range, outside: etcdRange });
   const warn = (leases: Lease[], verb: string, impact: string) => {
     const message = `Unlike the range in etcd, this range ${verb} leases without a TTL: ${describeLeases(leases)}. ${impact}`;
     const fix = "Keep a node's subnet in the range, and pass a BIG-IP's with --bigip-subnet.";

@@ -5,9 +5,9 @@ import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
 import type { CheckedConfig, CheckedDocument } from '../../../../core/validate/document.ts';
 import type { LocatedFinding, ValidConfig } from '../../../../core/validate/lint.ts';
 import { findConfigStart, type UncheckedPart } from '../../../../core/validate/omitted-checks.ts';
-import { pluralize } from '../../../../util/wording.ts';
-import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
 import { compareConfig } from './compare-config.ts';
+import { describePass } from './describe-pass.ts';
 
 const NOT_COMPARED = 'This config was not compared with the leases';
 const NOTHING_COMPARED = fileError(
@@ -34,17 +34,13 @@ export function reviseFindings(
 }
 
 /** Adds to a file's final result what was compared, and what was not. */
-export function completeDocument(
-  document: CheckedDocument,
-  offersFix: boolean,
-  cluster?: Cluster,
-): CheckedDocument {
-  const { configs = [], uncheckedParts: offlineParts = [] } = document;
+export function completeDocument(document: CheckedDocument, cluster?: Cluster): CheckedDocument {
+  const { configs = [], uncheckedParts: offlineParts = [], isStdin } = document;
   const omitted = configs.filter(
     ({ etcdNetwork }) => !etcdNetwork || !cluster?.usesConfig(etcdNetwork),
   );
   const uncheckedParts = [...offlineParts, ...omitted.flatMap(explainOmission)];
-  const findings = offersFix ? document.findings.map(explainAutomaticFix) : document.findings;
+  const findings = isStdin ? document.findings : document.findings.map(explainAutomaticFix);
   if (cluster === undefined || omitted.length === configs.length) {
     const error = findings.find(({ rule }) => rule === NOTHING_COMPARED.rule) ?? NOTHING_COMPARED;
     return rejectDocument({ ...document, uncheckedParts }, error);
@@ -54,7 +50,9 @@ export function completeDocument(
   const isValid = findings.every(
     ({ severity, given }) => severity !== 'error' || (given && omitted.length > 0),
   );
-  const notes = [`Compared with ${cluster.at}.`, ...(isValid ? describePass(cluster) : [])];
+  const networks = configs.flatMap(({ etcdNetwork }) => etcdNetwork ?? []);
+  const summary = isValid ? describePass(networks.filter(cluster.usesConfig), cluster) : [];
+  const notes = [`Compared with ${cluster.etcd.at}.`, ...summary];
   return { ...document, uncheckedParts, findings, notes };
 }
 
@@ -78,15 +76,4 @@ function explainOmission({ source, etcdNetwork, isUnchecked }: CheckedConfig): U
   let cause = etcdNetwork ? 'its network does not overlap the one in etcd' : 'it has errors';
   if (source.inKubernetes) cause = 'its flannel stores its leases in Kubernetes';
   return [{ span: findConfigStart(source), reason: `${NOT_COMPARED}, because ${cause}.` }];
-}
-
-function describePass({ nodes, etcdConfig }: Cluster): string[] {
-  const kept = `Checked ${pluralize(nodes.length, 'node')}. With the compared config, every node keeps its subnet.`;
-  const notes = nodes.length > 0 ? [kept] : [];
-  if (etcdConfig === null)
-    return [...notes, 'The network config in etcd is invalid, so only the leases were used.'];
-
-  const excluded = listMisfits(nodes, etcdConfig);
-  const reminder = `The network config in etcd still excludes ${pluralize(excluded.length, 'node')}: ${describeLeases(excluded)}. Write this file to etcd before flanneld restarts there, or those pods will be cut off.`;
-  return excluded.length > 0 ? [...notes, reminder] : notes;
 }

@@ -1,15 +1,19 @@
 // Finds the allocation range that includes every node, and excludes each BIG-IP subnet that does not lie between nodes.
 
-import { formatRangeEdit } from '../../../../core/allocation/range-findings.ts';
+import { formatRangeEdit, MOVE_SUBNET_IMPACT } from '../../../../core/allocation/range-findings.ts';
 import {
   assessAllocationRange,
   includesSubnet,
-  listNewlyIncludedReservations,
+  listReservations,
 } from '../../../../core/allocation/verdict.ts';
 import { widenRange, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
 import { isBigipSubnetInRange } from '../../../../core/flannel/allocation.ts';
 import type { AllocationRange, NetworkConfig } from '../../../../core/flannel/network-config.ts';
-import { countUnleasedSubnets, isNearlyFull } from '../../../../core/leases/free-subnets.ts';
+import {
+  canWidenRange,
+  countUnleasedSubnets,
+  isNearlyFull,
+} from '../../../../core/leases/free-subnets.ts';
 import type { FileFinding } from '../../../../core/model/finding.ts';
 import { formatSubnet, type Subnet, subnetContains } from '../../../../util/net/address.ts';
 import { pluralize } from '../../../../util/wording.ts';
@@ -21,6 +25,8 @@ export interface RangeContext extends Cluster {
   readonly range: AllocationRange;
   /** The JSON pointer at which findings about the range are reported. */
   readonly path: string;
+  /** False if a node does not fit `Network`, `SubnetLen` or the address families, which has its own error. */
+  readonly doNodesFit: boolean;
   readonly etcdRange: AllocationRange | null;
   /** The given subnets, and those for which the file writes a lease that looks like a BIG-IP's. */
   readonly bigipSubnets: readonly Subnet[];
@@ -43,7 +49,7 @@ export function proposeRange(context: RangeContext): AllocationRange {
   const etcdEnds = [subnetMin, subnetMax].map((base) => ({ family, base, length }));
   const extended = widenRange(closest, etcdEnds);
   // The file may exclude a lease without TTL on purpose.
-  const reservations = listNewlyIncludedReservations(closest, extended, otherReservations);
+  const reservations = listReservations(otherReservations, { inside: extended, outside: closest });
   const reservedSubnets = reservations.flatMap(({ subnets }) => subnets);
   return [...bigipSubnets, ...reservedSubnets].reduce(exclude, extended);
 }
@@ -52,7 +58,7 @@ export function proposeRange(context: RangeContext): AllocationRange {
 export function suggestRange(newRange: AllocationRange, context: RangeContext): Suggestion {
   const { settings, correction } = formatRangeEdit(newRange);
   const freeCount = Number(countUnleasedSubnets(newRange, context.leases).free);
-  const result = `every node, and has ${pluralize(freeCount, 'free subnet')}`;
+  const result = `the checked nodes, and has ${pluralize(freeCount, 'free subnet')}`;
   const guess = findGuess(newRange, context);
   if (guess === null) return { fix: `Set ${settings}. That range includes ${result}.`, correction };
   const fix = `A range with ${settings} includes ${result}. --fix does not write it, because ${guess}`;
@@ -74,8 +80,24 @@ function findGuess(newRange: AllocationRange, context: RangeContext): string | n
     return `it includes ${formatSubnet(unleasedSubnet)}, which has no lease. Write that lease first.`;
 
   const droppedLeases = [range, etcdRange ?? range].flatMap((oldRange) =>
-    listNewlyIncludedReservations(newRange, oldRange, otherReservations),
+    listReservations(otherReservations, { inside: oldRange, outside: newRange }),
   );
   if (droppedLeases.length === 0) return null;
   return `it leaves out leases without a TTL: ${describeLeases([...new Set(droppedLeases)])}. If such a lease is a node's, do not use this range, which would cut off its pods. If it is a BIG-IP's, pass its subnet with --bigip-subnet.`;
+}
+
+/** Returns whether the range includes a subnet with its own lease without TTL, and would be nearly full if `--fix` narrowed it. */
+export function isLastResort(subnet: Subnet, context: RangeContext): boolean {
+  const { range, leases, readableReservations } = context;
+  if (!readableReservations.some(({ subnets }) => includesSubnet(subnets, subnet))) return false;
+  return isBigipSubnetInRange(subnet, range) && isNearlyFull(proposeRange(context), leases);
+}
+
+/** Says how a nearly full range can grow past a BIG-IP's subnet. Returns null if no such subnet limits the range. */
+export function adviseOnFullRange(range: AllocationRange, context: RangeContext): string | null {
+  const limitingSubnets = context.bigipSubnets
+    .filter((subnet) => !isBigipSubnetInRange(subnet, range))
+    .filter((subnet) => isLastResort(subnet, { ...context, range: widenRange(range, [subnet]) }));
+  if (limitingSubnets.length === 0 || !canWidenRange(range, context.leases)) return null;
+  return `To widen the range past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.`;
 }

@@ -20,6 +20,7 @@ import { addressToString, compareSubnets, formatSubnet } from '../../../../../ut
 import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_CHECKS, failureOf } from '../../findings.ts';
+import { adviseRestart } from '../../fixes/remediation.ts';
 
 /** Reports the lease of each BIG-IP with the MAC that the user has to compare, or fails if no BIG-IP has a lease. */
 export function reportLeasedBigips({ site, observed, report }: CheckContext): void {
@@ -50,10 +51,8 @@ export function reportLeasedBigips({ site, observed, report }: CheckContext): vo
 }
 
 /** Warns if the allocation range includes a BIG-IP's subnet. That is no failure, because flannel does not allocate a leased subnet. */
-export function checkRangeExcludesLeasedBigips(
-  keys: DecodedSnapshot,
-  { site, observed, report }: CheckContext,
-): void {
+export function checkRangeExcludesLeasedBigips(keys: DecodedSnapshot, context: CheckContext): void {
+  const { site, observed, report } = context;
   const { leases } =
     assignReservationsToNodes(keys, getKnownNodes(observed.nodes)).etcdState ?? keys;
   for (const range of [keys.config?.ipv4, keys.config?.ipv6]) {
@@ -65,7 +64,7 @@ export function checkRangeExcludesLeasedBigips(
     report.warn('etcd-range', {
       rule: 'range-includes-bigip',
       message: `flannel's allocation range includes ${subnets}. Only a BIG-IP's lease keeps flannel from allocating its subnet to a node.`,
-      advice: suggestSafeRange(verdict, commands, observed.nodes.state === 'read'),
+      advice: suggestSafeRange(verdict, commands, context),
     });
   }
 }
@@ -106,17 +105,18 @@ function citeAddCommand({ ipv4: { subnet, publicIP, vtepMAC } }: TunnelBigIp): A
 function suggestSafeRange(
   verdict: RangeConflict,
   commands: readonly AdvisedCommand[],
-  areNodesRead: boolean,
+  context: CheckContext,
 ): Advice {
   const { fix, correction } = suggestRangeFix(verdict);
   if (correction === undefined)
     return "Do not delete a BIG-IP's lease. No narrower range keeps the subnets of all nodes.";
 
+  const areNodesRead = context.observed.nodes.state === 'read';
   // A range without a node's reservation would cost that node its subnet.
   const condition = areNodesRead
     ? 'Narrow'
     : 'If that lease belongs to a node, change nothing. With --kubeconfig, doctor recognizes nodes. Otherwise, narrow';
   const howToNarrow =
     commands.length > 0 ? advise` To do that, run:${joinAdvice(commands.map(onOwnLine))}\n` : ' ';
-  return advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}Then restart flanneld on each node, one at a time.`;
+  return advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}${adviseRestart(context)}`;
 }

@@ -15,22 +15,23 @@ import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER } from '../../findings.ts';
-import { addImpact, createFlanneldRestartFix } from '../../fixes/remediation.ts';
+import { addImpact, adviseRestart, createFlanneldRestartFix } from '../../fixes/remediation.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 
 /** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */
 export function checkRangeExhaustion(
   { config, leases }: DecodedSnapshot,
   { nodesWithoutLease, leasesInOtherNetwork, orphanedLeases }: UnmatchedNodes,
-  { report }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { report } = context;
   const [range] = config ? listFullRanges(leases, config) : [];
   if (range === undefined) return;
 
   const rule = 'range-nearly-exhausted';
   const nextStep = ifSiteFile(
     advise`Make the change in the site file, then run ${citeCommand('apply')}.`,
-    'Make the change in the network config in etcd, then restart flanneld on each node.',
+    `Make the change in the network config in etcd. ${adviseRestart(context)}`,
   );
   const advice = advise`${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
