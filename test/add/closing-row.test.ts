@@ -51,6 +51,11 @@ describe('the closing row of add', () => {
       'Applied. Now restart flanneld (step 1). First scroll up for the precautions.',
     ],
     [
+      'a new range that excludes a node',
+      clusterKeys(configWithRange(50, 255)),
+      'Applied. Now restart flanneld, except on the nodes that step 1 names above.',
+    ],
+    [
       'only a lease',
       clusterKeys(configWithRange(1, 99)),
       "Applied. Now check the BIG-IP's tunnel (step 1).",

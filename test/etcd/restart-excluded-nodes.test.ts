@@ -52,7 +52,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       expect(steps).toMatch(WARNING);
       expect(steps).toContain('restart flanneld on all other nodes, one node at a time');
       expect(screen).not.toMatch(EVERY_NODE);
-      expect(screen).not.toContain('Now restart flanneld (step 1)');
+      expect(screen).not.toContain("each node's flanneld");
     });
 
     it('restarts every node if the range has them all', async () => {

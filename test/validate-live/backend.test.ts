@@ -36,6 +36,12 @@ describe('another backend than the one in etcd', () => {
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
+  it('has the last line, also if the range is to be written', async () => {
+    const { validate } = createWorkspace({ ...NEW_VNI, config: configOf([20, 99]) });
+    expect((await validate()).report.live.at(-1)).toMatch(/backend.*cut off pods/);
+    expect((await validate(IGNORE)).report.live.at(-1)).toContain('Write this file');
+  });
+
   it('gets a warning if no lease has a TTL', async () => {
     expect((await createWorkspace({ ...NEW_VNI, nodes: [] }).validate()).rules).toContain(WARNING);
   });

@@ -41,6 +41,7 @@ describe('a file whose config cannot be compared', () => {
     const file = WIDE_CONFIG.replace('10.244.0.0/16', '{{ cidr }}');
     const { cwd, validate } = createWorkspace({ nodes: NODES, file });
     const { text } = await validate(`${BIGIP} --endpoints file:store.json`);
+    expect(text.match(/`/g)).toHaveLength(2);
     const [, line = ''] = /`flannel-bigip (.*?)`/.exec(text) ?? [];
     expect(await runBuiltCli(line.split(' '), { cwd, input: configOf([50, 99]) })).toEndWith(3, {
       stdout: ['excludes 2 nodes', "includes the BIG-IP's subnet"],

@@ -3,7 +3,8 @@ import { type Cluster, configOf, createWorkspace, readRange, subnetOf } from './
 
 const BIGIP = `--bigip-subnet ${subnetOf(3)}`;
 const IGNORE = '--ignore range-includes-bigip';
-const BOTH_OPTIONS = /move the BIG-IP.*interrupts.*--ignore range-includes-bigip.*only.*lease/is;
+const BOTH_OPTIONS =
+  /other end.*move the BIG-IP.*interrupts.*--ignore range-includes-bigip.*only.*lease/is;
 const FULL = { nodes: [1, 2], reserved: [3], config: configOf([1, 2]), file: configOf([1, 99]) };
 
 describe("a full range that was widened past the BIG-IP's subnet", () => {

@@ -23,6 +23,8 @@ describe('a script that writes its config only under another prefix', () => {
     [[WRITE_FILE, 'etcdctl put k8s_1/net-a/config < config.json'], 'k8s_1/net-a'],
     [[set('/a/config'), set('/a/config'), set('/b/config')], '/a or --prefix /b'],
     [[set('/a/config'), SET_DNS], '/a'],
+    [[set('/a/config'), 'etcdctl set /status/$HOSTNAME ok', 'echo "cannot set $X in etcd"'], '/a'],
+    [[set('/a/config'), `curl ${URL}/hosts/a -XPUT -d value=$IP`], '/a'],
     [
       [set('/a/config'), 'etcdctl set /hosts/a "$IP"', 'ip link set $DEV up', 'etcdctl get $KEY'],
       '/a',
@@ -34,7 +36,7 @@ describe('a script that writes its config only under another prefix', () => {
     expect(code).toBe(3);
     expect(problems.at(-1)).toMatchObject({
       rule: 'no-network-config',
-      fix: expect.stringContaining(`with --prefix ${prefixes}.`),
+      fix: expect.stringContaining(`with --prefix ${prefixes},`),
     });
     expect(JSON.stringify(report)).not.toMatch(/Compared with|overlap|SubnetMin:/);
     expect(workspace.isFileUnchanged()).toBe(true);
@@ -71,6 +73,7 @@ it.each([
   [[set(OTHER_KEY), set('$PREFIX/config')]],
   [[set(OTHER_KEY), set('"$KEY"')]],
   [[set(OTHER_KEY), set('{{ key }}')]],
+  [[set(OTHER_KEY), 'write() { etcdctl set "$1" "$2"; }', 'write "$KEY" "$CONFIG"']],
   [[set(OTHER_KEY), `curl -X PUT ${URL}$PREFIX/config -d value="$CONFIG"`]],
   [[set(OTHER_KEY), 'curl -X PUT "$URL" -d value="$CONFIG"']],
   [[set(OTHER_KEY), `curl -X PUT ${URL}/coreos.com/network/config --data-urlencode value@a.json`]],

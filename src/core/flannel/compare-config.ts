@@ -164,26 +164,24 @@ function serializeEffectiveConfig(config: NetworkConfig): string {
 }
 
 interface TunnelChange {
-  readonly setting: 'flannel backend' | 'address family' | 'VNI' | 'VXLAN port';
+  readonly name: 'flannel backend' | 'address family' | 'VNI' | 'VXLAN port';
   readonly before: string | number;
   readonly after: string | number;
 }
 
 /** Compares the effective values of the settings that must be identical on all nodes. */
 export function listTunnelChanges(current: NetworkConfig, desired: NetworkConfig): TunnelChange[] {
-  const compare = (
-    setting: TunnelChange['setting'],
-    read: (config: NetworkConfig) => string | number,
-  ): TunnelChange => ({ setting, before: read(current), after: read(desired) });
+  const formatType = (config: NetworkConfig) => config.backendType.toLowerCase();
   const formatFamilies = (config: NetworkConfig) =>
     [config.ipv4 && 'IPv4', config.ipv6 && 'IPv6'].filter(Boolean).join(' and ');
 
-  return [
-    compare('flannel backend', ({ backendType }) => backendType.toLowerCase()),
-    compare('address family', formatFamilies),
-    compare('VNI', ({ vxlan }) => vxlan.vni),
-    compare('VXLAN port', effectiveVxlanPort),
-  ].filter(({ before, after }) => before !== after);
+  const settings: TunnelChange[] = [
+    { name: 'flannel backend', before: formatType(current), after: formatType(desired) },
+    { name: 'address family', before: formatFamilies(current), after: formatFamilies(desired) },
+    { name: 'VNI', before: current.vxlan.vni, after: desired.vxlan.vni },
+    { name: 'VXLAN port', before: effectiveVxlanPort(current), after: effectiveVxlanPort(desired) },
+  ];
+  return settings.filter(({ before, after }) => before !== after);
 }
 
 /** Returns the UDP port that flannel's VXLAN tunnel uses: the configured port, or else the kernel's default. */

@@ -124,7 +124,7 @@ function adaptPlan(
 /** Leaves the instruction to restart flanneld to the remaining steps, and names flags instead of the site file. */
 function adaptFinding(finding: Finding, wideningAdvice: string | null): Finding {
   if (finding.rule === 'flanneld-restart') {
-    const message = "The new range needs a restart of each node's flanneld, one at a time.";
+    const message = 'Each node in the new range needs a flanneld restart, one at a time.';
     const fix =
       'If docker.service requires flanneld.service, as on RHEL, Docker stops too. In that case, drain each node first.';
     return { ...finding, message, fix };

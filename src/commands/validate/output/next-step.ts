@@ -38,6 +38,7 @@ export function addFileToCommands(
 ): Advice {
   // Only `validate` can read a site that is embedded in another file, such as Helm values.
   const fileFlag = formatShellOption('file', kind === 'site' ? file : 'SITE-FILE');
+  const fileArgument = formatFileArgument(file);
   const ruleArguments = formatRuleFlags({ ...flags, strict: false });
   return mapCommands(fix, (command) => {
     const { name, args } = command;
@@ -45,7 +46,7 @@ export function addFileToCommands(
       return file === '-' ? command : { ...command, args: [...args, fileFlag] };
     // A finding names only its own subnet, but a range must avoid all given subnets.
     const ownSubnet = flags.bigipSubnet ? [] : args.filter((argument) => argument !== '--live');
-    return citeCommand(name, '--live', formatFileArgument(file), ...ownSubnet, ...ruleArguments);
+    return { ...command, args: ['--live', fileArgument, ...ownSubnet, ...ruleArguments] };
   });
 }
 

@@ -119,9 +119,9 @@ function describeTunnelChanges(
   desired: NetworkConfig,
   nodeCount: number,
 ): string[] {
-  return listTunnelChanges(current, desired).map(({ setting, before, after }) => {
-    const message = `The ${setting} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
-    const note = setting === 'VXLAN port' ? describePortEffect(current, desired) : '';
+  return listTunnelChanges(current, desired).map(({ name, before, after }) => {
+    const message = `The ${name} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
+    const note = name === 'VXLAN port' ? describePortEffect(current, desired) : '';
     return note ? `${message} ${note}` : message;
   });
 }

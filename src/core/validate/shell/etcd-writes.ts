@@ -43,8 +43,8 @@ const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
 const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
-/** Matches a write with etcdctl whose key has a variable or a template tag, or a write of JSON or a file with curl. */
-const POSSIBLE_CONFIG_WRITE = / (?:set|put|mk|update) (?:-\S* )*\S*[${]| value(?:@|=\s*[{$])/;
+const WRITE_ARGUMENT = / (?:set|put|mk|update) | value[=@]/;
+const WRITE_TO_VARIABLE_KEY = / (?:set|put|mk|update) (?:-\S* )*(?:\$\w+(?: |$)|\{\{)/;
 
 /** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
 const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
@@ -53,10 +53,9 @@ const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[
 export function readScript(file: Excerpt): ScriptReading {
   const script = parseScript(file);
   const { commands, hereDocs } = listShellCommands(script);
-  const writes = joinBrokenLines(commands).flatMap((command) => {
-    const write = isOnlyPrinted(command)
-      ? null
-      : (readEtcdctlWrite(command) ?? readCurlWrite(command));
+  const executedCommands = joinBrokenLines(commands).filter((command) => !isOnlyPrinted(command));
+  const writes = executedCommands.flatMap((command) => {
+    const write = readEtcdctlWrite(command) ?? readCurlWrite(command);
     if (write === null) return [];
     return command.mayEvaluate ? { ...write, value: undefined } : write;
   });
@@ -65,15 +64,17 @@ export function readScript(file: Excerpt): ScriptReading {
     .flatMap(({ words }) => readCurlRequest(words) ?? []);
   const unparsed =
     script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
-  const mayHaveOtherWrites = commands.some(isUnrecognizedWrite);
+  const mayHaveOtherWrites = executedCommands.some(isUnrecognizedWrite);
   const isAltered = createAlterationTest(script);
   return { writes, mayHaveOtherWrites, curlRequests, hereDocs, unparsed, isAltered };
 }
 
 function isUnrecognizedWrite(command: ShellCommand): boolean {
+  if (readEtcdctlWrite(command) ?? readCurlWrite(command)) return false;
   const line = command.words.map(({ text }) => text).join(' ');
-  const mayWriteConfig = /etcd|curl|"Network"/i.test(line) && POSSIBLE_CONFIG_WRITE.test(line);
-  return mayWriteConfig && (readEtcdctlWrite(command) ?? readCurlWrite(command)) === null;
+  const mentionsConfig = WRITE_ARGUMENT.test(line) && /"Network"|\/config\b/.test(line);
+  const hasUnknownKey = WRITE_TO_VARIABLE_KEY.test(line) && /etcd/i.test(line);
+  return mentionsConfig || hasUnknownKey;
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {

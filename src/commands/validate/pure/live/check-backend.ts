@@ -4,7 +4,7 @@ import { doAllNodesPublishVni } from '../../../../core/flannel/windows-vni.ts';
 import { type FileFinding, fileWarning } from '../../../../core/model/finding.ts';
 import type { Cluster } from './cluster.ts';
 
-const FIX = "Use etcd's value. If you have planned this change, pass --ignore backend-differs.";
+const FIX = 'Check which value the nodes run. If the file is right, pass --ignore backend-differs.';
 
 /** Warns if a config has another backend type, VNI or VXLAN port than the config in etcd. */
 export function checkBackend(config: NetworkConfig, path: string, cluster: Cluster): FileFinding[] {
@@ -16,13 +16,13 @@ export function checkBackend(config: NetworkConfig, path: string, cluster: Clust
   const returnsToRunningVni =
     doAllNodesPublishVni(leases, config.vxlan.vni) &&
     !doAllNodesPublishVni(leases, etcdConfig.vxlan.vni);
-  const changes = listTunnelChanges(etcdConfig, config).filter(({ setting }) => {
-    if (setting === 'VNI') return staysVxlan && !returnsToRunningVni;
-    return setting === 'VXLAN port' ? staysVxlan : setting === 'flannel backend';
+  const changes = listTunnelChanges(etcdConfig, config).filter(({ name }) => {
+    if (name === 'VNI') return staysVxlan && !returnsToRunningVni;
+    return name === 'VXLAN port' ? staysVxlan : name === 'flannel backend';
   });
 
-  return changes.map(({ setting, before, after }) => {
-    const message = `The ${setting} is ${after} in this config, but ${before} in etcd. Once a node uses the new value, its pods can be cut off from the nodes and BIG-IPs that still use etcd's.`;
+  return changes.map(({ name, before, after }) => {
+    const message = `The ${name} is ${after} in this config, but ${before} in etcd. Once a node uses the new value, its pods can be cut off from the nodes and BIG-IPs that still use the value from etcd.`;
     return fileWarning('backend-differs', path, message, FIX);
   });
 }

@@ -15,5 +15,6 @@ export function checkWritesToDefaultPrefix(configKeys: readonly string[]): FileF
 
   const message = `This file was not compared with etcd, because it writes its network config under ${prefixes.join(' and ')}. The default prefix ${DEFAULT_ETCD_PREFIX} may have other nodes.`;
   const flags = prefixes.map((prefix) => formatShellOption('prefix', prefix)).join(' or ');
-  return fileError('no-network-config', '', message, `Run this command again with ${flags}.`);
+  const fix = `Run this command again with ${flags}, or with the prefix that flanneld uses.`;
+  return fileError('no-network-config', '', message, fix);
 }

@@ -53,6 +53,8 @@ export function completeDocument(document: CheckedDocument, cluster?: Cluster): 
   const networks = configs.flatMap(({ etcdNetwork }) => etcdNetwork ?? []);
   const summary = isValid ? describePass(networks.filter(cluster.usesConfig), cluster) : [];
   const notes = [`Compared with ${cluster.etcd.at}.`, ...summary];
+  if (findings.some(({ rule }) => rule === 'backend-differs'))
+    notes.push('Before you write this file, check its changed backend, which can cut off pods.');
   return { ...document, uncheckedParts, findings, notes };
 }
 

@@ -13,7 +13,7 @@ export function describePass(configs: NetworkConfig[], cluster: Cluster): string
   const nodeCount = cluster.nodes.filter(isReadableLease).length;
   const subject = omissions.length === 0 ? 'every node' : 'each checked node';
   const kept = `Checked ${pluralize(nodeCount, 'node')}. With the compared config, ${subject} keeps its subnet.`;
-  return [...(cluster.nodes.length > 0 ? [kept] : []), ...omissions, ...pending];
+  return [...(nodeCount > 0 ? [kept] : []), ...omissions, ...pending];
 }
 
 function describeUncheckedLeases(configs: NetworkConfig[], cluster: Cluster): string[] {
@@ -35,7 +35,7 @@ function describeOtherStore({ etcd, leases }: Cluster): string[] {
   const nodes = other.leases
     .filter(isNodeLease)
     .filter(({ subnets }) => subnets.some((subnet) => !knownSubnets.has(formatSubnet(subnet))));
-  const note = `Nodes that only etcd's ${other.snapshot.api} store has were not checked: ${describeLeases(nodes)}. If they still run, check them with --etcd-api ${other.snapshot.api}, because this config may cut off their pods.`;
+  const note = `These nodes are only in etcd's ${other.snapshot.api} store, and were not checked: ${describeLeases(nodes)}. If they still run, check them with --etcd-api ${other.snapshot.api}, because this config may cut off their pods.`;
   return nodes.length > 0 ? [note] : [];
 }
 

@@ -99,5 +99,5 @@ export function adviseOnFullRange(range: AllocationRange, context: RangeContext)
     .filter((subnet) => !isBigipSubnetInRange(subnet, range))
     .filter((subnet) => isLastResort(subnet, { ...context, range: widenRange(range, [subnet]) }));
   if (limitingSubnets.length === 0 || !canWidenRange(range, context.leases)) return null;
-  return `To widen the range past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.`;
+  return `Widen the range at its other end if there is room. To widen it past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.`;
 }
