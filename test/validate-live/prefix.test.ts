@@ -23,6 +23,9 @@ describe('a script that writes its config only under another prefix', () => {
     [[WRITE_FILE, 'etcdctl put k8s_1/net-a/config < config.json'], 'k8s_1/net-a'],
     [[set('/a/config'), set('/a/config'), set('/b/config')], '/a or --prefix /b'],
     [[set('/a/config'), SET_DNS], '/a'],
+    [[set('/a/config'), 'log "failed to set /a/config in etcd"', 'yum update -y etcd'], '/a'],
+    [[set('/a/config'), 'kubectl --kubeconfig /root/.kube/config set image a b=c'], '/a'],
+    [[set('/a/config'), 'etcdctl put --endpoints "$ENDPOINTS" /status/a ok'], '/a'],
     [[set('/a/config'), 'etcdctl set /status/$HOSTNAME ok', 'echo "cannot set $X in etcd"'], '/a'],
     [[set('/a/config'), `curl ${URL}/hosts/a -XPUT -d value=$IP`], '/a'],
     [
@@ -83,6 +86,16 @@ it.each([
   const { validate, readFile } = createScript(lines);
   expect(await validate(FLAGS)).toMatchObject({ code: 0, rules: [] });
   expect(readFile()).toContain('"SubnetMax": "10.244.99.0"');
+});
+
+it.each([
+  'write() { etcdctl set "/coreos.com/network/$1" "$2"; }',
+  'etcdctl set "$PREFIX/$NAME" "$(cat net.json)"',
+  'etcdctl put --endpoints http://127.0.0.1:2379 "$KEY" < net.json',
+  'curl -X PUT "$URL" --data-urlencode value@net.json',
+  'curl -X PUT "$URL" -d value="$(cat net.json)"',
+])('a script is compared if it also has %s', async (line) => {
+  expect((await createScript([set(OTHER_KEY), line], HEALTHY.config).validate(FLAGS)).code).toBe(0);
 });
 
 it('a script is compared if its unparsed end may write another config', async () => {

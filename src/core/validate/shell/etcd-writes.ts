@@ -43,8 +43,8 @@ const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
 const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
-const WRITE_ARGUMENT = / (?:set|put|mk|update) | value[=@]/;
-const WRITE_TO_VARIABLE_KEY = / (?:set|put|mk|update) (?:-\S* )*(?:\$\w+(?: |$)|\{\{)/;
+/** Matches a key that starts with a literal folder: after the verb and options of etcdctl, or in a URL. */
+const LITERAL_KEY = /(?: (?:set|put|mk|update) (?:-\S* (?:[^\s/-]\S* )?)*|\/v2\/keys)\/\w/;
 
 /** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
 const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
@@ -72,9 +72,12 @@ export function readScript(file: Excerpt): ScriptReading {
 function isUnrecognizedWrite(command: ShellCommand): boolean {
   if (readEtcdctlWrite(command) ?? readCurlWrite(command)) return false;
   const line = command.words.map(({ text }) => text).join(' ');
-  const mentionsConfig = WRITE_ARGUMENT.test(line) && /"Network"|\/config\b/.test(line);
-  const hasUnknownKey = WRITE_TO_VARIABLE_KEY.test(line) && /etcd/i.test(line);
-  return mentionsConfig || hasUnknownKey;
+  const hasVerb = command.words.some(({ text }) => ETCDCTL_WRITE.test(text));
+  const isWrite = hasVerb || / value[=@]/.test(line);
+  if (!isWrite || !/etcd|curl|"Network"/i.test(line)) return false;
+
+  const hasUnknownKey = /\$|\{\{/.test(line) && !LITERAL_KEY.test(line);
+  return hasUnknownKey || /network|\/config\b/i.test(line);
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {
