@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { WIDE_CONFIG } from '../add/keys.ts';
+import { BIGIP_FLAGS, WIDE_CONFIG } from '../add/keys.ts';
 import { configOf, createWorkspace, leaseOfNode, readRange, subnetOf } from './cluster.ts';
 
 const bigip = (...octets: number[]) => `--bigip-subnet ${octets.map(subnetOf).join()}`;
@@ -160,6 +160,12 @@ describe('the network and its address families', () => {
     expect(text).not.toContain('SubnetMin:');
     expect(report.live.join()).not.toContain('keeps');
     expect(workspace.isFileUnchanged()).toBe(true);
+  });
+
+  it('add agrees that a config without IPv6 excludes dual-stack nodes', async () => {
+    const { run } = createWorkspace({ ...DUAL_STACK_CLUSTER, config: WIDE_CONFIG });
+    const { stdout } = await run(`add ${subnetOf(100)} ${BIGIP_FLAGS.join(' ')} --yes`);
+    expect(stdout).toMatch(/excludes 2 nodes: .* Do not restart/);
   });
 
   it('a dual-stack network gets both ranges', async () => {

@@ -11,6 +11,7 @@ import {
   type AllocationRange,
   countAllocatableSubnets,
   getAllocatableAddresses,
+  listRanges,
   type NetworkConfig,
   rangeAddresses,
 } from './network-config.ts';
@@ -23,6 +24,19 @@ export function keepsSubnetOnRestart({ subnets }: Lease, { ipv4, ipv6 }: Network
   return [ipv4, ipv6].every(
     (range) => range === null || isAllocatableSubnet(findByFamily(range.family, subnets), range),
   );
+}
+
+/** Lists the nodes that do not fit a config. Its address families count too, because a node loses its IPv4 subnet if IPv6 is turned off. */
+export function listMisfits(
+  nodes: readonly Lease[],
+  config: NetworkConfig,
+  fits = isAllocatableSubnet,
+): Lease[] {
+  const ranges = listRanges(config);
+  const fitsConfig = ({ subnets }: Lease) =>
+    subnets.length === ranges.length &&
+    ranges.every((range) => fits(findByFamily(range.family, subnets), range));
+  return nodes.filter((lease) => !fitsConfig(lease));
 }
 
 /** Returns whether flannel could allocate this subnet: its prefix length matches and it lies within the range. */

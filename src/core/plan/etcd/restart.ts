@@ -3,7 +3,7 @@
 import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
-import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
+import { listMisfits } from '../../flannel/allocation.ts';
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import {
@@ -69,7 +69,7 @@ export function checkFlanneldRestartNeeded(
     store.config === null ||
     changesGbp(configChange, store) ||
     desired === null ||
-    !nodeLeases.every((lease) => keepsSubnetOnRestart(lease, desired));
+    listMisfits(nodeLeases, desired).length > 0;
   const impact = mayInterruptTraffic
     ? describeDockerRestart('flanneld')
     : describeFlanneldRestart('flanneld');
@@ -93,9 +93,8 @@ export function describeAddedAddresses(change: Change, store: DecodedSnapshot): 
 
 /** Names every node that a restart of flanneld with this config would cut off. Returns an empty string if there is none. */
 export function warnOfExcludedNodes(nodes: readonly Lease[], config: NetworkConfig | null): string {
-  const names = nodes
-    .filter((lease) => config && isReadableLease(lease) && !keepsSubnetOnRestart(lease, config))
-    .map(describeLease);
+  if (config === null) return '';
+  const names = listMisfits(nodes.filter(isReadableLease), config).map(describeLease);
   if (names.length === 0) return '';
   return `The network config excludes ${pluralize(names.length, 'node')}: ${names.join(', ')}. Do not restart flanneld on such a node until the config includes it, or it is drained. A restart would cut off its pods.`;
 }

@@ -1,15 +1,10 @@
 import { includesSubnet } from '../../../../core/allocation/verdict.ts';
-import { isAllocatableSubnet } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, isReadableLease, type Lease } from '../../../../core/flannel/lease.ts';
-import {
-  listNetworks,
-  listRanges,
-  type NetworkConfig,
-} from '../../../../core/flannel/network-config.ts';
+import { listNetworks, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { describeLease } from '../../../../core/leases/rules.ts';
 import type { EtcdRead } from '../../../../core/model/state.ts';
 import type { CheckedConfig, LintOptions } from '../../../../core/validate/document.ts';
-import { findByFamily, type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
+import { type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 
 /** What etcd and `--bigip-subnet` tell about a cluster, and which configs of a file may be meant for it. */
@@ -63,19 +58,6 @@ export function buildCluster(
     usesConfig,
     configCount: configs.filter(mayBeUsed).length,
   };
-}
-
-/** Lists the nodes that do not fit a config. Its address families count too, because a node loses its IPv4 subnet if IPv6 is turned off. */
-export function listMisfits(
-  nodes: readonly Lease[],
-  config: NetworkConfig,
-  fits = isAllocatableSubnet,
-): Lease[] {
-  const ranges = listRanges(config);
-  const fitsConfig = ({ subnets }: Lease) =>
-    subnets.length === ranges.length &&
-    ranges.every((range) => fits(findByFamily(range.family, subnets), range));
-  return nodes.filter((lease) => !fitsConfig(lease));
 }
 
 /** Lists the first few leases, as in "10.244.5.0/24 (10.1.10.151)". */

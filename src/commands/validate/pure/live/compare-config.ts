@@ -1,6 +1,6 @@
 import { listReservations } from '../../../../core/allocation/verdict.ts';
 import { fitsNetwork, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
-import { overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
+import { listMisfits, overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
 import { getRangeBoundKeys, listRanges } from '../../../../core/flannel/network-config.ts';
 import { checkFreeSubnets } from '../../../../core/leases/free-subnets.ts';
@@ -12,7 +12,7 @@ import { findByFamily, type Subnet } from '../../../../util/net/address.ts';
 import { pluralize } from '../../../../util/wording.ts';
 import { checkBackend } from './check-backend.ts';
 import { checkSubnet, findHolder } from './check-subnet.ts';
-import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
+import { type Cluster, describeLeases } from './cluster.ts';
 import {
   adviseOnFullRange,
   isLastResort,

@@ -1,10 +1,11 @@
 import { formatRangeBounds } from '../../../../core/allocation/capacity.ts';
 import { includesSubnet } from '../../../../core/allocation/verdict.ts';
+import { listMisfits } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, isReadableLease } from '../../../../core/flannel/lease.ts';
 import { listRanges, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { formatSubnet, subnetContains } from '../../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
-import { type Cluster, describeLeases, listMisfits } from './cluster.ts';
+import { type Cluster, describeLeases } from './cluster.ts';
 
 /** Returns the last lines for a file that passes: what was checked, what was not, and what is not in etcd yet. */
 export function describePass(configs: NetworkConfig[], cluster: Cluster): string[] {
