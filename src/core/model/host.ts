@@ -99,7 +99,7 @@ export interface PacketCounters {
   /** The packets that the flannel device sent. */
   readonly sent: number;
   readonly received: number;
-  /** The packets that the flannel device failed to send. */
+  /** The packets that the flannel device failed to send, apart from ICMPv6 messages. */
   readonly unsent: number;
   /** The packets that reverse path filtering dropped, on any interface. */
   readonly misrouted: number;

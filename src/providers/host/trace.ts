@@ -264,12 +264,16 @@ async function readPacketCounters(device: string): Promise<Required<PacketCounte
   const [sent = 0, received = 0, ...transmitErrors] = await Promise.all(
     names.map((name) => readDeviceCounter(device, name)),
   );
-  return {
-    sent,
-    received,
-    unsent: transmitErrors.reduce((sum, count) => sum + count, 0),
-    ...(await readKernelDropCounters()),
-  };
+  const allUnsent = transmitErrors.reduce((sum, count) => sum + count, 0);
+  const unsent = allUnsent - (await countOutgoingIcmpv6(device));
+  return { sent, received, unsent, ...(await readKernelDropCounters()) };
+}
+
+/** The kernel sends ICMPv6 multicasts, mostly just after a device comes up. A flannel device has no FDB entry for them, and drops them. */
+async function countOutgoingIcmpv6(device: string): Promise<number> {
+  // Without IPv6, the file does not exist.
+  const text = await readFile(`/proc/net/dev_snmp6/${device}`, 'utf8').catch(() => '');
+  return Number(/^Icmp6OutMsgs\s+(\d+)/m.exec(text)?.[1] ?? 0);
 }
 
 async function readDeviceCounter(device: string, name: string): Promise<number> {
@@ -317,7 +321,7 @@ function subtractCounters(
   return {
     sent: after.sent - before.sent,
     received: after.received - before.received,
-    unsent: after.unsent - before.unsent,
+    unsent: Math.max(0, after.unsent - before.unsent),
     misrouted: after.misrouted - before.misrouted,
     filtered: after.filtered - before.filtered,
   };
