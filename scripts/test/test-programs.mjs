@@ -43,7 +43,7 @@ const PROGRAMS = [
   ['systemd-analyze', 'systemd', 'deploy', 'linux', 'release/'],
   ['ping', 'iputils-ping', 'lab', 'linux', 'released', 'release/boot'],
   ['iptables', 'iptables', 'lab', 'linux'],
-  ['nft', 'nftables', 'lab'],
+  ['nft', 'nftables', 'lab', 'linux/ping-counters'],
   ['sysctl', 'procps', 'lab'],
   ['haproxy', 'haproxy', 'lab/probe'],
   ['jq', 'jq', 'lab', 'docs/etcdctl-recipes'],
