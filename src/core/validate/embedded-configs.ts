@@ -34,7 +34,7 @@ import {
 } from './script-configs.ts';
 import { listBigipLeaseSubnets } from './script-leases.ts';
 import type { CurlRequest } from './shell/curl-request.ts';
-import type { EtcdWrite } from './shell/etcd-writes.ts';
+import type { ScriptReading } from './shell/etcd-writes.ts';
 import { chainExcerptMappings, createScalarExcerpt, type Excerpt } from './source-map.ts';
 
 /** A site or a network config that was found in a file, at any depth. */
@@ -104,9 +104,7 @@ export function findEmbeddedConfigs(
   readScript: ScriptReader = () => UNREAD_SCRIPT,
 ): Readonly<{ configs: EmbeddedConfig[]; curlRequests: CurlRequest[]; configKeys: string[] }> {
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
-  const writes: EtcdWrite[] = [];
-  const curlRequests: CurlRequest[] = [];
-  let mayHaveOtherWrites = false;
+  const readings: ScriptReading[] = [];
   const configs = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
@@ -117,13 +115,13 @@ export function findEmbeddedConfigs(
     depth: 0,
     readScript: (script) => {
       const reading = readScript(script);
-      for (const write of reading.writes) writes.push(write);
-      for (const request of reading.curlRequests) curlRequests.push(request);
-      if (reading.mayHaveOtherWrites) mayHaveOtherWrites = true;
+      readings.push(reading);
       return reading;
     },
   });
 
+  const writes = readings.flatMap((reading) => reading.writes);
+  const curlRequests = readings.flatMap((reading) => reading.curlRequests);
   const configWrites = writes.filter(({ leaseName }) => leaseName === null);
   // The only config of a file belongs to its only write, also if it gets there through a here-document or a temporary file.
   const jsonConfigs = configs.filter(
@@ -137,6 +135,7 @@ export function findEmbeddedConfigs(
     const leaseSubnets = listBigipLeaseSubnets(writes, write.prefix);
     return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
+  const mayHaveOtherWrites = readings.some((reading) => reading.mayHaveOtherWrites);
   const areWritesKnown = !mayHaveOtherWrites && configs.every(({ doubt }) => doubt !== 'unparsed');
   const keys = areWritesKnown ? configWrites.filter(isForFlannel).map(({ key }) => key) : [];
   return { configs: configsWithLeases, curlRequests, configKeys: [...new Set(keys)] };

@@ -86,8 +86,8 @@ function checkRange(context: RangeContext, obstacle: string | null): FileFinding
 
   const condition = newRange === range ? '' : ' That applies to the suggested range.';
   for (const { rule, message, fix } of checkFreeSubnets(newRange, leases)) {
-    const options = obstacle ? null : adviseOnFullRange(newRange, context);
-    findings.push(fileWarning(rule, path, message + condition, options ?? fix));
+    const advice = obstacle ? null : adviseOnFullRange(newRange, context);
+    findings.push(fileWarning(rule, path, message + condition, advice ?? fix));
   }
   return [...findings, ...checkOtherReservations(context)];
 }

@@ -10,7 +10,7 @@ import { type Cluster, describeLeases } from './cluster.ts';
 /** Returns the last lines for a file that passes: what was checked, what was not, and what is not in etcd yet. */
 export function describePass(configs: NetworkConfig[], cluster: Cluster): string[] {
   const omissions = [...describeUncheckedLeases(configs, cluster), ...describeOtherStore(cluster)];
-  const pending = [...describeMissingLeases(configs, cluster), ...describeEtcd(configs, cluster)];
+  const pending = [...describeMissingLeases(configs, cluster), ...describeDrift(configs, cluster)];
   const nodeCount = cluster.nodes.filter(isReadableLease).length;
   const subject = omissions.length === 0 ? 'every node' : 'each checked node';
   const kept = `Checked ${pluralize(nodeCount, 'node')}. With the compared config, ${subject} keeps its subnet.`;
@@ -53,7 +53,7 @@ function describeMissingLeases(configs: NetworkConfig[], cluster: Cluster): stri
   return others.length > 0 ? [doubt, note] : [note];
 }
 
-function describeEtcd(configs: NetworkConfig[], { nodes, etcdConfig }: Cluster): string[] {
+function describeDrift(configs: NetworkConfig[], { nodes, etcdConfig }: Cluster): string[] {
   const etcdRanges = listRanges(etcdConfig).map(formatRangeBounds);
   const notes = [...new Set(configs.flatMap(listRanges).map(formatRangeBounds))]
     .filter((range) => !etcdRanges.includes(range))
