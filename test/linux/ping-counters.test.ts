@@ -28,7 +28,7 @@ beforeEach(async () => {
 });
 afterEach(() => vi.unstubAllEnvs());
 
-/** The kernel sends its own messages at random times, so each ping is preceded by three others. */
+/** The kernel sends its own messages at random times, so the test sends three ICMPv6 messages before each ping. */
 function sendIcmpv6WithEachPing(): void {
   host.ip('addr', 'add', 'fe80::1/64', 'dev', 'flannel.1', 'nodad');
   const script = [
