@@ -45,6 +45,22 @@ describe('a script that writes its config only under another prefix', () => {
     expect(workspace.isFileUnchanged()).toBe(true);
   });
 
+  it.each([
+    '$SUDO yum update -y etcd',
+    'yum update etcd-$VERSION',
+    'yum update -y curl NetworkManager',
+    'log "failed to set $KEY on $ETCD_HOST"',
+    'etcdctl set /atomic.io/network/ready true',
+    'etcdctl --endpoints $ENDPOINTS put health ok',
+    'docker run --network host etcd etcdctl set /status/a ok',
+    'curl -XPUT $ETCD/atomic.io/network/subnets/10.244.100.0-24 -d value="$LEASE"',
+    `curl --cacert $CA -XPUT ${URL}/hosts/a -d value=ok`,
+  ])('is not fixed if it also has %s', async (line) => {
+    const { validate, isFileUnchanged } = createScript([set(OTHER_KEY), line]);
+    expect((await validate(FLAGS)).problems.at(-1)?.fix).toContain('--prefix /atomic.io/network');
+    expect(isFileUnchanged()).toBe(true);
+  });
+
   it('fails although it is valid, and is not to be edited manually', async () => {
     const { run } = createScript([set(OTHER_KEY)], HEALTHY.config);
     expect(await run(`validate --live setup.sh ${FLAGS}`)).toEndWith(3, {
@@ -92,6 +108,16 @@ it.each([
   'write() { etcdctl set "/coreos.com/network/$1" "$2"; }',
   'etcdctl set "$PREFIX/$NAME" "$(cat net.json)"',
   'etcdctl put --endpoints http://127.0.0.1:2379 "$KEY" < net.json',
+  'etcdctl put --cacert /etc/ca.pem "$KEY" < net.json',
+  'etcdctl put -- "$KEY" "$(cat net.json)"',
+  'etcdctl put --prev-kv "$KEY" "$CONFIG"',
+  'etcdctl put "/$ORG/$PREFIX/$NAME" < net.json',
+  'etcdctl put "$(config_key)" < net.json',
+  'retry "etcdctl put /coreos.com/network/config < net.json"',
+  `ansible etcd -m shell -a "etcdctl set '/coreos.com/network/config' '$CONFIG'"`,
+  'http -f PUT $URL/coreos.com/network/config value=@net.json',
+  'curl -X PUT "$URL/config?prevExist=false" --data-urlencode value@net.json',
+  `curl -X PUT ${URL}/$KEY --data-urlencode value@net.json`,
   'curl -X PUT "$URL" --data-urlencode value@net.json',
   'curl -X PUT "$URL" -d value="$(cat net.json)"',
 ])('a script is compared if it also has %s', async (line) => {

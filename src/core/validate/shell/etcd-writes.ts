@@ -43,8 +43,9 @@ const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
 const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
-/** Matches a key that starts with a literal folder: after the verb and options of etcdctl, or in a URL. */
-const LITERAL_KEY = /(?: (?:set|put|mk|update) (?:-\S* (?:[^\s/-]\S* )?)*|\/v2\/keys)\/\w/;
+const KEY_AFTER_VERB = / (?:set|put|mk|update) (?:-- |--prev-kv |-[\w-]+[= ]\S+ )*(?<key>\S+)/;
+/** Matches keys such as `/a/config`, `$KEY`, `$PREFIX/$NAME` and `/a/network/$1`, but not `/status/$HOST`. */
+const POSSIBLE_CONFIG_KEY = /\/config(?:\?|$)|(?:^\/?(?:\$[^/]*\/)*|network\/)(?:\$|\{\{)[^/]*$/;
 
 /** Matches the TTL among the joined arguments of etcdctl or curl. For etcdctl, 0 means that the key does not expire. */
 const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[\s?&]ttl=[^\s&]/;
@@ -71,13 +72,20 @@ export function readScript(file: Excerpt): ScriptReading {
 
 function isUnrecognizedWrite(command: ShellCommand): boolean {
   if (readEtcdctlWrite(command) ?? readCurlWrite(command)) return false;
-  const line = command.words.map(({ text }) => text).join(' ');
-  const hasVerb = command.words.some(({ text }) => ETCDCTL_WRITE.test(text));
-  const isWrite = hasVerb || / value[=@]/.test(line);
-  if (!isWrite || !/etcd|curl|"Network"/i.test(line)) return false;
+  const words = command.words.map(({ text }) => text.replace(/['"]/g, ''));
+  return listWrittenKeys(words).some((key) => POSSIBLE_CONFIG_KEY.test(key));
+}
 
-  const hasUnknownKey = /\$|\{\{/.test(line) && !LITERAL_KEY.test(line);
-  return hasUnknownKey || /network|\/config\b/i.test(line);
+/** Lists the texts that may be the key of a write. The whole command may be one word, as in `retry "etcdctl set ..."`. */
+function listWrittenKeys(words: readonly string[]): readonly string[] {
+  const line = words.join(' ');
+  const isHttpWrite = /etcd|curl|http/i.test(line) && / value[=@]/.test(line);
+  if (isHttpWrite) return line.match(/(?<=\/v2\/keys)\S+/g) ?? words;
+
+  const hasVerb = words.some((word) => ETCDCTL_WRITE.test(word));
+  const isEtcdctl = hasVerb ? /etcd|Network:/i.test(line) : line.includes('etcdctl ');
+  const key = KEY_AFTER_VERB.exec(line)?.groups?.['key'];
+  return isEtcdctl && key !== undefined ? [key] : [];
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {
