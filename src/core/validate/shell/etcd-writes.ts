@@ -76,16 +76,18 @@ function isUnrecognizedWrite(command: ShellCommand): boolean {
   return listWrittenKeys(words).some((key) => POSSIBLE_CONFIG_KEY.test(key));
 }
 
-/** Lists the texts that may be the key of a write. The whole command may be one word, as in `retry "etcdctl set ..."`. */
+/** Lists the texts that may be the key of a write. */
 function listWrittenKeys(words: readonly string[]): readonly string[] {
   const line = words.join(' ');
   const isHttpWrite = /etcd|curl|http/i.test(line) && / value[=@]/.test(line);
   if (isHttpWrite) return line.match(/(?<=\/v2\/keys)\S+/g) ?? words;
 
-  const hasVerb = words.some((word) => ETCDCTL_WRITE.test(word));
-  const isEtcdctl = hasVerb ? /etcd|Network:/i.test(line) : line.includes('etcdctl ');
+  // A quoted command, as in `retry "etcdctl set ..."`, may be only a message. It counts only if it has the default key.
+  if (!words.some((word) => ETCDCTL_WRITE.test(word)))
+    return line.match(/(?<= (?:set|put|mk|update) )\/coreos\.com\/network\/config/g) ?? [];
+
   const key = KEY_AFTER_VERB.exec(line)?.groups?.['key'];
-  return isEtcdctl && key !== undefined ? [key] : [];
+  return key !== undefined && /etcd|Network:/i.test(line) ? [key] : [];
 }
 
 function isOnlyPrinted({ words }: ShellCommand): boolean {
