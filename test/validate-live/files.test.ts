@@ -42,6 +42,7 @@ describe('a file whose config cannot be compared', () => {
     const { cwd, validate } = createWorkspace({ nodes: NODES, file });
     const { text } = await validate(`${BIGIP} --endpoints file:store.json`);
     expect(text.match(/`/g)).toHaveLength(2);
+    expect((await validate(`${BIGIP} --strict`)).text).toMatch(/`flannel-bigip .* --strict.*`/);
     const [, line = ''] = /`flannel-bigip (.*?)`/.exec(text) ?? [];
     expect(await runBuiltCli(line.split(' '), { cwd, input: configOf([50, 99]) })).toEndWith(3, {
       stdout: ['excludes 2 nodes', "includes the BIG-IP's subnet"],

@@ -20,6 +20,10 @@ describe('a script that writes its config only under another prefix', () => {
     [[set(OTHER_KEY)], '/atomic.io/network'],
     [['PREFIX=/atomic.io/network', set('$PREFIX/config')], '/atomic.io/network'],
     [[`curl -X PUT ${URL}${OTHER_KEY} -d value="$CONFIG"`], '/atomic.io/network'],
+    [
+      [WRITE_FILE, `curl -X PUT ${URL}${OTHER_KEY} --data-urlencode value@config.json`],
+      '/atomic.io/network',
+    ],
     [[WRITE_FILE, 'etcdctl put k8s_1/net-a/config < config.json'], 'k8s_1/net-a'],
     [[set('/a/config'), set('/a/config'), set('/b/config')], '/a or --prefix /b'],
     [[set('/a/config'), SET_DNS], '/a'],
@@ -100,6 +104,8 @@ it.each([
   [[set(OTHER_KEY), 'curl -X PUT "$URL" -d value="$CONFIG"']],
   [[set(OTHER_KEY), `curl -X PUT ${URL}/coreos.com/network/config --data-urlencode value@a.json`]],
   [[WRITE_FILE, SET_DNS]],
+  [[WRITE_FILE, `curl -X PUT ${URL}/skydns/config --data-urlencode value@dns.json`]],
+  [['P=a/network', 'let P', `curl -X PUT ${URL}/$P/config --data-urlencode value@a.json`]],
   [[WRITE_FILE, 'kubectl config set a b --kubeconfig /root/.kube/config']],
 ])('a script that may be for the default prefix is compared and fixed: %j', async (lines) => {
   const { validate, readFile } = createScript(lines);

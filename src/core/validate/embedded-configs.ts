@@ -28,7 +28,7 @@ import { isManifest, refersToFlannelConfigMap, usesKubeSubnetManager } from './m
 import { type ParsedSource, parseJsonOrYaml } from './parse-text.ts';
 import {
   findConfigTexts,
-  isForFlannel,
+  listConfigKeys,
   type ScriptReader,
   UNREAD_SCRIPT,
 } from './script-configs.ts';
@@ -135,10 +135,9 @@ export function findEmbeddedConfigs(
     const leaseSubnets = listBigipLeaseSubnets(writes, write.prefix);
     return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
-  const mayHaveOtherWrites = readings.some((reading) => reading.mayHaveOtherWrites);
-  const areWritesKnown = !mayHaveOtherWrites && configs.every(({ doubt }) => doubt !== 'unparsed');
-  const keys = areWritesKnown ? configWrites.filter(isForFlannel).map(({ key }) => key) : [];
-  return { configs: configsWithLeases, curlRequests, configKeys: [...new Set(keys)] };
+  const isFullyParsed = configs.every(({ doubt }) => doubt !== 'unparsed');
+  const configKeys = isFullyParsed ? listConfigKeys(readings) : [];
+  return { configs: configsWithLeases, curlRequests, configKeys };
 }
 
 function findConfigsInDocuments(

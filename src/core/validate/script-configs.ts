@@ -19,6 +19,7 @@ export type ScriptReader = (script: Excerpt) => ScriptReading;
 
 export const UNREAD_SCRIPT: ScriptReading = {
   writes: [],
+  otherConfigKeys: [],
   curlRequests: [],
   hereDocs: [],
   unparsed: null,
@@ -102,7 +103,18 @@ export function findConfigTexts(
   ];
 }
 
-export function isForFlannel(write: EtcdWrite): boolean {
+/** Lists the keys to which scripts write network configs. Returns none if it is unknown whether some write is for flannel. */
+export function listConfigKeys(readings: readonly ScriptReading[]): string[] {
+  const otherKeys = readings.flatMap(({ otherConfigKeys }) => otherConfigKeys);
+  if (!otherKeys.every((key) => FLANNEL_PREFIX.test(key.replace(/\/config$/, '')))) return [];
+
+  const configWrites = readings
+    .flatMap(({ writes }) => writes)
+    .filter((write) => write.leaseName === null && isForFlannel(write));
+  return [...new Set([...configWrites.map(({ key }) => key), ...otherKeys])];
+}
+
+function isForFlannel(write: EtcdWrite): boolean {
   return FLANNEL_PREFIX.test(write.prefix) || describeWrite(write, false).length > 0;
 }
 

@@ -39,7 +39,7 @@ export function addFileToCommands(
   // Only `validate` can read a site that is embedded in another file, such as Helm values.
   const fileFlag = formatShellOption('file', kind === 'site' ? file : 'SITE-FILE');
   const fileArgument = formatFileArgument(file);
-  const ruleArguments = formatRuleFlags({ ...flags, strict: false });
+  const ruleArguments = formatRuleFlags({ ...flags, strict: flags.live && flags.strict });
   return mapCommands(fix, (command) => {
     const { name, args } = command;
     if (name !== 'validate')

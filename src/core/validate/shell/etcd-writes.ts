@@ -26,8 +26,8 @@ export interface EtcdWrite {
 /** What the shell parser has found in a script. */
 export interface ScriptReading {
   readonly writes: readonly EtcdWrite[];
-  /** True if the script may write a config with a command that is not among `writes`. */
-  readonly mayHaveOtherWrites?: boolean;
+  /** The keys to which commands that are not among `writes` may write a config. */
+  readonly otherConfigKeys: readonly string[];
   /** The requests of the curl commands whose arguments are all understood. */
   readonly curlRequests: readonly CurlRequest[];
   /** The here-documents, with their variables expanded. */
@@ -54,26 +54,33 @@ const TTL_ARGUMENT = /(?:^|\s)--?(?:ttl|lease)[= ](?!0(?:\s|$))|--ignore-lease|[
 export function readScript(file: Excerpt): ScriptReading {
   const script = parseScript(file);
   const { commands, hereDocs } = listShellCommands(script);
-  const executedCommands = joinBrokenLines(commands).filter((command) => !isOnlyPrinted(command));
-  const writes = executedCommands.flatMap((command) => {
+  const writes: EtcdWrite[] = [];
+  const otherConfigKeys: string[] = [];
+  for (const command of joinBrokenLines(commands)) {
+    if (isOnlyPrinted(command)) continue;
     const write = readEtcdctlWrite(command) ?? readCurlWrite(command);
-    if (write === null) return [];
-    return command.mayEvaluate ? { ...write, value: undefined } : write;
-  });
+    if (write !== null) writes.push(command.mayEvaluate ? { ...write, value: undefined } : write);
+    else for (const key of listPossibleConfigKeys(command)) otherConfigKeys.push(key);
+  }
   const curlRequests = (CURL_CUSTOMIZATION.test(file.text) ? [] : commands)
     .filter((command) => !isOnlyPrinted(command) && !command.mayEvaluate)
     .flatMap(({ words }) => readCurlRequest(words) ?? []);
   const unparsed =
     script.unparsed && sliceExcerpt(script.source, script.unparsed.start, script.unparsed.end);
-  const mayHaveOtherWrites = executedCommands.some(isUnrecognizedWrite);
   const isAltered = createAlterationTest(script);
-  return { writes, mayHaveOtherWrites, curlRequests, hereDocs, unparsed, isAltered };
+  return { writes, otherConfigKeys, curlRequests, hereDocs, unparsed, isAltered };
 }
 
-function isUnrecognizedWrite(command: ShellCommand): boolean {
-  if (readEtcdctlWrite(command) ?? readCurlWrite(command)) return false;
-  const words = command.words.map(({ text }) => text.replace(/['"]/g, ''));
-  return listWrittenKeys(words).some((key) => POSSIBLE_CONFIG_KEY.test(key));
+function listPossibleConfigKeys({ words }: ShellCommand): string[] {
+  const unquotedWords = words.map(({ text }) => text.replace(/['"]/g, ''));
+  const keys = listWrittenKeys(unquotedWords).filter((key) => POSSIBLE_CONFIG_KEY.test(key));
+  return keys.map((key) => replaceKeyIfUncertain(key, words));
+}
+
+/** Returns a placeholder if the script may change a variable in the key. */
+function replaceKeyIfUncertain(key: string, words: readonly ShellWord[]): string {
+  const mayChange = words.some(({ text, isUncertain }) => isUncertain && text.includes(key));
+  return mayChange ? '$UNKNOWN' : key;
 }
 
 /** Lists the texts that may be the key of a write. */
@@ -151,9 +158,8 @@ function createWrite(
 ): EtcdWrite | null {
   const { prefix, leaseName = null } = FLANNEL_KEY.exec(key)?.groups ?? {};
   if (prefix === undefined) return null;
-  const mayChange = words.some(({ text, isUncertain }) => isUncertain && text.includes(key));
   return {
-    key: mayChange ? '$UNKNOWN' : key,
+    key: replaceKeyIfUncertain(key, words),
     prefix: prefix.trim().split('/').filter(Boolean).join('/'),
     leaseName,
     words,
