@@ -123,15 +123,15 @@ interface CheckedFile {
   readonly isChanged: boolean;
 }
 
+type FileOutcome = (CheckedFile | { readonly skipReason: FileSkipReason }) & {
+  readonly uncheckedLines?: UncheckedLine[];
+};
+
 async function checkFile(
   foundFile: FoundFile,
   options: ValidateFilesOptions,
   runtime: Runtime,
-): Promise<
-  (CheckedFile | { readonly skipReason: FileSkipReason }) & {
-    readonly uncheckedLines?: UncheckedLine[];
-  }
-> {
+): Promise<FileOutcome> {
   const { file } = foundFile;
   if ('problem' in foundFile) return reportLookupProblem(foundFile, runtime);
 
@@ -144,6 +144,15 @@ async function checkFile(
     return buildUnreadableResult(file, fileError('unreadable-file', '', message, fix), runtime);
   }
 
+  return checkText(text, { file, isFromFolder }, options, runtime);
+}
+
+async function checkText(
+  text: string,
+  { file, isFromFolder }: { readonly file: string; readonly isFromFolder: boolean },
+  options: ValidateFilesOptions,
+  runtime: Runtime,
+): Promise<FileOutcome> {
   const isStdin = file === '-';
   const name = isStdin ? (options.stdinFilename ?? file) : file;
   const original = checkDocument(text, name, options.rules);
@@ -158,9 +167,9 @@ async function checkFile(
     ? await (await import('./fix.ts')).fixFile(file, name, text, { ...options, rules }, runtime)
     : { text, rangeCheck: undefined };
   const finalText = options.dryRun ? text : fixedText;
-  const checkFinalText = () =>
-    live || finalText !== text ? checkDocument(finalText, name, rules) : original;
-  const checked = live?.complete({ ...checkFinalText(), isStdin }) ?? checkFinalText();
+  const needsRecheck = live !== undefined || finalText !== text;
+  const document = needsRecheck ? checkDocument(finalText, name, rules) : original;
+  const checked = live?.complete({ ...document, isStdin }) ?? document;
   const result = { ...checked, file: name, path: formatReportPath(name, runtime), isStdin };
   if (rangeCheck !== undefined)
     options.onUncheckedRange(addFileToCommands(warnOfUncheckedRange(rangeCheck), result, options));

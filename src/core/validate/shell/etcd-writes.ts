@@ -43,6 +43,7 @@ const ETCDCTL_WRITE = /^(?:set|put|mk|update)$/;
 const MAX_JOINED_WORDS = 100;
 const CURL_URL = /\/v2\/keys(?<key>\/[^?]*)/;
 
+/** Matches the key of an etcdctl write, which follows the verb and its options. */
 const KEY_AFTER_VERB = / (?:set|put|mk|update) (?:-- |--prev-kv |-[\w-]+[= ]\S+ )*(?<key>\S+)/;
 /** Matches keys such as `/a/config`, `$KEY`, `$PREFIX/$NAME` and `/a/network/$1`, but not `/status/$HOST`. */
 const POSSIBLE_CONFIG_KEY = /\/config(?:\?|$)|(?:^\/?(?:\$[^/]*\/)*|network\/)(?:\$|\{\{)[^/]*$/;

@@ -60,6 +60,10 @@ export function buildCluster(
   };
 }
 
+export function isSubnetLeased(subnet: Subnet, leases: readonly Lease[]): boolean {
+  return leases.some(({ subnets }) => includesSubnet(subnets, subnet));
+}
+
 /** Lists the first few leases, as in "10.244.5.0/24 (10.1.10.151)". */
 export function describeLeases(leases: readonly Lease[]): string {
   return truncatedList(leases.map(describeLease));

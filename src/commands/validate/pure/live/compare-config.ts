@@ -15,7 +15,7 @@ import { checkSubnet, findHolder } from './check-subnet.ts';
 import { type Cluster, describeLeases } from './cluster.ts';
 import {
   adviseOnFullRange,
-  isLastResort,
+  mayStayInRange,
   proposeRange,
   type RangeContext,
   suggestRange,
@@ -67,7 +67,7 @@ export function compareConfig(config: ValidConfig, cluster: Cluster): FileFindin
 function checkRange(context: RangeContext, obstacle: string | null): FileFinding[] {
   const { range, path, nodes, leases, bigipSubnets, doNodesFit } = context;
   const isAccepted = (subnet: Subnet) =>
-    !obstacle && context.ignoresRangeRule && isLastResort(subnet, context);
+    !obstacle && context.ignoresRangeRule && mayStayInRange(subnet, context);
   const subnetsToExclude = bigipSubnets.filter((subnet) => !isAccepted(subnet));
   const newRange = obstacle ? range : proposeRange({ ...context, bigipSubnets: subnetsToExclude });
   const suggestion = obstacle

@@ -5,7 +5,7 @@ import { isNodeLease, isReadableLease } from '../../../../core/flannel/lease.ts'
 import { listRanges, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { formatSubnet, subnetContains } from '../../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
-import { type Cluster, describeLeases } from './cluster.ts';
+import { type Cluster, describeLeases, isSubnetLeased } from './cluster.ts';
 
 /** Returns the last lines for a file that passes: what was checked, what was not, and what is not in etcd yet. */
 export function describePass(configs: NetworkConfig[], cluster: Cluster): string[] {
@@ -44,7 +44,7 @@ function describeMissingLeases(configs: NetworkConfig[], cluster: Cluster): stri
   const ranges = configs.flatMap(listRanges);
   const unleasedSubnets = cluster.givenSubnets
     .filter((subnet) => ranges.some(({ network }) => subnetContains(network, subnet)))
-    .filter((subnet) => !cluster.leases.some(({ subnets }) => includesSubnet(subnets, subnet)));
+    .filter((subnet) => !isSubnetLeased(subnet, cluster.leases));
   if (unleasedSubnets.length === 0) return [];
 
   const note = `etcd has no lease for ${unleasedSubnets.map(formatSubnet).join(' and ')} yet, which a BIG-IP with a tunnel needs.`;

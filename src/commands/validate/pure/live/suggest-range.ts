@@ -1,11 +1,7 @@
 // Finds the allocation range that includes every node, and excludes each BIG-IP subnet that does not lie between nodes.
 
 import { formatRangeEdit, MOVE_SUBNET_IMPACT } from '../../../../core/allocation/range-findings.ts';
-import {
-  assessAllocationRange,
-  includesSubnet,
-  listReservations,
-} from '../../../../core/allocation/verdict.ts';
+import { assessAllocationRange, listReservations } from '../../../../core/allocation/verdict.ts';
 import { widenRange, widenRangeToNodes } from '../../../../core/allocation/widen-range.ts';
 import { isBigipSubnetInRange } from '../../../../core/flannel/allocation.ts';
 import type { AllocationRange, NetworkConfig } from '../../../../core/flannel/network-config.ts';
@@ -17,7 +13,7 @@ import {
 import type { FileFinding } from '../../../../core/model/finding.ts';
 import { formatSubnet, type Subnet, subnetContains } from '../../../../util/net/address.ts';
 import { pluralize } from '../../../../util/wording.ts';
-import { type Cluster, describeLeases } from './cluster.ts';
+import { type Cluster, describeLeases, isSubnetLeased } from './cluster.ts';
 
 /** A cluster, with the file's allocation range of one address family. */
 export interface RangeContext extends Cluster {
@@ -75,7 +71,7 @@ function findGuess(newRange: AllocationRange, context: RangeContext): string | n
 
   const unleasedSubnet = context.bigipSubnets
     .filter((subnet) => isBigipSubnetInRange(subnet, newRange))
-    .find((subnet) => !leases.some(({ subnets }) => includesSubnet(subnets, subnet)));
+    .find((subnet) => !isSubnetLeased(subnet, leases));
   if (unleasedSubnet !== undefined)
     return `it includes ${formatSubnet(unleasedSubnet)}, which has no lease. Write that lease first.`;
 
@@ -87,9 +83,9 @@ function findGuess(newRange: AllocationRange, context: RangeContext): string | n
 }
 
 /** Returns whether the range includes a subnet with its own lease without TTL, and would be nearly full if `--fix` narrowed it. */
-export function isLastResort(subnet: Subnet, context: RangeContext): boolean {
+export function mayStayInRange(subnet: Subnet, context: RangeContext): boolean {
   const { range, leases, readableReservations } = context;
-  if (!readableReservations.some(({ subnets }) => includesSubnet(subnets, subnet))) return false;
+  if (!isSubnetLeased(subnet, readableReservations)) return false;
   return isBigipSubnetInRange(subnet, range) && isNearlyFull(proposeRange(context), leases);
 }
 
@@ -97,7 +93,7 @@ export function isLastResort(subnet: Subnet, context: RangeContext): boolean {
 export function adviseOnFullRange(range: AllocationRange, context: RangeContext): string | null {
   const limitingSubnets = context.bigipSubnets
     .filter((subnet) => !isBigipSubnetInRange(subnet, range))
-    .filter((subnet) => isLastResort(subnet, { ...context, range: widenRange(range, [subnet]) }));
+    .filter((subnet) => mayStayInRange(subnet, { ...context, range: widenRange(range, [subnet]) }));
   if (limitingSubnets.length === 0 || !canWidenRange(range, context.leases)) return null;
   return `Widen the range at its other end if there is room. To widen it past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.`;
 }
