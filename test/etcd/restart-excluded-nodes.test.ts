@@ -99,6 +99,13 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
     expect(steps).toContain('restart flanneld on all other nodes.');
   });
 
+  it("exempts excluded nodes whichever of the site file's and etcd's config is kept", async () => {
+    const run = await startCluster([48, 61], [50, 99]);
+    expect(await run('doctor --only etcd')).toMatch(
+      /Whichever config you keep, restart .*\. Skip any node that the kept config excludes\./,
+    );
+  });
+
   describe.each<[string, Range | undefined, Range]>([
     ['etcd-range', undefined, [50, 255]],
     ['etcd-range', undefined, [61, 61]],

@@ -238,7 +238,7 @@ function reportConfigDrift(
     ...formatExpectedAndFound(fields),
     ...fix,
     ...(fix.remediation && {
-      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Whichever config you keep, restart each flanneld that started with the other one.`,
+      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Whichever config you keep, restart each flanneld that started with the other one. Skip any node that the kept config excludes.`,
     }),
   });
 }
