@@ -68,6 +68,13 @@ describe('a script that writes its config only under another prefix', () => {
     expect(isFileUnchanged()).toBe(true);
   });
 
+  it("does not call another program's unknown config a network config", async () => {
+    const { validate } = createScript([set(OTHER_KEY), 'etcdctl set /skydns/config "$DNS"']);
+    expect((await validate(FLAGS)).problems.at(-1)?.message).toContain(
+      'writes a config only under /atomic.io/network and /skydns',
+    );
+  });
+
   it('fails although it is valid, and is not to be edited manually', async () => {
     const { run } = createScript([set(OTHER_KEY)], HEALTHY.config);
     expect(await run(`validate --live setup.sh ${FLAGS}`)).toEndWith(3, {

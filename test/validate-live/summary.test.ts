@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { WIDE_CONFIG } from '../add/keys.ts';
+import { PEER_LEASE, WIDE_CONFIG } from '../add/keys.ts';
 import { type Cluster, configOf, createWorkspace, HEALTHY, subnetOf } from './cluster.ts';
 
 const EVERY_NODE = 'Checked 3 nodes. With the compared config, every node keeps its subnet.';
@@ -40,6 +40,7 @@ etcdctl put /staging/config '${HEALTHY.config.replaceAll('10.244', '10.80')}'\n`
 
 it.each<[Partial<Cluster>, RegExp]>([
   [{ reserved: [88, 100], config: configOf([1, 50]) }, /10\.244\.88\.0\/24.*cuts off its pods/],
+  [{ otherKeys: { 'subnets/10.244.60.0-23': PEER_LEASE } }, /config excludes.*10\.244\.60\.0\/23/],
   [{ otherNodes: { 'subnets/10.244.88.0-24': '{' } }, /unreadable.*10\.244\.88\.0-24/],
   [{ otherKeys: { 'subnets/10.244.188.0-24': '' } }, /unreadable.*10\.244\.188\.0-24/],
   [{ otherKeys: { 'subnets/bigip': '{}' } }, /unreadable.*bigip/],

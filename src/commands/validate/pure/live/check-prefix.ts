@@ -13,7 +13,7 @@ export function checkWritesToDefaultPrefix(configKeys: readonly string[]): FileF
   const normalize = (prefix: string) => `/${prefix.split('/').filter(Boolean).join('/')}`;
   if (prefixes.length === 0 || prefixes.map(normalize).includes(DEFAULT_ETCD_PREFIX)) return null;
 
-  const message = `This file was not compared with etcd, because it writes its network config under ${prefixes.join(' and ')}. The default prefix ${DEFAULT_ETCD_PREFIX} may have other nodes.`;
+  const message = `This file was not compared with etcd, because it writes a config only under ${prefixes.join(' and ')}. The default prefix ${DEFAULT_ETCD_PREFIX} may have other nodes.`;
   const flags = prefixes.map((prefix) => formatShellOption('prefix', prefix)).join(' or ');
   const fix = `Run this command again with ${flags}, or with the prefix that flanneld uses.`;
   return fileError('no-network-config', '', message, fix);

@@ -22,7 +22,7 @@ function describeUncheckedLeases(configs: NetworkConfig[], cluster: Cluster): st
     ({ subnets }) => !cluster.givenSubnets.some((given) => includesSubnet(subnets, given)),
   );
   const outside = new Set(configs.flatMap((config) => listMisfits(reservations, config)));
-  const outsideNote = `Leases without a TTL outside the range were not checked: ${describeLeases([...outside])}. If one is a node's, a restart of flanneld with this config cuts off its pods. If it is a BIG-IP's, pass its subnet with --bigip-subnet.`;
+  const outsideNote = `This config excludes these leases without a TTL, which were not checked: ${describeLeases([...outside])}. If one is a node's, a restart of flanneld with this config cuts off its pods. If it is a BIG-IP's, pass its subnet with --bigip-subnet.`;
 
   const invalid = cluster.etcd.value.keys.leases.filter((lease) => !isReadableLease(lease));
   const invalidNote = `These leases are unreadable, and were not checked: ${truncatedList(invalid.map(({ name }) => name))}. If one is a node's, its flanneld may not start again until the lease is repaired.`;
@@ -47,9 +47,9 @@ function describeMissingLeases(configs: NetworkConfig[], cluster: Cluster): stri
     .filter((subnet) => !isSubnetLeased(subnet, cluster.leases));
   if (unleasedSubnets.length === 0) return [];
 
-  const note = `etcd has no lease for ${unleasedSubnets.map(formatSubnet).join(' and ')} yet, which a BIG-IP with a tunnel needs.`;
+  const note = `etcd has no lease for ${unleasedSubnets.map(formatSubnet).join(' and ')} yet. A BIG-IP with a tunnel needs one.`;
   const others = cluster.otherReservations.filter(({ subnets }) => subnets.length > 0);
-  const doubt = `Check --bigip-subnet first, because it omits these leases without a TTL: ${describeLeases(others)}.`;
+  const doubt = `Check --bigip-subnet for a typo first, because etcd has leases without a TTL for other subnets: ${describeLeases(others)}.`;
   return others.length > 0 ? [doubt, note] : [note];
 }
 
