@@ -13,6 +13,7 @@ import {
   BIGIP_FLAGS,
   CONFIG_KEY,
   clusterKeys,
+  clusterKeysWithOutdatedVni,
   configWithRange,
   PEER_LEASE,
   permanent,
@@ -45,14 +46,20 @@ describe('the closing row of add', () => {
   const INVALID_KEY = { [`${ETCD_PREFIX}/subnets/junk`]: permanent('{}') };
 
   it.each([
-    [
-      'a new range',
-      clusterKeys(),
-      'Applied. Now restart flanneld (step 1). First scroll up for the precautions.',
-    ],
+    ['a new range', clusterKeys(), "Applied. Now check the BIG-IP's tunnel (step 1)."],
     [
       'a new range that excludes a node',
       clusterKeys(configWithRange(50, 255)),
+      'Applied. Scroll up for the warning about excluded nodes, then start step 1.',
+    ],
+    [
+      'a new range beside an outdated VNI',
+      clusterKeysWithOutdatedVni(),
+      'Applied. Now restart flanneld (step 1). First scroll up for the precautions.',
+    ],
+    [
+      'a new range that excludes a node beside an outdated VNI',
+      clusterKeysWithOutdatedVni(configWithRange(50, 255)),
       'Applied. Now restart flanneld, except on the nodes that step 1 names above.',
     ],
     [

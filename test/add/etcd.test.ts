@@ -69,7 +69,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       );
 
       expect(await add(SUBNET, ...BIGIP_FLAGS)).toEndWith(0, {
-        stdout: ['10.244.1.0 to 10.244.99.0: room for 99 nodes, 2 in use', 'restart flanneld'],
+        stdout: ['10.244.1.0 to 10.244.99.0: room for 99 nodes, 2 in use'],
       });
       const config = `{"network":"10.244.0.0/16","SubnetMin":"10.244.1.0","SubnetMax":"10.244.99.0",${otherKeys}}`;
       expect(await client.all()).toEqual(clusterKeys(config, { 100: LEASE_VALUE }));

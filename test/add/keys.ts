@@ -34,3 +34,11 @@ export function clusterKeys(
     ...Object.fromEntries(reservationKeys),
   };
 }
+
+/** Gives a lease a VNI that the config does not have. Only with such a lease does a new range get the advice to restart flanneld. */
+export const withOutdatedVni = (lease: string) => lease.replace('"VtepMAC"', '"VNI":7,$&');
+
+export function clusterKeysWithOutdatedVni(config = WIDE_CONFIG): Keyspace {
+  const value = withOutdatedVni(nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44'));
+  return { ...clusterKeys(config), [leaseKey(23)]: { value, expires: true } };
+}

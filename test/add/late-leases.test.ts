@@ -7,7 +7,13 @@ import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startProxy } from '../support/network/proxy.ts';
 import { ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../support/sites.ts';
-import { BIGIP_FLAGS, clusterKeys, configWithRange, leaseKey, PEER_LEASE } from './keys.ts';
+import {
+  BIGIP_FLAGS,
+  clusterKeysWithOutdatedVni,
+  configWithRange,
+  leaseKey,
+  PEER_LEASE,
+} from './keys.ts';
 
 const SITE_FILE = `apiVersion: flannel-bigip/v1
 kind: Site
@@ -61,7 +67,7 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
     }
 
     it('names a node that joined outside the new range, and its rollback lets the node keep its subnet', async () => {
-      await client.fill(clusterKeys());
+      await client.fill(clusterKeysWithOutdatedVni());
       const { result, rollBack } = await runWithLateWrite(() =>
         client.put(leaseKey(150), NEW_NODE, 3600),
       );
@@ -74,13 +80,13 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
 
       expect(await rollBack()).toEndWith(0);
       expect(await client.all()).toEqual({
-        ...clusterKeys(),
+        ...clusterKeysWithOutdatedVni(),
         [leaseKey(150)]: { value: NEW_NODE, expires: true },
       });
     });
 
     it("does not advise a restart if a node has taken the BIG-IP's subnet, and its rollback lets the node keep it", async () => {
-      await client.fill(clusterKeys());
+      await client.fill(clusterKeysWithOutdatedVni());
       const { result, rollBack } = await runWithLateWrite(() =>
         client.put(leaseKey(100), NEW_NODE, 3600),
       );
@@ -92,13 +98,13 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
 
       expect(await rollBack()).toEndWith(0);
       expect(await client.all()).toEqual({
-        ...clusterKeys(),
+        ...clusterKeysWithOutdatedVni(),
         [leaseKey(100)]: { value: NEW_NODE, expires: true },
       });
     });
 
     it("still advises the restart if another run has written the BIG-IP's lease", async () => {
-      await client.fill(clusterKeys());
+      await client.fill(clusterKeysWithOutdatedVni());
       const otherMacLease = LEASE_VALUE.replace('db:2e', 'db:99');
       const { result } = await runWithLateWrite(() => client.put(leaseKey(100), otherMacLease));
 
@@ -110,7 +116,7 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
       ['public IP', LEASE_VALUE.replace('db:2e', 'db:99')],
       ['MAC', LEASE_VALUE.replace('.245', '.99')],
     ])('names a lease that got the same %s', async (field, value) => {
-      await client.fill(clusterKeys());
+      await client.fill(clusterKeysWithOutdatedVni());
       const { result } = await runWithLateWrite(() => client.put(leaseKey(200), value));
 
       expect(result).toEndWith(1, { stderr: [`the same ${field}`, 'remove 10.244.200.0-24'] });
@@ -122,13 +128,16 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
       ['a node reboots', leaseKey(57), nodeLease('10.1.10.152', '5a:7d:2e:91:0c:99'), 3600],
       ['the HA peer gets its lease', leaseKey(101), PEER_LEASE, undefined],
     ])('succeeds if %s', async (_, key, value, ttl) => {
-      await client.fill(clusterKeys());
+      await client.fill(clusterKeysWithOutdatedVni());
       const { result } = await runWithLateWrite(() => client.put(key, value, ttl));
       expect(result).toEndWith(0, { stdout: ['Applied and verified', RESTART_ADVICE] });
     });
 
     it('succeeds if a node reboots whose exclusion the user has confirmed', async () => {
-      await client.fill({ ...clusterKeys(), [leaseKey(90)]: { value: NEW_NODE, expires: true } });
+      await client.fill({
+        ...clusterKeysWithOutdatedVni(),
+        [leaseKey(90)]: { value: NEW_NODE, expires: true },
+      });
       const isAdd = command === 'add';
       if (!isAdd)
         await client.put(leaseKey(150), nodeLease('10.1.10.161', '5a:7d:2e:91:0c:61'), 3600);

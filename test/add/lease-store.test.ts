@@ -16,6 +16,7 @@ import {
   BIGIP_FLAGS,
   CONFIG_KEY,
   clusterKeys,
+  clusterKeysWithOutdatedVni,
   configWithRange,
   leaseKey,
   PEER_LEASE,
@@ -137,7 +138,7 @@ describe('with --kubeconfig', () => {
   });
 
   it('lists no remaining steps if it cannot read the Nodes', async () => {
-    await v3.fill(clusterKeys());
+    await v3.fill(clusterKeysWithOutdatedVni());
     const { api, flags } = await startCluster([]);
     await api.goOffline();
     const result = await add(...flags);

@@ -272,11 +272,9 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     const landmarks = [
       'SubnetMin',
       'SubnetMax',
-      'Docker',
       'Apply these changes?',
       'Applied and verified',
-      '1. To complete the change, restart flanneld on every node, one node at a time.',
-      '2. On the BIG-IP',
+      '1. On the BIG-IP',
       'start CIS',
       'doctor ping',
       'To roll back',
@@ -284,7 +282,7 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     const positions = landmarks.map((text) => screen.replace(/\s+/g, ' ').indexOf(text));
     expect(positions).not.toContain(-1);
     expect(positions).toEqual(positions.toSorted((a, b) => a - b));
-    expect(screen.match(/Docker|restart flanneld|prefix \//g)).toHaveLength(3);
+    expect(screen.match(/Docker|restart flanneld|prefix \//g)).toEqual(['prefix /']);
     expect(screen.trimEnd().split('\n').at(-1)).toContain('flannel-bigip restore');
   });
 });

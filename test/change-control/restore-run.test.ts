@@ -65,7 +65,6 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(restored).toEndWith(0, { stdout: ['Restored and verified: 2 changes.'], stderr: '' });
     expect(restored.stdout.match(/(?<=\[)[a-z-]+(?=\])/g)).toEqual([
       'bigip-lease-removed',
-      'flanneld-restart',
       'still-declared',
     ]);
     expect(await client.all()).toEqual(ORIGINAL_KEYS);

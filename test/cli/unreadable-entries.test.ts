@@ -80,9 +80,9 @@ describe.each([
     });
 
     await client.remove(`${SUBNETS}/bigip`);
-    await client.put(`${ETCD_PREFIX}/config`, config);
+    await client.put(`${ETCD_PREFIX}/config`, config.replace('{', '{"EnableNFTables":true,'));
     await client.put(`${SUBNETS}/10.244.100.0-24`, '{broken');
-    expect(await program('apply', '--yes')).toEndWith(0, { stdout: ['SubnetMax', RESTART_ALL] });
+    expect(await program('apply', '--yes')).toEndWith(0, { stdout: ['NFTables', RESTART_ALL] });
   });
 
   it('with a bad key must all be removed before flanneld is restarted', async () => {

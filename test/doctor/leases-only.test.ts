@@ -145,7 +145,7 @@ describe('the advice for a range that includes a BIG-IP', () => {
   ])('changes only the range when it is run as printed for %s', async (_, leases, config) => {
     const { check } = await startCluster(clusterKeys(WIDE_CONFIG, leases));
     const report = await check('etcd');
-    expect(report.screen).toContain('Then restart flanneld');
+    expect(report.screen).not.toContain('restart flanneld');
 
     for (const [, command = ''] of report.output.matchAll(/^ +flannel-bigip (add .*)/gm)) {
       // With that flag, `add` would also write to the Nodes.

@@ -366,8 +366,6 @@ describe('a change of GBP', () => {
     const config = CONFIG_VALUE.replace('"vxlan"', '"vxlan","gbp":false').replace('99.0', '98.0');
     await clients.v3.put(CONFIG_KEY, config);
     const { problems } = await report(0, 'apply', '--yes');
-    expect(problems).toMatchObject([
-      { rule: 'flanneld-restart', fix: expect.stringContaining('interrupts no traffic') },
-    ]);
+    expect(problems).toEqual([]);
   });
 });

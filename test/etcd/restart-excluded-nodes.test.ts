@@ -1,6 +1,7 @@
 // A restart of flanneld cuts off the pods of a node that the network config excludes, so no command may advise it.
+// The nodes of these tests still run with an earlier VNI, so that a new range is followed by a restart.
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { BIGIP_FLAGS, CONFIG_KEY, leaseKey, PEER_LEASE } from '../add/keys.ts';
+import { BIGIP_FLAGS, CONFIG_KEY, leaseKey, PEER_LEASE, withOutdatedVni } from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { createEtcdTestClient, emptyBothStores } from '../support/etcd/test-client.ts';
@@ -33,7 +34,8 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
   async function startCluster(nodes: number[], siteRange?: Range, range: Range = [50, 255]) {
     await client.put(CONFIG_KEY, configOf(range));
     await client.put(leaseKey(100), LEASE_VALUE);
-    for (const node of nodes) await client.put(leaseKey(node), leaseOfNode(node), 3600);
+    for (const node of nodes)
+      await client.put(leaseKey(node), withOutdatedVni(leaseOfNode(node)), 3600);
     const cwd = temporaryFolder(siteRange && { 'flannel-bigip.yaml': siteWith(siteRange) });
     const env = { ETCDCTL_ENDPOINTS: etcd.endpoints.join(), NO_COLOR: '1' };
     return async (line: string) => {
@@ -127,7 +129,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
 
     it('has no warning if the range has every node', async () => {
       const check = await diagnose([61]);
-      expect(check).toMatch(siteRange ? /"interrupts":"nothing"/ : EVERY_NODE);
+      expect(check).toMatch(siteRange ? /"interrupts":"nothing"/ : /the network config in etcd/);
       expect(check).not.toContain('Do not restart');
     });
   });

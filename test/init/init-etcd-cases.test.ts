@@ -72,7 +72,7 @@ describe("a node's lease without TTL", () => {
     createSite(readCaseKeys('node-lease-ttl0'), nodes, '/corp/network');
   const IMPORT = 'init --from-live --yes --name corp';
   const DIFFERS_FROM_ETCD =
-    "The site file's range differs from the one in etcd, which is 172.27.1.0 to 172.27.255.0. `flannel-bigip apply` will write the new range, and flanneld then needs a restart on every node.\n";
+    "The site file's range differs from the one in etcd, which is 172.27.1.0 to 172.27.255.0. `flannel-bigip apply` will write the new range.\n";
   const ONE_BIGIP = {
     network: { SubnetMin: '172.27.1.0', SubnetMax: '172.27.199.0' },
     bigips: [{ publicIP: '10.1.10.245' }],

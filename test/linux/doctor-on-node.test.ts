@@ -164,6 +164,21 @@ describe('doctor ping without a site file', () => {
     expect(await ping('10.244.100.10')).toEndWith(1, { stderr: ['Run this command on a node.'] });
   });
 
+  it('leads to the restart if flanneld still runs with an earlier VNI', async () => {
+    const config = CONFIG_VALUE.replace('"vxlan"', '"vxlan","VNI":7');
+    const store = storeWith(
+      { config, 'subnets/10.244.100.0-24': LEASE_VALUE },
+      { 'subnets/10.244.20.0-24': nodeLease('10.1.10.151', OWN_MAC) },
+    );
+    writeFileSync(path.join(host.folder, 'etcd.json'), store);
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+
+    expect(await ping('10.244.100.10')).toEndWith(1, { stderr: ['doctor --only host'] });
+    expect(await checkHost()).toEndWith(2, {
+      stdout: ['flanneld uses a different VNI', 'systemctl restart flanneld'],
+    });
+  });
+
   it('begins with the missing credentials if only a BIG-IP could ping the pod', async () => {
     host.ip('link', 'del', 'flannel.1');
     expect(await ping('10.244.23.5', '--bigip', 'https://127.0.0.1:1')).toEndWith(1, {

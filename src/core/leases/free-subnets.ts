@@ -58,8 +58,14 @@ export function suggestMoreSubnets(range: AllocationRange, leases: readonly Leas
   const keyPrefix = family === 4 ? '' : 'IPv6';
   const precautions = `If you enlarge ${keyPrefix}Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /${network.length} then needs the new mask too, or the BIG-IP cannot reach nodes outside ${formatSubnet(network)}.`;
   if (canWidenRange(range, leases))
-    return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. ${precautions}`;
+    return `Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it.${adviseOnWaitingNodes(range, leases)} ${precautions}`;
   return `Enlarge ${keyPrefix}Network, because ${formatSubnet(network)} has no room for a wider range. Keep ${keyPrefix}SubnetLen at ${subnetLen}, so that the nodes keep their subnets. ${precautions}`;
+}
+
+/** Says what follows the widening of a full range, after a space. An old flanneld that found no subnet has exited, or keeps the old range. */
+export function adviseOnWaitingNodes(range: AllocationRange, leases: readonly Lease[]): string {
+  if (countUnleasedSubnets(range, leases).free > 0n) return '';
+  return ' With a wider range, only a node that still has no subnet may need its flanneld started again.';
 }
 
 export function countUnleasedSubnets(

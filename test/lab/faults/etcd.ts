@@ -8,7 +8,7 @@ import {
   writeBigipLease,
 } from './fault.ts';
 
-/** Returns a step that changes the network config. flanneld reads the config only at startup. */
+/** Returns a step that changes the network config. A running flanneld keeps its settings and its subnet. */
 function writeNetworkConfig(overrides: Readonly<Record<string, unknown>>) {
   return (lab: EtcdLab) =>
     lab.etcd.put('config', JSON.stringify({ ...LAB_NETWORK_CONFIG, ...overrides }), 'for-ever');

@@ -124,10 +124,9 @@ function adaptPlan(
 /** Leaves the instruction to restart flanneld to the remaining steps, and names flags instead of the site file. */
 function adaptFinding(finding: Finding, wideningAdvice: string | null): Finding {
   if (finding.rule === 'flanneld-restart') {
-    const message = 'Each node in the new range needs a flanneld restart, one at a time.';
     const fix =
       'If docker.service requires flanneld.service, as on RHEL, Docker stops too. In that case, drain each node first.';
-    return { ...finding, message, fix };
+    return { ...finding, fix };
   }
   if (finding.rule === 'range-includes-bigip') {
     const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';

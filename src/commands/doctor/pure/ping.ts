@@ -1,4 +1,12 @@
-import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../core/model/advice.ts';
+import { isVxlan } from '../../../core/flannel/network-config.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  ifSiteFile,
+  joinAdvice,
+  onOwnLine,
+} from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
@@ -180,7 +188,7 @@ export function createNoPingSentError(
     .find((result) => result?.state === 'skipped');
   if (includesPod && skippedBigip) {
     return new CliError(`Cannot ping from the BIG-IP, because ${skippedBigip.why}.`, {
-      fix: 'Set them, or run this command on a node. This host has no flannel device from which to ping.',
+      fix: advise`Set them, or run this command on a node. This host does not have the expected flannel device.${suggestHostChecks(site)}`,
     });
   }
 
@@ -196,7 +204,15 @@ function createNoDeviceError(
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';
   const unitName = host.state === 'read' ? findFlanneldUnitName(host.value, site) : null;
-  return new CliError('Cannot send pings, because this host has no flannel device.', {
-    fix: unitName ? pointToFlanneldLog(unitName) : `Run this command on a node${credentialsHint}.`,
-  });
+  const fix = unitName
+    ? pointToFlanneldLog(unitName)
+    : `Run this command on a node${credentialsHint}.`;
+  const message = 'Cannot send pings, because this host does not have the expected flannel device.';
+  return new CliError(message, { fix: advise`${fix}${suggestHostChecks(site)}` });
+}
+
+/** A node may have the device of another VNI, if its flanneld has not restarted since the config changed. The host checks report that. */
+function suggestHostChecks({ cni, network }: Site): Advice {
+  if (cni !== 'flannel' || !isVxlan(network.config)) return '';
+  return advise` On a node, this command says why the device is missing:${onOwnLine(citeCommand('doctor', '--only', 'host'))}`;
 }

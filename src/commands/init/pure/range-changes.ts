@@ -56,7 +56,7 @@ export function describeRangesThatDifferFromEtcd(
 ): readonly string[] {
   return listDraftRanges(draft, facts).flatMap(({ current, isChanged }) =>
     current && isChanged
-      ? `The site file's range differs from the one in etcd, which is ${formatRangeBounds(current)}. ${nameCommand('apply')} will write the new range, and flanneld then needs a restart on every node.`
+      ? `The site file's range differs from the one in etcd, which is ${formatRangeBounds(current)}. ${nameCommand('apply')} will write the new range.`
       : [],
   );
 }

@@ -44,7 +44,7 @@ interface ConnectionAttempt {
 function describeConfigWrites({ configWrites = [] }: FlanneldFile): string | null {
   if (configWrites.length === 0) return null;
   const locations = configWrites.map(({ file, line }) => `${file}:${line}`).join(', ');
-  return `ExecStartPre at ${locations} writes flannel's network config to etcd. Restarting flanneld can therefore undo the allocation range that protects the BIG-IPs' subnets. Before you restart flanneld, remove that command from the unit on every node, and run:\n  systemctl daemon-reload`;
+  return `ExecStartPre at ${locations} writes flannel's network config to etcd. A node's next reboot can therefore undo the allocation range that protects the BIG-IPs' subnets. Remove that command from the unit on every node, and run:\n  systemctl daemon-reload`;
 }
 
 /** Prompts for the etcd connection settings, and tests them by reading flannel's keys. */

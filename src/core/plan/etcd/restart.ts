@@ -2,23 +2,25 @@
 
 import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
-import { pluralize, truncatedList } from '../../../util/wording.ts';
+import { truncatedList } from '../../../util/wording.ts';
 import { listMisfits } from '../../flannel/allocation.ts';
-import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
+import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
+import { differsOnlyInRange } from '../../flannel/other-settings.ts';
 import {
   type DecodedSnapshot,
   parseConfigForStore,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
-import { doAllNodesPublishVni } from '../../flannel/windows-vni.ts';
+import { doAllNodesPublishVni, findNodeWithOtherVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
+import { warnOfExcludedNodes } from './excluded-nodes.ts';
 
 /**
  * Returns whether a config change only sets the VNI that all nodes already use, according to their leases. This happens if
@@ -31,6 +33,21 @@ export function onlyRevertsVniToRunningValue(
   const [changedField, ...otherFields] = fields;
   if (changedField?.field !== 'Backend.VNI' || otherFields.length > 0) return false;
   return doAllNodesPublishVni(leases, Number(changedField.after ?? changedField.byDefault));
+}
+
+export function changesOnlyRange(change: Change, store: DecodedSnapshot): boolean {
+  if (change.kind !== 'config' || change.value === null) return false;
+  return differsOnlyInRange(store, change.value);
+}
+
+/** Returns whether flanneld must restart after a config change. After a new range, only an earlier change of the VNI still needs that. */
+export function needsRestart(
+  configChange: Change,
+  store: DecodedSnapshot,
+  nodeLeases: readonly Lease[],
+): boolean {
+  if (!changesOnlyRange(configChange, store)) return true;
+  return findNodeWithOtherVni(nodeLeases, store.config) !== undefined;
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */
@@ -56,14 +73,20 @@ export function checkFlanneldRestartNeeded(
 ): Finding[] {
   if (configChange === undefined || store.snapshot.config === null) return [];
   if (onlyRevertsVniToRunningValue(configChange, store.leases)) return [];
+  if (!needsRestart(configChange, store, nodeLeases)) return [];
 
-  const message =
-    'Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
   const desired = parseWrittenConfig(configChange, store);
+  const outdatedNode = changesOnlyRange(configChange, store)
+    ? findNodeWithOtherVni(nodeLeases, store.config)
+    : undefined;
+  const message = outdatedNode
+    ? `The lease ${describeLease(outdatedNode)} has another VNI than the network config, so flanneld needs a restart. If the VNI in the config is wrong, correct it first.`
+    : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const exclusion = warnOfExcludedNodes(nodeLeases, desired);
   const mayInterruptTraffic =
     risks.length > 0 ||
+    outdatedNode !== undefined ||
     cutOffs.length > 0 ||
     // An invalid config does not show the settings with which the nodes run.
     store.config === null ||
@@ -75,7 +98,6 @@ export function checkFlanneldRestartNeeded(
     : describeFlanneldRestart('flanneld');
   const instruction = `After this change, restart flanneld on ${exclusion ? 'all other nodes' : 'every node'}, one node at a time.`;
   const fix = [...cutOffs, exclusion, instruction, impact].filter(Boolean).join(' ');
-  // All flannel versions read the network config only at startup.
   return [liveWarning('flanneld-restart', configChange.object, message, fix)];
 }
 
@@ -89,14 +111,6 @@ export function describeAddedAddresses(change: Change, store: DecodedSnapshot): 
     const key = family === 'ipv4' ? 'Network' : 'IPv6Network';
     return `${key} changes from ${formatSubnet(before)} to ${formatSubnet(after)}. Any other host at the added addresses can be cut off from the BIG-IP and the pods.`;
   });
-}
-
-/** Names every node that a restart of flanneld with this config would cut off. Returns an empty string if there is none. */
-export function warnOfExcludedNodes(nodes: readonly Lease[], config: NetworkConfig | null): string {
-  if (config === null) return '';
-  const names = listMisfits(nodes.filter(isReadableLease), config).map(describeLease);
-  if (names.length === 0) return '';
-  return `The network config excludes ${pluralize(names.length, 'node')}: ${names.join(', ')}. Do not restart flanneld on such a node until the config includes it, or it is drained. A restart would cut off its pods.`;
 }
 
 /** Returns null unless the change writes a valid network config. */
@@ -142,6 +156,10 @@ export function describeRequiredRestarts(
   const scopes = [...checkLeases(store)]
     .filter(([key]) => changedKeys.has(key))
     .flatMap(([, findings]) => findings.flatMap(({ restarts }) => restarts ?? []));
+  const remainingInvalidKeys = store.leases
+    .filter(({ subnets, stored }) => subnets.length === 0 && !changedKeys.has(stored.key))
+    .filter(({ object }) => object !== nested?.configKey)
+    .map(({ name }) => escapeUnprintable(name));
   // Deleting the network config needs no restart, because it is deleted only from an etcd store that flanneld no longer uses.
   const hasNewConfig =
     nested === null &&
@@ -150,16 +168,13 @@ export function describeRequiredRestarts(
       (change) =>
         change.kind === 'config' &&
         change.value !== null &&
-        !onlyRevertsVniToRunningValue(change, store.leases),
+        !onlyRevertsVniToRunningValue(change, store.leases) &&
+        (needsRestart(change, store, nodeLeases) || remainingInvalidKeys.length > 0),
     );
   const scope: FlanneldRestartScope | undefined =
     hasNewConfig || scopes.includes('every-node') ? 'every-node' : scopes[0];
   if (scope === undefined) return [];
 
-  const remainingInvalidKeys = store.leases
-    .filter(({ subnets, stored }) => subnets.length === 0 && !changedKeys.has(stored.key))
-    .filter(({ object }) => object !== nested?.configKey)
-    .map(({ name }) => escapeUnprintable(name));
   // An invalid key or lease can cut off each node until its flanneld restarts, so a gradual restart would prolong the outage.
   const isUrgent = scopes.length > 0 || remainingInvalidKeys.length > 0;
 

@@ -111,7 +111,7 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'range-nearly-exhausted',
-    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. If you enlarge Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /16 then needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
+    'warning at -: The IPv4 allocation range of 10 subnets is full, so a new node cannot get a subnet. Widen the allocation range before you add nodes, but keep BIG-IP subnets outside it. With a wider range, only a node that still has no subnet may need its flanneld started again. If you enlarge Network, every added address must be unused, because the BIG-IP and the pods can lose any host there. A tunnel self IP with the mask /16 then needs the new mask too, or the BIG-IP cannot reach nodes outside 10.244.0.0/16.',
     { config: smallNetwork, leases: full },
     { config: smallNetwork, leases: full.slice(1) },
     smallSite,
@@ -232,9 +232,9 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'flanneld-restart',
-    'warning at config: Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup. After this change, restart flanneld on every node, one node at a time. Restarting flanneld interrupts no traffic. However, if docker.service requires flanneld.service, as on RHEL, Docker restarts too.',
+    'warning at config: Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup. After this change, restart flanneld on every node, one node at a time. Restarting flanneld interrupts no traffic. However, if docker.service requires flanneld.service, as on RHEL, Docker restarts too.',
+    { config: { ...NETWORK, EnableNFTables: true } },
     { config: { ...NETWORK, SubnetMax: '10.244.98.0' } },
-    { config: null },
   ],
   [
     'prefix-among-leases',

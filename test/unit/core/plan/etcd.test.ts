@@ -377,7 +377,7 @@ describe('a removal', () => {
 });
 
 describe('a plan for a config that differs', () => {
-  it('updates it, guarded by the revision, and asks for restarts', () => {
+  it('updates it, guarded by the revision, and asks for no restart after a new range', () => {
     const config = '{"network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}';
     const plan = planSite(site, buildSnapshot({ config, leases: [bigipReservation] }));
     expect(plan.changes).toEqual([
@@ -397,7 +397,7 @@ describe('a plan for a config that differs', () => {
         ],
       }),
     ]);
-    expect(plan.findings.map(({ rule }) => rule)).toEqual(['flanneld-restart']);
+    expect(plan.findings).toEqual([]);
     expect(plan.risks).toEqual([]);
   });
 

@@ -17,7 +17,8 @@ const PROMISE = 'Restarting flanneld interrupts no traffic';
 const CUT_OFF =
   'Any other host at the added addresses can be cut off from the BIG-IP and the pods.';
 const DOCKER = 'Docker restarts too';
-const NARROWER_RANGE = { ...NETWORK, SubnetMax: '10.244.90.0' };
+// A range alone needs no restart, so this config also has another setting.
+const NARROWER_RANGE = { ...NETWORK, EnableNFTables: true, SubnetMax: '10.244.90.0' };
 const LARGER_NETWORK = { ...NETWORK, Network: '10.240.0.0/13' };
 
 /** Returns the fix of `flanneld-restart`. The plan must have no risk, because a risk would stop `--yes`. */

@@ -74,7 +74,7 @@ describe('the text of a plan', () => {
       "      Set the VTEP MAC in the site file to the MAC of the BIG-IP's tunnel.",
       '  ! warning: The node with lease 10.244.100.0-24 (10.1.10.246) will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated. [node-outside-config]',
       '  ! warning: The node with lease 10.244.20.0-25 (10.1.10.20) will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated. [node-outside-config]',
-      '  ! warning: Nodes keep using the old network config until flanneld is restarted, because flanneld reads the config only at startup. [flanneld-restart]',
+      '  ! warning: Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup. [flanneld-restart]',
       '      The network config excludes 2 nodes: 10.244.100.0/24 (10.1.10.246), 10.244.20.0/25 (10.1.10.20). Do not restart flanneld on such a node until the config includes it, or it is drained. A restart would cut off its pods. After this change, restart flanneld on all other nodes, one node at a time. If docker.service requires flanneld.service, Docker restarts too.',
       '  x disruptive change: 1 running node would get a different subnet when flanneld restarts: 10.244.20.0-25. Requires --confirm site-a.',
       '',

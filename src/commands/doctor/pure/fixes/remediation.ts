@@ -9,7 +9,8 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
-import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
+import { warnOfExcludedNodes } from '../../../../core/plan/etcd/excluded-nodes.ts';
+import { describeAddedAddresses } from '../../../../core/plan/etcd/restart.ts';
 import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
@@ -85,11 +86,9 @@ export function describeCutOffs(plan: Plan, observations: Observations): string 
   return impacts.join(' ').trim() || 'nothing';
 }
 
-/** Advises the restart that follows a change of the range in etcd. Without a site file, the site has the config that is in etcd. */
-export function adviseRestart({ observed, site }: Observations): string {
-  const exclusion = warnOfExcludedNodes(listKnownNodeLeases(observed, site), site.network.config);
-  if (exclusion === '') return 'Then restart flanneld on each node, one at a time.';
-  return `${exclusion} After the change, restart flanneld on all other nodes, one at a time.`;
+/** Names the nodes that the site's config excludes, or returns an empty string. Without a site file, that is the config in etcd. */
+export function warnOfNodesOutsideSite({ observed, site }: Observations): string {
+  return warnOfExcludedNodes(listKnownNodeLeases(observed, site), site.network.config);
 }
 
 /** Describes the impact of a fix in complete sentences, for display after the label "Impact of the fix:". */

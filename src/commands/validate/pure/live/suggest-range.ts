@@ -6,6 +6,7 @@ import { widenRange, widenRangeToNodes } from '../../../../core/allocation/widen
 import { isBigipSubnetInRange } from '../../../../core/flannel/allocation.ts';
 import type { AllocationRange, NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import {
+  adviseOnWaitingNodes,
   canWidenRange,
   countUnleasedSubnets,
   isNearlyFull,
@@ -95,5 +96,5 @@ export function adviseOnFullRange(range: AllocationRange, context: RangeContext)
     .filter((subnet) => !isBigipSubnetInRange(subnet, range))
     .filter((subnet) => mayStayInRange(subnet, { ...context, range: widenRange(range, [subnet]) }));
   if (limitingSubnets.length === 0 || !canWidenRange(range, context.leases)) return null;
-  return `Widen the range at its other end if there is room. To widen it past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.`;
+  return `Widen the range at its other end if there is room. To widen it past ${limitingSubnets.map(formatSubnet).join(' and ')}, first move the BIG-IP to another subnet. ${MOVE_SUBNET_IMPACT} Alternatively, widen the range and pass --ignore range-includes-bigip. Only the BIG-IP's lease then keeps nodes off its subnet.${adviseOnWaitingNodes(range, context.leases)}`;
 }

@@ -34,8 +34,10 @@ import {
   type ObservedState,
 } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
+import { changesOnlyRange, needsRestart } from '../../../../../core/plan/etcd/restart.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
+import { listKnownNodeLeases } from '../../../../../core/plan/nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../core/plan/options.ts';
 import {
   managesNetworkConfig,
@@ -193,12 +195,13 @@ function hasStartedWithWrongVni(
 }
 
 function reportConfigDrift(
-  { fields, liveValue }: EtcdChange,
+  change: EtcdChange,
   keys: DecodedSnapshot,
   plan: Plan,
   context: CheckContext,
 ): void {
   const { site, observed, report } = context;
+  const { fields, liveValue } = change;
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
   const [siteEdit] = listSiteEdits(plan.risks);
@@ -226,21 +229,33 @@ function reportConfigDrift(
     return;
   }
 
-  // A running flanneld does not read the config again.
+  const restartAdvice = needsRestart(change, keys, listKnownNodeLeases(observed, site))
+    ? ' Whichever config you keep, restart each flanneld that started with the other one. Skip any node that the kept config excludes.'
+    : '';
+  // A running flanneld keeps its subnet, and the settings with which it started.
   const impact = hasStartedWithWrongVni(keys, observed, site) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
   report.problem('etcd-config', {
     impact: isConfigDriftHarmless(fields, keys, context) ? BREAKS_NOTHING : impact,
-    message:
-      keys.config === null
-        ? (describeConfigLimit(keys.snapshot) ??
-          'The network config in etcd is invalid, so flanneld cannot start.')
-        : 'The network config in etcd does not match the site file. Each flanneld will use the config in etcd at its next restart.',
+    message: describeConfigDrift(change, keys),
     ...formatExpectedAndFound(fields),
     ...fix,
     ...(fix.remediation && {
-      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'} Whichever config you keep, restart each flanneld that started with the other one. Skip any node that the kept config excludes.`,
+      advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'}${restartAdvice}`,
     }),
   });
+}
+
+function describeConfigDrift(change: EtcdChange, keys: DecodedSnapshot): string {
+  if (keys.config === null) {
+    return (
+      describeConfigLimit(keys.snapshot) ??
+      'The network config in etcd is invalid, so flanneld cannot start.'
+    );
+  }
+  const effect = changesOnlyRange(change, keys)
+    ? 'A node gets its subnet from the range in etcd when it joins or reboots.'
+    : 'Each flanneld will use the config in etcd at its next restart.';
+  return `The network config in etcd does not match the site file. ${effect}`;
 }
 
 /**

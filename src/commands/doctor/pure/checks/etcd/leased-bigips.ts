@@ -20,7 +20,7 @@ import { addressToString, compareSubnets, formatSubnet } from '../../../../../ut
 import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_CHECKS, failureOf } from '../../findings.ts';
-import { adviseRestart } from '../../fixes/remediation.ts';
+import { warnOfNodesOutsideSite } from '../../fixes/remediation.ts';
 
 /** Reports the lease of each BIG-IP with the MAC that the user has to compare, or fails if no BIG-IP has a lease. */
 export function reportLeasedBigips({ site, observed, report }: CheckContext): void {
@@ -117,6 +117,8 @@ function suggestSafeRange(
     ? 'Narrow'
     : 'If that lease belongs to a node, change nothing. With --kubeconfig, doctor recognizes nodes. Otherwise, narrow';
   const howToNarrow =
-    commands.length > 0 ? advise` To do that, run:${joinAdvice(commands.map(onOwnLine))}\n` : ' ';
-  return advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}${adviseRestart(context)}`;
+    commands.length > 0 ? advise` To do that, run:${joinAdvice(commands.map(onOwnLine))}` : '';
+  const narrowing = advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}`;
+  const exclusion = warnOfNodesOutsideSite(context);
+  return exclusion === '' ? narrowing : advise`${narrowing}\n${exclusion}`;
 }

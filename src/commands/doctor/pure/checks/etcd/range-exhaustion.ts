@@ -3,6 +3,7 @@ import {
   overlapsAllocationRange,
 } from '../../../../../core/flannel/allocation.ts';
 import { isNodeLease } from '../../../../../core/flannel/lease.ts';
+import type { AllocationRange } from '../../../../../core/flannel/network-config.ts';
 import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
 import {
   describeFullRange,
@@ -15,7 +16,11 @@ import { formatLeasePublicIP } from '../../../../../core/plan/nodes/match-nodes.
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_LATER } from '../../findings.ts';
-import { addImpact, adviseRestart, createFlanneldRestartFix } from '../../fixes/remediation.ts';
+import {
+  addImpact,
+  createFlanneldRestartFix,
+  warnOfNodesOutsideSite,
+} from '../../fixes/remediation.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 
 /** Fails if flannel's allocation range is full. If Nodes are waiting for a subnet, it suggests removing orphaned leases. */
@@ -31,7 +36,7 @@ export function checkRangeExhaustion(
   const rule = 'range-nearly-exhausted';
   const nextStep = ifSiteFile(
     advise`Make the change in the site file, then run ${citeCommand('apply')}.`,
-    `Make the change in the network config in etcd. ${adviseRestart(context)}`,
+    `Make the change in the network config in etcd. ${adviseRestartForLargerNetwork(range, context)}`,
   );
   const advice = advise`${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
@@ -74,4 +79,11 @@ export function checkRangeExhaustion(
       `The hosts of these leases leave the pod network, if they still exist. Ping them first: ${hosts}.`,
     ),
   });
+}
+
+function adviseRestartForLargerNetwork({ family }: AllocationRange, context: CheckContext): string {
+  const key = family === 4 ? 'Network' : 'IPv6Network';
+  const exclusion = warnOfNodesOutsideSite(context);
+  const nodes = exclusion === '' ? 'each node' : 'all other nodes';
+  return `${exclusion} After a change of ${key}, restart flanneld on ${nodes}, one at a time.`.trim();
 }

@@ -80,11 +80,21 @@ describe('a host without a lease or a flannel device', () => {
   it('is sent to the log by doctor ping only if it has a unit', () => {
     const bigip = { name: 'bigip-1', selfIP: '10.244.100.10', publicIP: '10.1.10.245' };
     const findFix = (state: Partial<HostState>) =>
-      createNoPingSentError(diagnoseNewHost(state), [bigip]).fix;
+      String(createNoPingSentError(diagnoseNewHost(state), [bigip]).fix);
 
     expect(findFix({ flanneldUnit: UNIT })).toContain('`journalctl -u flannel`');
-    expect(findFix({})).toBe('Run this command on a node.');
+    expect(findFix({})).toMatch(/^Run this command on a node\./);
+    expect(findFix({})).not.toContain('journalctl');
   });
+
+  it.each([{}, { flanneldUnit: UNIT }])(
+    'is sent to the host checks by doctor ping: %j',
+    (state) => {
+      const bigip = { name: 'bigip-1', selfIP: '10.244.100.10', publicIP: '10.1.10.245' };
+      const { fix } = createNoPingSentError(diagnoseNewHost(state), [bigip]);
+      expect(String(fix)).toMatch(/\n {2}flannel-bigip doctor --only host$/);
+    },
+  );
 });
 
 describe('a node with flannel.service', () => {
