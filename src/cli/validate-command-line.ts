@@ -22,6 +22,8 @@ import { formatAdviceWithFlags } from './suggested-command.ts';
 /** The fix for a usage error that is not specific to one command. */
 export const GENERAL_HELP_HINT = `Run \`${PROGRAM} --help\` for usage.`;
 
+const NETWORK_CONFIG_HINT = `To write flannel's network config from a JSON file, run ${nameCommand('add', '--network-config FILE')}.`;
+
 /**
  * Validates the options and positional arguments of a command, and returns their values by name.
  *
@@ -75,8 +77,9 @@ export function validateCommandLine({
   return { ...options, ...Object.fromEntries(argumentEntries) };
 }
 
-/** The flags with which `add` and `init` describe a BIG-IP, in camelCase. */
-const BIGIP_VALUE_FLAG = /^(publicIp|vtepMac|bigip(Subnet|PublicIp|VtepMac|SelfIp|Name))$/;
+/** The flags with which `add` and `init` describe a BIG-IP or its network, in camelCase. */
+const BIGIP_VALUE_FLAG =
+  /^(publicIp|vtepMac|networkConfig|bigip(Subnet|PublicIp|VtepMac|SelfIp|Name))$/;
 
 function rejectFlagsOfAdd(flags: Readonly<Record<string, unknown>>): void {
   const name = Object.keys(flags).find((candidate) => BIGIP_VALUE_FLAG.test(candidate));
@@ -121,7 +124,7 @@ function rejectFileFlag({ file }: Readonly<Record<string, unknown>>): void {
   if (file === undefined) return;
   throw usageError(
     'Unknown option --file. add takes no site file.',
-    `To apply a site file, run ${nameCommand('apply', '--file FILE')}.`,
+    `To apply a site file, run ${nameCommand('apply', '--file FILE')}. ${NETWORK_CONFIG_HINT}`,
   );
 }
 
@@ -244,9 +247,11 @@ function createUnexpectedArgumentError(
       helpHint,
     );
   }
+  const fixes = [`To use it as the site file, pass ${formatShellOption('file', word)}.`];
+  if (words === 'apply' && /\.json$/i.test(word)) fixes.push(NETWORK_CONFIG_HINT);
   return usageError(
     `Unexpected argument ${word} after \`${usage}\`.`,
-    isSiteFile ? `To use it as the site file, pass ${formatShellOption('file', word)}.` : helpHint,
+    isSiteFile ? fixes.join(' ') : helpHint,
   );
 }
 

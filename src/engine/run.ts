@@ -14,7 +14,6 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
-import { warnOfNodesOutsideWrittenConfig } from '../core/plan/etcd/excluded-nodes.ts';
 import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
@@ -428,12 +427,6 @@ class JobRun {
       writeError instanceof WriteConflictError
         ? []
         : describeRequiredRestarts(report.observed, result.written, nodeLeases);
-    // The instruction to restart flanneld names the excluded nodes itself.
-    const exclusion =
-      restarts.length === 0 &&
-      warnOfNodesOutsideWrittenConfig(report.observed, result.written, nodeLeases);
-    if (exclusion) this.#printer.printMessage(this.runtime.formatAdvice(exclusion));
-
     const otherSteps =
       writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {

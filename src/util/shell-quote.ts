@@ -16,6 +16,11 @@ export function formatShellOption(flag: string, value: string): string {
   return `--${flag}${/^-./.test(value) ? '=' : ' '}${quoteShellWord(value)}`;
 }
 
+/** Quotes a file name that is a positional argument. A leading dash would make it look like a flag. */
+export function formatFileArgument(file: string): string {
+  return quoteShellWord(file.replace(/^-(?=.)/, './-'));
+}
+
 /** Matches control characters, format characters, and any whitespace other than a plain space. */
 const INVISIBLE_CHARACTER = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u;
 

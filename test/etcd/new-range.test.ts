@@ -31,7 +31,7 @@ bigips:
 interface Cluster {
   readonly nodes?: readonly number[];
   readonly config?: string | null;
-  readonly siteConfig?: string;
+  readonly siteConfig?: string | undefined;
   readonly hasLease?: boolean;
 }
 
@@ -129,7 +129,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       });
       await client.put(leaseKey(12), withVni(leaseOfNode(12), 1), 3600);
       const [plan, result] = (await run(line)).split('and verified');
-      expect(plan).toMatch(/10\.244\.12\.0\/24 .* another VNI .*\[flanneld-restart\]/);
+      expect(plan).toMatch(/lease has another VNI .*\[flanneld-restart\]/);
       expect(plan).not.toContain('interrupts no traffic');
       expect(result).toContain(RESTART_STEP);
     });
@@ -167,7 +167,9 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       const nodes = Array.from({ length: 12 }, (_, index) => 11 + index);
       const run = await startCluster({ nodes: [...nodes, 61], config: configOf([50, 255]) });
       const [, result = ''] = (await run(`${ADD} --yes`)).split('and verified');
-      expect(result).toMatch(/excludes 12 nodes: .* and 2 more\. To see all .*flannel-bigip list/);
+      expect(result).toMatch(
+        /excludes 12 nodes: .* and 2 more\. .* To see all .*flannel-bigip list/,
+      );
       expect(result.match(/\(10\.1\.11\.\d+\)/g)).toHaveLength(10);
       expect((await run('list')).match(/ 10\.1\.11\.\d+ [^/]* no\b/g)).toHaveLength(12);
     });
@@ -191,7 +193,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
     it("keeps the restart in doctor's fix only for a larger Network", async () => {
       const screen = await (await startCluster(FULL))('doctor --only etcd');
       expect(screen.match(/[^.]*restart flanneld/gi)).toEqual([
-        ' After a change of Network, restart flanneld',
+        ' After enlarging the network, restart flanneld',
       ]);
     });
 

@@ -1,12 +1,10 @@
 // Acts on the last lines of `validate --live`, with both of etcd's stores.
-import { execSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CONFIG_KEY, leaseKey, WIDE_CONFIG } from '../add/keys.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { cleanEnvironment } from '../support/etcd/server.ts';
 import { createEtcdTestClient, emptyBothStores } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { LEASE_VALUE } from '../support/sites.ts';
@@ -91,10 +89,8 @@ describe.each([
     expect(await validate('--fix')).toEndWith(0, { stdout: ['no lease for', 'not in etcd yet'] });
 
     const guide = readFileSync('docs/guides/ci-and-rollback.md', 'utf8').replaceAll('\\\n', '');
-    const [write = ''] = new RegExp(`ETCDCTL_API=.*# ${api}`).exec(guide) ?? [];
     const [add = ''] = /(?<=flannel-bigip )add .*/.exec(guide) ?? [];
     const env = { ETCDCTL_ENDPOINTS: etcd.endpoints.join() };
-    execSync(write, { cwd, env: { ...cleanEnvironment(), ...env } });
     expect(await runBuiltCli([...add.split(/ +/), '--yes'], { cwd, env })).toEndWith(0);
     expect((await validate()).stdout).toMatch(/every node keeps its subnet\.\n$/);
   });

@@ -15,7 +15,7 @@ import { canPrompt, type Runtime } from '../../io/output/runtime.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
 import { prepareAddProviders } from './connect.ts';
 import { addBigip } from './job.ts';
-import { LEASE_OPTIONS, parseAddRequest } from './options.ts';
+import { LEASE_OPTIONS, readAddRequest } from './options.ts';
 import { requireCompleteRequest } from './pure/request.ts';
 import { createSiteFileError } from './pure/site-file-error.ts';
 
@@ -56,7 +56,7 @@ export const addCommand = defineCommand({
     ],
   ],
   async run(flags, { runtime }) {
-    const given = parseAddRequest(flags);
+    const given = await readAddRequest(flags, runtime);
     const siteFile = findDefaultSiteFile(runtime.cwd);
     if (siteFile !== null)
       throw createSiteFileError(siteFile, await readDeclaredBigips(siteFile, runtime), given);

@@ -2,8 +2,10 @@ import { Parser } from 'yargs/helpers';
 import { usageError } from '../../core/model/errors.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
 import { ADVANCED, type KUBERNETES_OPTIONS } from '../../io/command-line/options.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import { cleanRequest, type PartialAddRequest } from './pure/request.ts';
+import { readConfigFile } from './read-config-file.ts';
 
 /** The options that describe a BIG-IP's lease and its network. `diff` accepts them too. */
 export const LEASE_OPTIONS = {
@@ -25,11 +27,16 @@ export const LEASE_OPTIONS = {
     type: 'string',
     describe: 'Cluster CIDR, e.g. 10.244.0.0/16, if etcd has no network config yet',
   },
+  'network-config': {
+    type: 'string',
+    describe: "JSON file with flannel's network config. An existing config gets only its range",
+  },
   'subnet-min': { type: 'string', describe: 'First subnet that flannel allocates to nodes' },
   'subnet-max': { type: 'string', describe: 'Last subnet that flannel allocates to nodes' },
   'keep-range': {
     type: 'boolean',
-    describe: 'Keep the allocation range, even if it includes the subnet',
+    describe:
+      "Keep the allocation range, even if it includes the subnet. With --network-config, keep and write the file's range",
   },
   'bigip-subnet': { ...ADVANCED, type: 'string', describe: 'The same as the subnet argument' },
   'bigip-name': { ...ADVANCED, type: 'string', describe: 'Name of the BIG-IP in the plan' },
@@ -49,13 +56,23 @@ export function formatAddArguments(flags: LeaseFlags): string[] {
   return flags.subnet === undefined ? options : [quoteShellWord(flags.subnet), ...options];
 }
 
-/** @throws CliError (exit 64) if the flags conflict */
-export function parseAddRequest(flags: LeaseFlags): PartialAddRequest {
+/** @throws CliError if the flags conflict (exit 64), or if the file of `--network-config` cannot be used (exit 3) */
+export async function readAddRequest(
+  flags: LeaseFlags,
+  runtime: Runtime,
+): Promise<PartialAddRequest> {
   if (flags.subnet !== undefined && flags.bigipSubnet !== undefined) {
     throw usageError('--bigip-subnet cannot be used with a subnet argument.', 'Omit one of them.');
   }
   if (flags.context !== undefined && flags.kubeconfig === undefined) {
     throw usageError('--context requires --kubeconfig.', 'Pass both to annotate the Nodes.');
+  }
+  const networkValue = flags.network ?? flags.subnetMin ?? flags.subnetMax;
+  if (flags.networkConfig !== undefined && networkValue !== undefined) {
+    throw usageError(
+      '--network-config cannot be used with --network, --subnet-min or --subnet-max.',
+      'Set those values in the file instead.',
+    );
   }
   if (flags.keepRange && (flags.subnetMin ?? flags.subnetMax) !== undefined) {
     throw usageError(
@@ -70,6 +87,7 @@ export function parseAddRequest(flags: LeaseFlags): PartialAddRequest {
     vtepMAC: flags.vtepMac,
     selfIP: flags.bigipSelfIp,
     network: flags.network,
+    configFile: await readConfigFile(flags.networkConfig, runtime),
     subnetMin: flags.subnetMin,
     subnetMax: flags.subnetMax,
     keepRange: flags.keepRange === true,

@@ -6,7 +6,7 @@ import type { RunOptions } from '../../engine/run.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { prepareAddProviders } from '../add/connect.ts';
-import { formatAddArguments, type LeaseFlags, parseAddRequest } from '../add/options.ts';
+import { formatAddArguments, type LeaseFlags, readAddRequest } from '../add/options.ts';
 import { requireCompleteRequest } from '../add/pure/request.ts';
 import { diffLease } from './lease-job.ts';
 
@@ -23,7 +23,7 @@ export async function runLeaseDiff(
     );
   }
 
-  const request = requireCompleteRequest(parseAddRequest(flags), 'diff');
+  const request = requireCompleteRequest(await readAddRequest(flags, runtime), 'diff');
   const addCommand = citeCommand('add', ...formatAddArguments(flags));
   const openProviders = await prepareAddProviders(request, flags, runtime);
   // Two empty stores are drift, not a failed read. The plan is for v2, because restoring a snapshot of etcd empties that store.

@@ -9,15 +9,17 @@ import type { CheckedDocument } from '../../core/validate/document.ts';
 import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
 import { type ConnectionFlags, resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
+import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
-import type { Comparer } from './jobs/files.ts';
+import type { Comparer, ValidateFilesOptions } from './jobs/files.ts';
 import { checkWritesToDefaultPrefix } from './pure/live/check-prefix.ts';
 import { buildCluster } from './pure/live/cluster.ts';
 import { completeDocument, rejectDocument, reviseFindings } from './pure/live/compare-file.ts';
+import { suggestAdd } from './pure/live/suggest-add.ts';
 
-type LiveFlags = ConnectionFlags & { readonly fix?: boolean | undefined };
+type LiveFlags = ConnectionFlags & Pick<ValidateFilesOptions, 'fix' | 'dryRun'>;
 
 export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
   return async ({ kind, configs = [], configKeys = [] }, fileName, rules) => {
@@ -35,28 +37,37 @@ export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
     }
 
     const needsEtcd = flags.fix || configs.some(({ etcdNetwork }) => etcdNetwork);
-    const etcd = needsEtcd ? await readEtcd(flags, runtime) : undefined;
+    const { etcd, isDump } = needsEtcd ? await readEtcd(flags, runtime) : {};
     const cluster = etcd && buildCluster(etcd, rules, [...configs]);
+    // `add` cannot write to a dump, and does not run beside a site file. After a dry run, the file is not the one that was shown.
+    const mayAdd = cluster && !isDump && !flags.dryRun && findDefaultSiteFile(runtime.cwd) === null;
     return {
       compareWithLeases: (findings, config) => reviseFindings(findings, config, cluster),
-      complete: (document) => completeDocument(document, cluster),
+      complete: (document) => ({
+        ...completeDocument(document, cluster),
+        addCommand: mayAdd ? suggestAdd(document, fileName, cluster) : null,
+      }),
     };
   };
 }
 
 /** @throws CliError (exit 1) if etcd cannot be read, or has no network config under the prefix */
-async function readEtcd(flags: ConnectionFlags, runtime: Runtime): Promise<EtcdRead> {
+async function readEtcd(
+  flags: ConnectionFlags,
+  runtime: Runtime,
+): Promise<{ readonly etcd: EtcdRead; readonly isDump: boolean }> {
   const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
     // If both stores are empty, either one leads to the error about the missing config.
     apiIfEmpty: 'v3',
     readOtherStore: () => true,
     searchNetworks: ({ snapshot }) => snapshot.config === null,
   });
-  const access = { ...NO_PROVIDERS, etcd: openForReading(new EtcdProvider(etcdAccess)) };
+  const provider = new EtcdProvider(etcdAccess);
+  const access = { ...NO_PROVIDERS, etcd: openForReading(provider) };
   const { etcd } = await withProviders(access, runtime, (providers) => providers.read());
   if (etcd.state !== 'read') throw etcd.why;
   const { keys, other, networks } = etcd.value;
-  if (keys.snapshot.config !== null) return etcd;
+  if (keys.snapshot.config !== null) return { etcd, isDump: provider.readOnly !== null };
 
   const { message, fix } = describeMissingConfig(etcd);
   const advice = other?.snapshot.config

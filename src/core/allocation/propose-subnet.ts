@@ -60,6 +60,20 @@ export function proposeFreeSubnet(range: AllocationRange, leases: readonly Lease
   return proposeBigipSubnet(range, listLeasedSubnets(leases, range.family), nodeSubnets);
 }
 
+/** Proposes the highest free subnet that the allocation range already excludes. Returns null if there is none. */
+export function proposeSubnetOutsideRange(
+  range: AllocationRange,
+  leases: readonly Lease[],
+): Subnet | null {
+  const { family, subnetLen } = range;
+  const { subnetMin, subnetMax } = getDefaultAllocationRange(range.network, subnetLen);
+  const allocatable = { first: range.subnetMin, last: range.subnetMax };
+  const usedRanges = [allocatable, ...listLeasedSubnets(leases, family).map(subnetRange)];
+  const size = subnetSize(family, subnetLen);
+  const base = findHighestFreeSubnetAddress(subnetMin, subnetMax, size, usedRanges);
+  return base === null ? null : { family, base, length: subnetLen };
+}
+
 /** Finds the highest base address from `from` to `to` at which a subnet is free, or null if none is. */
 function findHighestFreeSubnetAddress(
   from: bigint,

@@ -3,7 +3,7 @@
 // VNI, and publish their own VNI modulo 65536.
 
 import { isNodeLease, isReadableLeaseValue, type Lease } from './lease.ts';
-import { isVxlan, type NetworkConfig } from './network-config.ts';
+import type { NetworkConfig } from './network-config.ts';
 
 export const MIN_WINDOWS_VNI = 4096;
 
@@ -38,16 +38,7 @@ export function doAllNodesPublishVni(leases: readonly Lease[], vni: number): boo
     .every(({ value }) => isReadableLeaseValue(value) && matchesPublishedVni(vni, value.vni));
 }
 
-/** Finds a node whose lease shows that its flanneld runs with another VNI than the config has. */
-export function findNodeWithOtherVni(
-  nodes: readonly Lease[],
-  config: NetworkConfig | null,
-): Lease | undefined {
-  if (config === null || !isVxlan(config)) return undefined;
-  return nodes.find(
-    ({ value }) =>
-      isReadableLeaseValue(value) &&
-      value.vni !== null &&
-      !matchesPublishedVni(config.vxlan.vni, value.vni),
-  );
+/** Returns whether a node's lease shows that its flanneld runs with another VNI. */
+export function publishesOtherVni({ value }: Lease, vni: number): boolean {
+  return isReadableLeaseValue(value) && value.vni !== null && !matchesPublishedVni(vni, value.vni);
 }

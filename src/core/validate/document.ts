@@ -54,6 +54,8 @@ export interface CheckedDocument extends LintResult {
   readonly configKeys?: readonly string[];
   /** The sentences with which `validate --live` sums up its comparison with etcd. */
   readonly notes?: readonly string[];
+  /** The command that writes the file to etcd, if `validate --live` can recommend one. */
+  readonly addCommand?: AdvisedCommand | null;
   /** Null if the kind of the file cannot be determined. */
   readonly kind: DocumentKind | null;
   /** True if the file contains a site or a network config, or was evidently meant to. */

@@ -16,6 +16,7 @@ import { readTextInput } from '../../io/files/text-file.ts';
 import { formatFileFinding } from '../../io/output/file-findings.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { detectAdviceStyle } from '../../io/output/terminal/style.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
 import { type EtcdFlags, isEtcdSettingOverridden } from './etcd-connection.ts';
 
 /** The `--file` flag, and the flags that override settings in the site file. */
@@ -166,23 +167,32 @@ async function readSiteFile(flags: SiteFlags, runtime: Runtime): Promise<Checked
   return { file, text, folder, checked };
 }
 
+export function printFileFindings(file: string, checked: CheckedDocument, runtime: Runtime): void {
+  const style = detectAdviceStyle(runtime.stderr, runtime);
+  for (const finding of checked.findings) {
+    runtime.stderr.write(`${formatFileFinding(file, finding, checked.lines, style)}\n`);
+  }
+}
+
 /**
  * Prints the validation errors and warnings of a site file to stderr, and returns the site.
  *
  * @throws CliError (exit 3) if the file is invalid or is not a site file
  */
 function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime): Site {
-  const style = detectAdviceStyle(runtime.stderr, runtime);
-  for (const finding of checked.findings) {
-    runtime.stderr.write(`${formatFileFinding(file, finding, checked.lines, style)}\n`);
-  }
+  printFileFindings(file, checked, runtime);
 
   if (checked.kind === 'network-config' || checked.kind === 'manifest') {
     const content = checked.kind === 'manifest' ? 'a manifest' : 'a flannel network config';
     const init = { ...citeCommand('init'), overrides: { file: undefined } };
+    const add = citeCommand('add', formatShellOption('network-config', file));
+    const alternative =
+      checked.kind === 'network-config'
+        ? advise`\nTo write a network config in JSON to etcd, with a BIG-IP's lease, run ${add}.`
+        : '';
     throw new CliError(`${file} is not a site file. It is ${content}.`, {
       exit: EXIT.invalid,
-      fix: advise`Run ${init} to create a site file, which contains the network config and the BIG-IPs.`,
+      fix: advise`Run ${init} to create a site file, which contains the network config and the BIG-IPs.${alternative}`,
     });
   }
   if (checked.site !== null) return checked.site;

@@ -3,7 +3,7 @@
 
 import { describeRangeCapacity } from '../../../core/allocation/capacity.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
-import { editRangeInConfigText } from '../../../core/flannel/range-text.ts';
+import { copyRangeBounds, editRangeInConfigText } from '../../../core/flannel/range-text.ts';
 import type { DecodedSnapshot } from '../../../core/flannel/snapshot.ts';
 import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
@@ -42,6 +42,7 @@ export interface AddedSite {
   readonly notes: readonly string[];
   /** The fix for nodes that are outside the range. */
   readonly wideningAdvice: string | null;
+  readonly isRangeNew: boolean;
 }
 
 /**
@@ -55,11 +56,11 @@ export function draftAddedSite(
   etcd: EtcdRead,
   nodes: readonly KubeNode[],
 ): AddedSite | Finding {
-  const networkRefusal = checkRequestedNetwork(request.network, etcd);
+  const networkRefusal = checkRequestedNetwork(request, etcd);
   if (networkRefusal) return networkRefusal;
 
   const keys = assignReservationsToNodes(etcd.value.keys, nodes).etcdState ?? etcd.value.keys;
-  const network = { ...selectNetwork(request.network, keys), ...getRequestedBounds(request) };
+  const network = { ...selectNetwork(request, keys), ...getRequestedBounds(request) };
   const siteWithoutBigip = readDraft(buildDraft(network)).site;
   const configRefusal = checkConfigSupportsAdd(siteWithoutBigip.network.config);
   if (configRefusal) return configRefusal;
@@ -77,7 +78,7 @@ export function draftAddedSite(
 
   const bigip = readBigip(request, subnet, network);
   return (
-    checkOtherLeases(bigip, range, keys.leases) ??
+    checkOtherLeases(bigip, range, keys.leases, request) ??
     excludeBigipFromRange(bigip, request, { network, range, keys })
   );
 }
@@ -119,18 +120,15 @@ function excludeBigipFromRange(
   const otherLeases = keys.leases.filter((lease) => lease !== currentLease);
 
   const oldRange = keys.config?.ipv4 ?? null;
-  // A config that `add` creates has no range to keep.
-  const proposedBounds =
-    request.keepRange && oldRange ? {} : proposeBounds(subnet, range, otherLeases);
+  // A config that `add` creates from a CIDR has no range to keep.
+  const keepsRange = request.configFile || (request.keepRange && oldRange);
+  const proposedBounds = keepsRange ? {} : proposeBounds(subnet, range, otherLeases);
   const bounds = { ...proposedBounds, ...getRequestedBounds(request) };
   const { site, warnings } = readDraft(buildDraft({ ...network, ...bounds }, [bigip.entry]));
   const newRange = getIpv4Range(site);
   const hasLease = currentLease !== undefined;
-  const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, {
-    hasLease,
-    keepRange: request.keepRange,
-    api: keys.snapshot.api,
-  });
+  const options = { request, keys, hasLease };
+  const rangeFinding = checkSubnetIsExcluded(subnet, newRange, otherLeases, options);
   if (rangeFinding?.severity === 'error') return rangeFinding;
 
   const isRangeNew =
@@ -139,7 +137,10 @@ function excludeBigipFromRange(
     request.subnet === undefined && request.selfIP === undefined && !hasLease;
 
   // The draft has only the keys that flannel reads, so the text to write is derived from the stored one.
-  const text = editRangeInConfigText(keys.snapshot.config?.value ?? site.network.text, bounds);
+  const storedText = keys.snapshot.config?.value;
+  const fileText = request.configFile?.text;
+  const textFromFile = fileText && storedText ? copyRangeBounds(fileText, storedText) : fileText;
+  const text = textFromFile ?? editRangeInConfigText(storedText ?? site.network.text, bounds);
   return {
     site: { ...site, network: { ...site.network, text } },
     bigip,
@@ -157,6 +158,7 @@ function excludeBigipFromRange(
         ? [`New allocation range ${describeRangeCapacity(newRange, otherLeases)}.`]
         : []),
     ],
-    wideningAdvice: adviseOnWidening(subnet, newRange, otherLeases, hasLease),
+    wideningAdvice: adviseOnWidening(subnet, newRange, otherLeases, options),
+    isRangeNew,
   };
 }

@@ -1,8 +1,11 @@
 // Without a site file, nothing tells `add` which etcd, prefix and network the user means. These checks refuse to write
 // where a lease would have no effect, or where `add` cannot write a complete one.
 
+import { type FieldChange, maskConfigField } from '../../../core/flannel/compare-config.ts';
 import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
+import { differsOnlyInRange } from '../../../core/flannel/other-settings.ts';
+import { copyRangeBounds } from '../../../core/flannel/range-text.ts';
 import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
 import { describeMissingConfig, suggestParentPrefix } from '../../../core/leases/other-prefixes.ts';
@@ -10,12 +13,19 @@ import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts'
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { EtcdRead, ObservedEtcd } from '../../../core/model/state.ts';
+import { KNOWN_FIELDS } from '../../../core/plan/etcd/adopt-config.ts';
+import { buildConfigChange } from '../../../core/plan/etcd/key-changes.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
+import { type AddRequest, type ConfigFile, canCreateNetwork } from './request.ts';
 
 /** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
-export function checkEtcdSupportsAdd(etcd: ObservedEtcd): Finding | null {
-  return checkSelectedStore(etcd) ?? checkStoredConfig(etcd);
+export function checkEtcdSupportsAdd(
+  etcd: ObservedEtcd,
+  file: ConfigFile | undefined,
+): Finding | null {
+  const refusal = checkSelectedStore(etcd) ?? checkStoredConfig(etcd);
+  return refusal ?? (file ? checkConfigFile(file, etcd) : null);
 }
 
 function checkSelectedStore({ keys, other }: ObservedEtcd): Finding | null {
@@ -33,6 +43,27 @@ function checkStoredConfig({ keys: { snapshot, config } }: ObservedEtcd): Findin
     `The network config in ${snapshot.config.key} is invalid, so flanneld cannot start.`,
     advise`Run ${citeCommand('init')} to create a site file with a valid config, and apply that file.`,
   );
+}
+
+function checkConfigFile(file: ConfigFile, { keys }: ObservedEtcd): Finding | null {
+  if (keys.snapshot.config === null) return checkConfigSupportsAdd(file.config);
+  if (differsOnlyInRange(keys, file.text)) return null;
+
+  const text = copyRangeBounds(keys.snapshot.config.value, file.text);
+  const differences = buildConfigChange({ ...file, text }, keys).fields.flatMap(describeDifference);
+  return createRefusal(
+    'network-differs',
+    `add changes only the allocation range, but ${file.name} also differs from etcd in other settings. ${differences.join(' ')}`,
+    advise`If etcd is right, correct the file. To make this change in etcd, create a site file with ${citeCommand('init', '--from-live')}, edit its network, and run ${citeCommand('apply')}.`,
+  );
+}
+
+/** Omits a key that flannel ignores, and a default that only one config spells out. */
+function describeDifference({ field, before, after, byDefault }: FieldChange): string[] {
+  const [inEtcd, inFile] = [before ?? byDefault, after ?? byDefault];
+  if (!KNOWN_FIELDS.includes(field) || (inEtcd || null) === (inFile || null)) return [];
+  const format = (value: unknown) => maskConfigField(field, value) ?? 'not set';
+  return [`${field} is ${format(inFile)} in the file, but ${format(inEtcd)} in etcd.`];
 }
 
 /** Checks that flannel's network has the backend and the address family for which `add` can write a lease. */
@@ -53,14 +84,12 @@ export function checkConfigSupportsAdd(config: NetworkConfig): Finding | null {
   );
 }
 
-/** Checks that `--network` is given if etcd has no network config, and that it does not contradict an existing one. */
-export function checkRequestedNetwork(
-  requestedCidr: string | undefined,
-  etcd: EtcdRead,
-): Finding | null {
+/** Checks that the request can create a network config if etcd has none, and that `--network` does not contradict an existing one. */
+export function checkRequestedNetwork(request: AddRequest, etcd: EtcdRead): Finding | null {
+  const { network: requestedCidr } = request;
   const { snapshot, config } = etcd.value.keys;
   if (!config?.ipv4) {
-    if (requestedCidr !== undefined) return null;
+    if (canCreateNetwork(request)) return null;
     const prefixRefusal = checkPrefixEnding(etcd);
     if (prefixRefusal) return prefixRefusal;
 

@@ -20,6 +20,7 @@ import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { NEW_SELF_IP_ADVICE, suggestWorkingSubnet } from './choose-subnet.ts';
 import { createRefusal } from './refusal.ts';
+import type { AddRequest } from './request.ts';
 
 /**
  * Finds the lease that the BIG-IP's lease keeps or replaces. A lease with a TTL is a node's, unless it has the BIG-IP's public IP
@@ -41,6 +42,7 @@ export function checkOtherLeases(
   bigip: TunnelBigIp,
   range: AllocationRange,
   leases: readonly StoredLease[],
+  request: AddRequest,
 ): Finding | null {
   const currentLease = findCurrentLease(bigip, leases);
   const otherLeases = leases.filter((lease) => lease !== currentLease);
@@ -52,7 +54,7 @@ export function checkOtherLeases(
     return createRefusal(
       isNodeLease(subnetHolder) ? 'subnet-held-by-node' : 'subnets-overlap',
       `The subnet ${formatSubnet(subnet)} is in use by ${describeLease(subnetHolder)}.`,
-      suggestWorkingSubnet(range, leases) + selfIpAdvice,
+      suggestWorkingSubnet(range, leases, request) + selfIpAdvice,
     );
   }
 

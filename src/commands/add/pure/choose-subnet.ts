@@ -1,4 +1,7 @@
-import { proposeFreeSubnet } from '../../../core/allocation/propose-subnet.ts';
+import {
+  proposeFreeSubnet,
+  proposeSubnetOutsideRange,
+} from '../../../core/allocation/propose-subnet.ts';
 import { assessAllocationRange } from '../../../core/allocation/verdict.ts';
 import {
   ipv4Subnet,
@@ -21,6 +24,8 @@ import { createRefusal } from './refusal.ts';
 import type { AddRequest } from './request.ts';
 
 const NO_WORKING_SUBNET = 'The network has no free subnet above or below the subnets of all nodes.';
+const NONE_OUTSIDE_FILE = "No subnet is free outside the file's allocation range.";
+const NARROW_FILE = 'Exclude a free subnet from that range, but keep every node inside it.';
 const ENLARGE_NETWORK =
   "Enlarge Network in flannel's network config, and choose a subnet in the new part.";
 
@@ -30,7 +35,7 @@ const ENLARGE_NETWORK =
  * @returns a refusal if no subnet works
  */
 export function chooseSubnet(
-  { publicIP, selfIP, keepRange }: AddRequest,
+  { publicIP, selfIP, keepRange, configFile }: AddRequest,
   range: AllocationRange,
   leases: readonly Lease[],
 ): string | Finding {
@@ -43,9 +48,10 @@ export function chooseSubnet(
     return formatSubnet(clearHostBits({ family: 4, base: selfAddress, length: range.subnetLen }));
   }
 
-  const freeSubnet = proposeFreeSubnet(range, leases);
+  const freeSubnet = (configFile ? proposeSubnetOutsideRange : proposeFreeSubnet)(range, leases);
   if (freeSubnet !== null && (keepRange || canExclude(freeSubnet, range, leases)))
     return formatSubnet(freeSubnet);
+  if (configFile) return createRefusal('range-includes-bigip', NONE_OUTSIDE_FILE, NARROW_FILE);
   const fix =
     freeSubnet === null
       ? ENLARGE_NETWORK
@@ -66,9 +72,14 @@ export function findLeasedSubnet(publicIP: string, leases: readonly Lease[]): Su
 /** Follows `suggestWorkingSubnet` if the tunnel may already have a self IP. */
 export const NEW_SELF_IP_ADVICE = 'The tunnel then needs a self IP in that subnet.';
 
-/** Suggests a free subnet that an allocation range can exclude without excluding a node. */
-export function suggestWorkingSubnet(range: AllocationRange, leases: readonly Lease[]): string {
-  const subnet = proposeFreeSubnet(range, leases);
+/** Suggests a free subnet that an allocation range can exclude without excluding a node, or that a file's range excludes. */
+export function suggestWorkingSubnet(
+  range: AllocationRange,
+  leases: readonly Lease[],
+  { configFile }: AddRequest,
+): string {
+  const subnet = (configFile ? proposeSubnetOutsideRange : proposeFreeSubnet)(range, leases);
+  if (subnet === null && configFile) return `${NONE_OUTSIDE_FILE} ${NARROW_FILE}`;
   if (subnet === null) return `${NO_WORKING_SUBNET} ${ENLARGE_NETWORK}`;
   return canExclude(subnet, range, leases)
     ? `Choose another subnet, such as ${formatSubnet(subnet)}.`

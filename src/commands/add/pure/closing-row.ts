@@ -1,10 +1,6 @@
 import { isReadableLease } from '../../../core/flannel/lease.ts';
 import type { ObservedState, WriteResult } from '../../../core/model/state.ts';
-import {
-  warnOfExcludedNodes,
-  warnOfNodesOutsideWrittenConfig,
-} from '../../../core/plan/etcd/excluded-nodes.ts';
-import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
+import { describeRequiredRestarts, warnOfExcludedNodes } from '../../../core/plan/etcd/restart.ts';
 import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import type { AddPlan } from './plan-add.ts';
 
@@ -21,12 +17,9 @@ export function describeClosingRow(
     return `${result} Scroll up, and read the whole output before you start step 1.`;
 
   const nodeLeases = listKnownNodeLeases(observed, site);
-  if (describeRequiredRestarts(observed, written, nodeLeases).length === 0) {
-    return warnOfNodesOutsideWrittenConfig(observed, written, nodeLeases)
-      ? `${result} Scroll up for the warning about excluded nodes, then start step 1.`
-      : `${result} Now check the BIG-IP's tunnel (step 1).`;
-  }
+  if (describeRequiredRestarts(observed, written, nodeLeases).length === 0)
+    return `${result} Now check the BIG-IP's tunnel (step 1).`;
   return site && warnOfExcludedNodes(nodeLeases, site.network.config)
-    ? `${result} Now restart flanneld, except on the nodes that step 1 names above.`
+    ? `${result} Scroll up to step 1, which names nodes that the config excludes.`
     : `${result} Now restart flanneld (step 1). First scroll up for the precautions.`;
 }

@@ -6,13 +6,14 @@ import { buildFlannelNetworkSettings } from '../../../core/site/read-network.ts'
 import type { Site } from '../../../core/site/site.ts';
 import type { BigipDocument } from '../../../generated/documents.ts';
 import { normalizeSubnet } from '../../init/pure/answers.ts';
-import { importNetworkConfig } from '../../init/pure/existing/import-live.ts';
+import { importConfigText, importNetworkConfig } from '../../init/pure/existing/import-live.ts';
 import {
   type FlannelDocument,
   formatFindingWithFix,
   type SiteDraft,
   validateDraft,
 } from '../../init/pure/site-draft.ts';
+import type { AddRequest } from './request.ts';
 
 /** The flag of `add` that sets each value of the draft, by JSON pointer. */
 const FLAG_BY_PATH: Readonly<Record<string, string>> = {
@@ -22,10 +23,13 @@ const FLAG_BY_PATH: Readonly<Record<string, string>> = {
   '/bigips/0/selfIP': '--bigip-self-ip',
 };
 
-/** Returns the network config in etcd, or a new one for the requested CIDR if etcd has none. */
-export function selectNetwork(cidr: string | undefined, keys: DecodedSnapshot): FlannelDocument {
-  const storedNetwork = importNetworkConfig(keys)?.network;
-  if (storedNetwork !== undefined) return storedNetwork;
+/** Returns the network config in the file, or else that in etcd, or else a new one for the requested CIDR. */
+export function selectNetwork(
+  { network: cidr, configFile }: Pick<AddRequest, 'network' | 'configFile'>,
+  keys: DecodedSnapshot,
+): FlannelDocument {
+  const imported = configFile ? importConfigText(configFile.text) : importNetworkConfig(keys);
+  if (imported !== null) return imported.network;
   return {
     ...buildFlannelNetworkSettings(normalizeSubnet(cidr) ?? '', []),
     Backend: { Type: 'vxlan' },

@@ -57,7 +57,9 @@ export function planAdd(
   const warnings = leaseStoreFinding?.severity === 'warning' ? [leaseStoreFinding] : [];
 
   const refusal =
-    leaseStoreFinding?.severity === 'error' ? leaseStoreFinding : checkEtcdSupportsAdd(etcd.value);
+    leaseStoreFinding?.severity === 'error'
+      ? leaseStoreFinding
+      : checkEtcdSupportsAdd(etcd.value, request.configFile);
   const draft = refusal ?? draftAddedSite(requireCompleteRequest(request), etcd, nodes);
   if ('rule' in draft) return refuse(draft, warnings);
 
@@ -126,10 +128,6 @@ function adaptFinding(finding: Finding, wideningAdvice: string | null): Finding 
   if (finding.rule === 'flanneld-restart') {
     const fix =
       'If docker.service requires flanneld.service, as on RHEL, Docker stops too. In that case, drain each node first.';
-    return { ...finding, fix };
-  }
-  if (finding.rule === 'range-includes-bigip') {
-    const fix = 'If it does, choose --subnet-min and --subnet-max so that they exclude it.';
     return { ...finding, fix };
   }
   if (finding.rule === 'node-outside-config' && wideningAdvice !== null)

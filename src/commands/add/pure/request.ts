@@ -1,6 +1,14 @@
+import type { NetworkConfig } from '../../../core/flannel/network-config.ts';
 import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import { findRouteDomainProblem } from '../../init/pure/self-ip-problems.ts';
+
+/** The file of `--network-config`, which holds one valid network config in JSON. */
+export interface ConfigFile {
+  readonly name: string;
+  readonly text: string;
+  readonly config: NetworkConfig;
+}
 
 /** The values that the user passed to `add`, or entered at its prompts. They are not validated yet. */
 export interface AddRequest {
@@ -14,9 +22,11 @@ export interface AddRequest {
   readonly selfIP: string | undefined;
   /** The cluster CIDR. It is needed only if etcd has no network config. */
   readonly network: string | undefined;
+  /** If it is set, `network`, `subnetMin` and `subnetMax` are not. */
+  readonly configFile: ConfigFile | undefined;
   readonly subnetMin: string | undefined;
   readonly subnetMax: string | undefined;
-  /** True if the allocation range stays as it is, even if it includes the subnet. */
+  /** True if the allocation range, in etcd or in `configFile`, stays as it is, even if it includes the subnet. */
   readonly keepRange: boolean;
 }
 
@@ -59,6 +69,7 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
     vtepMAC: given.vtepMAC?.trim(),
     selfIP: cleanAddress(given.selfIP) || undefined,
     network: cleanAddress(given.network),
+    configFile: given.configFile,
     subnetMin: cleanAddress(given.subnetMin),
     subnetMax: cleanAddress(given.subnetMax),
     keepRange: given.keepRange,
@@ -81,4 +92,9 @@ export function requireCompleteRequest(request: PartialAddRequest, command = 'ad
     `${command} requires ${missingValues.map(({ flag }) => flag).join(' and ')}.`,
     missingValues.map(({ whereToFind }) => whereToFind).join('\n'),
   );
+}
+
+/** Returns whether the request has what a new network config needs. */
+export function canCreateNetwork({ network, configFile }: PartialAddRequest): boolean {
+  return network !== undefined || configFile !== undefined;
 }

@@ -1,3 +1,4 @@
+import { isBetweenNodes } from '../../../core/allocation/widen-range.ts';
 import { describeMissingConfig } from '../../../core/leases/other-prefixes.ts';
 import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
@@ -16,10 +17,15 @@ import {
   type SiteDraft,
   validateDraftBigipField,
 } from '../../init/pure/site-draft.ts';
-import { draftAddedSite } from '../pure/added-site.ts';
+import { draftAddedSite, getIpv4Range } from '../pure/added-site.ts';
 import { findLeasedSubnet } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
-import { type AddRequest, BIGIP_VALUES, type PartialAddRequest } from '../pure/request.ts';
+import {
+  type AddRequest,
+  BIGIP_VALUES,
+  canCreateNetwork,
+  type PartialAddRequest,
+} from '../pure/request.ts';
 
 /**
  * Prompts for the required values that the command line lacks. The caller must ensure that there is a terminal.
@@ -32,11 +38,10 @@ export async function askRequiredValues(
   leaseStoreWarning: Finding | null,
   runtime: Runtime,
 ): Promise<AddRequest> {
-  const hasConfig = etcd.value.keys.snapshot.config !== null;
-  const network =
-    given.network ?? (hasConfig ? undefined : await askNetwork(etcd, leaseStoreWarning, runtime));
+  const needsNetwork = etcd.value.keys.snapshot.config === null && !canCreateNetwork(given);
+  const network = needsNetwork ? await askNetwork(etcd, leaseStoreWarning, runtime) : given.network;
 
-  const draft = buildDraft(selectNetwork(network, etcd.value.keys));
+  const draft = buildDraft(selectNetwork({ ...given, network }, etcd.value.keys));
   const publicIP = given.publicIP ?? (await askBigipValue('publicIP', draft, runtime));
   const vtepMAC = given.vtepMAC ?? (await askBigipValue('vtepMAC', draft, runtime));
   return { ...given, network, publicIP, vtepMAC };
@@ -60,10 +65,14 @@ export async function askOptionalValues(
   const requestKeepingRange = { ...request, keepRange: true };
   const draft = draftAddedSite(requestKeepingRange, etcd, nodes);
   if ('rule' in draft) return request;
+  const { subnet } = draft.bigip.ipv4;
+  if (!isBetweenNodes(subnet, getIpv4Range(draft.site), etcd.value.keys.leases)) return request;
 
-  const explanation = `Nodes have subnets on both sides of ${formatSubnet(draft.bigip.ipv4.subnet)}, so flannel's allocation range cannot exclude it. That works as long as the BIG-IP's lease exists.`;
+  const explanation = `Nodes have subnets on both sides of ${formatSubnet(subnet)}, so flannel's allocation range cannot exclude it. That works as long as the BIG-IP's lease exists.`;
   writeWrapped(runtime.stderr, explanation, runtime.env);
-  const question = 'Keep the range, and write only the lease?';
+  const question = draft.isRangeNew
+    ? "Write the file's range and the lease?"
+    : 'Keep the range, and write only the lease?';
   return (await askConfirmation(runtime, question, 'Pass --keep-range.'))
     ? requestKeepingRange
     : request;
@@ -89,7 +98,9 @@ function askNetwork(
     message: 'Cluster CIDR of the new flannel network, such as 10.244.0.0/16:',
     check: async (cidr) => {
       if (cidr === '') return 'A value is required.';
-      const draft = buildDraft(selectNetwork(cidr, etcd.value.keys));
+      const draft = buildDraft(
+        selectNetwork({ network: cidr, configFile: undefined }, etcd.value.keys),
+      );
       return findDraftErrorAt(draft, '/network', '/network/Network');
     },
   });
@@ -113,15 +124,15 @@ async function askBigipValue(
 }
 
 async function askSelfIp(
-  { network, publicIP }: AddRequest,
+  request: AddRequest,
   { value: { keys } }: EtcdRead,
   runtime: Runtime,
 ): Promise<string | undefined> {
-  const range = parseDraftNetworkConfig(buildDraft(selectNetwork(network, keys)))?.ipv4;
+  const range = parseDraftNetworkConfig(buildDraft(selectNetwork(request, keys)))?.ipv4;
   // The plan reports an invalid network.
   if (!range) return undefined;
 
-  const leasedSubnet = findLeasedSubnet(publicIP, keys.leases);
+  const leasedSubnet = findLeasedSubnet(request.publicIP, keys.leases);
   const defaultSubnet = leasedSubnet
     ? `${formatSubnet(leasedSubnet)}, which the BIG-IP's lease has`
     : 'a free subnet';

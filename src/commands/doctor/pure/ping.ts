@@ -1,12 +1,4 @@
-import { isVxlan } from '../../../core/flannel/network-config.ts';
-import {
-  type Advice,
-  advise,
-  citeCommand,
-  ifSiteFile,
-  joinAdvice,
-  onOwnLine,
-} from '../../../core/model/advice.ts';
+import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
@@ -18,6 +10,9 @@ import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
 import { hasNoPacketLoss, type Observations } from './check.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from './fixes/flanneld-unit.ts';
+
+// A node has the device of an earlier VNI until its flanneld restarts. Only the host checks report that.
+const CHECK_HOST = advise`On a flannel node, ${citeCommand('doctor', '--only', 'host')} says why the device is missing.`;
 
 /** A BIG-IP or a pod that `doctor ping` sends packets to. */
 export interface PingDestination {
@@ -188,7 +183,7 @@ export function createNoPingSentError(
     .find((result) => result?.state === 'skipped');
   if (includesPod && skippedBigip) {
     return new CliError(`Cannot ping from the BIG-IP, because ${skippedBigip.why}.`, {
-      fix: advise`Set them, or run this command on a node. This host does not have the expected flannel device.${suggestHostChecks(site)}`,
+      fix: advise`Set them, or run this command on a node. This host does not have the expected flannel device. ${CHECK_HOST}`,
     });
   }
 
@@ -204,15 +199,8 @@ function createNoDeviceError(
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';
   const unitName = host.state === 'read' ? findFlanneldUnitName(host.value, site) : null;
-  const fix = unitName
-    ? pointToFlanneldLog(unitName)
-    : `Run this command on a node${credentialsHint}.`;
-  const message = 'Cannot send pings, because this host does not have the expected flannel device.';
-  return new CliError(message, { fix: advise`${fix}${suggestHostChecks(site)}` });
-}
-
-/** A node may have the device of another VNI, if its flanneld has not restarted since the config changed. The host checks report that. */
-function suggestHostChecks({ cni, network }: Site): Advice {
-  if (cni !== 'flannel' || !isVxlan(network.config)) return '';
-  return advise` On a node, this command says why the device is missing:${onOwnLine(citeCommand('doctor', '--only', 'host'))}`;
+  const useNode = `Run this command on a node${credentialsHint}.`;
+  return new CliError('Cannot send pings, because the expected flannel device is missing here.', {
+    fix: advise`${unitName ? pointToFlanneldLog(unitName) : useNode} ${CHECK_HOST}`,
+  });
 }

@@ -91,7 +91,11 @@ export async function reportValidation(
   if (step !== null) printNextStep(runtime, 'table', ...step);
 
   const results = [...validation.files, { findings: validation.notices }];
-  return results.every(isFreeOfErrors) ? EXIT.done : EXIT.invalid;
+  if (!results.every(isFreeOfErrors)) return EXIT.invalid;
+
+  const addCommand = validation.files[0]?.addCommand;
+  if (addCommand && options.output === 'text') printNextStep(runtime, 'table', addCommand);
+  return EXIT.done;
 }
 
 const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {

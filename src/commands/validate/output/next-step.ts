@@ -5,7 +5,7 @@ import {
   listCommands,
   mapCommands,
 } from '../../../core/model/advice.ts';
-import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
+import { formatFileArgument, formatShellOption } from '../../../util/shell-quote.ts';
 import type { ValidatedFile } from './report.ts';
 
 /** The flags of `validate` that affect which findings are reported. */
@@ -26,9 +26,6 @@ function formatRuleFlags({ bigipSubnet = [], ignore = [], flannel, strict }: Rul
     ...(strict ? ['--strict'] : []),
   ];
 }
-
-/** A leading dash would make the file name look like a flag. */
-const formatFileArgument = (file: string) => quoteShellWord(file.replace(/^-(?=.)/, './-'));
 
 /** Points the commands in a fix at the validated file, because `validate` has no `--file` that they could repeat. */
 export function addFileToCommands(

@@ -8,7 +8,8 @@ import type { LineIndex, Span } from '../../../util/syntax/ast.ts';
 import { withFullStop } from '../../../util/wording.ts';
 
 /** What is known only about a file that could be read. */
-type FileDetail = 'configs' | 'notes' | 'inKubernetes' | 'omittedChecks' | 'isUnchecked';
+type FileDetail =
+  'configs' | 'notes' | 'addCommand' | 'inKubernetes' | 'omittedChecks' | 'isUnchecked';
 
 export interface ValidatedFile
   extends Pick<CheckedDocument, 'kind' | 'findings' | 'ignored'>,

@@ -16,7 +16,7 @@ import type { Risk } from '../../model/risk.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
 import { suggestNetworkEdit } from '../../site/snippets.ts';
 
-const KNOWN_FIELDS: readonly string[] = [
+export const KNOWN_FIELDS: readonly string[] = [
   ...Object.keys(CONFIG_FIELDS),
   ...ALL_BACKEND_KEYS.map((key) => `Backend.${key}`),
 ];

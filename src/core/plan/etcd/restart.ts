@@ -2,9 +2,9 @@
 
 import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
-import { truncatedList } from '../../../util/wording.ts';
+import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { listMisfits } from '../../flannel/allocation.ts';
-import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { differsOnlyInRange } from '../../flannel/other-settings.ts';
 import {
@@ -13,14 +13,16 @@ import {
   type StoredLease,
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
-import { doAllNodesPublishVni, findNodeWithOtherVni } from '../../flannel/windows-vni.ts';
+import { doAllNodesPublishVni, publishesOtherVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
+import { nameCommand } from '../../model/advice.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
-import { warnOfExcludedNodes } from './excluded-nodes.ts';
+
+const MAX_NAMED_NODES = 10;
 
 /**
  * Returns whether a config change only sets the VNI that all nodes already use, according to their leases. This happens if
@@ -35,19 +37,19 @@ export function onlyRevertsVniToRunningValue(
   return doAllNodesPublishVni(leases, Number(changedField.after ?? changedField.byDefault));
 }
 
-export function changesOnlyRange(change: Change, store: DecodedSnapshot): boolean {
-  if (change.kind !== 'config' || change.value === null) return false;
-  return differsOnlyInRange(store, change.value);
+function changesOnlyRange(change: Change, store: DecodedSnapshot): boolean {
+  return change.kind === 'config' && differsOnlyInRange(store, change.value ?? '');
 }
 
-/** Returns whether flanneld must restart after a config change. After a new range, only an earlier change of the VNI still needs that. */
+/** Returns whether flanneld must restart after a config is written. After a new range, only an earlier change of the VNI needs that. */
 export function needsRestart(
-  configChange: Change,
+  change: Change,
   store: DecodedSnapshot,
-  nodeLeases: readonly Lease[],
+  nodes: readonly Lease[],
 ): boolean {
-  if (!changesOnlyRange(configChange, store)) return true;
-  return findNodeWithOtherVni(nodeLeases, store.config) !== undefined;
+  const { config } = store;
+  if (config === null || !changesOnlyRange(change, store)) return true;
+  return isVxlan(config) && nodes.some((node) => publishesOtherVni(node, config.vxlan.vni));
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */
@@ -75,18 +77,16 @@ export function checkFlanneldRestartNeeded(
   if (onlyRevertsVniToRunningValue(configChange, store.leases)) return [];
   if (!needsRestart(configChange, store, nodeLeases)) return [];
 
+  const isForEarlierVni = changesOnlyRange(configChange, store);
+  const message = isForEarlierVni
+    ? "A node's lease has another VNI than the network config, so flanneld needs a restart. If the VNI in the config is wrong, correct it first."
+    : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
   const desired = parseWrittenConfig(configChange, store);
-  const outdatedNode = changesOnlyRange(configChange, store)
-    ? findNodeWithOtherVni(nodeLeases, store.config)
-    : undefined;
-  const message = outdatedNode
-    ? `The lease ${describeLease(outdatedNode)} has another VNI than the network config, so flanneld needs a restart. If the VNI in the config is wrong, correct it first.`
-    : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const exclusion = warnOfExcludedNodes(nodeLeases, desired);
   const mayInterruptTraffic =
     risks.length > 0 ||
-    outdatedNode !== undefined ||
+    isForEarlierVni ||
     cutOffs.length > 0 ||
     // An invalid config does not show the settings with which the nodes run.
     store.config === null ||
@@ -111,6 +111,26 @@ export function describeAddedAddresses(change: Change, store: DecodedSnapshot): 
     const key = family === 'ipv4' ? 'Network' : 'IPv6Network';
     return `${key} changes from ${formatSubnet(before)} to ${formatSubnet(after)}. Any other host at the added addresses can be cut off from the BIG-IP and the pods.`;
   });
+}
+
+function listExcludedNodes(nodes: readonly Lease[], config: NetworkConfig | null): string[] {
+  return config ? listMisfits(nodes.filter(isReadableLease), config).map(describeLease) : [];
+}
+
+/** Names every node that a restart of flanneld with this config would cut off. Returns an empty string if there is none. */
+export function warnOfExcludedNodes(nodes: readonly Lease[], config: NetworkConfig | null): string {
+  const names = listExcludedNodes(nodes, config);
+  if (names.length === 0) return '';
+  return `The network config excludes ${pluralize(names.length, 'node')}: ${names.join(', ')}. Do not restart flanneld on such a node until the config includes it, or it is drained. A restart would cut off its pods.`;
+}
+
+/** Replaces `warnOfExcludedNodes` if no restart is advised. The user then needs no complete list of the nodes to skip. */
+function warnOfNextReboot(nodes: readonly Lease[], config: NetworkConfig | null): string[] {
+  const names = listExcludedNodes(nodes, config);
+  if (names.length === 0) return [];
+  const seeAll = ` To see all of them, run ${nameCommand('list')}, and look for "no" under IN RANGE.`;
+  const warning = `Warning: The network config excludes ${pluralize(names.length, 'node')}: ${truncatedList(names, MAX_NAMED_NODES)}. Such a node's next reboot or flanneld restart cuts off its pods. Before then, include the node in the range, or drain it.`;
+  return [names.length > MAX_NAMED_NODES ? warning + seeAll : warning];
 }
 
 /** Returns null unless the change writes a valid network config. */
@@ -139,7 +159,7 @@ export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedSta
   return [{ ...liveWarning('gbp-changed', change.object, message, fix), place: 'etcd' }];
 }
 
-/** Returns the instruction to restart flanneld if the completed writes to etcd require it, and otherwise an empty list. */
+/** Returns the instruction to restart flanneld if the completed writes to etcd require it, or else a warning about excluded nodes. */
 export function describeRequiredRestarts(
   { etcd }: ObservedState,
   results: readonly WriteResult[],
@@ -173,14 +193,14 @@ export function describeRequiredRestarts(
     );
   const scope: FlanneldRestartScope | undefined =
     hasNewConfig || scopes.includes('every-node') ? 'every-node' : scopes[0];
-  if (scope === undefined) return [];
-
-  // An invalid key or lease can cut off each node until its flanneld restarts, so a gradual restart would prolong the outage.
-  const isUrgent = scopes.length > 0 || remainingInvalidKeys.length > 0;
 
   const configChange = appliedChanges.findLast(({ kind }) => kind === 'config');
   const config = configChange ? parseWrittenConfig(configChange, store) : store.config;
   const unchangedNodes = nodeLeases.filter(({ object }) => !changedKeys.has(object));
+  if (scope === undefined) return configChange ? warnOfNextReboot(unchangedNodes, config) : [];
+
+  // An invalid key or lease can cut off each node until its flanneld restarts, so a gradual restart would prolong the outage.
+  const isUrgent = scopes.length > 0 || remainingInvalidKeys.length > 0;
   const exclusion = warnOfExcludedNodes(unchangedNodes, config);
   const where =
     exclusion && scope === 'every-node' ? 'on all other nodes' : RESTART_SCOPE_TEXT[scope];

@@ -42,7 +42,11 @@ export interface ImportedNetworkConfig {
  */
 export function importNetworkConfig(etcdState: DecodedSnapshot): ImportedNetworkConfig | null {
   const text = etcdState.snapshot.config?.value;
-  if (text === undefined || etcdState.config === null) return null;
+  return text === undefined || etcdState.config === null ? null : importConfigText(text);
+}
+
+/** Converts the text of a network config as `importNetworkConfig` does. Returns null if the text is not JSON. */
+export function importConfigText(text: string): ImportedNetworkConfig | null {
   const parsed = parseJsonText(text);
   if (!parsed.ok) return null;
 

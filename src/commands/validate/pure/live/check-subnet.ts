@@ -58,7 +58,7 @@ function judgeSubnet(subnet: Subnet, context: SubnetContext): FileFinding | null
   const reservations = leases.filter(({ subnets }) => includesSubnet(subnets, subnet));
   if (reservations.length > 0) {
     const message = `${bothSides} Only the lease ${describeLeases(reservations)} keeps nodes off that subnet.`;
-    const fix = `Do not delete that lease. The offline validate in CI cannot see it, and needs --ignore ${RULE}. That flag also hides this warning.`;
+    const fix = `Do not delete that lease. The offline validate in CI cannot see it, and needs --ignore ${RULE}. With --strict, this run needs that flag too. It hides this finding.`;
     return isIncluded ? fileWarning(RULE, path, message, fix) : null;
   }
   const message = `${bothSides} The subnet has no lease in etcd, so a new node could take it.`;

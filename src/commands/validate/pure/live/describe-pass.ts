@@ -9,12 +9,16 @@ import { type Cluster, describeLeases, isSubnetLeased } from './cluster.ts';
 
 /** Returns the last lines for a file that passes: what was checked, what was not, and what is not in etcd yet. */
 export function describePass(configs: NetworkConfig[], cluster: Cluster): string[] {
-  const omissions = [...describeUncheckedLeases(configs, cluster), ...describeOtherStore(cluster)];
+  const omissions = describeOmissions(configs, cluster);
   const pending = [...describeMissingLeases(configs, cluster), ...describeDrift(configs, cluster)];
   const nodeCount = cluster.nodes.filter(isReadableLease).length;
   const subject = omissions.length === 0 ? 'every node' : 'each checked node';
   const kept = `Checked ${pluralize(nodeCount, 'node')}. With the compared config, ${subject} keeps its subnet.`;
   return [...(nodeCount > 0 ? [kept] : []), ...omissions, ...pending];
+}
+
+export function describeOmissions(configs: NetworkConfig[], cluster: Cluster): string[] {
+  return [...describeUncheckedLeases(configs, cluster), ...describeOtherStore(cluster)];
 }
 
 function describeUncheckedLeases(configs: NetworkConfig[], cluster: Cluster): string[] {

@@ -34,10 +34,9 @@ import {
   type ObservedState,
 } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
-import { changesOnlyRange, needsRestart } from '../../../../../core/plan/etcd/restart.ts';
+import { needsRestart } from '../../../../../core/plan/etcd/restart.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
-import { listKnownNodeLeases } from '../../../../../core/plan/nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../core/plan/options.ts';
 import {
   managesNetworkConfig,
@@ -229,33 +228,24 @@ function reportConfigDrift(
     return;
   }
 
-  const restartAdvice = needsRestart(change, keys, listKnownNodeLeases(observed, site))
+  const restartAdvice = needsRestart(change, keys, keys.leases.filter(isNodeLease))
     ? ' Whichever config you keep, restart each flanneld that started with the other one. Skip any node that the kept config excludes.'
     : '';
   // A running flanneld keeps its subnet, and the settings with which it started.
   const impact = hasStartedWithWrongVni(keys, observed, site) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
   report.problem('etcd-config', {
     impact: isConfigDriftHarmless(fields, keys, context) ? BREAKS_NOTHING : impact,
-    message: describeConfigDrift(change, keys),
+    message:
+      keys.config === null
+        ? (describeConfigLimit(keys.snapshot) ??
+          'The network config in etcd is invalid, so flanneld cannot start.')
+        : 'The network config in etcd does not match the site file. Each flanneld will use the config in etcd when it next starts.',
     ...formatExpectedAndFound(fields),
     ...fix,
     ...(fix.remediation && {
       advice: advise`${siteEdit ?? 'If the config in etcd is correct, update the site file instead.'}${restartAdvice}`,
     }),
   });
-}
-
-function describeConfigDrift(change: EtcdChange, keys: DecodedSnapshot): string {
-  if (keys.config === null) {
-    return (
-      describeConfigLimit(keys.snapshot) ??
-      'The network config in etcd is invalid, so flanneld cannot start.'
-    );
-  }
-  const effect = changesOnlyRange(change, keys)
-    ? 'A node gets its subnet from the range in etcd when it joins or reboots.'
-    : 'Each flanneld will use the config in etcd at its next restart.';
-  return `The network config in etcd does not match the site file. ${effect}`;
 }
 
 /**

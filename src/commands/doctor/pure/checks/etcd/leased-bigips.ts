@@ -118,7 +118,6 @@ function suggestSafeRange(
     : 'If that lease belongs to a node, change nothing. With --kubeconfig, doctor recognizes nodes. Otherwise, narrow';
   const howToNarrow =
     commands.length > 0 ? advise` To do that, run:${joinAdvice(commands.map(onOwnLine))}` : '';
-  const narrowing = advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}`;
   const exclusion = warnOfNodesOutsideSite(context);
-  return exclusion === '' ? narrowing : advise`${narrowing}\n${exclusion}`;
+  return advise`${condition} the range in the network config in etcd. ${fix}${howToNarrow}${exclusion && `\n${exclusion}`}`;
 }

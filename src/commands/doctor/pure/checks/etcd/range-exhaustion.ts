@@ -3,7 +3,6 @@ import {
   overlapsAllocationRange,
 } from '../../../../../core/flannel/allocation.ts';
 import { isNodeLease } from '../../../../../core/flannel/lease.ts';
-import type { AllocationRange } from '../../../../../core/flannel/network-config.ts';
 import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
 import {
   describeFullRange,
@@ -34,9 +33,13 @@ export function checkRangeExhaustion(
   if (range === undefined) return;
 
   const rule = 'range-nearly-exhausted';
+  const exclusion = warnOfNodesOutsideSite(context);
+  const restart = `After enlarging the network, restart flanneld on ${exclusion ? 'all other nodes' : 'each node'}, one at a time.`;
   const nextStep = ifSiteFile(
     advise`Make the change in the site file, then run ${citeCommand('apply')}.`,
-    `Make the change in the network config in etcd. ${adviseRestartForLargerNetwork(range, context)}`,
+    ['Make the change in the network config in etcd.', exclusion, restart]
+      .filter(Boolean)
+      .join(' '),
   );
   const advice = advise`${suggestMoreSubnets(range, leases)} ${nextStep}`;
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
@@ -79,11 +82,4 @@ export function checkRangeExhaustion(
       `The hosts of these leases leave the pod network, if they still exist. Ping them first: ${hosts}.`,
     ),
   });
-}
-
-function adviseRestartForLargerNetwork({ family }: AllocationRange, context: CheckContext): string {
-  const key = family === 4 ? 'Network' : 'IPv6Network';
-  const exclusion = warnOfNodesOutsideSite(context);
-  const nodes = exclusion === '' ? 'each node' : 'all other nodes';
-  return `${exclusion} After a change of ${key}, restart flanneld on ${nodes}, one at a time.`.trim();
 }

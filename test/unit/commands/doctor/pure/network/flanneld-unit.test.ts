@@ -92,7 +92,7 @@ describe('a host without a lease or a flannel device', () => {
     (state) => {
       const bigip = { name: 'bigip-1', selfIP: '10.244.100.10', publicIP: '10.1.10.245' };
       const { fix } = createNoPingSentError(diagnoseNewHost(state), [bigip]);
-      expect(String(fix)).toMatch(/\n {2}flannel-bigip doctor --only host$/);
+      expect(String(fix)).toContain('`flannel-bigip doctor --only host`');
     },
   );
 });
