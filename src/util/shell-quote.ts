@@ -17,9 +17,7 @@ export function formatShellOption(flag: string, value: string): string {
 }
 
 /** Quotes a file name that is a positional argument. A leading dash would make it look like a flag. */
-export function formatFileArgument(file: string): string {
-  return quoteShellWord(file.replace(/^-(?=.)/, './-'));
-}
+export const formatFileArgument = (file: string) => quoteShellWord(file.replace(/^-(?=.)/, './-'));
 
 /** Matches control characters, format characters, and any whitespace other than a plain space. */
 const INVISIBLE_CHARACTER = /[\p{C}\p{Zl}\p{Zp}]|(?! )\p{Zs}/u;

@@ -60,7 +60,7 @@ describe('the closing row of add', () => {
     [
       'a new range that excludes a node beside an outdated VNI',
       clusterKeysWithOutdatedVni(configWithRange(50, 255)),
-      'Applied. Scroll up to step 1, which names nodes that the config excludes.',
+      'Applied. Now restart flanneld, except on the nodes that step 1 names above.',
     ],
     [
       'only a lease',

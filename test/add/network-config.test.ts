@@ -242,6 +242,17 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       expect((await run(`${ADD} ${CONFIRM}`)).code).toBe(0);
     });
 
+    it.each([
+      [
+        [10, 161],
+        'SubnetMin: 10.244.1.0 and SubnetMax: 10.244.161.0 in the file, and pass --keep-range.',
+      ],
+      [[161, 170], 'SubnetMin: 10.244.101.0 and SubnetMax: 10.244.170.0 in the file.'],
+    ])('gets values that add accepts, if it excludes the nodes %j', async (nodes, values) => {
+      const { run } = await startCluster({ file: configOf([1, 99]), nodes });
+      expect((await run(`${ADD} --dry-run`)).screen).toContain(`Set ${values}`);
+    });
+
     it('is written with --keep-range, although it includes the subnet', async () => {
       const { run } = await startCluster({ file: configOf([1, 200]), config: configOf([1, 99]) });
       const { code, screen } = await run(`${ADD} --keep-range --yes`);

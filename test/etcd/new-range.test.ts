@@ -129,9 +129,15 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       });
       await client.put(leaseKey(12), withVni(leaseOfNode(12), 1), 3600);
       const [plan, result] = (await run(line)).split('and verified');
-      expect(plan).toMatch(/lease has another VNI .*\[flanneld-restart\]/);
+      expect(plan).toMatch(/lease has another backend or VNI .*\[flanneld-restart\]/);
       expect(plan).not.toContain('interrupts no traffic');
       expect(result).toContain(RESTART_STEP);
+    });
+
+    it("if a node's lease has another backend than the config", async () => {
+      const run = await startCluster();
+      await client.put(leaseKey(12), '{"PublicIP":"10.1.11.12","BackendType":"host-gw"}', 3600);
+      expect((await run(`${ADD} --yes`)).split('and verified')[1]).toContain(RESTART_STEP);
     });
 
     it("only for the node that must give up the BIG-IP's subnet", async () => {

@@ -80,6 +80,24 @@ describe('the add line', () => {
       SUBNET,
     ],
     ['an unreadable lease', { ...NEW_RANGE, otherNodes: { 'subnets/10.244.7.0-24': 'x' } }, SUBNET],
+    [
+      "a lease that has a node's IP, which add refuses",
+      {
+        ...NEW_RANGE,
+        otherKeys: { 'subnets/10.244.100.0-24': LEASE_VALUE.replace('10.1.10.245', '10.1.11.12') },
+      },
+      SUBNET,
+    ],
+    [
+      "a lease that has a node's MAC, which add refuses",
+      {
+        ...NEW_RANGE,
+        otherKeys: {
+          'subnets/10.244.100.0-24': leaseOfNode(12).replace('10.1.11.12', '10.1.10.245'),
+        },
+      },
+      SUBNET,
+    ],
     ['no node', { ...NEW_RANGE, nodes: [] }, SUBNET],
     [
       'another VNI',

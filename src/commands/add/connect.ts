@@ -4,7 +4,7 @@ import { NO_PROVIDERS, openForWriting, type ProviderAccess } from '../../engine/
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
 import { isEtcdUsedByNodes } from './pure/lease-store.ts';
-import { canCreateNetwork, type PartialAddRequest } from './pure/request.ts';
+import type { PartialAddRequest } from './pure/request.ts';
 
 const NETWORK_AND_STORE_FIX = [
   'To start a new network, pass its CIDR and the store, as in:',
@@ -19,7 +19,7 @@ export async function prepareAddProviders(
   runtime: Runtime,
 ): Promise<(apiIfEmpty?: 'v2' | 'v3') => ProviderAccess> {
   const etcdAccess = await resolveEtcdAccess(flags, null, runtime, {
-    newNetworkFix: canCreateNetwork(given) ? undefined : NETWORK_AND_STORE_FIX,
+    newNetworkFix: given.network === undefined ? NETWORK_AND_STORE_FIX : undefined,
     readOtherStore: () => true,
     searchNetworks: ({ snapshot, leases }) =>
       snapshot.config === null || !isEtcdUsedByNodes(leases, [], given),

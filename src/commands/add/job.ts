@@ -20,7 +20,7 @@ import { describeClosingRow } from './pure/closing-row.ts';
 import { checkLeaseStore } from './pure/lease-store.ts';
 import { type AddPlan, planAdd } from './pure/plan-add.ts';
 import { convertRefusalToError } from './pure/refusal.ts';
-import { canCreateNetwork, type PartialAddRequest } from './pure/request.ts';
+import type { PartialAddRequest } from './pure/request.ts';
 import { askEtcdApi, askOptionalValues, askRequiredValues } from './wizard/ask-values.ts';
 
 /**
@@ -59,7 +59,7 @@ export async function addBigip(
     checkEtcdSupportsAdd(etcd.value, given.configFile) !== null;
   if (isRefused || !canPrompt(runtime)) return execute(given, observed);
 
-  const prefixRefusal = canCreateNetwork(given) ? null : checkPrefixEnding(etcd);
+  const prefixRefusal = given.network === undefined ? checkPrefixEnding(etcd) : null;
   if (prefixRefusal) throw convertRefusalToError(prefixRefusal, []);
 
   const request = await askRequiredValues(given, etcd, leaseStoreFinding, runtime);
@@ -69,12 +69,12 @@ export async function addBigip(
 
 /** Returns whether a new network is requested, and only the choice between two empty stores keeps it from being planned. */
 function needsChoiceOfStore(
-  request: PartialAddRequest,
+  { network }: PartialAddRequest,
   { etcd }: ObservedState,
   leaseStoreFinding: Finding | null,
 ): boolean {
   const isEtcdEmpty = etcd.state === 'failed' && etcd.why instanceof EmptyEtcdError;
-  return isEtcdEmpty && canCreateNetwork(request) && leaseStoreFinding?.severity !== 'error';
+  return isEtcdEmpty && network !== undefined && leaseStoreFinding?.severity !== 'error';
 }
 
 /** Returns the error for an unreadable etcd that flannel may not use at all, or null. What the Nodes show precedes etcd's error. */

@@ -1,18 +1,12 @@
 import { CliError, EXIT } from '../../core/model/errors.ts';
-import { getValidJsonConfig } from '../../core/validate/json-config.ts';
 import { printFileFindings } from '../../engine/connect/site-file.ts';
 import { readTextInput, VERBATIM_CONFIG_FILE } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import type { ConfigFile } from './pure/request.ts';
 
-const NEEDED_FILE =
-  '--network-config needs a file with one flannel network config in JSON, as etcd holds it.';
+const NEEDED_FILE = '--network-config needs a file with one flannel network config in JSON.';
 
-/**
- * Reads the file that `--network-config` names, if any, and prints the findings of `validate` about it.
- *
- * @throws CliError (exit 3) unless the file is one valid network config in JSON
- */
+/** @throws CliError (exit 3), after printing the findings of `validate`, unless the file is one valid network config in JSON */
 export async function readConfigFile(
   name: string | undefined,
   runtime: Runtime,
@@ -22,7 +16,7 @@ export async function readConfigFile(
     throw new CliError('Standard input is not accepted.', { exit: EXIT.invalid, fix: NEEDED_FILE });
 
   const text = await readTextInput(name, runtime, VERBATIM_CONFIG_FILE);
-  const { checkDocument } = await import('../../core/validate/document.ts');
+  const { checkDocument, getValidJsonConfig } = await import('../../core/validate/document.ts');
   const checked = checkDocument(text, name);
   // Correcting the findings of a site file, a script or a ConfigMap would not make that file usable.
   if (checked.kind !== 'site' && checked.kind !== 'manifest')

@@ -37,8 +37,3 @@ export function doAllNodesPublishVni(leases: readonly Lease[], vni: number): boo
     .filter(isNodeLease)
     .every(({ value }) => isReadableLeaseValue(value) && matchesPublishedVni(vni, value.vni));
 }
-
-/** Returns whether a node's lease shows that its flanneld runs with another VNI. */
-export function publishesOtherVni({ value }: Lease, vni: number): boolean {
-  return isReadableLeaseValue(value) && value.vni !== null && !matchesPublishedVni(vni, value.vni);
-}

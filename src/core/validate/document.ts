@@ -1,4 +1,6 @@
 import { findLastEntry, LineIndex, type SourceNode } from '../../util/syntax/ast.ts';
+import { parseJsonText } from '../../util/syntax/json.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
 import {
   type Advice,
   type AdvisedCommand,
@@ -140,6 +142,13 @@ export function checkDocument(
     lines: new LineIndex(text),
     findings: findings.toSorted(compareFindings),
   };
+}
+
+/** Returns the config of a file that etcd can hold as it is: one network config in JSON, without errors. Otherwise, returns null. */
+export function getValidJsonConfig(text: string, checked: CheckedDocument): NetworkConfig | null {
+  const hasErrors = checked.findings.some(({ severity }) => severity === 'error');
+  if (hasErrors || checked.kind !== 'network-config' || !parseJsonText(text).ok) return null;
+  return checked.etcdNetwork ?? null;
 }
 
 /** Returns the syntax tree of a site file, for editing its text. Returns null for any other file. */

@@ -16,7 +16,6 @@ import { readTextInput } from '../../io/files/text-file.ts';
 import { formatFileFinding } from '../../io/output/file-findings.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { detectAdviceStyle } from '../../io/output/terminal/style.ts';
-import { formatShellOption } from '../../util/shell-quote.ts';
 import { type EtcdFlags, isEtcdSettingOverridden } from './etcd-connection.ts';
 
 /** The `--file` flag, and the flags that override settings in the site file. */
@@ -185,14 +184,10 @@ function requireValidSite({ file, checked }: CheckedSiteFile, runtime: Runtime):
   if (checked.kind === 'network-config' || checked.kind === 'manifest') {
     const content = checked.kind === 'manifest' ? 'a manifest' : 'a flannel network config';
     const init = { ...citeCommand('init'), overrides: { file: undefined } };
-    const add = citeCommand('add', formatShellOption('network-config', file));
-    const alternative =
-      checked.kind === 'network-config'
-        ? advise`\nTo write a network config in JSON to etcd, with a BIG-IP's lease, run ${add}.`
-        : '';
+    const add = citeCommand('add', '--network-config FILE');
     throw new CliError(`${file} is not a site file. It is ${content}.`, {
       exit: EXIT.invalid,
-      fix: advise`Run ${init} to create a site file, which contains the network config and the BIG-IPs.${alternative}`,
+      fix: advise`Run ${init} to create a site file, which contains the network config and the BIG-IPs. To write a network config from a JSON file, with a BIG-IP's lease, run ${add}.`,
     });
   }
   if (checked.site !== null) return checked.site;

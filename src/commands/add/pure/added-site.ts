@@ -56,7 +56,7 @@ export function draftAddedSite(
   etcd: EtcdRead,
   nodes: readonly KubeNode[],
 ): AddedSite | Finding {
-  const networkRefusal = checkRequestedNetwork(request, etcd);
+  const networkRefusal = checkRequestedNetwork(request.network, etcd);
   if (networkRefusal) return networkRefusal;
 
   const keys = assignReservationsToNodes(etcd.value.keys, nodes).etcdState ?? etcd.value.keys;

@@ -110,7 +110,12 @@ export function adviseOnWidening(
     ...(subnetMax > range.subnetMax ? [`--subnet-max ${formatAddress(4, subnetMax)}`] : []),
   ];
   if (flags.length === 0) return null;
-  if (request.configFile) return `Set ${formatRangeEdit(widenedRange).settings} in the file.`;
+  if (request.configFile) {
+    const verdict = assessAllocationRange(widenedRange, [subnet], otherLeases);
+    const newRange = verdict.kind === 'can-narrow' ? verdict.narrowedRange : widenedRange;
+    const flag = verdict.kind === 'between-nodes' && !hasLease ? ', and pass --keep-range' : '';
+    return `Set ${formatRangeEdit(newRange).settings} in the file${flag}.`;
+  }
 
   const widening = `run add with ${flags.join(' ')}, and without --keep-range.`;
   if (hasLease || !isBetweenNodes(subnet, range, otherLeases))

@@ -17,7 +17,7 @@ import { KNOWN_FIELDS } from '../../../core/plan/etcd/adopt-config.ts';
 import { buildConfigChange } from '../../../core/plan/etcd/key-changes.ts';
 import { formatSubnet, sameSubnet } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
-import { type AddRequest, type ConfigFile, canCreateNetwork } from './request.ts';
+import type { ConfigFile } from './request.ts';
 
 /** Returns the reason why `add` cannot be used on this etcd with any values, or null. */
 export function checkEtcdSupportsAdd(
@@ -84,12 +84,14 @@ export function checkConfigSupportsAdd(config: NetworkConfig): Finding | null {
   );
 }
 
-/** Checks that the request can create a network config if etcd has none, and that `--network` does not contradict an existing one. */
-export function checkRequestedNetwork(request: AddRequest, etcd: EtcdRead): Finding | null {
-  const { network: requestedCidr } = request;
+/** Checks that a cluster CIDR is given if etcd has no network config, and that it does not contradict an existing one. */
+export function checkRequestedNetwork(
+  requestedCidr: string | undefined,
+  etcd: EtcdRead,
+): Finding | null {
   const { snapshot, config } = etcd.value.keys;
   if (!config?.ipv4) {
-    if (canCreateNetwork(request)) return null;
+    if (requestedCidr !== undefined) return null;
     const prefixRefusal = checkPrefixEnding(etcd);
     if (prefixRefusal) return prefixRefusal;
 

@@ -1,6 +1,10 @@
 import { isReadableLease } from '../../../core/flannel/lease.ts';
 import type { ObservedState, WriteResult } from '../../../core/model/state.ts';
-import { describeRequiredRestarts, warnOfExcludedNodes } from '../../../core/plan/etcd/restart.ts';
+import {
+  describeRequiredRestarts,
+  needsRestart,
+  warnOfExcludedNodes,
+} from '../../../core/plan/etcd/restart.ts';
 import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import type { AddPlan } from './plan-add.ts';
 
@@ -11,15 +15,18 @@ export function describeClosingRow(
   written: readonly WriteResult[],
 ): string {
   const result = written.length > 0 ? 'Applied.' : 'No changes.';
-  const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const keys = observed.etcd.state === 'read' ? observed.etcd.value.keys : null;
   // Lost leases must be restored, and invalid ones deleted, before flanneld restarts.
-  if (!startsWithTunnelCheck || !leases.every(isReadableLease))
+  if (!startsWithTunnelCheck || !keys?.leases.every(isReadableLease))
     return `${result} Scroll up, and read the whole output before you start step 1.`;
 
   const nodeLeases = listKnownNodeLeases(observed, site);
   if (describeRequiredRestarts(observed, written, nodeLeases).length === 0)
     return `${result} Now check the BIG-IP's tunnel (step 1).`;
+  const configChanges = written.map(({ change }) => change).filter(({ kind }) => kind === 'config');
+  if (configChanges.some((change) => !needsRestart(change, keys, nodeLeases)))
+    return `${result} Scroll up to step 1, which names nodes that the config excludes.`;
   return site && warnOfExcludedNodes(nodeLeases, site.network.config)
-    ? `${result} Scroll up to step 1, which names nodes that the config excludes.`
+    ? `${result} Now restart flanneld, except on the nodes that step 1 names above.`
     : `${result} Now restart flanneld (step 1). First scroll up for the precautions.`;
 }

@@ -25,7 +25,7 @@ const FLAG_BY_PATH: Readonly<Record<string, string>> = {
 
 /** Returns the network config in the file, or else that in etcd, or else a new one for the requested CIDR. */
 export function selectNetwork(
-  { network: cidr, configFile }: Pick<AddRequest, 'network' | 'configFile'>,
+  { network: cidr, configFile }: Partial<Pick<AddRequest, 'network' | 'configFile'>>,
   keys: DecodedSnapshot,
 ): FlannelDocument {
   const imported = configFile ? importConfigText(configFile.text) : importNetworkConfig(keys);

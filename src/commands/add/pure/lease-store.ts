@@ -153,6 +153,7 @@ function adviseOnRefusal({ etcd }: ObservedState, init: Advice): Advice {
 function buildInitCommand(given: PartialAddRequest) {
   const request = { ...given, selfIP: given.selfIP && stripMask(given.selfIP) };
   const args = Object.entries(INIT_FLAGS).flatMap(([field, flag]) => {
+    if (field === 'network' && given.configFile) return [];
     const value = request[field as keyof typeof INIT_FLAGS];
     return value === undefined ? [] : formatShellOption(flag, value);
   });

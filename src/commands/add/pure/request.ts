@@ -1,6 +1,7 @@
 import type { NetworkConfig } from '../../../core/flannel/network-config.ts';
 import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
+import { formatSubnet } from '../../../util/net/address.ts';
 import { findRouteDomainProblem } from '../../init/pure/self-ip-problems.ts';
 
 /** The file of `--network-config`, which holds one valid network config in JSON. */
@@ -20,9 +21,8 @@ export interface AddRequest {
   readonly vtepMAC: string;
   /** The self IP on the tunnel, with or without its prefix length. */
   readonly selfIP: string | undefined;
-  /** The cluster CIDR. It is needed only if etcd has no network config. */
+  /** The cluster CIDR, from `--network` or from `configFile`. It is needed only if etcd has no network config. */
   readonly network: string | undefined;
-  /** If it is set, `network`, `subnetMin` and `subnetMax` are not. */
   readonly configFile: ConfigFile | undefined;
   readonly subnetMin: string | undefined;
   readonly subnetMax: string | undefined;
@@ -62,13 +62,14 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
     if (problem !== null) throw new CliError(problem, { exit: EXIT.invalid });
     return text && stripDefaultRouteDomain(text.trim());
   };
+  const fileRange = given.configFile?.config.ipv4;
   return {
     name: given.name?.trim(),
     subnet: cleanAddress(given.subnet),
     publicIP: cleanAddress(given.publicIP),
     vtepMAC: given.vtepMAC?.trim(),
     selfIP: cleanAddress(given.selfIP) || undefined,
-    network: cleanAddress(given.network),
+    network: fileRange ? formatSubnet(fileRange.network) : cleanAddress(given.network),
     configFile: given.configFile,
     subnetMin: cleanAddress(given.subnetMin),
     subnetMax: cleanAddress(given.subnetMax),
@@ -92,9 +93,4 @@ export function requireCompleteRequest(request: PartialAddRequest, command = 'ad
     `${command} requires ${missingValues.map(({ flag }) => flag).join(' and ')}.`,
     missingValues.map(({ whereToFind }) => whereToFind).join('\n'),
   );
-}
-
-/** Returns whether the request has what a new network config needs. */
-export function canCreateNetwork({ network, configFile }: PartialAddRequest): boolean {
-  return network !== undefined || configFile !== undefined;
 }

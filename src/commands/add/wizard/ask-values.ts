@@ -20,12 +20,7 @@ import {
 import { draftAddedSite, getIpv4Range } from '../pure/added-site.ts';
 import { findLeasedSubnet } from '../pure/choose-subnet.ts';
 import { buildDraft, selectNetwork } from '../pure/draft.ts';
-import {
-  type AddRequest,
-  BIGIP_VALUES,
-  canCreateNetwork,
-  type PartialAddRequest,
-} from '../pure/request.ts';
+import { type AddRequest, BIGIP_VALUES, type PartialAddRequest } from '../pure/request.ts';
 
 /**
  * Prompts for the required values that the command line lacks. The caller must ensure that there is a terminal.
@@ -38,8 +33,9 @@ export async function askRequiredValues(
   leaseStoreWarning: Finding | null,
   runtime: Runtime,
 ): Promise<AddRequest> {
-  const needsNetwork = etcd.value.keys.snapshot.config === null && !canCreateNetwork(given);
-  const network = needsNetwork ? await askNetwork(etcd, leaseStoreWarning, runtime) : given.network;
+  const hasConfig = etcd.value.keys.snapshot.config !== null;
+  const network =
+    given.network ?? (hasConfig ? undefined : await askNetwork(etcd, leaseStoreWarning, runtime));
 
   const draft = buildDraft(selectNetwork({ ...given, network }, etcd.value.keys));
   const publicIP = given.publicIP ?? (await askBigipValue('publicIP', draft, runtime));
@@ -98,9 +94,7 @@ function askNetwork(
     message: 'Cluster CIDR of the new flannel network, such as 10.244.0.0/16:',
     check: async (cidr) => {
       if (cidr === '') return 'A value is required.';
-      const draft = buildDraft(
-        selectNetwork({ network: cidr, configFile: undefined }, etcd.value.keys),
-      );
+      const draft = buildDraft(selectNetwork({ network: cidr }, etcd.value.keys));
       return findDraftErrorAt(draft, '/network', '/network/Network');
     },
   });

@@ -12,7 +12,7 @@ import { hasNoPacketLoss, type Observations } from './check.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from './fixes/flanneld-unit.ts';
 
 // A node has the device of an earlier VNI until its flanneld restarts. Only the host checks report that.
-const CHECK_HOST = advise`On a flannel node, ${citeCommand('doctor', '--only', 'host')} says why the device is missing.`;
+const CHECK_HOST = advise`If this host is a flannel node, ${citeCommand('doctor', '--only', 'host')} says why the device is missing.`;
 
 /** A BIG-IP or a pod that `doctor ping` sends packets to. */
 export interface PingDestination {

@@ -13,7 +13,7 @@ import {
   type StoredLease,
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
-import { doAllNodesPublishVni, publishesOtherVni } from '../../flannel/windows-vni.ts';
+import { doAllNodesPublishVni, matchesPublishedVni } from '../../flannel/windows-vni.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
 import { nameCommand } from '../../model/advice.ts';
@@ -41,7 +41,7 @@ function changesOnlyRange(change: Change, store: DecodedSnapshot): boolean {
   return change.kind === 'config' && differsOnlyInRange(store, change.value ?? '');
 }
 
-/** Returns whether flanneld must restart after a config is written. After a new range, only an earlier change of the VNI needs that. */
+/** Returns whether flanneld must restart after a config is written. After a new range, only an earlier change of the backend needs that. */
 export function needsRestart(
   change: Change,
   store: DecodedSnapshot,
@@ -49,7 +49,10 @@ export function needsRestart(
 ): boolean {
   const { config } = store;
   if (config === null || !changesOnlyRange(change, store)) return true;
-  return isVxlan(config) && nodes.some((node) => publishesOtherVni(node, config.vxlan.vni));
+  return nodes.filter(isReadableLease).some(({ value: { backendType, vni } }) => {
+    const hasOtherType = backendType !== null && backendType !== config.backendType.toLowerCase();
+    return hasOtherType || (vni !== null && !matchesPublishedVni(config.vxlan.vni, vni));
+  });
 }
 
 /** Describes what a restart of flanneld interrupts. Pod traffic continues, because the kernel retains the device and routes. */
@@ -77,16 +80,16 @@ export function checkFlanneldRestartNeeded(
   if (onlyRevertsVniToRunningValue(configChange, store.leases)) return [];
   if (!needsRestart(configChange, store, nodeLeases)) return [];
 
-  const isForEarlierVni = changesOnlyRange(configChange, store);
-  const message = isForEarlierVni
-    ? "A node's lease has another VNI than the network config, so flanneld needs a restart. If the VNI in the config is wrong, correct it first."
+  const isForEarlierChange = changesOnlyRange(configChange, store);
+  const message = isForEarlierChange
+    ? "A node's lease has another backend or VNI than the network config, so flanneld needs a restart. If the config is wrong, correct it first."
     : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
   const desired = parseWrittenConfig(configChange, store);
   const exclusion = warnOfExcludedNodes(nodeLeases, desired);
   const mayInterruptTraffic =
     risks.length > 0 ||
-    isForEarlierVni ||
+    isForEarlierChange ||
     cutOffs.length > 0 ||
     // An invalid config does not show the settings with which the nodes run.
     store.config === null ||

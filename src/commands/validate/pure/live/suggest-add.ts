@@ -3,9 +3,13 @@ import { includesSubnet } from '../../../../core/allocation/verdict.ts';
 import { isBigipSubnetInRange } from '../../../../core/flannel/allocation.ts';
 import { isReadableLease, leasePublicIPs } from '../../../../core/flannel/lease.ts';
 import { differsOnlyInRange } from '../../../../core/flannel/other-settings.ts';
+import { checkLeasesForConflicts } from '../../../../core/leases/conflicts.ts';
 import { type AdvisedCommand, citeCommand } from '../../../../core/model/advice.ts';
-import { type CheckedDocument, checkDocument } from '../../../../core/validate/document.ts';
-import { getValidJsonConfig } from '../../../../core/validate/json-config.ts';
+import {
+  type CheckedDocument,
+  checkDocument,
+  getValidJsonConfig,
+} from '../../../../core/validate/document.ts';
 import { addressToString, formatSubnet } from '../../../../util/net/address.ts';
 import { formatShellOption } from '../../../../util/shell-quote.ts';
 import type { Cluster } from './cluster.ts';
@@ -27,9 +31,10 @@ export function suggestAdd(
   const config = getValidJsonConfig(text, checkDocument(text, fileName, rules));
   const etcdRange = cluster.etcdConfig?.ipv4;
   if (!config?.ipv4 || config.ipv6 || !etcdRange) return null;
-  if (!differsOnlyInRange(cluster.etcd.value.keys, text)) return null;
+  const { keys } = cluster.etcd.value;
+  if (!differsOnlyInRange(keys, text)) return null;
 
-  const lease = cluster.leases
+  const lease = keys.leases
     .filter(isReadableLease)
     .find(({ subnets }) => includesSubnet(subnets, subnet));
   if (lease && formatRangeBounds(config.ipv4) === formatRangeBounds(etcdRange)) return null;
@@ -41,7 +46,9 @@ export function suggestAdd(
     describeOmissions([config], cluster).length > 0 ||
     // The given subnet may be a typo for that of another lease without TTL.
     (!lease && cluster.otherReservations.length > 0);
-  if (hasDoubt) return null;
+  // With the BIG-IP's lease last, each of its conflicts is reported for it. `add` refuses those.
+  const leases = lease ? [...keys.leases.filter((other) => other !== lease), lease] : [];
+  if (hasDoubt || checkLeasesForConflicts(leases).some(([owner]) => owner === lease)) return null;
 
   const [publicIP = 'IP'] = lease ? leasePublicIPs(lease).map(addressToString) : [];
   return citeCommand(
