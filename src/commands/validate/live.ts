@@ -22,7 +22,8 @@ import { suggestAdd } from './pure/live/suggest-add.ts';
 type LiveFlags = ConnectionFlags & Pick<ValidateFilesOptions, 'fix' | 'dryRun'>;
 
 export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
-  return async ({ kind, configs = [], configKeys = [] }, fileName, rules) => {
+  return async (offline, fileName, rules) => {
+    const { kind, configs = [], configKeys = [] } = offline;
     if (configs.some(({ source }) => source.kind === 'site')) {
       const file = formatShellOption('file', kind === 'site' ? fileName : 'SITE-FILE');
       const fix = advise`To compare it with the live state, run ${citeCommand('diff', file)}.`;
@@ -38,7 +39,7 @@ export function createComparer(flags: LiveFlags, runtime: Runtime): Comparer {
 
     const needsEtcd = flags.fix || configs.some(({ etcdNetwork }) => etcdNetwork);
     const { etcd, isDump } = needsEtcd ? await readEtcd(flags, runtime) : {};
-    const cluster = etcd && buildCluster(etcd, rules, [...configs]);
+    const cluster = etcd && buildCluster(etcd, rules, offline);
     // `add` cannot write to a dump, and does not run beside a site file. After a dry run, the file is not the one that was shown.
     const mayAdd = cluster && !isDump && !flags.dryRun && findDefaultSiteFile(runtime.cwd) === null;
     return {

@@ -6,6 +6,8 @@ export interface ConfigInText {
   readonly excerpt: Excerpt;
   /** True if the preceding text, such as an `etcdctl put` command, shows that flannel will read the object. */
   readonly isIdentifiedByContext: boolean;
+  /** The etcd key in front of the object, as the text has it. */
+  readonly key: string | undefined;
   readonly isInComment: boolean;
 }
 
@@ -23,6 +25,9 @@ const NETWORK_CONFIG_KEY = /^(?:Network|Subnet(?:Len|Min|Max)|Backend|EnableIPv[
 /** Matches text that introduces a config: an etcdctl write to `.../config`, or a `net-conf.json=` literal for Kustomize or kubectl. */
 const CONFIG_INTRODUCTION =
   /(?:\b(?:set|put|mk|update)\b[^\n{]*\/config\\?["']?(?:\s|\\\r?\n)+|net-conf\.json=)(?<quote>\\?["'])?\s*$/;
+
+/** Matches the key at the end of an introduction. A key that is only partly in quotes keeps its quote, and so counts as unknown. */
+const INTRODUCED_KEY = /\s(\\?["']|)(?<key>\S+\/config)\1[\s\\"']*$/;
 
 /**
  * How many characters before a JSON object are searched for a command that writes it, such as
@@ -67,7 +72,8 @@ export function findNetworkConfigsInText(
       objectEnd ?? Math.min(limit, findArgumentEnd(text, start, introduction?.groups?.['quote']));
 
     const excerpt = decodeJson(text, { start, end }, backslashes !== '');
-    configs.push({ excerpt, isIdentifiedByContext: introduction !== null, isInComment });
+    const key = INTRODUCED_KEY.exec(introduction?.[0] ?? '')?.groups?.['key'];
+    configs.push({ excerpt, key, isIdentifiedByContext: introduction !== null, isInComment });
   }
   return configs;
 }

@@ -52,7 +52,7 @@ export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
 export interface CheckedDocument extends LintResult {
   readonly configs?: readonly CheckedConfig[];
   readonly isStdin?: boolean;
-  /** The etcd keys to which the file's scripts write network configs. Empty if a write may have been missed. */
+  /** The etcd keys to which the file writes network configs. Empty if a write may have been missed. */
   readonly configKeys?: readonly string[];
   /** The sentences with which `validate --live` sums up its comparison with etcd. */
   readonly notes?: readonly string[];

@@ -14,6 +14,7 @@ import {
 } from '../../util/syntax/ast.ts';
 import { parseJsonText } from '../../util/syntax/json.ts';
 import { requireSingleDocument } from '../../util/syntax/yaml.ts';
+import { isOtherProgramsConfig } from './config-keys.ts';
 import { startsWithNetworkConfig } from './configs-in-text.ts';
 import {
   looksLikeNetworkConfig,
@@ -51,6 +52,8 @@ export interface EmbeddedConfig {
   readonly inKubernetes: boolean;
   /** True if the config is known to be for flannel v0.20 or later, as when it comes from flannel's Helm chart. */
   readonly isForRecentFlannel?: boolean;
+  /** The etcd key in front of the config, unless it is the key of a write that the shell parser has read. */
+  readonly key?: string | undefined;
   /** The subnets of the BIG-IP leases that the same file writes to etcd. */
   readonly leaseSubnets?: readonly Subnet[];
   /** True if the file has one write of a config to etcd, and one JSON text for it. */
@@ -105,7 +108,7 @@ export function findEmbeddedConfigs(
 ): Readonly<{ configs: EmbeddedConfig[]; curlRequests: CurlRequest[]; configKeys: string[] }> {
   // The writes of the whole file are collected, because each task of a playbook is a script of its own.
   const readings: ScriptReading[] = [];
-  const configs = findConfigsInDocuments(parsed, {
+  const candidates = findConfigsInDocuments(parsed, {
     source,
     name: fileName,
     isWholeDocument: true,
@@ -119,6 +122,10 @@ export function findEmbeddedConfigs(
       return reading;
     },
   });
+
+  const configs = candidates.filter(
+    ({ key, excerpt }) => !isOtherProgramsConfig(key, excerpt.text),
+  );
 
   const writes = readings.flatMap((reading) => reading.writes);
   const curlRequests = readings.flatMap((reading) => reading.curlRequests);
@@ -136,7 +143,7 @@ export function findEmbeddedConfigs(
     return { ...config, leaseSubnets, hasOnlyWrite: write === soleWrite };
   });
   const isFullyParsed = configs.every(({ doubt }) => doubt !== 'unparsed');
-  const configKeys = isFullyParsed ? listConfigKeys(readings) : [];
+  const configKeys = isFullyParsed ? listConfigKeys(readings, configs, source.text) : [];
   return { configs: configsWithLeases, curlRequests, configKeys };
 }
 
@@ -192,8 +199,8 @@ function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {
     depth > 0 || !NON_SHELL_FILE_NAME.test(name) || SHELL_SHEBANG.test(source.text);
   const reading = mayBeShell ? scope.readScript(source) : UNREAD_SCRIPT;
   return findConfigTexts(source, depth === 0 ? name : null, reading).map(
-    ({ excerpt, doubt, shellProblem }) => {
-      const config = { doubt, ...createConfigFromJsonText(excerpt, scope) };
+    ({ excerpt, key, doubt, shellProblem }) => {
+      const config = { key, doubt, ...createConfigFromJsonText(excerpt, scope) };
       if (shellProblem === undefined) return config;
       const span = { start: 0, end: excerpt.text.length };
       const { message, fix, isIndependentOfValues = false } = shellProblem;
@@ -291,11 +298,11 @@ function findConfigsInArray(items: readonly SourceNode[], scope: Scope): Embedde
     isDataEntry: false,
   };
   return items.flatMap((item, index) => {
-    const isConfigArgument = isEtcdWrite && /\/config$/.test(words[index - 1] ?? '');
-    return findConfigsInValue(item, {
-      ...itemScope,
-      name: isConfigArgument ? 'net-conf.json' : '',
-    });
+    const key = words[index - 1] ?? '';
+    if (!isEtcdWrite || !key.endsWith('/config'))
+      return findConfigsInValue(item, { ...itemScope, name: '' });
+    const configs = findConfigsInValue(item, { ...itemScope, name: 'net-conf.json' });
+    return configs.map((config) => ({ key, ...config }));
   });
 }
 

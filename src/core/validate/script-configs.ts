@@ -2,6 +2,7 @@
 // which withdraws its errors, and which the report names.
 
 import { parseJsonText } from '../../util/syntax/json.ts';
+import { FLANNEL_PREFIX, isOtherProgramsConfig } from './config-keys.ts';
 import { findNetworkConfigsInText, MAX_CONFIGS_IN_TEXT } from './configs-in-text.ts';
 import {
   isScriptFile,
@@ -36,6 +37,8 @@ interface ShellProblem {
 /** A text that is, or stands for, a network config. */
 export interface ConfigText {
   readonly excerpt: Excerpt;
+  /** The etcd key in front of the text. Configs that the shell parser finds have theirs in the script's writes instead. */
+  readonly key?: string | undefined;
   readonly doubt?: Doubt | undefined;
   /** Set if the shell passes something other than the JSON that the author meant. */
   readonly shellProblem?: ShellProblem | undefined;
@@ -44,7 +47,9 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
-export const FLANNEL_PREFIX = /network|flannel/i;
+/** Matches a write to the default key whose value the search for JSON objects may not see. */
+const DEFAULT_KEY_WRITE =
+  /(?:\b(?:set|put|mk|update)\s\S{0,3}|\/v2\/keys\/)coreos\.com\/network\/config/;
 
 /** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
 const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;
@@ -89,7 +94,11 @@ export function findConfigTexts(
   const otherConfigs = [...reading.hereDocs, source].flatMap((text) =>
     findJsonObjects(text, reading, hasComments),
   );
-  const configs = removeDuplicates([...writtenConfigs, ...otherConfigs]);
+  // Only the shell parser resolves a variable in the key, so its finding has to replace that of the search for JSON objects.
+  const otherProgramsConfigs = reading.writes.flatMap(({ key, value }) =>
+    value && isOtherProgramsConfig(key, value.text) ? [{ excerpt: value, key }] : [],
+  );
+  const configs = removeDuplicates([...writtenConfigs, ...otherProgramsConfigs, ...otherConfigs]);
 
   const { unparsed } = reading;
   const mayHideWrite =
@@ -103,15 +112,24 @@ export function findConfigTexts(
   ];
 }
 
-/** Lists the keys to which scripts write network configs. Returns none if it is unknown whether some write is for flannel. */
-export function listConfigKeys(readings: readonly ScriptReading[]): string[] {
+/** Lists the keys to which a file writes network configs. Returns none if a write may have been missed, or may not be for flannel. */
+export function listConfigKeys(
+  readings: readonly ScriptReading[],
+  configs: readonly Pick<ConfigText, 'key' | 'doubt'>[],
+  fileText: string,
+): string[] {
   const otherKeys = readings.flatMap(({ otherConfigKeys }) => otherConfigKeys);
   if (!otherKeys.every((key) => FLANNEL_PREFIX.test(key.replace(/\/config$/, '')))) return [];
 
   const configWrites = readings
     .flatMap(({ writes }) => writes)
     .filter((write) => write.leaseName === null && isForFlannel(write));
-  return [...new Set([...configWrites.map(({ key }) => key), ...otherKeys])];
+  const scriptKeys = [...configWrites.map(({ key }) => key), ...otherKeys];
+  const textKeys = configs.filter(({ doubt }) => doubt !== 'comment').map(({ key }) => key);
+  // Without a write that the shell parser has read, nothing tells where a config without a key goes.
+  const mayMissWrite = () => textKeys.includes(undefined) || DEFAULT_KEY_WRITE.test(fileText);
+  if (scriptKeys.length === 0 && mayMissWrite()) return [];
+  return [...new Set([...scriptKeys, ...textKeys.filter((key) => key !== undefined)])];
 }
 
 function isForFlannel(write: EtcdWrite): boolean {
@@ -221,7 +239,7 @@ function findJsonObjects(
 ): ConfigText[] {
   const isCommentedOut = (offset: number) => hasComments && isInComment(source.text, offset);
   return findNetworkConfigsInText(source.text, isCommentedOut).flatMap(
-    ({ excerpt: inner, isIdentifiedByContext, isInComment }, index) => {
+    ({ excerpt: inner, key, isIdentifiedByContext, isInComment }, index) => {
       const excerpt = chainExcerptMappings(source, inner);
       if (index === MAX_CONFIGS_IN_TEXT) return { excerpt, doubt: 'too-many' };
       const parsed = parseJsonText(excerpt.text);
@@ -230,7 +248,7 @@ function findJsonObjects(
         : mentionsNetworkConfigKeys(excerpt.text);
       if (!isIdentifiedByContext && !hasFlannelKeys) return [];
 
-      return { excerpt, doubt: isInComment ? 'comment' : findDoubt(inner, source, reading) };
+      return { excerpt, key, doubt: isInComment ? 'comment' : findDoubt(inner, source, reading) };
     },
   );
 }

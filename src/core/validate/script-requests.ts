@@ -2,8 +2,8 @@
 // script can succeed without storing its network config.
 
 import { type FileFinding, fileWarning } from '../model/finding.ts';
+import { FLANNEL_PREFIX } from './config-keys.ts';
 import { mentionsNetworkConfigKeys } from './detect.ts';
-import { FLANNEL_PREFIX } from './script-configs.ts';
 import type { CurlRequest } from './shell/curl-request.ts';
 
 const CONFIG_URL = /\/v2\/keys(?<prefix>\/[^?]{0,500})\/config(?:\?(?<query>.*))?$/;

@@ -3,7 +3,12 @@ import { isNodeLease, isReadableLease, type Lease } from '../../../../core/flann
 import { listNetworks, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { describeLease } from '../../../../core/leases/rules.ts';
 import type { EtcdRead } from '../../../../core/model/state.ts';
-import type { CheckedConfig, LintOptions } from '../../../../core/validate/document.ts';
+import { listOtherPrefixes } from '../../../../core/validate/config-keys.ts';
+import type {
+  CheckedConfig,
+  CheckedDocument,
+  LintOptions,
+} from '../../../../core/validate/document.ts';
 import { type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 
@@ -20,13 +25,15 @@ export interface Cluster {
   readonly otherReservations: readonly Lease[];
   readonly readableReservations: readonly Lease[];
   readonly configCount: number;
+  /** The prefixes under which the file writes its configs, if the compared prefix is certainly none of them. */
+  readonly uncheckedPrefixes: readonly string[];
   usesConfig(config: NetworkConfig): boolean;
 }
 
 export function buildCluster(
   etcd: EtcdRead,
   rules: LintOptions,
-  configs: CheckedConfig[],
+  { configs = [], configKeys = [] }: CheckedDocument,
 ): Cluster {
   const { reserved: givenSubnets = [], ignore = [] } = rules;
   const { keys } = etcd.value;
@@ -56,6 +63,7 @@ export function buildCluster(
     otherReservations: reservations,
     readableReservations: leases.filter((lease) => !isNodeLease(lease) && isReadableLease(lease)),
     usesConfig,
+    uncheckedPrefixes: listOtherPrefixes(configKeys, keys.snapshot.prefix),
     configCount: configs.filter(mayBeUsed).length,
   };
 }

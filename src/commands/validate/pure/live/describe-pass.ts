@@ -12,7 +12,8 @@ export function describePass(configs: NetworkConfig[], cluster: Cluster): string
   const omissions = describeOmissions(configs, cluster);
   const pending = [...describeMissingLeases(configs, cluster), ...describeDrift(configs, cluster)];
   const nodeCount = cluster.nodes.filter(isReadableLease).length;
-  const subject = omissions.length === 0 ? 'every node' : 'each checked node';
+  const isComplete = omissions.length === 0 && cluster.uncheckedPrefixes.length === 0;
+  const subject = isComplete ? 'every node' : 'each checked node';
   const kept = `Checked ${pluralize(nodeCount, 'node')}. With the compared config, ${subject} keeps its subnet.`;
   return [...(nodeCount > 0 ? [kept] : []), ...omissions, ...pending];
 }

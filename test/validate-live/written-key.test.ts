@@ -1,0 +1,109 @@
+// A config belongs to the etcd key in front of it, in any kind of file.
+import { describe, expect, it } from 'vitest';
+import { CONFIG_KEY, WIDE_CONFIG } from '../add/keys.ts';
+import { createWorkspace, HEALTHY, subnetOf } from './cluster.ts';
+
+const SUBNET = `--bigip-subnet ${subnetOf(100)}`;
+const OTHER_KEY = '/pods/second/config';
+
+const set = (key: string, json = WIDE_CONFIG) => `etcdctl set ${key} '${json}'`;
+const guide = (...lines: string[]) => `# Setup\n\n\`\`\`sh\n${lines.join('\n')}\n\`\`\`\n`;
+const script = (...lines: string[]) => `#!/bin/sh\n${lines.join('\n')}\n`;
+const argv = (key: string, json: string) => `- argv: [etcdctl, set, ${key}, '${json}']\n`;
+
+describe('a text that writes its config only under another prefix', () => {
+  it.each([
+    ['guide.md', guide(set(OTHER_KEY))],
+    ['guide.md', guide(set(`"${OTHER_KEY}"`))],
+    ['guide.md', guide(`etcdctl --endpoints a \\\n  set ${OTHER_KEY} \\\n  '${WIDE_CONFIG}'`)],
+    ['guide.md', `${guide(set(OTHER_KEY))}The default key is ${CONFIG_KEY}.\n`],
+    ['setup.sh.j2', `${set(OTHER_KEY)}\n`],
+    ['setup.sh', script(`echo "${set(OTHER_KEY).replaceAll('"', '\\"')}" | ssh etcd sh`)],
+    ['tasks.yaml', argv(OTHER_KEY, WIDE_CONFIG)],
+  ])('is neither compared nor fixed: %s %j', async (name, file) => {
+    const { validate, isFileUnchanged } = createWorkspace({ ...HEALTHY, file }, name);
+    const { code, problems } = await validate(`${SUBNET} --fix`);
+    expect(code).toBe(3);
+    expect(problems.at(-1)?.fix).toContain('with --prefix /pods/second,');
+    expect(isFileUnchanged()).toBe(true);
+  });
+
+  const { config } = HEALTHY;
+  it.each([
+    [[set('{{ prefix }}/config', config)]],
+    [[set('$PREFIX/config', config)]],
+    [[set('"$PREFIX"/config', config)]],
+    [[`run("etcdctl set " + base + "/network/config '${config}'")`]],
+    [[set(OTHER_KEY, config), set(CONFIG_KEY, config)]],
+    [[set(OTHER_KEY, config), set('{{ prefix }}/config', config)]],
+    [[set(OTHER_KEY, config), `etcdctl set ${CONFIG_KEY} < net-conf.json`]],
+    [[set(OTHER_KEY, config), `curl $URL/v2/keys${CONFIG_KEY} -XPUT -d value@net-conf.json`]],
+    [[set(OTHER_KEY, config), config]],
+  ])('differs from a page that may write the default prefix: %j', async (lines) => {
+    const { validate } = createWorkspace({ ...HEALTHY, file: guide(...lines) }, 'guide.md');
+    expect(await validate(SUBNET)).toMatchObject({ code: 0, rules: [] });
+  });
+});
+
+describe('with a chosen prefix', () => {
+  const cloudConfig = (key: string) => `#cloud-config
+coreos:
+  units:
+    - name: flanneld.service
+      content: |
+        [Service]
+        ExecStartPre=/usr/bin/${set(key)}
+`;
+
+  async function validate(file: string, prefix: string) {
+    const workspace = createWorkspace({ ...HEALTHY, file }, 'cloud-config.yaml');
+    const line = `validate --live --fix --strict cloud-config.yaml ${SUBNET} --prefix ${prefix}`;
+    const result = await workspace.run(line);
+    expect(result).toEndWith(0);
+    expect(workspace.readFile()).toContain('10.244.99.0');
+    return result.stdout.trimEnd();
+  }
+
+  it('the last line names the prefix that the file writes instead', async () => {
+    const screen = await validate(cloudConfig('/clusters/a/network/config'), '/coreos.com/network');
+    expect(screen.split('\n').at(-1)).toMatch(/under \/clusters\/a\/network\b.* not checked/);
+    expect(screen).not.toContain('every node');
+  });
+
+  it.each([
+    [CONFIG_KEY, '/coreos.com/network/'],
+    ['coreos.com/network/config', '/coreos.com/network'],
+    ['$PREFIX/config', '/coreos.com/network'],
+  ])('every node is checked for the key %s and --prefix %s', async (key, prefix) => {
+    const screen = await validate(cloudConfig(key), prefix);
+    expect(screen).toContain('every node keeps its subnet');
+    expect(screen).not.toContain('not checked');
+  });
+});
+
+describe("another program's config", () => {
+  const DNS = '{"domain":"a.local"}';
+  const VALID = set(CONFIG_KEY, HEALTHY.config);
+  const validate = (name: string, file: string) =>
+    createWorkspace({ ...HEALTHY, file }, name).run(`validate --strict ${name} ${SUBNET}`);
+
+  it.each([
+    ['setup.sh', script(VALID, set('/skydns/config', DNS))],
+    ['setup.sh', script(VALID, 'BASE=/skydns', set('$BASE/config', DNS))],
+    ['guide.md', guide(VALID, set('/skydns/config', DNS))],
+    ['tasks.yaml', argv(CONFIG_KEY, HEALTHY.config) + argv('/skydns/config', DNS)],
+  ])('is not validated in %s: %j', async (name, file) => {
+    expect(await validate(name, file)).toEndWith(0);
+  });
+
+  it.each([
+    [OTHER_KEY, '{"Netwrok":"10.244.0.0/16"}'],
+    [OTHER_KEY, '{"subnetlen":24}'],
+    [OTHER_KEY, '{"domain":}'],
+    ['/pods/network/config', DNS],
+    ['/Flannel/config', DNS],
+    ['$PREFIX/config', DNS],
+  ])('differs from %s with %s, which stays an error', async (key, json) => {
+    expect(await validate('setup.sh', script(VALID, set(key, json)))).toEndWith(3);
+  });
+});
