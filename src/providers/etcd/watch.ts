@@ -40,21 +40,25 @@ export async function* watchStore(
       if (signal.aborted) return;
       wakeUp = new AbortController();
 
-      const result = await store.read(latestSnapshot).catch(rethrowUnlessRecoverable);
+      // After an outage, every key is read. A restore with a bumped revision looks like no change to a read of only the newer keys.
+      const previous = isConnectionLost ? undefined : latestSnapshot;
+      const result = await store.read(previous).catch(rethrowUnlessRecoverable);
       if (result instanceof StoreError) {
         if (!isConnectionLost) yield { kind: 'lost', error: result };
         isConnectionLost = true;
         continue;
       }
-      const isContinuation = !isConnectionLost && isSameStoreLater(result, latestSnapshot);
       if (isConnectionLost) yield { kind: 'back' };
       isConnectionLost = false;
 
-      // A restored cluster has a new ID, even if its snapshot has the latest keys.
-      const isChanged =
-        !haveSameKeys(result, latestSnapshot) || result.clusterId !== latestSnapshot.clusterId;
+      const isChanged = hasChanged(result, latestSnapshot);
       latestSnapshot = result;
-      if (isChanged) yield { kind: 'changed', snapshot: latestSnapshot, isContinuation };
+      if (!isChanged) continue;
+      yield {
+        kind: 'changed',
+        snapshot: result,
+        isContinuation: isSameStoreLater(result, previous),
+      };
     }
   } finally {
     finished.abort();
@@ -72,11 +76,21 @@ function rethrowUnlessRecoverable(error: unknown): StoreError {
   throw error;
 }
 
-/** A cluster that is restored from a snapshot starts at the snapshot's revision, and usually has a new ID. */
-function isSameStoreLater(current: Snapshot, previous: Snapshot): boolean {
+/** A restored cluster usually has a new ID, even if its snapshot has the latest keys. */
+function hasChanged(current: Snapshot, previous: Snapshot): boolean {
+  return !haveSameKeys(current, previous) || current.clusterId !== previous.clusterId;
+}
+
+/** A restored cluster has a new ID, a lower revision, or a lease that is older than the previous snapshot but was not in it. */
+function isSameStoreLater(current: Snapshot, previous: Snapshot | undefined): boolean {
+  if (previous === undefined) return false;
+  const knownRevisions = new Map(previous.leases.map(({ key, revision }) => [key, revision]));
+  const isKnownOrNew = ({ key, revision }: StoredKey) =>
+    knownRevisions.get(key) === revision || Number(revision) > Number(previous.revision);
   return (
     current.clusterId === previous.clusterId &&
-    Number(current.revision) >= Number(previous.revision)
+    Number(current.revision) >= Number(previous.revision) &&
+    current.leases.every(isKnownOrNew)
   );
 }
 

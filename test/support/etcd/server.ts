@@ -1,5 +1,5 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Certificates, KeyPair } from '../network/certificates.ts';
@@ -39,6 +39,8 @@ export interface Etcd {
   readonly tls: Certificates | null;
   /** Runs Debian's etcdctl against the cluster and returns its stdout. */
   etcdctl(api: 2 | 3, ...args: string[]): string;
+  /** Restarts all members with the data of a snapshot. They keep their addresses, and so the cluster keeps its ID. */
+  restore(snapshotFile: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -91,17 +93,29 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
     ];
     return spawn(ETCD_BINARY, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   };
-  for (const [i, name] of options.snapshotFile ? names.entries() : []) {
-    const args = [
-      `--name=${name}`,
-      `--data-dir=${path.join(folder, name)}`,
-      `--initial-advertise-peer-urls=${peerUrl(i)}`,
-      `--initial-cluster=${initialCluster}`,
-    ];
-    execFileSync('etcdctl', ['snapshot', 'restore', options.snapshotFile ?? '', ...args], {
-      env: { ...cleanEnvironment(), ETCDCTL_API: '3' },
-      stdio: 'ignore',
-    });
+  const restoreMembers = (snapshotFile: string) => {
+    for (const [i, name] of names.entries()) {
+      const args = [
+        `--name=${name}`,
+        `--data-dir=${path.join(folder, `${name}.restored`)}`,
+        `--initial-advertise-peer-urls=${peerUrl(i)}`,
+        `--initial-cluster=${initialCluster}`,
+      ];
+      execFileSync('etcdctl', ['snapshot', 'restore', snapshotFile, ...args], {
+        env: { ...cleanEnvironment(), ETCDCTL_API: '3' },
+        stdio: 'ignore',
+      });
+    }
+  };
+  const useRestoredData = () => {
+    for (const dataFolder of names.map((name) => path.join(folder, name))) {
+      rmSync(dataFolder, { recursive: true, force: true });
+      renameSync(`${dataFolder}.restored`, dataFolder);
+    }
+  };
+  if (options.snapshotFile) {
+    restoreMembers(options.snapshotFile);
+    useRestoredData();
   }
   const children = names.map(spawnMember);
   const killedMembers = new Set<number>();
@@ -137,8 +151,8 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
         stdio: ['ignore', 'pipe', 'pipe'],
       },
     );
-  try {
-    await waitUntil('etcd to have a leader', async () => {
+  const waitForLeader = () =>
+    waitUntil('etcd to have a leader', async () => {
       for (const [i, child] of children.entries()) {
         if (child.exitCode !== null) throw new Error(`etcd ended: ${logs[i]?.()}`);
       }
@@ -147,6 +161,8 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
       );
       return healthResponses.every(({ ok }) => ok);
     });
+  try {
+    await waitForLeader();
   } catch (error) {
     for (const child of children) child.kill('SIGKILL');
     throw error;
@@ -172,6 +188,18 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
       },
     })),
     etcdctl,
+    async restore(snapshotFile) {
+      restoreMembers(snapshotFile);
+      await Promise.all(children.map(killAndWait));
+      useRestoredData();
+      killedMembers.clear();
+      for (const [i, name] of names.entries()) {
+        const restarted = spawnMember(name, i);
+        logs[i] = captureStderrTail(restarted);
+        children[i] = restarted;
+      }
+      await waitForLeader();
+    },
     async stop() {
       await Promise.all(children.map(killAndWait));
       rmSync(folder, { recursive: true, force: true });

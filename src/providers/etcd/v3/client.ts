@@ -24,6 +24,9 @@ setLogVerbosity(logVerbosity.NONE);
 /** Matches the errors for an expired token, and for a JWT that was issued before users or roles changed. */
 const STALE_TOKEN_ERROR = /invalid auth token|revision of auth store is old/;
 
+/** Matches the errors for a call without a token after authentication was enabled. etcd takes a client certificate for the user, if any. */
+const MISSING_TOKEN_ERROR = /user name is empty|permission denied/;
+
 /**
  * A gRPC client for one etcd endpoint. The etcd3 library's retries and circuit breakers are disabled, because they would
  * exceed the timeout within which `EndpointPool` handles failover.
@@ -84,9 +87,11 @@ export class EndpointClient {
           });
           return;
         }
+        const isTokenMissing = needsToken && metadata.get('token').length === 0;
+        const loginError = isTokenMissing ? MISSING_TOKEN_ERROR : STALE_TOKEN_ERROR;
         next(metadata, {
           onReceiveStatus: (callStatus, forward) => {
-            if (!STALE_TOKEN_ERROR.test(callStatus.details)) return forward(callStatus);
+            if (!loginError.test(callStatus.details)) return forward(callStatus);
             this.#token = null;
             // This exact text makes the etcd3 library retry the call, which then fetches a new token.
             forward({ ...callStatus, details: 'etcdserver: invalid auth token' });

@@ -39,6 +39,8 @@ export class V3Store implements KeyStore {
   readonly #endpoints: EndpointPool;
   readonly #clients = new Map<string, EndpointClient>();
   #lastSubnetWrite = Number.NEGATIVE_INFINITY;
+  /** True if the watch stream has ended since the last read, even too briefly for a read to fail. etcd may have been restored. */
+  #wasDisconnected = false;
 
   constructor(readonly connection: EtcdConnection) {
     this.prefix = connection.prefix;
@@ -48,7 +50,9 @@ export class V3Store implements KeyStore {
     this.#endpoints = new EndpointPool(connection, loadTlsOptions(connection));
   }
 
-  async read(previous?: Snapshot): Promise<Snapshot> {
+  async read(lastSnapshot?: Snapshot): Promise<Snapshot> {
+    const previous = this.#wasDisconnected ? undefined : lastSnapshot;
+    if (lastSnapshot) this.#wasDisconnected = false;
     const revisionFilter = previous
       ? { min_mod_revision: String(BigInt(previous.revision) + 1n) }
       : {};
@@ -177,6 +181,7 @@ export class V3Store implements KeyStore {
           events.on('data', onChange).on('error', resolve).on('status', resolve),
         );
         signal.removeEventListener('abort', stop);
+        this.#wasDisconnected = true;
       }
       await this.clock.sleep(STORE_POLL_INTERVAL_MS, signal);
     }
