@@ -116,6 +116,13 @@ export function noLeaderError(endpoint: string, cause?: unknown): StoreError {
   );
 }
 
+/** Builds the error for etcd's own "request timed out". etcd may still apply such a write later. */
+export function etcdSlowError(endpoint: string, cause?: unknown): StoreError {
+  const message = `etcd at ${extractHostAndPort(endpoint)} could not complete the request in time.`;
+  const fix = "Check the members' logs for a slow disk, a slow network or a lost majority.";
+  return new StoreError('server-error', message, { cause, fix });
+}
+
 export function etcdBusyError(endpoint: string, cause?: unknown): StoreError {
   return new StoreError(
     'busy',

@@ -4,6 +4,7 @@ import { extractHostAndPort, quoteErrorText } from '../../../util/net/errors.ts'
 import {
   etcdBusyError,
   etcdReplyLimitError,
+  etcdSlowError,
   etcdTlsMismatchError,
   explainEtcdConnectionError,
   noLeaderError,
@@ -108,6 +109,7 @@ function explainNonJsonReply(endpoint: string, status: number, text: string): St
  */
 function explainServerError(endpoint: string, status: number, reason: string): StoreError {
   if (/\bno leader\b/i.test(reason)) return noLeaderError(endpoint, new Error(reason));
+  if (/request timed out/.test(reason)) return etcdSlowError(endpoint, new Error(reason));
 
   const details =
     reason.trim() === '' ? `HTTP ${status}` : `HTTP ${status}, ${quoteErrorText(reason)}`;

@@ -5,6 +5,7 @@ import {
   etcdBusyError,
   etcdPermissionError,
   etcdReplyLimitError,
+  etcdSlowError,
   explainEtcdConnectionError,
   MAX_ETCD_REPLY_BYTES,
   noLeaderError,
@@ -46,7 +47,7 @@ const KNOWN_REJECTIONS: readonly [RegExp, StoreFailure, message: string, fix?: s
 ];
 
 const NO_LEADER_PATTERN =
-  /no leader|leader changed|raft.*(dropped|stopped)|etcdserver: (request timed out|server stopped|not healthy)/;
+  /no leader|leader changed|raft.*(dropped|stopped)|etcdserver: (server stopped|not healthy)/;
 
 /**
  * Converts any error from etcd's v3 API into a `StoreError`. It matches error texts, since the libraries offer no
@@ -62,6 +63,7 @@ export function explainV3Error(endpoint: string, error: unknown): StoreError {
   if (/Received message (larger than max|that decompresses)/.test(text)) {
     return etcdReplyLimitError(endpoint, `is larger than ${MAX_ETCD_REPLY_BYTES / MIB} MiB`, error);
   }
+  if (/etcdserver: request timed out/.test(text)) return etcdSlowError(endpoint, error);
   if (NO_LEADER_PATTERN.test(text)) return noLeaderError(endpoint, error);
   if (/too many requests|HTTP status code 429/i.test(text)) return etcdBusyError(endpoint, error);
   if (/permission denied/.test(text)) return etcdPermissionError(endpoint, error);

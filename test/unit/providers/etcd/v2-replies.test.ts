@@ -32,3 +32,9 @@ it('reports a missing leader if etcd says so', () => {
     expect.objectContaining({ failure: 'no-leader' }),
   );
 });
+
+it('names a slow disk if the request timed out in etcd', () => {
+  expect(parse(500, internalError('etcdserver: request timed out'))).toThrow(
+    expect.objectContaining({ fix: expect.stringContaining('slow disk'), transient: true }),
+  );
+});
