@@ -158,6 +158,7 @@ describe.each([
       prepared: true,
       shortestTtl: expect.closeTo(2100, -2),
       upgraded: 1,
+      excluded: [],
       nodes: [
         { ...expectedNode(21), state: 'copied' },
         { ...expectedNode(23), state: 'copied' },
@@ -172,6 +173,24 @@ describe.each([
     ]) {
       expect(text.stdout).toContain(message);
     }
+  });
+
+  it('names the nodes that the config excludes, before the step that upgrades flanneld', async () => {
+    expect((await migrate('--cutover')).stdout).not.toContain('excludes');
+    await source.put(
+      CONFIG,
+      JSON.stringify({ ...JSON.parse(CONFIG_VALUE), SubnetMin: '10.244.22.0' }),
+    );
+    const warning = /excludes 1 node: 10\.244\.21\.0\/24 \(10\.1\.10\.21\)\..*\n.*Upgrade flanneld/;
+    expect((await migrate('--cutover')).stdout).toMatch(warning);
+
+    await migrate('--yes');
+    expect(await migrate('--cutover')).toEndWith(0, { stdout: warning });
+    const { excluded } = JSON.parse((await migrate('--cutover', '-o', 'json')).stdout);
+    expect(excluded).toEqual(['10.244.21.0/24']);
+
+    await target.put(subnet(21), nodeValue(21), 86_400);
+    expect((await migrate('--cutover')).stdout).not.toContain('excludes');
   });
 
   it('retires the old store with a backup, and only once no node uses it', async () => {

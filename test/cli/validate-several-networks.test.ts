@@ -44,8 +44,12 @@ it.each([
   ['the other network overlaps this one', 'a.json wide.json', BOTH_SUBNETS, 1],
 ])('keeps the error if %s', async (_, files, subnets, errorCount) => {
   const result = await validate(files, subnets);
-  expect(result).toEndWith(3, { stdout: [HINT] });
+  expect(result).toEndWith(3, { stdout: [HINT, `--ignore ${RULE}`] });
   expect(result.stdout.split(`[${RULE}]`)).toHaveLength(errorCount + 1);
+});
+
+it('passes with the flag that it names, if only one network has a BIG-IP', async () => {
+  expect(await validate(`setup.sh --ignore ${RULE}`, '10.70.200.0/24')).toEndWith(0);
 });
 
 it.each(['a.json', 'a.json map.json'])('gives no hint for the one network of %s', async (files) => {

@@ -102,7 +102,7 @@ it.each([
       true,
     ),
   ],
-  ['migrate --cutover', cutoverToJson({ ...CUTOVER, nodes: [NODE] })],
+  ['migrate --cutover', cutoverToJson({ ...CUTOVER, nodes: [NODE], excluded: [] })],
   [
     'list --watch',
     formatListChangesAsJsonLines(diffLeaseListings(null, LISTED), String)

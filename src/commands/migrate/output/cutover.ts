@@ -1,9 +1,11 @@
+import { describeLease } from '../../../core/leases/rules.ts';
 import { type Advice, advise, citeCommand, ifSiteFile } from '../../../core/model/advice.ts';
 import type { CutoverNode, CutoverStatus } from '../../../core/plan/etcd/migrate.ts';
 import type { AdviceStyle } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
 import { wrapAfterLabel } from '../../../io/output/terminal/width.ts';
-import { formatSecondsAsDuration } from '../../../util/wording.ts';
+import { formatSubnet } from '../../../util/net/address.ts';
+import { formatSecondsAsDuration, pluralize } from '../../../util/wording.ts';
 
 const FLANNEL_RELEASES_BY_API: Record<'v2' | 'v3', string> = {
   v2: 'flannel up to v0.17',
@@ -46,6 +48,7 @@ function listCutoverSteps({
   from,
   to,
   isPrepared,
+  excluded,
   shortest: shortestTtl,
 }: CutoverStatus): Advice[] {
   const migrateCommand = citeCommand('migrate', '--from', from, '--to', to);
@@ -53,9 +56,11 @@ function listCutoverSteps({
     shortestTtl === null
       ? 'All nodes have been migrated.'
       : `The first copied lease expires in ${formatSecondsAsDuration(shortestTtl)}.`;
+  const exclusion = `The network config excludes ${pluralize(excluded.length, 'node')}: ${excluded.map(describeLease).join(', ')}. An upgrade restarts flanneld, which would cut off such a node's pods. First include the node in the config of the ${to} store, or drain it.`;
   return [
     `Do not add nodes until the migration is complete. flanneld on ${from} and flanneld on ${to} cannot see each other's leases, and may allocate the same subnet.`,
     advise`Run ${migrateCommand} ${isPrepared ? '' : 'now, and '}again before each batch. The command copies renewed leases and skips migrated nodes.`,
+    ...(excluded.length > 0 ? [exclusion] : []),
     `Upgrade flanneld (${FLANNEL_RELEASES_BY_API[from]} -> ${FLANNEL_RELEASES_BY_API[to]}) in batches, starting with the node that has the shortest TTL. ${deadline} A copied lease expires together with its original, after at most 24 hours.`,
     advise`After each batch, run ${citeCommand('list', '--etcd-api', to)} and check that each node has the same subnet as before.`,
     advise`When every node has been migrated, set \`etcd.api: ${to}\` in the site file, ${ifSiteFile(advise`and run ${citeCommand('diff')}`, 'if you have one')}.`,
@@ -71,6 +76,7 @@ export function cutoverToJson({
   isPrepared,
   shortest,
   nodes,
+  excluded,
 }: CutoverStatus): unknown {
   return {
     from,
@@ -79,6 +85,7 @@ export function cutoverToJson({
     prepared: isPrepared,
     shortestTtl: shortest,
     upgraded: countUpgradedNodes(nodes),
+    excluded: excluded.flatMap(({ subnets }) => subnets.slice(0, 1).map(formatSubnet)),
     nodes: nodes.map(({ publicIP, subnet, state, ttl }) => ({ publicIP, subnet, state, ttl })),
   };
 }

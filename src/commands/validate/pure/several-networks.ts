@@ -6,7 +6,7 @@ import type { CheckedDocument } from '../../../core/validate/document.ts';
 import { type Subnet, sameSubnet, subnetContains } from '../../../util/net/address.ts';
 
 const FIX =
-  'These configs have several networks. Give each network its subnet with --bigip-subnet.';
+  'These configs have several networks. Give each network its subnet with --bigip-subnet. If a network has no BIG-IP, pass --ignore bigip-outside-network, which also hides a mistyped subnet.';
 
 /** Drops `bigip-outside-network` for a subnet of another network, if the config has a subnet of its own. */
 export function matchSubnetsToNetworks<F extends Pick<CheckedDocument, 'configs' | 'findings'>>(

@@ -5,8 +5,9 @@
 
 import { formatSubnet } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { listMisfits } from '../../flannel/allocation.ts';
 import { describeConfigLimit, isRejectedByFlannel } from '../../flannel/exceeded-limits.ts';
-import { ipv4Subnet, isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
+import { ipv4Subnet, isNodeLease, isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { formatLeaseArgument } from '../../leases/rules.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
@@ -201,6 +202,8 @@ export interface CutoverStatus {
   readonly prefix: string;
   /** The nodes, sorted by remaining TTL. Upgraded nodes come last. */
   readonly nodes: readonly CutoverNode[];
+  /** The leases of the nodes that are not upgraded yet, and that the network config excludes. */
+  readonly excluded: readonly Lease[];
   /** Whether the new store has the config and a lease for every node. */
   readonly isPrepared: boolean;
   /** The shortest remaining TTL in seconds among the nodes that are not upgraded yet. Null if there is none. */
@@ -238,6 +241,11 @@ export function assessCutover(
   });
 
   const pendingNodes = nodes.filter(({ state }) => state !== 'upgraded');
+  const pendingSubnets = new Set(pendingNodes.map(({ subnet }) => subnet));
+  const pendingLeases = from.live.leases.filter(({ subnets }) =>
+    subnets.some((subnet) => pendingSubnets.has(formatSubnet(subnet))),
+  );
+  const config = to.live.config ?? from.live.config;
   const pendingTtls = pendingNodes.map(({ ttl }) => ttl).filter((ttl) => ttl !== null);
   return {
     from: from.api,
@@ -248,6 +256,7 @@ export function assessCutover(
         Number(a.state === 'upgraded') - Number(b.state === 'upgraded') ||
         (a.ttl ?? 0) - (b.ttl ?? 0),
     ),
+    excluded: config ? listMisfits(pendingLeases, config) : [],
     isPrepared:
       to.live.snapshot.config !== null && pendingNodes.every(({ state }) => state === 'copied'),
     shortest: pendingTtls.length === 0 ? null : Math.min(...pendingTtls),

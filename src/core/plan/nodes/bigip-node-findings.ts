@@ -38,10 +38,8 @@ export function reportSharedTunnelMac(
   otherNode: string,
 ): Finding {
   const message = `The tunnel of ${name} has MAC ${mac}, which ${otherNode} also uses. Nodes can send traffic to only one of them.`;
-  return {
-    ...liveError('vtep-mac-shared', name, message, adviseRecreatingTunnel(name)),
-    leavesOut: true,
-  };
+  const fix = advise`Is the Node ${otherNode} left over from this BIG-IP, for example from its former address? If so, delete that Node, and then restart flanneld on every node. If it is another host, the MAC has to change. ${adviseRecreatingTunnel(name)}`;
+  return { ...liveError('vtep-mac-shared', name, message, fix), leavesOut: true };
 }
 
 /** Creates the error for a BIG-IP whose Node cannot be written because its tunnel's MAC is unknown. */

@@ -83,6 +83,7 @@ describe('on a narrow terminal', () => {
       to: 'v3',
       prefix: '/p',
       nodes: [],
+      excluded: [],
       isPrepared: true,
       shortest: null,
     } as const;
