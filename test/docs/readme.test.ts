@@ -4,7 +4,7 @@ import path from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { EXECUTABLE, temporaryFolder } from '../support/cli/process.ts';
-import { openTerminalWithCommand } from '../support/cli/terminal.ts';
+import { openTerminalWithCommand, type Terminal } from '../support/cli/terminal.ts';
 import { packNpmTarball } from '../support/npm-tarball.ts';
 import { callsIn } from './command-lines.ts';
 import { readPage } from './markdown.ts';
@@ -15,6 +15,22 @@ const FENCES = readPage('README.md')
 const SCRIPTS = FENCES.filter(({ info }) => info === 'sh').map(({ text }) => text);
 const findScript = (part: string) => SCRIPTS.find((text) => text.includes(part)) ?? '';
 const EXAMPLE = findScript('flannel-bigip add');
+
+/** Answers the prompts of the example, and waits for the result of each command. Returns the offset after the last one. */
+async function followExample(terminal: Terminal, start = 0): Promise<number> {
+  let offset = await terminal.waitForText('Apply these changes?', start);
+  terminal.sendKeys('y\r');
+  for (const text of [
+    'Applied and verified: 2 changes.',
+    'IN RANGE',
+    'No changes.',
+    'Apply these changes?',
+  ])
+    offset = await terminal.waitForText(text, offset);
+  terminal.sendKeys('y\r');
+  offset = await terminal.waitForText('and verified: 1 change.', offset);
+  return terminal.waitForText('all valid', offset);
+}
 
 /** Runs a block with `sh` in a copy of the clone's examples. */
 function pasteIntoShell(script: string) {
@@ -31,7 +47,7 @@ it("the README's first example is add, whose output it shows, and whose rollback
   cpSync('examples/quick-start/store.json', path.join(folder, 'store.json'));
   const env = { ETCDCTL_ENDPOINTS: 'file:store.json', XDG_STATE_HOME: folder };
   const run = (...args: string[]) => runCliFast(args, { cwd: folder, env });
-  const [add = [], diff = [], list = []] = callsIn(EXAMPLE);
+  const [add = [], list = [], diff = []] = callsIn(EXAMPLE);
   expect(SCRIPTS.flatMap((script) => callsIn(script))[0]).toEqual(add);
 
   const { stdout, stderr } = await run(...add, '--yes');
@@ -48,10 +64,16 @@ it("the README's first example is add, whose output it shows, and whose rollback
   expect((await run(...list)).stdout).not.toMatch(reservation);
 });
 
-it("the README's line for CI passes", async () => {
-  const { terminal } = pasteIntoShell(findScript('flannel-bigip validate'));
-  await terminal.waitForText('all valid');
-  expect(await terminal.ended).toMatchObject({ code: 0 });
+it("the README's first screen has the commands of the original job", () => {
+  const firstScreen = readFileSync('README.md', 'utf8').split('\n').slice(0, 35).join('\n');
+  expect(callsIn(EXAMPLE).map(([name]) => name)).toEqual([
+    'add',
+    'list',
+    'diff',
+    'remove',
+    'validate',
+  ]);
+  expect(firstScreen).toContain(EXAMPLE);
 });
 
 it("the README's line with --live checks the example's nodes", async () => {
@@ -105,10 +127,7 @@ it("the README's flannel example runs from the npm tarball, installed outside th
   };
   const terminal = openTerminalWithCommand(['sh', '-c', EXAMPLE], installedPackage, { env });
 
-  let offset = await terminal.waitForText('Apply these changes?');
-  terminal.sendKeys('y\r');
-  offset = await terminal.waitForText('Applied and verified: 2 changes.', offset);
-  await terminal.waitForText('IN RANGE', offset);
+  await followExample(terminal);
   expect(await terminal.ended).toMatchObject({ code: 0 });
 });
 
@@ -123,7 +142,7 @@ it.each([
   "the README's flannel example can be pasted twice into %s, and leaves the shell and the state folder unchanged",
   async (shell, noStartupFilesFlag) => {
     const clone = temporaryFolder();
-    cpSync('examples/quick-start', path.join(clone, 'examples/quick-start'), { recursive: true });
+    cpSync('examples', path.join(clone, 'examples'), { recursive: true });
     const home = temporaryFolder();
     symlinkSync(EXECUTABLE, path.join(home, 'flannel-bigip'));
     const shellPrompt = 'ready>';
@@ -144,10 +163,7 @@ it.each([
     let offset = await terminal.waitForText(shellPrompt);
     for (let paste = 1; paste <= 2; paste++) {
       terminal.sendKeys(EXAMPLE.replaceAll('\n', '\r'));
-      offset = await terminal.waitForText('Apply these changes?', offset);
-      terminal.sendKeys('y\r');
-      offset = await terminal.waitForText('Applied and verified: 2 changes.', offset);
-      offset = await terminal.waitForText('IN RANGE', offset);
+      offset = await followExample(terminal, offset);
       offset = await terminal.waitForText(shellPrompt, offset);
     }
 
