@@ -193,6 +193,19 @@ describe.each([
     expect((await migrate('--cutover')).stdout).not.toContain('excludes');
   });
 
+  it('can continue after an excluded node was included in both stores, as advised', async () => {
+    await source.put(
+      CONFIG,
+      JSON.stringify({ ...JSON.parse(CONFIG_VALUE), SubnetMin: '10.244.22.0' }),
+    );
+    await migrate('--yes');
+    expect((await migrate('--cutover')).stdout).toContain('the same config in both stores');
+
+    for (const store of [source, target]) await store.put(CONFIG, CONFIG_VALUE);
+    expect(await migrate('--yes')).toEndWith(0);
+    expect((await migrate('--cutover')).stdout).not.toContain('excludes');
+  });
+
   it('retires the old store with a backup, and only once no node uses it', async () => {
     await migrate('--yes');
     const before = await source.all();

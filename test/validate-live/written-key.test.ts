@@ -16,7 +16,13 @@ describe('a text that writes its config only under another prefix', () => {
     ['guide.md', guide(set(OTHER_KEY))],
     ['guide.md', guide(set(`"${OTHER_KEY}"`))],
     ['guide.md', guide(`etcdctl --endpoints a \\\n  set ${OTHER_KEY} \\\n  '${WIDE_CONFIG}'`)],
-    ['guide.md', `${guide(set(OTHER_KEY))}The default key is ${CONFIG_KEY}.\n`],
+    ['guide.md', guide(`etcdctl set \\\n  ${OTHER_KEY} '${WIDE_CONFIG}'`)],
+    ['guide.md', guide(set(OTHER_KEY), `etcdctl get ${OTHER_KEY}`, WIDE_CONFIG)],
+    ['guide.md', guide(set(OTHER_KEY), 'kubectl config set a b --kubeconfig $HOME/.kube/config')],
+    [
+      'setup.sh',
+      script(set(OTHER_KEY), `echo "Default: ${set(CONFIG_KEY).replaceAll('"', '\\"')}"`),
+    ],
     ['setup.sh.j2', `${set(OTHER_KEY)}\n`],
     ['setup.sh', script(`echo "${set(OTHER_KEY).replaceAll('"', '\\"')}" | ssh etcd sh`)],
     ['tasks.yaml', argv(OTHER_KEY, WIDE_CONFIG)],
@@ -38,7 +44,9 @@ describe('a text that writes its config only under another prefix', () => {
     [[set(OTHER_KEY, config), set('{{ prefix }}/config', config)]],
     [[set(OTHER_KEY, config), `etcdctl set ${CONFIG_KEY} < net-conf.json`]],
     [[set(OTHER_KEY, config), `curl $URL/v2/keys${CONFIG_KEY} -XPUT -d value@net-conf.json`]],
-    [[set(OTHER_KEY, config), config]],
+    [[set(OTHER_KEY, config), `etcdctl put --endpoints=$E \\\n  ${CONFIG_KEY} < net-conf.json`]],
+    [[set(OTHER_KEY, config), 'etcdctl set $FLANNEL_ETCD_PREFIX/config < net-conf.json']],
+    [[`Now put this into /etc/flannel/config\n${config}`]],
   ])('differs from a page that may write the default prefix: %j', async (lines) => {
     const { validate } = createWorkspace({ ...HEALTHY, file: guide(...lines) }, 'guide.md');
     expect(await validate(SUBNET)).toMatchObject({ code: 0, rules: [] });

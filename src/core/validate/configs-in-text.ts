@@ -26,8 +26,9 @@ const NETWORK_CONFIG_KEY = /^(?:Network|Subnet(?:Len|Min|Max)|Backend|EnableIPv[
 const CONFIG_INTRODUCTION =
   /(?:\b(?:set|put|mk|update)\b[^\n{]*\/config\\?["']?(?:\s|\\\r?\n)+|net-conf\.json=)(?<quote>\\?["'])?\s*$/;
 
-/** Matches the key at the end of an introduction. A key that is only partly in quotes keeps its quote, and so counts as unknown. */
-const INTRODUCED_KEY = /\s(\\?["']|)(?<key>\S+\/config)\1[\s\\"']*$/;
+/** Matches the key at the end of an etcdctl write. A key that is only partly in quotes keeps its quote, and so counts as unknown. */
+const WRITTEN_KEY =
+  /etcdctl.*\s(?:set|put|mk|update)\s(?:.*\s)?(\\?["']|)(?<key>\S+\/config)\1[\s\\"']*$/i;
 
 /**
  * How many characters before a JSON object are searched for a command that writes it, such as
@@ -72,7 +73,7 @@ export function findNetworkConfigsInText(
       objectEnd ?? Math.min(limit, findArgumentEnd(text, start, introduction?.groups?.['quote']));
 
     const excerpt = decodeJson(text, { start, end }, backslashes !== '');
-    const key = INTRODUCED_KEY.exec(introduction?.[0] ?? '')?.groups?.['key'];
+    const key = WRITTEN_KEY.exec(precedingText.replace(/\\\r?\n/g, ' '))?.groups?.['key'];
     configs.push({ excerpt, key, isIdentifiedByContext: introduction !== null, isInComment });
   }
   return configs;

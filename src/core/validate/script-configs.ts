@@ -47,9 +47,8 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
-/** Matches a write to the default key whose value the search for JSON objects may not see. */
-const DEFAULT_KEY_WRITE =
-  /(?:\b(?:set|put|mk|update)\s\S{0,3}|\/v2\/keys\/)coreos\.com\/network\/config/;
+/** Matches the default key, or an argument of etcdctl that may be that key. The search for JSON objects may miss a write to either. */
+const POSSIBLE_DEFAULT_KEY = /coreos\.com\/network\/config|etcdctl.{0,200}[$}]\S{0,99}\/config/;
 
 /** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
 const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;
@@ -125,11 +124,10 @@ export function listConfigKeys(
     .flatMap(({ writes }) => writes)
     .filter((write) => write.leaseName === null && isForFlannel(write));
   const scriptKeys = [...configWrites.map(({ key }) => key), ...otherKeys];
-  const textKeys = configs.filter(({ doubt }) => doubt !== 'comment').map(({ key }) => key);
-  // Without a write that the shell parser has read, nothing tells where a config without a key goes.
-  const mayMissWrite = () => textKeys.includes(undefined) || DEFAULT_KEY_WRITE.test(fileText);
-  if (scriptKeys.length === 0 && mayMissWrite()) return [];
-  return [...new Set([...scriptKeys, ...textKeys.filter((key) => key !== undefined)])];
+  if (scriptKeys.length > 0 || POSSIBLE_DEFAULT_KEY.test(fileText)) return [...new Set(scriptKeys)];
+
+  const activeConfigs = configs.filter(({ doubt }) => doubt !== 'comment');
+  return [...new Set(activeConfigs.flatMap(({ key }) => key ?? []))];
 }
 
 function isForFlannel(write: EtcdWrite): boolean {

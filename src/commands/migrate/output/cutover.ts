@@ -56,7 +56,7 @@ function listCutoverSteps({
     shortestTtl === null
       ? 'All nodes have been migrated.'
       : `The first copied lease expires in ${formatSecondsAsDuration(shortestTtl)}.`;
-  const exclusion = `The network config excludes ${pluralize(excluded.length, 'node')}: ${excluded.map(describeLease).join(', ')}. An upgrade restarts flanneld, which would cut off such a node's pods. First include the node in the config of the ${to} store, or drain it.`;
+  const exclusion = `The network config excludes ${pluralize(excluded.length, 'node')}: ${excluded.map(describeLease).join(', ')}. An upgrade restarts flanneld, which would cut off such a node's pods. First include the node in the range, with the same config in both stores, or drain it.`;
   return [
     `Do not add nodes until the migration is complete. flanneld on ${from} and flanneld on ${to} cannot see each other's leases, and may allocate the same subnet.`,
     advise`Run ${migrateCommand} ${isPrepared ? '' : 'now, and '}again before each batch. The command copies renewed leases and skips migrated nodes.`,
