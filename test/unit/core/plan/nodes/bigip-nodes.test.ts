@@ -206,9 +206,11 @@ describe('the placeholder Node of a BIG-IP', () => {
       rules: ['error vtep-mac-shared'],
       fixes: [expect.stringContaining('flannel-bigip remove bigip-1 --only bigip-1`, then')],
     });
-    expect(rendered(plan([machine(11), twin])).fixes[0]).toMatch(
-      /^Is the Node \S+ left over from this BIG-IP.*delete that Node, and then restart flanneld.*Recreate/,
-    );
+    const leftoverNodeFirst =
+      /^Is the Node \S+ left over from this BIG-IP.*delete that Node, and then restart flanneld.*Recreate/;
+    expect(rendered(plan([machine(11), twin]))).toMatchObject({
+      fixes: [expect.stringMatching(leftoverNodeFirst)],
+    });
   });
 
   it('does not get the MAC that the other unit of a pair got in the same run', () => {
