@@ -21,7 +21,7 @@ import {
   type Subnet,
 } from '../../../util/net/address.ts';
 import { createRefusal } from './refusal.ts';
-import type { AddRequest } from './request.ts';
+import type { AddRequest, ConfigFile } from './request.ts';
 
 const NO_WORKING_SUBNET = 'The network has no free subnet above or below the subnets of all nodes.';
 const NONE_OUTSIDE_FILE = "No subnet is free outside the file's allocation range.";
@@ -48,7 +48,7 @@ export function chooseSubnet(
     return formatSubnet(clearHostBits({ family: 4, base: selfAddress, length: range.subnetLen }));
   }
 
-  const freeSubnet = (configFile ? proposeSubnetOutsideRange : proposeFreeSubnet)(range, leases);
+  const freeSubnet = proposeSubnet(range, leases, configFile);
   if (freeSubnet !== null && (keepRange || canExclude(freeSubnet, range, leases)))
     return formatSubnet(freeSubnet);
   if (configFile) return createRefusal('range-includes-bigip', NONE_OUTSIDE_FILE, NARROW_FILE);
@@ -69,6 +69,15 @@ export function findLeasedSubnet(publicIP: string, leases: readonly Lease[]): Su
   );
 }
 
+/** The range of a file is never adjusted, so a subnet for it must already lie outside that range. */
+function proposeSubnet(
+  range: AllocationRange,
+  leases: readonly Lease[],
+  configFile: ConfigFile | undefined,
+): Subnet | null {
+  return configFile ? proposeSubnetOutsideRange(range, leases) : proposeFreeSubnet(range, leases);
+}
+
 /** Follows `suggestWorkingSubnet` if the tunnel may already have a self IP. */
 export const NEW_SELF_IP_ADVICE = 'The tunnel then needs a self IP in that subnet.';
 
@@ -78,7 +87,7 @@ export function suggestWorkingSubnet(
   leases: readonly Lease[],
   { configFile }: AddRequest,
 ): string {
-  const subnet = (configFile ? proposeSubnetOutsideRange : proposeFreeSubnet)(range, leases);
+  const subnet = proposeSubnet(range, leases, configFile);
   if (subnet === null && configFile) return `${NONE_OUTSIDE_FILE} ${NARROW_FILE}`;
   if (subnet === null) return `${NO_WORKING_SUBNET} ${ENLARGE_NETWORK}`;
   return canExclude(subnet, range, leases)
