@@ -67,7 +67,7 @@ try {
     await showTunnel(createFolder('tunnel'), await trackServer(simulators.startBigIp()));
   }
 
-  printComment('Next, run `npm install -g .`, and choose a path under "Get started" in README.md.');
+  printComment('Next, run `npm install -g .`, and try the first example in README.md.');
 } finally {
   await Promise.all(servers.map((server) => server.stop()));
   rmSync(demoFolder, { recursive: true, force: true });
