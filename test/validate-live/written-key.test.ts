@@ -19,6 +19,9 @@ describe('a text that writes its config only under another prefix', () => {
     ['guide.md', guide(`etcdctl set \\\n  ${OTHER_KEY} '${WIDE_CONFIG}'`)],
     ['guide.md', guide(set(OTHER_KEY), `etcdctl get ${OTHER_KEY}`, WIDE_CONFIG)],
     ['guide.md', guide(set(OTHER_KEY), 'kubectl config set a b --kubeconfig $HOME/.kube/config')],
+    ['guide.md', guide(set(OTHER_KEY).replace('set', '--ca-file=$K8S/config/ca.pem set'))],
+    ['guide.md', guide(set(OTHER_KEY), 'etcdctl --ca-file $K8S/config.d/ca.pem ls /pods')],
+    ['guide.md', guide(set(OTHER_KEY)) + guide('{"Network":"10.0.0.0/8"}')],
     [
       'setup.sh',
       script(set(OTHER_KEY), `echo "Default: ${set(CONFIG_KEY).replaceAll('"', '\\"')}"`),
@@ -46,6 +49,10 @@ describe('a text that writes its config only under another prefix', () => {
     [[set(OTHER_KEY, config), `curl $URL/v2/keys${CONFIG_KEY} -XPUT -d value@net-conf.json`]],
     [[set(OTHER_KEY, config), `etcdctl put --endpoints=$E \\\n  ${CONFIG_KEY} < net-conf.json`]],
     [[set(OTHER_KEY, config), 'etcdctl set $FLANNEL_ETCD_PREFIX/config < net-conf.json']],
+    [[set(OTHER_KEY, config), 'etcdctl --endpoints a \\\n  set $PREFIX/config < net-conf.json']],
+    [[set(OTHER_KEY, config), set('$KEY', config)]],
+    [[set(OTHER_KEY, config), `curl -XPUT $URL/v2/keys$PREFIX/config -d value='${config}'`]],
+    [[set(OTHER_KEY, config), `CONFIG='${config}'`, 'etcdctl set "$KEY" "$CONFIG"']],
     [[`Now put this into /etc/flannel/config\n${config}`]],
   ])('differs from a page that may write the default prefix: %j', async (lines) => {
     const { validate } = createWorkspace({ ...HEALTHY, file: guide(...lines) }, 'guide.md');
@@ -76,6 +83,15 @@ coreos:
     const screen = await validate(cloudConfig('/clusters/a/network/config'), '/coreos.com/network');
     expect(screen.split('\n').at(-1)).toMatch(/under \/clusters\/a\/network\b.* not checked/);
     expect(screen).not.toContain('every node');
+  });
+
+  it('the last line does not deny a write that the check of the prefix has missed', async () => {
+    const otherWrite = `- shell: etcdctl set ${OTHER_KEY} < second.json\n`;
+    const file = argv(CONFIG_KEY, HEALTHY.config) + otherWrite;
+    const { run } = createWorkspace({ ...HEALTHY, file }, 'tasks.yaml');
+    const result = await run(`validate --live tasks.yaml ${SUBNET} --prefix /coreos.com/network`);
+    expect(result).toEndWith(0, { stdout: ['under /pods/second'] });
+    expect(result.stdout).not.toContain('only under');
   });
 
   it.each([

@@ -6,7 +6,7 @@ export interface ConfigInText {
   readonly excerpt: Excerpt;
   /** True if the preceding text, such as an `etcdctl put` command, shows that flannel will read the object. */
   readonly isIdentifiedByContext: boolean;
-  /** The etcd key in front of the object, as the text has it. */
+  /** The etcd key in front of the object, as the text has it. It is empty if the object may be written to an unknown key. */
   readonly key: string | undefined;
   readonly isInComment: boolean;
 }
@@ -73,7 +73,10 @@ export function findNetworkConfigsInText(
       objectEnd ?? Math.min(limit, findArgumentEnd(text, start, introduction?.groups?.['quote']));
 
     const excerpt = decodeJson(text, { start, end }, backslashes !== '');
-    const key = WRITTEN_KEY.exec(precedingText.replace(/\\\r?\n/g, ' '))?.groups?.['key'];
+    const writtenKey = WRITTEN_KEY.exec(precedingText.replace(/\\\r?\n/g, ' '))?.groups?.['key'];
+    // A config in quotes is passed to some command. One without quotes or a key is only shown, for example as output.
+    const isQuoted = /["']/.test(text.charAt(start - 1));
+    const key = writtenKey ?? (isQuoted ? '' : undefined);
     configs.push({ excerpt, key, isIdentifiedByContext: introduction !== null, isInComment });
   }
   return configs;

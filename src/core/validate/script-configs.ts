@@ -48,7 +48,8 @@ export interface ConfigText {
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
 /** Matches the default key, or an argument of etcdctl that may be that key. The search for JSON objects may miss a write to either. */
-const POSSIBLE_DEFAULT_KEY = /coreos\.com\/network\/config|etcdctl.{0,200}[$}]\S{0,99}\/config/;
+const POSSIBLE_DEFAULT_KEY =
+  /coreos\.com\/network\/config|etcdctl(?:\\\r?\n|.){0,200}[$}]\S{0,99}\/config(?![\w./-])/;
 
 /** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
 const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;

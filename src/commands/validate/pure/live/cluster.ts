@@ -25,7 +25,7 @@ export interface Cluster {
   readonly otherReservations: readonly Lease[];
   readonly readableReservations: readonly Lease[];
   readonly configCount: number;
-  /** The prefixes under which the file writes its configs, if the compared prefix is certainly none of them. */
+  /** The prefixes under which the file writes its configs, if no write to the compared prefix was found. */
   readonly uncheckedPrefixes: readonly string[];
   usesConfig(config: NetworkConfig): boolean;
 }

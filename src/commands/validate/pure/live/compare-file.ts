@@ -56,7 +56,7 @@ export function completeDocument(document: CheckedDocument, cluster?: Cluster): 
   if (findings.some(({ rule }) => rule === 'backend-differs'))
     notes.push('Before you write this file, check its changed backend, which can cut off pods.');
   const prefixes = cluster.uncheckedPrefixes.join(' and ');
-  const prefixNote = `This file was found to write its config only under ${prefixes}. The nodes there were not checked.`;
+  const prefixNote = `This file writes a config under ${prefixes}. The nodes there were not checked.`;
   if (prefixes !== '') notes.push(prefixNote);
   return { ...document, uncheckedParts, findings, notes };
 }
