@@ -14,7 +14,7 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
-import { describeRequiredRestarts } from '../core/plan/etcd/restart.ts';
+import { adviseOnRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
 import { addCutOffWarnings, listPromptWarnings } from '../core/plan/lease-warnings.ts';
@@ -426,7 +426,7 @@ class JobRun {
     const restarts =
       writeError instanceof WriteConflictError
         ? []
-        : describeRequiredRestarts(report.observed, result.written, nodeLeases);
+        : adviseOnRestarts(report.observed, result.written, nodeLeases);
     const otherSteps =
       writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
     if (otherSteps.length > 0) {

@@ -1,7 +1,7 @@
 import { isReadableLease } from '../../../core/flannel/lease.ts';
 import type { ObservedState, WriteResult } from '../../../core/model/state.ts';
 import {
-  describeRequiredRestarts,
+  adviseOnRestarts,
   needsRestart,
   warnOfExcludedNodes,
 } from '../../../core/plan/etcd/restart.ts';
@@ -21,7 +21,7 @@ export function describeClosingRow(
     return `${result} Scroll up, and read the whole output before you start step 1.`;
 
   const nodeLeases = listKnownNodeLeases(observed, site);
-  if (describeRequiredRestarts(observed, written, nodeLeases).length === 0)
+  if (adviseOnRestarts(observed, written, nodeLeases).length === 0)
     return `${result} Now check the BIG-IP's tunnel (step 1).`;
   const configChanges = written.map(({ change }) => change).filter(({ kind }) => kind === 'config');
   if (configChanges.some((change) => !needsRestart(change, keys, nodeLeases)))

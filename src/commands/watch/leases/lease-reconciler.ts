@@ -3,7 +3,7 @@ import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { addWatchHistory } from '../../../core/model/state.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
-import { describeRequiredRestarts } from '../../../core/plan/etcd/restart.ts';
+import { adviseOnRestarts } from '../../../core/plan/etcd/restart.ts';
 import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
 import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
@@ -101,7 +101,7 @@ async function restoreLease(
   if (written !== null && written.length > 0) {
     service.leaseRestores.record(bigip);
     const nodeLeases = listKnownNodeLeases(observed);
-    for (const restartNote of describeRequiredRestarts(observed, written, nodeLeases)) {
+    for (const restartNote of adviseOnRestarts(observed, written, nodeLeases)) {
       service.conditions.log('warn', restartNote);
     }
   }

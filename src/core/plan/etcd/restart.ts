@@ -163,7 +163,7 @@ export function checkGbpChange(changes: readonly Change[], { etcd }: ObservedSta
 }
 
 /** Returns the instruction to restart flanneld if the completed writes to etcd require it, or else a warning about excluded nodes. */
-export function describeRequiredRestarts(
+export function adviseOnRestarts(
   { etcd }: ObservedState,
   results: readonly WriteResult[],
   nodeLeases: readonly Lease[],
