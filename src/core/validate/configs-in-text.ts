@@ -73,13 +73,16 @@ export function findNetworkConfigsInText(
       objectEnd ?? Math.min(limit, findArgumentEnd(text, start, introduction?.groups?.['quote']));
 
     const excerpt = decodeJson(text, { start, end }, backslashes !== '');
-    const writtenKey = WRITTEN_KEY.exec(precedingText.replace(/\\\r?\n/g, ' '))?.groups?.['key'];
-    // A config in quotes is passed to some command. One without quotes or a key is only shown, for example as output.
-    const isQuoted = /["']/.test(text.charAt(start - 1));
-    const key = writtenKey ?? (isQuoted ? '' : undefined);
+    const key = findWrittenKey(precedingText);
     configs.push({ excerpt, key, isIdentifiedByContext: introduction !== null, isInComment });
   }
   return configs;
+}
+
+/** A config in quotes is passed to some command, even if its key is unknown. One without quotes or a key is taken for sample output. */
+function findWrittenKey(precedingText: string): ConfigInText['key'] {
+  const key = WRITTEN_KEY.exec(precedingText.replace(/\\\r?\n/g, ' '))?.groups?.['key'];
+  return key ?? (/["']$/.test(precedingText) ? '' : undefined);
 }
 
 /** @param isEscaped true if the JSON is in a double-quoted string of the shell or of a language such as Terraform */
