@@ -21,6 +21,9 @@ describe('a text that writes its config only under another prefix', () => {
     ['guide.md', guide(set(OTHER_KEY), 'kubectl config set a b --kubeconfig $HOME/.kube/config')],
     ['guide.md', guide(set(OTHER_KEY).replace('set', '--ca-file=$K8S/config/ca.pem set'))],
     ['guide.md', guide(set(OTHER_KEY), 'etcdctl --ca-file $K8S/config.d/ca.pem ls /pods')],
+    ['guide.md', guide('export ETCDCTL_ENDPOINTS=$ETCD', set(OTHER_KEY), 'etcdctl get "$KEY"')],
+    ['guide.md', guide(set(OTHER_KEY), `curl $URL/v2/keys${OTHER_KEY}`)],
+    ['guide.md', guide(set(OTHER_KEY), 'etcdctl set /pods/owner "$USER"')],
     ['guide.md', guide(set(OTHER_KEY)) + guide('{"Network":"10.0.0.0/8"}')],
     [
       'setup.sh',
@@ -53,9 +56,19 @@ describe('a text that writes its config only under another prefix', () => {
     [[set(OTHER_KEY, config), set('$KEY', config)]],
     [[set(OTHER_KEY, config), `curl -XPUT $URL/v2/keys$PREFIX/config -d value='${config}'`]],
     [[set(OTHER_KEY, config), `CONFIG='${config}'`, 'etcdctl set "$KEY" "$CONFIG"']],
+    [[set(OTHER_KEY, config), 'curl -XPUT $URL/v2/keys$PREFIX/config -d value@net-conf.json']],
+    [[set(OTHER_KEY, config), 'etcdctl set "$KEY" < flannel.json']],
+    [[set(OTHER_KEY, config), 'etcdctl put {{ key }} < flannel.json']],
+    [[set(OTHER_KEY, config), '$ETCDCTL set $PREFIX/config < net-conf.json']],
     [[`Now put this into /etc/flannel/config\n${config}`]],
   ])('differs from a page that may write the default prefix: %j', async (lines) => {
     const { validate } = createWorkspace({ ...HEALTHY, file: guide(...lines) }, 'guide.md');
+    expect(await validate(SUBNET)).toMatchObject({ code: 0, rules: [] });
+  });
+
+  it('differs from a playbook that also writes a config to an unknown key', async () => {
+    const file = argv(OTHER_KEY, config) + argv("'{{ key }}'", config);
+    const { validate } = createWorkspace({ ...HEALTHY, file }, 'tasks.yaml');
     expect(await validate(SUBNET)).toMatchObject({ code: 0, rules: [] });
   });
 });

@@ -298,11 +298,9 @@ function findConfigsInArray(items: readonly SourceNode[], scope: Scope): Embedde
     isDataEntry: false,
   };
   return items.flatMap((item, index) => {
-    const key = words[index - 1] ?? '';
-    if (!isEtcdWrite || !key.endsWith('/config'))
-      return findConfigsInValue(item, { ...itemScope, name: '' });
-    const configs = findConfigsInValue(item, { ...itemScope, name: 'net-conf.json' });
-    return configs.map((config) => ({ key, ...config }));
+    const key = isEtcdWrite ? words[index - 1] : undefined;
+    const name = key?.endsWith('/config') ? 'net-conf.json' : '';
+    return findConfigsInValue(item, { ...itemScope, name }).map((config) => ({ key, ...config }));
   });
 }
 

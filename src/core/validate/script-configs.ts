@@ -47,9 +47,9 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
-/** Matches the default key, or an argument of etcdctl that may be that key. The search for JSON objects may miss a write to either. */
-const POSSIBLE_DEFAULT_KEY =
-  /coreos\.com\/network\/config|etcdctl(?:\\\r?\n|.){0,200}[$}]\S{0,99}\/config(?![\w./-])/;
+/** Matches a request for a config with a variable prefix, or a write to a variable key. The search for JSON objects may miss either. */
+const VARIABLE_KEY =
+  /(?:etcdctl|\/v2\/keys)(?:\\\r?\n|.){0,200}(?:[$}]\S{0,99}\/config(?![\w./-])|\s(?:set|put|mk|update) +["']?[${])/i;
 
 /** Matches a placeholder of `printf`, or of its relatives in Terraform and Python. */
 const FORMAT_PLACEHOLDER = /%(?:\(\w+\))?[sdvq]/;
@@ -125,7 +125,9 @@ export function listConfigKeys(
     .flatMap(({ writes }) => writes)
     .filter((write) => write.leaseName === null && isForFlannel(write));
   const scriptKeys = [...configWrites.map(({ key }) => key), ...otherKeys];
-  if (scriptKeys.length > 0 || POSSIBLE_DEFAULT_KEY.test(fileText)) return [...new Set(scriptKeys)];
+  const mayUseDefaultKey =
+    fileText.includes('coreos.com/network/config') || VARIABLE_KEY.test(fileText);
+  if (scriptKeys.length > 0 || mayUseDefaultKey) return [...new Set(scriptKeys)];
 
   const activeConfigs = configs.filter(({ doubt }) => doubt !== 'comment');
   return [...new Set(activeConfigs.flatMap(({ key }) => key ?? []))];
