@@ -71,7 +71,7 @@ describe('a script that writes its config only under another prefix', () => {
   it("does not call another program's unknown config a network config", async () => {
     const { validate } = createScript([set(OTHER_KEY), 'etcdctl set /skydns/config "$DNS"']);
     expect((await validate(FLAGS)).problems.at(-1)?.message).toContain(
-      'writes a config only under /atomic.io/network and /skydns',
+      'writes a config under /atomic.io/network and /skydns. No write was found',
     );
   });
 
