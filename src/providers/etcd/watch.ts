@@ -54,11 +54,8 @@ export async function* watchStore(
       const isChanged = hasChanged(result, latestSnapshot);
       latestSnapshot = result;
       if (!isChanged) continue;
-      yield {
-        kind: 'changed',
-        snapshot: result,
-        isContinuation: isSameStoreLater(result, previous),
-      };
+      const isContinuation = isSameStoreLater(result, previous);
+      yield { kind: 'changed', snapshot: result, isContinuation };
     }
   } finally {
     finished.abort();
