@@ -285,8 +285,8 @@ function findNetConfPath(node: ObjectNode): string | null {
 }
 
 /**
- * Searches the items of an array for configs. If the array is an etcdctl command line, the item
- * after the key `.../config` is a config.
+ * Searches the items of an array for configs. If the array is an etcdctl command line, the item after the key `.../config` is a config.
+ * Any other config in that command line also gets the preceding item as its key, so that `{{ key }}` counts as an unknown key.
  */
 function findConfigsInArray(items: readonly SourceNode[], scope: Scope): EmbeddedConfig[] {
   const words = items.map((item) => (item.kind === 'string' ? String(item.value) : ''));

@@ -47,7 +47,7 @@ export interface ConfigText {
 /** Matches JSON with one of flannel's keys, because other programs also have an etcd key named `config`, or the brace of split JSON. */
 const FLANNEL_JSON = /^[\s‘’“”]*\{(?:$|.*?(?:Network|Subnet(?:Len|Min|Max)|Backend))/s;
 
-/** Matches a request for a config with a variable prefix, or a write to a variable key. The search for JSON objects may miss either. */
+/** Matches `$PREFIX/config` after `etcdctl` or `/v2/keys`, and a write such as `etcdctl set "$KEY"`. A template's `{{ }}` counts too. */
 const VARIABLE_KEY =
   /(?:etcdctl|\/v2\/keys)(?:\\\r?\n|.){0,200}(?:[$}]\S{0,99}\/config(?![\w./-])|\s(?:set|put|mk|update) +["']?[${])/i;
 
@@ -125,10 +125,10 @@ export function listConfigKeys(
     .flatMap(({ writes }) => writes)
     .filter((write) => write.leaseName === null && isForFlannel(write));
   const scriptKeys = [...configWrites.map(({ key }) => key), ...otherKeys];
-  const mayUseDefaultKey =
-    fileText.includes('coreos.com/network/config') || VARIABLE_KEY.test(fileText);
-  if (scriptKeys.length > 0 || mayUseDefaultKey) return [...new Set(scriptKeys)];
+  if (scriptKeys.length > 0) return [...new Set(scriptKeys)];
 
+  // The search for JSON objects can miss a write to the default key, and a variable may stand for that key.
+  if (fileText.includes('coreos.com/network/config') || VARIABLE_KEY.test(fileText)) return [];
   const activeConfigs = configs.filter(({ doubt }) => doubt !== 'comment');
   return [...new Set(activeConfigs.flatMap(({ key }) => key ?? []))];
 }

@@ -3,7 +3,7 @@ import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
 import { listOtherPrefixes } from '../../../../core/validate/config-keys.ts';
 import { formatShellOption } from '../../../../util/shell-quote.ts';
 
-/** Returns an error if every write of a network config that was found in a file has another prefix than the default one. */
+/** Returns an error if a file writes configs under known prefixes, and no write was found under the default prefix. */
 export function checkWritesToDefaultPrefix(configKeys: readonly string[]): FileFinding | null {
   const prefixes = listOtherPrefixes(configKeys, DEFAULT_ETCD_PREFIX);
   if (prefixes.length === 0) return null;
