@@ -1,11 +1,13 @@
 // How `add` selects the subnet, and what it does if no allocation range can exclude that subnet.
 
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { ENTER, type PromptResponse } from '../support/cli/prompts.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../support/sites.ts';
 import {
   BIGIP_FLAGS,
@@ -116,6 +118,24 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
         expect(await client.all()).toEqual({ ...NODES_ON_BOTH_SIDES, ...newKeys });
       },
     );
+
+    it('asks if the Nodes show that the leases without TTL on both sides are theirs', async () => {
+      const keys = {
+        [CONFIG_KEY]: permanent(WIDE_CONFIG),
+        [leaseKey(97)]: permanent(nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44')),
+        [leaseKey(103)]: permanent(nodeLease('10.1.10.152', '5a:7d:2e:91:0c:45')),
+      };
+      await client.fill(keys);
+      const server = await startApiServer([nodeObject(151), nodeObject(152)]);
+      onTestFinished(() => server.stop());
+
+      const result = await addInTerminal(
+        [SUBNET, '--kubeconfig', server.kubeconfig('admin')],
+        [[KEEP_RANGE_QUESTION, `y${ENTER}`], APPROVE],
+      );
+      expect(result).toEndWith(0);
+      expect(await client.all()).toEqual({ ...keys, ...BIGIP_LEASE });
+    });
 
     it.each([[['--yes']], [['--confirm', ETCD_PREFIX]], [['--dry-run']]])(
       'neither asks nor keeps the range with %j',

@@ -9,6 +9,7 @@ import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
 import { formatSubnet } from '../../../util/net/address.ts';
+import { assignReservationsToNodes } from '../../init/pure/existing/reservation-owners.ts';
 import { ETCD_API_PROMPT, FLANNEL_RELEASES } from '../../init/pure/questions/etcd-api-question.ts';
 import { findRouteDomainProblem, findSelfIpProblem } from '../../init/pure/self-ip-problems.ts';
 import {
@@ -62,7 +63,8 @@ export async function askOptionalValues(
   const draft = draftAddedSite(requestKeepingRange, etcd, nodes);
   if ('rule' in draft) return request;
   const { subnet } = draft.bigip.ipv4;
-  if (!isBetweenNodes(subnet, getIpv4Range(draft.site), etcd.value.keys.leases)) return request;
+  const leases = assignReservationsToNodes(etcd.value.keys, nodes).etcdState?.leases ?? [];
+  if (!isBetweenNodes(subnet, getIpv4Range(draft.site), leases)) return request;
 
   const explanation = `Nodes have subnets on both sides of ${formatSubnet(subnet)}, so flannel's allocation range cannot exclude it. That works as long as the BIG-IP's lease exists.`;
   writeWrapped(runtime.stderr, explanation, runtime.env);
