@@ -49,7 +49,15 @@ export function needsRestart(
 ): boolean {
   const { config } = store;
   if (config === null || !changesOnlyRange(change, store)) return true;
-  return nodes.filter(isReadableLease).some(({ value: { backendType, vni } }) => {
+  return filterLeasesWithOtherBackend(nodes, config).length > 0;
+}
+
+/** Selects the leases that show another backend type or VNI than a network config has. */
+export function filterLeasesWithOtherBackend(
+  leases: readonly Lease[],
+  config: NetworkConfig,
+): Lease[] {
+  return leases.filter(isReadableLease).filter(({ value: { backendType, vni } }) => {
     const hasOtherType = backendType !== null && backendType !== config.backendType.toLowerCase();
     return hasOtherType || (vni !== null && !matchesPublishedVni(config.vxlan.vni, vni));
   });

@@ -14,6 +14,7 @@ import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
 import { findNodeReservations } from '../nodes/node-reservations.ts';
+import { filterLeasesWithOtherBackend } from './restart.ts';
 
 /** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
 export function assessConfigRisks(
@@ -36,7 +37,9 @@ export function assessConfigRisks(
   }
 
   const messages =
-    current === null ? [] : describeTunnelChanges(current, desired, nodeLeases.length);
+    current === null
+      ? describeMismatchWithLeases(nodeLeases, desired)
+      : describeTunnelChanges(current, desired, nodeLeases.length);
   for (const message of messages) {
     risks.push({ ...configRisk, id: 'tunnel-settings-change', message });
   }
@@ -111,6 +114,17 @@ export function assessForeignLeaseRisks(
     const message = `Lease ${lease.name} has the public IP ${addressToString(publicIP)}, which belongs to no BIG-IP of site ${site.name}. If another site's BIG-IP holds the lease, that BIG-IP would no longer reach its pods. ${describeOtherClusterId(otherClusterId)}`;
     return [{ id: 'foreign-lease-changed', place: 'etcd', objects: [lease.object], message }];
   });
+}
+
+/** Without a valid config in etcd, only the leases that flanneld renews show the settings with which the nodes run. */
+function describeMismatchWithLeases(leases: readonly Lease[], desired: NetworkConfig): string[] {
+  const otherLeases = filterLeasesWithOtherBackend(leases.filter(isNodeLease), desired);
+  if (otherLeases.length === 0) return [];
+
+  const names = truncatedList(otherLeases.map(({ name }) => name));
+  return [
+    `The new network config has another backend or VNI than the leases of ${pluralize(otherLeases.length, 'running node')}: ${names}. When flanneld restarts on such a node, its pods can be cut off from every node and BIG-IP that still has the old settings.`,
+  ];
 }
 
 /** Describes changes of the backend, address family, VNI and VXLAN port, which must be identical on all nodes. */
