@@ -35,8 +35,8 @@ async function startCluster(keys: Keyspace = clusterKeys()): Promise<string[]> {
   ];
 }
 
-async function readLastRow(args: readonly string[]): Promise<string | undefined> {
-  const result = await runCliFast(args, TERMINAL);
+async function readLastRow(args: readonly string[], columns = 80): Promise<string | undefined> {
+  const result = await runCliFast(args, { ...TERMINAL, columns });
   expect(result).toEndWith(0);
   return result.stdout.split('\n').at(-2);
 }
@@ -93,8 +93,9 @@ describe('the closing row of add', () => {
   it('says that a repeated run changed nothing', async () => {
     const args = await startCluster();
     await runCliFast(args);
-    expect(await readLastRow(args)).toBe("No changes. Now check the BIG-IP's tunnel (step 1).");
-    expect(await readLastRow([...args, '--dry-run'])).not.toContain('step 1');
+    // With 80 columns, the result of such a run stays on the screen.
+    expect(await readLastRow(args, 60)).toBe("No changes. Now check the BIG-IP's tunnel (step 1).");
+    expect(await readLastRow([...args, '--dry-run'], 60)).not.toContain('step 1');
   });
 
   it.each([

@@ -356,12 +356,12 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       expect(result).toEndWith(64, { stderr: ['add requires --vtep-mac.', 'tmsh show'] });
     });
 
-    it('prints an init command whose site file has no drift', async () => {
+    it('advises no site file, but one that init imports afterwards has no drift', async () => {
       await client.fill(clusterKeys());
       const { stdout } = await add(SUBNET, ...BIGIP_FLAGS);
-      const [program, ...args] = /flannel-bigip init.*/.exec(stdout)?.[0].split(' ') ?? [];
-      expect([program, ...args.slice(0, 2)]).toEqual(['flannel-bigip', 'init', '--from-live']);
+      expect(stdout).not.toContain('flannel-bigip init');
 
+      const args = ['init', '--from-live', '--endpoints', etcd.endpoints.join(), '--etcd-api', api];
       expect(await runCliFast(args, { cwd: folder })).toEndWith(0);
       expect(await runCliFast(['diff'], { cwd: folder })).toEndWith(0, { stdout: ['No changes.'] });
     });

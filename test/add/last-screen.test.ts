@@ -67,8 +67,8 @@ describe('the remaining steps', () => {
   const RESTART_CIS = 'Restart F5 Container';
   const PINGS = ['Ping a pool', 'If that ping'];
   const PIN_MACS = "A node's next";
-  const CREATE_SITE_FILE = 'To use apply';
-  const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, ...PINGS, PIN_MACS, CREATE_SITE_FILE];
+  const BOOT_SCRIPT = 'A boot script';
+  const FIRST_STEPS = [CHECK_TUNNEL, START_CIS, ...PINGS, PIN_MACS];
 
   const listSteps = (text: string) => [...text.matchAll(STEP_PATTERN)].map(([, start]) => start);
   async function add(nodes: readonly NodeObject[], bigipLease?: string) {
@@ -99,7 +99,7 @@ describe('the remaining steps', () => {
 
   it('are those of the first day after a new lease', async () => {
     const { stdout } = await runCliFast([...(await startCluster([annotatedNode(11)])), '--yes']);
-    expect(listSteps(stdout).slice(-FIRST_STEPS.length)).toEqual(FIRST_STEPS);
+    expect(listSteps(stdout)).toEqual([...FIRST_STEPS, BOOT_SCRIPT]);
   });
 
   it.each([

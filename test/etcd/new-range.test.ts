@@ -163,7 +163,7 @@ describe.each(['v2', 'v3'] as const)('with the %s store', (api) => {
       const run = await startCluster({ nodes: [48, 61], config: configOf([50, 255]), siteConfig });
       const screen = await run(line);
       expect(screen.split('and verified')[1]).toMatch(
-        /excludes 1 node: 10\.244\.48\.0\/24 \(10\.1\.11\.48\)\. .*next reboot or flanneld restart cuts off its pods/,
+        /excludes 1 node: 10\.244\.48\.0\/24 \(10\.1\.11\.48\)\. .*loses its subnet at its next reboot or flanneld restart/,
       );
       expect(screen).not.toMatch(RESTART);
       expect(screen).not.toContain('To see all');

@@ -375,7 +375,7 @@ export function checkNodesFitConfig(store: DecodedSnapshot, site: Site): Finding
   return filterNodeLeases(store.leases, site.bigips)
     .filter((lease) => lease.subnets.length > 0 && !keepsSubnetOnRestart(lease, config))
     .map((lease) => {
-      const message = `The node with lease ${lease.name}${formatPublicIpNote(lease)} will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated.`;
+      const message = `The node with lease ${lease.name}${formatPublicIpNote(lease)} will lose its subnet at its next reboot or flanneld restart, because the subnet does not fit the network config. Only the restart cuts off running pods, which keep their old IPs.`;
       // In all flannel versions, a starting flanneld replaces a lease that does not fit the network config.
       return liveWarning('node-outside-config', lease.stored.key, message);
     });

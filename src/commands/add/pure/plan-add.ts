@@ -13,6 +13,7 @@ import { planApply } from '../../../core/plan/apply.ts';
 import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
+import { BOOT_SCRIPT_WARNING, movesRangeOffBigip } from '../../../core/plan/precautions.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { type AddedSite, draftAddedSite } from './added-site.ts';
 import { checkEtcdSupportsAdd, checkPrefixEnding } from './check-etcd.ts';
@@ -79,12 +80,15 @@ export function planAdd(
     hasKubeconfig: observed.nodes.state !== 'skipped',
     hasNodeLeases: isEtcdUsedByNodes(leases, nodes, request),
     hasAnnotatedNodes: matchManagedNodesToLeases(nodes, leases, draft.site).matched.length > 0,
+    isRangeMoved: movesRangeOffBigip(applyPlan.changes, observed, draft.site),
   };
   const { steps, startsWithTunnelCheck } = listRemainingSteps(draft, applyPlan, progress);
+  // The steps after a repair have no room for this warning, so it follows the note about the new range.
+  const needsBootScriptNote = progress.isRangeMoved && !steps.includes(BOOT_SCRIPT_WARNING);
   return {
     plan,
     site: draft.site,
-    notes: draft.notes,
+    notes: needsBootScriptNote ? [...draft.notes, BOOT_SCRIPT_WARNING] : draft.notes,
     remainingSteps: steps,
     startsWithTunnelCheck,
     ...(warnings.length > 0 ? { conclusion: LEASE_STORE_DOUBT } : {}),

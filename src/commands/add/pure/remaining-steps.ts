@@ -8,11 +8,12 @@ import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import { addsFirstAnnotations, type Plan } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
-import { PIN_MAC_COMMANDS, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
+import { replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import {
   listNodesMadeUsable,
   warnsAboutStaleArpEntries,
 } from '../../../core/plan/nodes/cis-restart.ts';
+import { BOOT_SCRIPT_WARNING, PIN_MACS } from '../../../core/plan/precautions.ts';
 import { PING_FROM_BIGIP, PING_IN_TMSH } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
@@ -24,8 +25,6 @@ const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${R
 const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
 const RESTART_CIS =
   "Restart F5 Container Ingress Services (CIS), which still has a node's old MAC.";
-const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
-const CREATE_SITE_FILE = advise`To use apply and watch, create a site file:${onOwnLine(citeCommand('init', '--from-live'))}`;
 
 interface ClusterProgress {
   /** The Nodes before the plan is applied. Empty if they were not read. */
@@ -34,6 +33,8 @@ interface ClusterProgress {
   readonly hasNodeLeases: boolean;
   /** True if Nodes have flannel's annotations once the plan is applied. False if the Nodes were not read. */
   readonly hasAnnotatedNodes: boolean;
+  /** True if the plan moves the range of an existing config off a BIG-IP's subnet. */
+  readonly isRangeMoved: boolean;
 }
 
 interface RemainingSteps {
@@ -50,7 +51,7 @@ export function listRemainingSteps(
   plan: Plan,
   progress: ClusterProgress,
 ): RemainingSteps {
-  const { hasNodeLeases, hasAnnotatedNodes } = progress;
+  const { hasNodeLeases, hasAnnotatedNodes, isRangeMoved } = progress;
   const cisStep = chooseCisStep(addedSite, plan, progress);
   const isFirstSetup = !hasNodeLeases || startsSetup(plan);
   const repair = listRepairSteps(addedSite, plan, cisStep);
@@ -63,7 +64,7 @@ export function listRemainingSteps(
     ...listTunnelTests(addedSite, plan),
     ...(hasAnnotatedNodes ? [PIN_MACS] : []),
     // The restart of CIS must stay on the last screen.
-    ...(warnsAboutStaleArpEntries(plan) ? [] : [CREATE_SITE_FILE]),
+    ...(isRangeMoved && !warnsAboutStaleArpEntries(plan) ? [BOOT_SCRIPT_WARNING] : []),
   ];
   return { steps, startsWithTunnelCheck: hasNodeLeases };
 }

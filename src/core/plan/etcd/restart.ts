@@ -140,12 +140,15 @@ function warnOfNextReboot(nodes: readonly Lease[], config: NetworkConfig | null)
   const names = listExcludedNodes(nodes, config);
   if (names.length === 0) return [];
   const seeAll = ` To see all of them, run ${nameCommand('list')}, and look for "no" under IN RANGE.`;
-  const warning = `Warning: The network config excludes ${pluralize(names.length, 'node')}: ${truncatedList(names, MAX_NAMED_NODES)}. Such a node's next reboot or flanneld restart cuts off its pods. Before then, include the node in the range, or drain it.`;
+  const warning = `Warning: The network config excludes ${pluralize(names.length, 'node')}: ${truncatedList(names, MAX_NAMED_NODES)}. Such a node loses its subnet at its next reboot or flanneld restart. Only the restart cuts off running pods. Include the node in the range, or drain it.`;
   return [names.length > MAX_NAMED_NODES ? warning + seeAll : warning];
 }
 
 /** Returns null unless the change writes a valid network config. */
-function parseWrittenConfig(change: Change, { snapshot }: DecodedSnapshot): NetworkConfig | null {
+export function parseWrittenConfig(
+  change: Change,
+  { snapshot }: DecodedSnapshot,
+): NetworkConfig | null {
   if (change.kind !== 'config' || change.value === null) return null;
   return parseConfigForStore(change.value, snapshot.api);
 }

@@ -11,7 +11,7 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState, type WriteResult } from '../../model/state.ts';
 import { hasPodRoutes, type Site } from '../../site/site.ts';
 
-interface FinishedRun {
+export interface FinishedRun {
   readonly plan: Plan;
   /** The state before the writes. */
   readonly observed: ObservedState;
@@ -23,9 +23,7 @@ export function adviseOnNewAnnotations(
   { plan, observed, written }: FinishedRun,
   site: Site | null,
 ): string | null {
-  const bigips = site?.bigips ?? [];
-  const hasRoutesInstead = bigips.length > 0 && bigips.every(hasPodRoutes);
-  if (hasRoutesInstead || warnsAboutStaleArpEntries(plan)) return null;
+  if (!needsAnnotationAdvice(plan, site)) return null;
 
   const nodes = getKnownNodes(observed.nodes);
   const changes = written.filter(({ status }) => status === 'done').map(({ change }) => change);
@@ -36,7 +34,14 @@ export function adviseOnNewAnnotations(
   return `Container Ingress Services (CIS) does not notice new annotations. If CIS already publishes pods on ${truncatedList(names)}, restart CIS. ${instructions}`;
 }
 
-/** That warning has its own advice to restart CIS. */
+/** Returns whether traffic depends on the ARP entries of CIS, and the plan does not already say what CIS needs. */
+export function needsAnnotationAdvice(plan: Plan, site: Site | null): boolean {
+  const bigips = site?.bigips ?? [];
+  const hasRoutesInstead = bigips.length > 0 && bigips.every(hasPodRoutes);
+  return !hasRoutesInstead && !warnsAboutStaleArpEntries(plan);
+}
+
+/** That warning has its own advice to restart CIS, and to pin the MACs. */
 export function warnsAboutStaleArpEntries({ findings }: Plan): boolean {
   return findings.some(({ rule }) => rule === 'stale-arp-entry');
 }

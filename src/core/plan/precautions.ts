@@ -1,0 +1,88 @@
+// A node's next reboot can undo what `add` or `apply` has just set up: the node gets a new MAC, and its boot script may write the old
+// network config. Only the run that makes the change says so, because later runs have nothing to write.
+
+import type { Subnet } from '../../util/net/address.ts';
+import { overlapsAllocationRange } from '../flannel/allocation.ts';
+import { isNodeLease } from '../flannel/lease.ts';
+import type { NetworkConfig } from '../flannel/network-config.ts';
+import { type Advice, advise, joinAdvice, nameCommand } from '../model/advice.ts';
+import { addsFirstAnnotations, type Change } from '../model/change.ts';
+import type { ObservedState } from '../model/state.ts';
+import { type BigIp, hasPodRoutes, type Site, vxlanBigips } from '../site/site.ts';
+import { listLeaseWrites } from './cut-off/lease-writes.ts';
+import { parseWrittenConfig } from './etcd/restart.ts';
+import { PIN_MAC_COMMANDS } from './nodes/annotations.ts';
+import {
+  adviseOnNewAnnotations,
+  type FinishedRun,
+  needsAnnotationAdvice,
+} from './nodes/cis-restart.ts';
+
+export const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
+
+export const BOOT_SCRIPT_WARNING =
+  'A boot script or unit that writes the config would undo the new range.';
+
+/** Returns what the user must know after the completed writes of `add` or `apply`, or null. */
+export function adviseOnCompletedWrites(run: FinishedRun, site: Site | null): Advice | null {
+  const changes = run.written.filter(({ status }) => status === 'done').map(({ change }) => change);
+  const needsPinnedMacs =
+    changes.some(addsFirstAnnotations) && needsAnnotationAdvice(run.plan, site);
+  const hasNewLease = ({ name }: BigIp) =>
+    changes.some(
+      ({ kind, action, about }) => kind === 'lease' && action === 'create' && about === name,
+    );
+
+  const paragraphs = [
+    adviseOnNewAnnotations(run, site),
+    needsPinnedMacs ? PIN_MACS : null,
+    adviseOnRebootsWithoutCis(site?.bigips.filter(hasPodRoutes).filter(hasNewLease) ?? []),
+    movesRangeOffBigip(changes, run.observed, site) ? BOOT_SCRIPT_WARNING : null,
+  ].filter((paragraph) => paragraph !== null);
+  return paragraphs.length === 0 ? null : joinAdvice(paragraphs, '\n');
+}
+
+/** @param bigips BIG-IPs that get the nodes' MACs from flannel-bigip, and not from CIS */
+function adviseOnRebootsWithoutCis(bigips: readonly BigIp[]): string | null {
+  if (bigips.length === 0) return null;
+
+  const names = bigips.map(({ name }) => name).join(' and ');
+  const advice = `After a node's reboot, ${names} cannot reach its pods, because the node has a new MAC. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
+  if (bigips.every(({ management }) => management !== null)) return advice;
+  return `${advice} For a BIG-IP without management.url, run the commands from ${nameCommand('diff', '--tmsh')} instead.`;
+}
+
+/** Returns whether changes replace a network config whose range includes a BIG-IP's subnet with one whose range does not. */
+export function movesRangeOffBigip(
+  changes: readonly Change[],
+  observed: ObservedState,
+  site: Site | null,
+): boolean {
+  const configChange = changes.find(({ kind }) => kind === 'config');
+  if (configChange === undefined || observed.etcd.state !== 'read') return false;
+
+  const { keys } = observed.etcd.value;
+  const newConfig = parseWrittenConfig(configChange, keys);
+  return listBigipSubnets(changes, observed, site).some(
+    (subnet) => isInRange(subnet, keys.config) && !isInRange(subnet, newConfig),
+  );
+}
+
+/** A saved plan can be applied without its site file, so the leases without TTL count too. */
+function listBigipSubnets(
+  changes: readonly Change[],
+  observed: ObservedState,
+  site: Site | null,
+): Subnet[] {
+  const { leases = [], writes = [] } = listLeaseWrites(changes, observed, site) ?? {};
+  const writtenLeases = writes.flatMap(({ after }) => after ?? []);
+  const reservations = [...leases, ...writtenLeases].filter((lease) => !isNodeLease(lease));
+  const declaredSubnets = site ? vxlanBigips(site).map(({ ipv4 }) => ipv4.subnet) : [];
+  return [...declaredSubnets, ...reservations.flatMap(({ subnets }) => subnets)];
+}
+
+function isInRange(subnet: Subnet, config: NetworkConfig | null): boolean {
+  return [config?.ipv4, config?.ipv6].some(
+    (range) => range && overlapsAllocationRange(subnet, range),
+  );
+}
