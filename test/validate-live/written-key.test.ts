@@ -73,6 +73,39 @@ describe('a text that writes its config only under another prefix', () => {
   });
 });
 
+describe('a prefix in capitals', () => {
+  const { config } = HEALTHY;
+  const validate = (name: string, file: string) =>
+    createWorkspace({ ...HEALTHY, file }, name).validate(SUBNET);
+
+  it.each([
+    ['guide.md', guide(set('PREFIX/config', config))],
+    ['guide.md', guide(set('__PREFIX__/config', config))],
+    ['guide.md', guide(set('/ETCD_PREFIX/network/config', config))],
+    ['guide.md', guide(set(OTHER_KEY, config), set('PREFIX/config', config))],
+    ['guide.md', guide(set(OTHER_KEY, config), 'etcdctl set PREFIX/config < net-conf.json')],
+    [
+      'guide.md',
+      guide(set(OTHER_KEY, config), 'curl -XPUT $URL/v2/keys/PREFIX/config -d value@a.json'),
+    ],
+    ['setup.sh', script(set('__PREFIX__/config', config))],
+    ['tasks.yaml', argv('__PREFIX__/config', config)],
+  ])('may stand for the default prefix if it contains PREFIX: %s %j', async (name, file) => {
+    expect(await validate(name, file)).toMatchObject({ code: 0, rules: [] });
+  });
+
+  it.each([
+    ['/PROD/NET2', 'guide.md', guide(set('/PROD/NET2/config'))],
+    ['/prefix/a', 'guide.md', guide(set('/prefix/a/config'))],
+    ['/pods/second', 'guide.md', `${guide(set(OTHER_KEY))}Set FLANNEL_ETCD_PREFIX to match.\n`],
+    ['/pods/second', 'setup.sh', script('PREFIX=/pods/second', set('$PREFIX/config'))],
+  ])('differs from the real prefix %s in %s', async (prefix, name, file) => {
+    const { code, problems } = await validate(name, file);
+    expect(code).toBe(3);
+    expect(problems.at(-1)?.fix).toContain(`with --prefix ${prefix},`);
+  });
+});
+
 describe('with a chosen prefix', () => {
   const cloudConfig = (key: string) => `#cloud-config
 coreos:
@@ -111,6 +144,7 @@ coreos:
     [CONFIG_KEY, '/coreos.com/network/'],
     ['coreos.com/network/config', '/coreos.com/network'],
     ['$PREFIX/config', '/coreos.com/network'],
+    ['__PREFIX__/config', '/coreos.com/network'],
   ])('every node is checked for the key %s and --prefix %s', async (key, prefix) => {
     const screen = await validate(cloudConfig(key), prefix);
     expect(screen).toContain('every node keeps its subnet');
@@ -140,6 +174,7 @@ describe("another program's config", () => {
     ['/pods/network/config', DNS],
     ['/Flannel/config', DNS],
     ['$PREFIX/config', DNS],
+    ['__PREFIX__/config', DNS],
   ])('differs from %s with %s, which stays an error', async (key, json) => {
     expect(await validate('setup.sh', script(VALID, set(key, json)))).toEndWith(3);
   });

@@ -6,18 +6,23 @@ import { hasNetworkConfigKey } from './detect.ts';
 
 export const FLANNEL_PREFIX = /network|flannel/i;
 
-const KEY_WITH_KNOWN_PREFIX = /^[\w./-]*\/config$/;
+/** A prefix that contains this word is a placeholder, such as `__PREFIX__`. Like a variable, it may stand for any prefix. */
+export const PREFIX_PLACEHOLDER = 'PREFIX';
+
+function hasKnownPrefix(key: string): boolean {
+  return /^[\w./-]*\/config$/.test(key) && !key.includes(PREFIX_PLACEHOLDER);
+}
 
 /** Returns whether a text is a JSON object for another program that has an etcd key named `config`, as SkyDNS has. */
 export function isOtherProgramsConfig(key: string | undefined, text: string): boolean {
-  if (!key || !KEY_WITH_KNOWN_PREFIX.test(key) || FLANNEL_PREFIX.test(key)) return false;
+  if (!key || !hasKnownPrefix(key) || FLANNEL_PREFIX.test(key)) return false;
   const parsed = parseJsonText(text);
   return parsed.ok && parsed.root.kind === 'object' && !hasNetworkConfigKey(parsed.root);
 }
 
 /** Lists the prefixes of the keys, if all of them are known, and none is the given prefix. Otherwise, the list is empty. */
 export function listOtherPrefixes(configKeys: readonly string[], prefix: string): string[] {
-  if (!configKeys.every((key) => KEY_WITH_KNOWN_PREFIX.test(key))) return [];
+  if (!configKeys.every(hasKnownPrefix)) return [];
   const prefixes = configKeys.map((key) => formatPrefixArgument(key.replace(/\/config$/, '')));
   // etcd's v2 store ignores a missing or doubled slash.
   const normalize = (text: string) => text.split('/').filter(Boolean).join('/');

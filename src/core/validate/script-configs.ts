@@ -2,7 +2,7 @@
 // which withdraws its errors, and which the report names.
 
 import { parseJsonText } from '../../util/syntax/json.ts';
-import { FLANNEL_PREFIX, isOtherProgramsConfig } from './config-keys.ts';
+import { FLANNEL_PREFIX, isOtherProgramsConfig, PREFIX_PLACEHOLDER } from './config-keys.ts';
 import { findNetworkConfigsInText, MAX_CONFIGS_IN_TEXT } from './configs-in-text.ts';
 import {
   isScriptFile,
@@ -127,8 +127,9 @@ export function listConfigKeys(
   const scriptKeys = [...configWrites.map(({ key }) => key), ...otherKeys];
   if (scriptKeys.length > 0) return [...new Set(scriptKeys)];
 
-  // The search for JSON objects can miss a write to the default key, and a variable may stand for that key.
-  if (fileText.includes('coreos.com/network/config') || VARIABLE_KEY.test(fileText)) return [];
+  // The search for JSON objects can miss a write to the default key, and a variable or a placeholder may stand for that key.
+  const hasVariableKey = VARIABLE_KEY.test(fileText.replaceAll(PREFIX_PLACEHOLDER, '$VARIABLE'));
+  if (fileText.includes('coreos.com/network/config') || hasVariableKey) return [];
   const activeConfigs = configs.filter(({ doubt }) => doubt !== 'comment');
   return [...new Set(activeConfigs.flatMap(({ key }) => key ?? []))];
 }
