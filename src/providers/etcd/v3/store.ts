@@ -39,7 +39,10 @@ export class V3Store implements KeyStore {
   readonly #endpoints: EndpointPool;
   readonly #clients = new Map<string, EndpointClient>();
   #lastSubnetWrite = Number.NEGATIVE_INFINITY;
-  /** True if the watch stream has ended since the last read, even too briefly for a read to fail. etcd may have been restored. */
+  /**
+   * True if, since the last read, an established watch stream has ended, or a stream was established after a failed attempt. etcd may
+   * have been restored meanwhile, even too quickly for a read to fail.
+   */
   #wasDisconnected = false;
 
   constructor(readonly connection: EtcdConnection) {
@@ -170,19 +173,27 @@ export class V3Store implements KeyStore {
 
   async listen(onChange: () => void, signal: AbortSignal): Promise<void> {
     const create_request = buildFolderRange(`${this.prefix}/`);
+    let hasLastAttemptFailed = false;
     while (!signal.aborted) {
+      let isEstablished = false;
       const { etcd } = this.getClient(this.#endpoints.preferred);
       const events = await etcd.watchClient.watch().catch(() => null);
       if (events && !signal.aborted) {
         const stop = () => events.cancel();
         signal.addEventListener('abort', stop);
+        events.on('data', ({ created }) => {
+          isEstablished = true;
+          if (created && hasLastAttemptFailed) this.#wasDisconnected = true;
+        });
         events.write({ create_request });
         await new Promise((resolve) =>
           events.on('data', onChange).on('error', resolve).on('status', resolve),
         );
         signal.removeEventListener('abort', stop);
-        this.#wasDisconnected = true;
       }
+      // A proxy may refuse every stream, which must not turn each poll into a full read.
+      if (isEstablished) this.#wasDisconnected = true;
+      hasLastAttemptFailed = !isEstablished;
       await this.clock.sleep(STORE_POLL_INTERVAL_MS, signal);
     }
   }
