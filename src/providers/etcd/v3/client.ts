@@ -27,6 +27,9 @@ const STALE_TOKEN_ERROR = /invalid auth token|revision of auth store is old/;
 /** Matches the errors for a call without a token after authentication was enabled. etcd takes a client certificate for the user, if any. */
 const MISSING_TOKEN_ERROR = /user name is empty|permission denied/;
 
+/** The etcd3 library retries a call, without any limit, whenever its error contains this exact text. */
+const RETRIED_ERROR_TEXT = 'etcdserver: invalid auth token';
+
 /**
  * A gRPC client for one etcd endpoint. The etcd3 library's retries and circuit breakers are disabled, because they would
  * exceed the timeout within which `EndpointPool` handles failover.
@@ -36,6 +39,8 @@ export class EndpointClient {
   readonly tls: EtcdTls | null;
   readonly #credentials: EtcdConnection['credentials'];
   #token: Promise<string | null> | null = null;
+  /** Identifies the calls that have already logged in again. Each call has its own deadline object, which its retry reuses. */
+  readonly #retriedDeadlines = new WeakSet<Date>();
 
   constructor(endpoint: string, connection: EtcdConnection, tlsOptions: TlsOptions | null) {
     this.#credentials = connection.credentials;
@@ -88,18 +93,29 @@ export class EndpointClient {
           return;
         }
         const isTokenMissing = needsToken && metadata.get('token').length === 0;
-        const loginError = isTokenMissing ? MISSING_TOKEN_ERROR : STALE_TOKEN_ERROR;
+        const requiresLogin = (errorText: string) =>
+          STALE_TOKEN_ERROR.test(errorText) ||
+          (isTokenMissing && MISSING_TOKEN_ERROR.test(errorText));
         next(metadata, {
           onReceiveStatus: (callStatus, forward) => {
-            if (!loginError.test(callStatus.details)) return forward(callStatus);
+            if (!requiresLogin(callStatus.details)) return forward(callStatus);
             this.#token = null;
-            // This exact text makes the etcd3 library retry the call, which then fetches a new token.
-            forward({ ...callStatus, details: 'etcdserver: invalid auth token' });
+            const details = this.#chooseErrorText(callStatus.details, options.deadline);
+            forward({ ...callStatus, details });
           },
         });
       },
     });
   };
+
+  /** Returns the error text that makes the etcd3 library retry a call with a new token. After that retry, returns etcd's own text. */
+  #chooseErrorText(errorText: string, deadline: Deadline | undefined): string {
+    if (deadline instanceof Date && !this.#retriedDeadlines.has(deadline)) {
+      this.#retriedDeadlines.add(deadline);
+      return RETRIED_ERROR_TEXT;
+    }
+    return errorText.replace(RETRIED_ERROR_TEXT, 'invalid auth token');
+  }
 
   /** Returns the cached auth token or requests one. Returns null if etcd has authentication disabled. */
   async #getAuthToken(deadline: Deadline | undefined): Promise<string | null> {
