@@ -102,3 +102,46 @@ describe(IGNORE, () => {
     expect(await run('validate site.yaml')).toEndWith(3, { stdout: ['cannot be ignored'] });
   });
 });
+
+describe('port 4789 in the file and in etcd', () => {
+  const CLUSTER = { ...HEALTHY, config: withBackend({ Port: 4789 }) };
+  const SET_PORT = "Set port 4789 in the BIG-IP's VXLAN profile.";
+
+  it('fails --strict, and names the flag with which it passes', async () => {
+    const { validate } = createWorkspace(CLUSTER);
+    const fix = `${SET_PORT} Once the BIG-IP has that port, pass --ignore vxlan-port.`;
+    expect(await validate(`${BIGIP} --strict`)).toMatchObject({ code: 3, problems: [{ fix }] });
+    expect(await validate(`${BIGIP} --strict --ignore vxlan-port`)).toMatchObject({
+      code: 0,
+      rules: [],
+    });
+  });
+
+  it('names that flag without --live too', async () => {
+    const result = await createWorkspace(CLUSTER).run(`validate net-conf.json ${BIGIP} --strict`);
+    expect(result).toEndWith(3, { stdout: ['pass --ignore vxlan-port.'] });
+  });
+
+  it('does not name that flag without --strict', async () => {
+    const result = await createWorkspace(CLUSTER).validate(BIGIP);
+    expect(result).toMatchObject({ code: 0, problems: [{ severity: 'warning', fix: SET_PORT }] });
+  });
+
+  it('names the key ignore for a site file, to which the flag does not apply', async () => {
+    const site = DEFAULT_SITE_YAML.replace('Type: vxlan', 'Type: vxlan, Port: 4789');
+    const validate = (file: string) =>
+      createWorkspace({ ...HEALTHY, file }, 'site.yaml').run('validate site.yaml --strict');
+    const result = await validate(site);
+    expect(result).toEndWith(3, {
+      stdout: ['add the rule vxlan-port under ignore in the site file.'],
+    });
+    expect(result.stdout).not.toContain('--ignore');
+    expect(await validate(`${site}ignore: [{ rule: vxlan-port, reason: Set. }]\n`)).toEndWith(0);
+  });
+
+  it('differs from another warning, whose fix --strict does not change', async () => {
+    const { validate } = createWorkspace({ ...HEALTHY, config: withBackend({ GBP: true }) });
+    const { text } = await validate(BIGIP);
+    expect(await validate(`${BIGIP} --strict`)).toMatchObject({ rules: ['error vxlan-gbp'], text });
+  });
+});

@@ -1,3 +1,4 @@
+import { advise } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
@@ -40,7 +41,7 @@ export async function reportValidation(
   // earlier releases accepted such files with `--strict`.
   const applyStrictMode = <F extends FileFinding>(finding: F): F =>
     options.strict && finding.rule !== 'curl-request' && !isUnusedAllocationKeyWarning(finding)
-      ? { ...finding, severity: 'error' }
+      ? { ...addAdviceToIgnorePort(finding), severity: 'error' }
       : finding;
   // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
   const completeFix = <F extends FileFinding>(finding: F, file: ValidatedFile): F => {
@@ -96,6 +97,16 @@ export async function reportValidation(
   const addCommand = validation.files[0]?.addCommand;
   if (addCommand && options.output === 'text') printNextStep(runtime, 'table', addCommand);
   return EXIT.done;
+}
+
+/** `validate` cannot see the BIG-IP's port, so setting that port is not enough to pass `--strict`. */
+function addAdviceToIgnorePort<F extends FileFinding>(finding: F): F {
+  if (finding.rule !== 'vxlan-port') return finding;
+  const isInSite = finding.path.startsWith('/network/');
+  const step = isInSite
+    ? 'add the rule vxlan-port under ignore in the site file'
+    : 'pass --ignore vxlan-port';
+  return { ...finding, fix: advise`${finding.fix ?? ''} Once the BIG-IP has that port, ${step}.` };
 }
 
 const SKIP_REASON_TEXT: Readonly<Record<FileSkipReason, string>> = {
