@@ -10,14 +10,14 @@ const INITIAL = { ...buildSnapshot({ leases: [] }).snapshot, clusterId: '1', rev
 const CHANGED = { ...INITIAL, leases: buildSnapshot({ leases: [node(21)] }).snapshot.leases };
 const OUTAGE = new StoreError('unreachable', 'etcd refused the connection.');
 
-async function readFirstChange(replies: (Snapshot | StoreError)[]) {
+async function readFirstChange(replies: (Snapshot | StoreError)[], initial: Snapshot = INITIAL) {
   const read = async () => {
     const reply = replies.shift();
     if (reply instanceof StoreError) throw reply;
     return reply;
   };
   const store = { clock: new FastForwardClock(), read } as unknown as KeyStore;
-  for await (const event of watchStore(store, INITIAL, new AbortController().signal)) {
+  for await (const event of watchStore(store, initial, new AbortController().signal)) {
     if (event.kind === 'changed') return event;
   }
   return null;
@@ -32,3 +32,23 @@ it.each([
 ])('says whether a change %s continues the known state: %s', async (_, isContinuation, replies) => {
   expect(await readFirstChange(replies)).toMatchObject({ isContinuation });
 });
+
+it.each([
+  ['the revision that was already known', true, '50'],
+  ['a revision after the previous read', true, '91'],
+  ['an older revision, as after a restore', false, '40'],
+  ['an unknown revision from before the previous read', false, '90'],
+])(
+  'says whether a lease with %s continues the known state: %s',
+  async (_, isContinuation, revision) => {
+    const buildLeases = (octet: number, leaseRevision: string) =>
+      buildSnapshot({ leases: [node(octet)] }).snapshot.leases.map((lease) => ({
+        ...lease,
+        revision: leaseRevision,
+      }));
+    const initial = { ...INITIAL, leases: buildLeases(21, '50') };
+    const leases = [...buildLeases(21, revision), ...buildLeases(22, '95')];
+    const change = await readFirstChange([{ ...initial, revision: '100', leases }], initial);
+    expect(change).toMatchObject({ isContinuation });
+  },
+);
