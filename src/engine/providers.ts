@@ -3,6 +3,7 @@ import { CliError, EXIT } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import type { ObservedState, Provider, ReadResult } from '../core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../core/model/state.ts';
+import type { Site } from '../core/site/site.ts';
 import type { Runtime } from '../io/output/runtime.ts';
 import { showWhileWaiting } from '../io/output/terminal/progress.ts';
 import type { BigipProvider } from '../providers/bigip/provider.ts';
@@ -58,6 +59,8 @@ export interface ProviderAccess {
   readonly selectedByBackupFile?: ReadonlySet<string>;
   /** The CNI plugin in the site file. If it is set, the Nodes are checked for a cluster that flannel-bigip does not support. */
   readonly declaredCni?: CniName | undefined;
+  /** If it is set, a read checks whether the leases in etcd are leftovers. The site says which Nodes get annotations. */
+  readonly leftoverLeaseCheck?: { readonly site: Site | null };
 }
 
 export const openForWriting = <P>(provider: P) => ({ provider, role: 'write' }) as const;
@@ -77,11 +80,11 @@ export function getRequiredProvider<P>(slot: ProviderSlot<P>): P | null {
 }
 
 /**
- * Makes the read of the Nodes fail if flannel-bigip does not support the cluster. `remove` and `restore` must not use this, so
- * that changes can still be undone on such a cluster.
+ * Makes each read check whether flannel-bigip supports the cluster, and whether the leases in etcd are leftovers. `remove` and `restore`
+ * must not use this, so that changes can still be undone on such a cluster.
  */
-export function requireSupportedCluster(access: ProviderAccess, cni: CniName): ProviderAccess {
-  return { ...access, declaredCni: cni };
+export function addClusterChecks(access: ProviderAccess, site: Site): ProviderAccess {
+  return { ...access, declaredCni: site.cni, leftoverLeaseCheck: { site } };
 }
 
 /** Returns the Kubernetes API provider, or null if the command does not need the Nodes or reads them from a file. */
@@ -144,18 +147,34 @@ export class ProviderSet {
       : await readCisIfAccountIsLimited(nodes.provider, state);
 
     const isOptionalEtcdRead = etcd.role === 'look' && etcdResult.state === 'read';
-    const observed: ObservedState = {
+    const observed = await this.markLeftoverLeases({
       etcd: isOptionalEtcdRead ? { ...etcdResult, role: 'look' } : etcdResult,
       nodes: nodesResult,
       host: hostResult,
       bigips: state.bigips,
       ...NO_OPTIONAL_READINGS,
       ...clusterDetails,
-    };
+    });
 
     const { declaredCni } = this.access;
     if (cluster === null || declaredCni === undefined) return observed;
     return this.waitWithProgress(cluster, rejectUnsupportedCluster(observed, cluster, declaredCni));
+  }
+
+  /** Marks the leases in etcd as leftovers if they would replace a Node's MAC, although every node has moved to `--kube-subnet-mgr`. */
+  async markLeftoverLeases(observed: ObservedState): Promise<ObservedState> {
+    const { leftoverLeaseCheck: check } = this.access;
+    const cluster = getKubernetesProvider(this.access);
+    if (!check || !cluster) return observed;
+
+    // The planner loads the YAML library, which `list` must start without.
+    const { runsOnEveryNode, wouldReplaceNodeMac } = await import(
+      '../core/plan/nodes/leftover-leases.ts'
+    );
+    if (!wouldReplaceNodeMac(observed, check.site)) return observed;
+    const daemonSet = await this.waitWithProgress(cluster, cluster.findKubeSubnetManager());
+    if (daemonSet === null || !runsOnEveryNode(daemonSet, observed)) return observed;
+    return { ...observed, leftoverLeases: { daemonSet: daemonSet.name } };
   }
 
   /** Reads etcd and the Nodes again, and returns `before` with those two results replaced. */

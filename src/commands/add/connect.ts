@@ -29,5 +29,6 @@ export async function prepareAddProviders(
     ...NO_PROVIDERS,
     etcd: openForWriting(new EtcdProvider({ ...etcdAccess, apiIfEmpty })),
     nodes: openNodesForAnnotations(flags, null, 'write', runtime),
+    leftoverLeaseCheck: { site: null },
   });
 }

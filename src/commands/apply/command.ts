@@ -18,7 +18,7 @@ import {
   loadSite,
   throwMissingSiteFile,
 } from '../../engine/connect/site-file.ts';
-import { requireSupportedCluster, withProviders } from '../../engine/providers.ts';
+import { addClusterChecks, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
 import { listRecordedBigips } from '../../engine/saved-plans/value-ids.ts';
 import type { SitePlanDocument } from '../../generated/documents.ts';
@@ -129,11 +129,7 @@ export const applyCommand = defineCommand({
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const { entries = false, force = false } = flags;
     const request = { site, only, planOptions, entries, force };
-    return applySite(
-      request,
-      requireSupportedCluster(access, site.cni),
-      createJobContext(flags, runtime),
-    );
+    return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
   },
 });
 
@@ -225,9 +221,5 @@ async function runSitePlan(
 
   const access = await openSiteProviders(planFlags, loaded, only, runtime);
   const request = { site, only, planOptions, entries: false, force: false, restrictToSavedPlan };
-  return applySite(
-    request,
-    requireSupportedCluster(access, site.cni),
-    createJobContext(flags, runtime),
-  );
+  return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
 }

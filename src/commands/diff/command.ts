@@ -7,11 +7,7 @@ import { requireConnectableTarget } from '../../engine/connect/bigips.ts';
 import { offerNodesOnlyJob, prepareNodesOnlyJob } from '../../engine/connect/nodes-only-job.ts';
 import { openSiteProviders, parseProviderFilter } from '../../engine/connect/providers.ts';
 import { loadSite } from '../../engine/connect/site-file.ts';
-import {
-  type ProviderSet,
-  requireSupportedCluster,
-  withProviders,
-} from '../../engine/providers.ts';
+import { addClusterChecks, type ProviderSet, withProviders } from '../../engine/providers.ts';
 import { showPlan } from '../../engine/run.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import {
@@ -128,7 +124,7 @@ export const diffCommand = defineCommand({
     requireConnectableTarget(site, only);
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const request = { site, only, planOptions, flags };
-    return diffSite(request, requireSupportedCluster(access, site.cni), {
+    return diffSite(request, addClusterChecks(access, site), {
       runtime,
       options: flags,
     });

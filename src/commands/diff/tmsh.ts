@@ -2,7 +2,7 @@ import { type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { type ConnectionFlags, openSiteProviders } from '../../engine/connect/providers.ts';
 import type { LoadedSite } from '../../engine/connect/site-file.ts';
-import { NO_PROVIDERS, requireSupportedCluster, withProviders } from '../../engine/providers.ts';
+import { addClusterChecks, NO_PROVIDERS, withProviders } from '../../engine/providers.ts';
 import { parseDuration } from '../../io/command-line/duration.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -42,9 +42,9 @@ export async function runTmshDiff(
     bigips.some(({ name }) => name === providerName) && only(providerName);
   const access = fromNothing
     ? NO_PROVIDERS
-    : requireSupportedCluster(
+    : addClusterChecks(
         await openSiteProviders(flags, loaded, isSelectedBigip, runtime),
-        loaded.site.cni,
+        loaded.site,
       );
 
   const request = {

@@ -28,9 +28,9 @@ import {
   throwMissingSiteFile,
 } from '../../engine/connect/site-file.ts';
 import {
+  addClusterChecks,
   NO_PROVIDERS,
   openForReading,
-  requireSupportedCluster,
   withProviders,
 } from '../../engine/providers.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
@@ -169,7 +169,7 @@ export function createProbeContext(
       // The checks of CIS are pointless without the cluster, so a missing kubeconfig is an error, as with `--only nodes`.
       const selection = { ...flags, only: selectsOnlyCisChecks(only) ? `${only},nodes` : only };
       const opened = await openSiteProviders(selection, loaded, filter, runtime, reads);
-      const access = requireSupportedCluster(opened, site.cni);
+      const access = addClusterChecks(opened, site);
       if (canGetBigipCredentials(flags, runtime)) return access;
 
       const bigips = [...access.bigips].map(

@@ -61,6 +61,15 @@ export function enablesKubeSubnetManager(commandLine: string): boolean {
   return parseKubeSubnetManagerFlag(commandLine) === true;
 }
 
+/** Matches the flag or variable that sets another annotation prefix than flannel's default, in a command line or a stored DaemonSet. */
+const OTHER_ANNOTATION_PREFIX =
+  /(-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX)(?!\W+flannel\.alpha\.coreos\.com\/?(?![\w./-]))/;
+
+/** Returns whether a flanneld with these settings writes the annotations that CIS reads. One with another prefix serves a second network. */
+export function writesFlannelAnnotations(settings: string): boolean {
+  return enablesKubeSubnetManager(settings) && !OTHER_ANNOTATION_PREFIX.test(settings);
+}
+
 /**
  * Infers which program wrote a Node's flannel annotations.
  *

@@ -11,9 +11,14 @@ import { buildLeasesFromNodes } from './from-nodes.ts';
 import { dropSubnetsOfSuccessors, linkLeftoverNodes } from './leftover-nodes.ts';
 import { dropStaleSubnetAssignments } from './pod-placement.ts';
 
-/** Returns the site's leases from etcd or from the Nodes, whichever stores them. Returns null if they were not read. */
+/** Returns the site's leases from etcd or from the Nodes, whichever stores them. Returns null if they are unread or leftovers. */
 export function getObservedLeases(
-  { etcd, nodes, pods }: Pick<ObservedState, 'etcd' | 'nodes' | 'pods'>,
+  {
+    etcd,
+    nodes,
+    pods,
+    leftoverLeases,
+  }: Pick<ObservedState, 'etcd' | 'nodes' | 'pods' | 'leftoverLeases'>,
   site: Site | null,
 ): readonly Lease[] | null {
   if (site !== null && storesSubnetsInKubernetes(site)) {
@@ -22,16 +27,17 @@ export function getObservedLeases(
     // The pods of a NotReady Node stay listed after its machine is gone, so the Ready condition decides first.
     return dropStaleSubnetAssignments(leases, listReadItems(pods));
   }
-  return etcd.state === 'read' ? etcd.value.keys.leases : null;
+  return etcd.state === 'read' && !leftoverLeases ? etcd.value.keys.leases : null;
 }
 
 const resolveLeftoverNodes = oncePerObject((leases: readonly Lease[]) =>
   dropSubnetsOfSuccessors(linkLeftoverNodes(leases)),
 );
 
-/** Returns whether the site's leases are unknown because their read failed, is still pending, or is outdated. */
+/** Returns whether the site's leases are unknown: their read failed, is pending or is outdated, or they are leftovers. */
 export function areLeasesUnknown(observed: ObservedState, site: Site): boolean {
-  return isStateUnknown(observed[getLeaseProviderName(site)]);
+  const result = observed[getLeaseProviderName(site)];
+  return isStateUnknown(result) || observed.leftoverLeases !== undefined;
 }
 
 /** Returns the name of the provider that stores the site's leases. Without a site file, that is etcd. */

@@ -128,7 +128,9 @@ function planDevices(
   const isWritten = (name: string) =>
     options.writesPeersTogether && only(name) && !skippedBigips.has(name);
   const isPartialRun = options.writesPeersTogether && !site.bigips.every(({ name }) => only(name));
-  const isLeaseStoreUnreachable = observed[getLeaseProviderName(site)].state === 'failed';
+  const isLeaseStoreUnreachable =
+    observed[getLeaseProviderName(site)].state === 'failed' ||
+    observed.leftoverLeases !== undefined;
   const isBackendRejected =
     !options.includesRejectedBackend && rejectsBackend(site, observed, only);
 

@@ -57,7 +57,7 @@ function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): rea
     const { findings } = planBigipNodes(site, observed, new Set());
     return findings.filter(({ severity, leavesOut }) => severity === 'error' && leavesOut);
   }
-  if (observed.etcd.state !== 'read') return [];
+  if (observed.etcd.state !== 'read' || observed.leftoverLeases) return [];
 
   const backendErrors = vxlanBigips(site)
     .filter(({ name }) => getObservedDevice(observed, name)?.tunnel === null)

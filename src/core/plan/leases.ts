@@ -15,7 +15,11 @@ import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './
 import { planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
-import { checkForKubeSubnetManager, planNoChanges } from './nodes/subnet-manager.ts';
+import {
+  checkForKubeSubnetManager,
+  checkLeftoverLeases,
+  planNoChanges,
+} from './nodes/subnet-manager.ts';
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 
@@ -47,7 +51,8 @@ export function planLeaseStores(
   const leases = getObservedLeases(observed, site);
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
   const wrongStoreFinding = options.checksLeaseStore
-    ? checkForKubeSubnetManager(leases, nodes, site.bigips)
+    ? (checkLeftoverLeases(observed, site.bigips) ??
+      checkForKubeSubnetManager(leases, nodes, site.bigips))
     : null;
   const isWrongStore = wrongStoreFinding?.severity === 'error';
   // The warning that flannel may not use etcd is omitted if etcd was not read, because no leases are written in that case.

@@ -25,7 +25,13 @@ export async function prepareNodesOnlyJob(
   const nodes = openNodesForAnnotations(flags, null, 'write', runtime);
   const etcd = openForReading(new EtcdProvider(await resolveEtcdAccess(flags, null, runtime)));
   return {
-    access: { ...NO_PROVIDERS, etcd, nodes, getLeaseSource: () => 'etcd' },
+    access: {
+      ...NO_PROVIDERS,
+      etcd,
+      nodes,
+      getLeaseSource: () => 'etcd',
+      leftoverLeaseCheck: { site: null },
+    },
     job: {
       siteName: null,
       summaryVerb: 'Applied',

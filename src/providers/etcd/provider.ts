@@ -1,4 +1,4 @@
-import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
+import { writesFlannelAnnotations } from '../../core/flannel/annotations.ts';
 import { describeLimitExceededByValue } from '../../core/flannel/exceeded-limits.ts';
 import { isNodeLease, parseLeaseValue } from '../../core/flannel/lease.ts';
 import { isSubnetKey } from '../../core/flannel/lease-key.ts';
@@ -330,7 +330,7 @@ async function findKubeSubnetManager(
   const daemonSets = (await store.readDaemonSets?.().catch(ignoreCliError)) ?? [];
   const daemonSet = daemonSets
     .filter(hasScheduledPods)
-    .find(({ value }) => enablesKubeSubnetManager(value));
+    .find(({ value }) => writesFlannelAnnotations(value));
   return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }
 

@@ -7,8 +7,8 @@ import type {
 } from '@kubernetes/client-node';
 import { readCisArguments } from '../../core/cis/arguments.ts';
 import {
-  enablesKubeSubnetManager,
   type KubeSubnetManager,
+  writesFlannelAnnotations,
 } from '../../core/flannel/annotations.ts';
 import { type CisDeployment, isCisImage } from '../../core/model/cis.ts';
 import type { KubeNode } from '../../core/model/kube-node.ts';
@@ -103,7 +103,7 @@ function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelect
 
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
 
-/** Returns null unless a DaemonSet runs flanneld with `--kube-subnet-mgr`. */
+/** Returns null unless a DaemonSet runs flanneld with `--kube-subnet-mgr`, and with the default annotation prefix. */
 export function readKubeSubnetManager({
   metadata,
   spec,
@@ -113,8 +113,10 @@ export function readKubeSubnetManager({
   if (!status?.currentNumberScheduled) return null;
 
   const containers = spec?.template.spec?.containers ?? [];
-  const words = containers.flatMap(({ command = [], args = [] }) => [...command, ...args]);
-  if (!enablesKubeSubnetManager(words.join(' '))) return null;
+  const settings = containers.map(({ env = [], command = [], args = [] }) =>
+    [...env.map(({ name, value }) => `${name}=${value}`), ...command, ...args].join(' '),
+  );
+  if (!settings.some(writesFlannelAnnotations)) return null;
   return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: countReadyPods(status) };
 }
 

@@ -1,18 +1,17 @@
 import type { KubeSubnetManager } from '../../../core/flannel/annotations.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { getKubernetesProvider, type ProviderSet } from '../../../engine/providers.ts';
-import { isEtcdUsedByNodes, wouldReplaceNodeMac } from '../pure/lease-store.ts';
+import { isEtcdUsedByNodes } from '../pure/lease-store.ts';
 import type { PartialAddRequest } from '../pure/request.ts';
 
-/** Looks for flannel's DaemonSet if etcd does not show that nodes use it, or if its leases would replace a Node's MAC. */
+/** Looks for flannel's DaemonSet if etcd does not show that nodes use it. */
 export async function findDaemonSetIfNeeded(
   given: PartialAddRequest,
-  observed: ObservedState,
+  { etcd, nodes }: ObservedState,
   { access }: ProviderSet,
 ): Promise<KubeSubnetManager | null> {
-  const { etcd, nodes } = observed;
   if (nodes.state !== 'read') return null;
   const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  if (isEtcdUsedByNodes(leases, nodes.value, given) && !wouldReplaceNodeMac(observed)) return null;
+  if (isEtcdUsedByNodes(leases, nodes.value, given)) return null;
   return (await getKubernetesProvider(access)?.findKubeSubnetManager()) ?? null;
 }

@@ -21,9 +21,11 @@ import { stripMask } from '../../../core/model/bigip/addresses.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
-import { planAnnotations, replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import { findNodeReservations } from '../../../core/plan/nodes/node-reservations.ts';
-import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import {
+  checkForKubeSubnetManager,
+  checkLeftoverLeases,
+} from '../../../core/plan/nodes/subnet-manager.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { createRefusal } from './refusal.ts';
@@ -85,8 +87,13 @@ export function checkLeaseStore(
   const { etcd } = observed;
   const nodes = getKnownNodes(observed.nodes);
   const init = onOwnLine(buildInitCommand(request));
+  const leftoverError = checkLeftoverLeases(observed, []);
+  if (leftoverError !== null) {
+    const fix = advise`Create a site file for this cluster instead:${init}`;
+    return createRefusal(RULE, leftoverError.message, fix);
+  }
   if (etcd.state === 'read' && isEtcdUsedByNodes(etcd.value.keys.leases, nodes, request))
-    return checkLeftoverLeases(observed, daemonSet, init);
+    return null;
 
   const annotationFinding = checkForKubeSubnetManager(null, nodes, []);
   const flanneldDaemonSet =
@@ -112,26 +119,6 @@ export function checkLeaseStore(
   const message = `${etcdStatus} may keep its leases in Kubernetes, as it does in most clusters.${annotations}`;
   const fix = advise`If flanneld runs with --kube-subnet-mgr, it ignores etcd. In that case, create a site file instead:${init}`;
   return { ...liveWarning(RULE, undefined, message, fix), place: 'etcd' };
-}
-
-/** Returns whether the leases in etcd would replace a MAC that a Node already has. */
-export function wouldReplaceNodeMac(observed: ObservedState): boolean {
-  return planAnnotations(observed, null).changes.some(replacesNodeMac);
-}
-
-/** Refuses to overwrite flanneld's MACs after a finished migration. During a migration, some nodes still use their leases in etcd. */
-function checkLeftoverLeases(
-  observed: ObservedState,
-  daemonSet: KubeSubnetManager | null,
-  init: Advice,
-): Finding | null {
-  if (daemonSet === null || !wouldReplaceNodeMac(observed)) return null;
-  // The Node of a BIG-IP has no kubelet, and so never gets a ready pod.
-  const machineCount = getKnownNodes(observed.nodes).filter(isMachineNode).length;
-  if (daemonSet.readyPods < Math.max(machineCount, 1)) return null;
-
-  const message = `The leases in etcd look like leftovers, and their MACs would replace those that flanneld has written on the Nodes. The DaemonSet ${daemonSet.name} has --kube-subnet-mgr and a ready pod for each Node, so flannel keeps its leases in Kubernetes.`;
-  return createRefusal(RULE, message, advise`Create a site file for this cluster instead:${init}`);
 }
 
 /** A sign of `--kube-subnet-mgr` can be a leftover, so the advice covers both cases. */

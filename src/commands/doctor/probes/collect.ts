@@ -13,6 +13,7 @@ import {
 } from '../../../core/site/allocated-subnet.ts';
 import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
 import {
+  addClusterChecks,
   EXCLUDED_PROVIDER,
   getKubernetesProvider,
   getRequiredProvider,
@@ -152,10 +153,8 @@ export async function diagnoseLive(
   const observeWithDeferredNodes = async (providers: ProviderSet): Promise<Observations> => {
     const observations = await observe(providers);
     if (!areNodesDeferred || !hasLostRequestedPing(observations)) return observations;
-    const { nodes, declaredCni } = fullAccess;
-    return withProviders({ ...NO_PROVIDERS, nodes, declaredCni }, runtime, (cluster) =>
-      addCluster(observations, cluster),
-    );
+    const clusterAccess = addClusterChecks({ ...NO_PROVIDERS, nodes: fullAccess.nodes }, site);
+    return withProviders(clusterAccess, runtime, (cluster) => addCluster(observations, cluster));
   };
 
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
@@ -190,7 +189,8 @@ function areNodesOnlyForAdvice({ nodes }: ProviderAccess): boolean {
 /** Reads the Nodes, the endpoints and the CIS Deployments, and adds them to observations that were made without Kubernetes. */
 async function addCluster(earlier: Observations, providers: ProviderSet): Promise<Observations> {
   const { etcd, bigips, host } = earlier.observed;
-  const state = { ...(await providers.read()), etcd, bigips, host };
+  const clusterState = await providers.read();
+  const state = await providers.markLeftoverLeases({ ...clusterState, etcd, bigips, host });
   const observed = await addServicesAndSlices(providers, state, false);
   return {
     ...earlier,

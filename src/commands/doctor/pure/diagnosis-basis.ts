@@ -13,7 +13,10 @@ import {
   ignoreNodesLeftOutByCis,
 } from '../../../core/plan/nodes/cis-node-selector.ts';
 import { getLeasesForReachability } from '../../../core/plan/nodes/node-reservations.ts';
-import { checkForKubeSubnetManager } from '../../../core/plan/nodes/subnet-manager.ts';
+import {
+  checkForKubeSubnetManager,
+  checkLeftoverLeases,
+} from '../../../core/plan/nodes/subnet-manager.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import type { Observations } from './check.ts';
 import { markHiddenPools } from './restricted-access.ts';
@@ -123,6 +126,8 @@ function findEtcdUnusedError(
   { site, observed }: Observations,
 ): Finding | null {
   if (storesSubnetsInKubernetes(site)) return null;
-  const finding = checkForKubeSubnetManager(leases, getKnownNodes(observed.nodes), site.bigips);
+  const finding =
+    checkLeftoverLeases(observed, site.bigips) ??
+    checkForKubeSubnetManager(leases, getKnownNodes(observed.nodes), site.bigips);
   return finding?.severity === 'error' ? finding : null;
 }

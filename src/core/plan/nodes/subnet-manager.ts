@@ -1,10 +1,11 @@
 import { detectAnnotationWriter } from '../../flannel/annotations.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
-import { advise } from '../../model/advice.ts';
+import { type Advice, advise, citeCommand, ifSiteFile, onOwnLine } from '../../model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
+import type { ObservedState } from '../../model/state.ts';
 import type { BigIp } from '../../site/site.ts';
 import { suggestSubnetManagerEdit } from '../../site/snippets.ts';
 
@@ -43,6 +44,26 @@ export function checkForKubeSubnetManager(
   const message = `The Nodes have flannel annotations, and ${etcdStatus}. flannel-bigip may have written the annotations, or flannel may store its leases in Kubernetes.`;
   const fix = advise`Check whether flanneld runs with --kube-subnet-mgr. Only if it does, leave etcd and the Nodes unchanged, and update the site file instead. ${suggestSubnetManagerEdit(bigips)}`;
   return liveWarning(rule, undefined, message, fix);
+}
+
+/** Returns the error for leases that the read has marked as leftovers, or null. */
+export function checkLeftoverLeases(
+  { leftoverLeases }: ObservedState,
+  bigips: readonly BigIp[],
+): Finding | null {
+  if (leftoverLeases === undefined) return null;
+  const message = `The leases in etcd look like leftovers, and their MACs would replace those that flanneld has written on the Nodes. The DaemonSet ${leftoverLeases.daemonSet} has --kube-subnet-mgr and a ready pod for each Node, so flannel keeps its leases in Kubernetes.`;
+  return liveError('leases-in-kubernetes', undefined, message, adviseOnKubernetesLeases(bigips));
+}
+
+/** Says how to make flannel-bigip read the leases from the Nodes. */
+export function adviseOnKubernetesLeases(bigips: readonly BigIp[]): Advice {
+  // etcd's flags would make `init` use etcd.
+  const init = onOwnLine({ ...citeCommand('init'), omitsEtcdFlags: true });
+  return ifSiteFile(
+    suggestSubnetManagerEdit(bigips),
+    advise`Create a site file for this cluster:${init}`,
+  );
 }
 
 /** Returns a plan that changes nothing in a provider, with a finding that explains why. */

@@ -256,9 +256,8 @@ function labelBigip({ state, problem }: TopologyBigip): string {
 
 function describeTunnel(bigip: TunnelBigIp, { observed, site }: Diagnosis): string[] {
   const { publicIP, subnet, selfIP, vtepMAC } = bigip.ipv4;
-  const isLeaseMissing =
-    observed.etcd.state === 'read' &&
-    !(getObservedLeases(observed, site) ?? []).some((lease) => hasReservationKey(lease, bigip));
+  const leases = observed.etcd.state === 'read' ? getObservedLeases(observed, site) : null;
+  const isLeaseMissing = leases?.every((lease) => !hasReservationKey(lease, bigip));
   return [
     `VTEP IP ${addressToString(publicIP)}`,
     `VTEP MAC ${vtepMAC ?? findKnownTunnelMac(bigip, observed) ?? 'unknown'}`,

@@ -108,6 +108,8 @@ export interface SupportBundleRecord {
   readonly cisCalls: readonly CisDeployment[] | string;
   /** Bundles from flannel-bigip 0.13 and earlier omit this field. */
   readonly leftoverUnit?: ObservedState['leftoverUnit'];
+  /** Bundles from flannel-bigip 0.16.0 and earlier omit this field. */
+  readonly leftoverLeases?: ObservedState['leftoverLeases'];
   readonly host: RecordedResult<HostState>;
   /** Lists the checks that cannot pass, because flannel-bigip 0.1 wrote the bundle and did not record all the data that they need. */
   readonly unread?: readonly CheckId[];
@@ -176,6 +178,7 @@ export function createBundleRecord(
     ...(observed.kubernetesClusterId ? { kubernetesClusterId: observed.kubernetesClusterId } : {}),
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
     ...(observed.leftoverUnit ? { leftoverUnit: observed.leftoverUnit } : {}),
+    ...(observed.leftoverLeases ? { leftoverLeases: observed.leftoverLeases } : {}),
     host: encodeHost(observed.host),
   };
   return redactSecrets(record, secrets) as SupportBundleRecord;
@@ -290,6 +293,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(record.kubernetesClusterId ? { kubernetesClusterId: record.kubernetesClusterId } : {}),
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     ...(record.leftoverUnit ? { leftoverUnit: record.leftoverUnit } : {}),
+    ...(record.leftoverLeases ? { leftoverLeases: record.leftoverLeases } : {}),
     host: decodeReadResult(host, (value) => value),
   };
 }
