@@ -74,6 +74,8 @@ export interface FlanneldProcess {
   readonly complaint: string | null;
   /** Present if flanneld runs in a Kubernetes pod. */
   readonly isPod?: true;
+  /** Present if every flanneld on this host has `--kube-subnet-mgr`. Absent in support bundles up to 0.16.0. */
+  readonly ignoresEtcd?: true;
 }
 
 /** The result of a series of pings with the same packet size. */

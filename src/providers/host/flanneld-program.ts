@@ -48,8 +48,19 @@ function mayBeCniPlugin(
   candidate: FlanneldCandidate,
   units: readonly InstalledFlanneldUnit[],
 ): boolean {
-  const hasFlanneldFlag = candidate.commandLine.some((word) => FLANNELD_FLAG.test(word));
-  return candidate.name === 'flannel' && !hasFlanneldFlag && !findStartingUnit(candidate, units);
+  return (
+    candidate.name === 'flannel' &&
+    !hasFlanneldFlag(candidate) &&
+    !findStartingUnit(candidate, units)
+  );
+}
+
+export function hasFlanneldFlag({ commandLine }: FlanneldCandidate): boolean {
+  return commandLine.some((word) => FLANNELD_FLAG.test(word));
+}
+
+export function ignoresEtcd({ commandLine }: FlanneldCandidate): boolean {
+  return enablesKubeSubnetManager(commandLine.join(' '));
 }
 
 function findStartingUnit(
@@ -76,8 +87,7 @@ export function selectFlanneldUnit(
     return processNames.some((name) => name.startsWith('k3s')) ? undefined : units[0];
   if (runsInPod(flanneld)) return undefined;
 
-  const ignoresEtcd = enablesKubeSubnetManager(flanneld.commandLine.join(' '));
-  const possibleUnits = units.filter(({ usesEtcd }) => !(usesEtcd && ignoresEtcd));
+  const possibleUnits = units.filter(({ usesEtcd }) => !(usesEtcd && ignoresEtcd(flanneld)));
   return findStartingUnit(flanneld, possibleUnits) ?? possibleUnits[0];
 }
 

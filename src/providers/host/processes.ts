@@ -13,6 +13,8 @@ import type { Clock } from '../../util/clock.ts';
 import { normalizePrefix } from './flanneld-prefix.ts';
 import {
   type FlanneldCandidate,
+  hasFlanneldFlag,
+  ignoresEtcd,
   isFlanneldProgram,
   readFlanneldRelease,
   runsInPod,
@@ -53,7 +55,8 @@ const IDLE_CONNECTION_ERROR = /error #\d+: unexpected EOF$/;
 
 /** Searches this host's processes for flanneld, and for network namespaces that may belong to pods. */
 export async function readProcesses(clock: Clock): Promise<HostProcesses> {
-  const { processes, ownNetns, candidates, flanneld, flanneldUnit } = await searchProcesses();
+  const { processes, ownNetns, similarProcesses, candidates, flanneld, flanneldUnit } =
+    await searchProcesses();
   if (processes === null)
     return {
       flanneld: 'unseen',
@@ -67,9 +70,18 @@ export async function readProcesses(clock: Clock): Promise<HostProcesses> {
 
   const inOtherNamespaces = processes.filter(({ netns }) => netns !== ownNetns && netns !== '-');
   const pidByNamespace = new Map(inOtherNamespaces.map(({ netns, pid }) => [netns, pid]));
+
+  // A second flanneld can have another name, or belong to another user, whose network namespace is unknown without root.
+  const possibleFlannelds = similarProcesses
+    .filter(({ netns }) => netns === ownNetns || netns === '-')
+    .filter(hasFlanneldFlag);
+  const isEtcdIgnored = [...candidates, ...possibleFlannelds].every(ignoresEtcd);
   return {
     flanneld: flanneld
-      ? await inspectFlanneld(flanneld, clock, flanneldUnit?.name)
+      ? {
+          ...(await inspectFlanneld(flanneld, clock, flanneldUnit?.name)),
+          ...(isEtcdIgnored && { ignoresEtcd: true }),
+        }
       : stateIfNotFound,
     flanneldUnit,
     subnetFile: flanneld ? await findSubnetFile(flanneld) : DEFAULT_SUBNET_FILE,

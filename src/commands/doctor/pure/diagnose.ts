@@ -14,6 +14,7 @@ import type { Observations } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { StepRunner } from './check-steps.ts';
 import { listCheckSteps } from './check-table.ts';
+import { accountForUnusedLeases } from './checks/host/unused-leases.ts';
 import { type Extent, prepareDiagnosis } from './diagnosis-basis.ts';
 import { type CheckFinding, Report } from './findings.ts';
 import { findFlanneldUnitName } from './fixes/flanneld-unit.ts';
@@ -59,7 +60,12 @@ export function diagnose(input: Observations, options: DiagnosisOptions = {}): D
   // `watch` retains its last diagnosis, which must not keep the plan in memory.
   const { comparison, leases: _, extent: __, ...diagnosed } = basis;
   const applyImpact = comparison ? describeCutOffs(comparison.plan, basis) : 'nothing';
-  return concludeDiagnosis(diagnosed, reported, options, applyImpact);
+  return concludeDiagnosis(
+    diagnosed,
+    accountForUnusedLeases(reported, basis),
+    options,
+    applyImpact,
+  );
 }
 
 /** Completes a diagnosis with the results that follow from the findings of its checks. */

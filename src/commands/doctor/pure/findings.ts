@@ -89,6 +89,8 @@ export interface CheckDetails
   readonly isAside?: true;
   /** True if the finding applies only if its check has found nothing else about the same BIG-IP or node. */
   readonly isDefault?: true;
+  /** True if a check that compares this host with the leases has found a problem whose fix does not depend on them. */
+  readonly needsNoLease?: true;
 }
 
 /** The reason for a skip may say which command covers the gap. */

@@ -287,6 +287,7 @@ function checkSubnetEnv({ host, lease, device }: HostNode, site: Site, report: R
       message: `The pod MTU in ${path} is larger than the MTU of ${device.name}.`,
       expected: `FLANNEL_MTU=${device.mtu}`,
       found: `FLANNEL_MTU=${mtu}`,
+      needsNoLease: true,
       remediation: createFlanneldRestartFix([]),
     });
   } else if (leasedSubnet === null) {

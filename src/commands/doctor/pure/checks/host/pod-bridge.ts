@@ -44,6 +44,7 @@ export function checkPodBridge(node: HostNode, report: Report): void {
     report.problem('linux-bridge', {
       message: `The bridge ${bridge.name} is down, so the pods on this node have no connectivity.`,
       remediation: createNonDisruptiveFix(`ip link set dev ${quoteShellWord(bridge.name)} up`),
+      needsNoLease: true,
       impact: MAY_BREAK_LOCAL_NODE,
     });
   } else if (staleAddress) {

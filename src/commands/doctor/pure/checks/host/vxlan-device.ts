@@ -126,7 +126,8 @@ function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckD
     expected: `at most ${maxMtu}`,
     found: `${mtu}`,
     remediation: createNonDisruptiveFix(`ip link set dev ${name} mtu ${maxMtu}`),
-  };
+    needsNoLease: true,
+  } as const;
   return [problem];
 }
 
