@@ -234,6 +234,7 @@ async function recordBigipAndNodeFiles() {
   await recordFirstDay(credentials);
   await recordBoundUnits();
   await recordLeftoverUnit();
+  await recordLeftoverLeases();
   await Promise.all([device.stop(), cluster.stop()]);
 }
 
@@ -322,6 +323,33 @@ async function recordLeftoverUnit() {
   flanneld.kill('SIGKILL');
   await once(flanneld, 'exit');
   runShell('umount /etc/systemd/system');
+}
+
+/** Records a support bundle of a node whose flanneld ignores etcd, and one in which flannel's DaemonSet shows that for the whole cluster. */
+async function recordLeftoverLeases() {
+  const { startApiServer, leaseNode } = await importSimulators();
+  const args = ['--kube-subnet-mgr'];
+  const flanneld = spawn(path.resolve('bin/flanneld'), ['-s', '--', ...args]);
+  await once(flanneld, 'spawn');
+  await runCli(0, 'doctor bundle moved-node.tar.gz --only host -f all.yaml');
+  saveSample('moved-node.tar.gz');
+  flanneld.kill('SIGKILL');
+  await once(flanneld, 'exit');
+
+  const cluster = await startApiServer([leaseNode(151, 23)]);
+  cluster.addObjects([
+    {
+      apiVersion: 'apps/v1',
+      kind: 'DaemonSet',
+      metadata: { namespace: 'kube-flannel', name: 'kube-flannel-ds' },
+      spec: { template: { spec: { containers: [{ name: 'flannel', args }] } } },
+      status: { currentNumberScheduled: 1, numberReady: 1 },
+    },
+  ]);
+  const selection = `--only etcd,nodes -f site.yaml --kubeconfig ${cluster.kubeconfig('admin')}`;
+  await runCli(0, `doctor bundle leftover-leases.tar.gz ${selection}`);
+  saveSample('leftover-leases.tar.gz');
+  await cluster.stop();
 }
 
 /** Records the site files that `init` writes for static routes, with leases in Kubernetes and in etcd. */

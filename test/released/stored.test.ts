@@ -389,6 +389,20 @@ it.each(listReleasesWith('leftover-unit.tar.gz'))(
   },
 );
 
+it.each(
+  ['moved-node.tar.gz', 'leftover-leases.tar.gz'].flatMap((file) =>
+    listReleasesWith(file).map((release) => [file, release]),
+  ),
+)(
+  'the support bundle %s of version %s still shows that flanneld ignores etcd',
+  async (file, release) => {
+    const args = ['doctor', '--from', file, '-o', 'json'];
+    const { stdout } = await runCliFast(args, { cwd: copyReleasedFiles(release) });
+    expect(stdout).toContain('"rule": "leases-in-kubernetes"');
+    expect(stdout).not.toMatch(/apply --only nodes|node repair/);
+  },
+);
+
 // Backups of earlier releases have no hostname.
 it.each(RELEASES.filter((release) => Number(release.split('.')[1]) >= 12))(
   "a BIG-IP's backup of version %s is rejected on the HA peer",
