@@ -165,7 +165,7 @@ describe('the network and its address families', () => {
   it('add agrees that a config without IPv6 excludes dual-stack nodes', async () => {
     const { run } = createWorkspace({ ...DUAL_STACK_CLUSTER, config: WIDE_CONFIG });
     const { stdout } = await run(`add ${subnetOf(100)} ${BIGIP_FLAGS.join(' ')} --yes`);
-    expect(stdout).toMatch(/excludes 2 nodes: .* restart cuts off its pods/);
+    expect(stdout).toMatch(/excludes 2 nodes: .* restart cuts off running pods/);
   });
 
   it('a dual-stack network gets both ranges', async () => {

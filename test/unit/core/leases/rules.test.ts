@@ -105,7 +105,7 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'node-outside-config',
-    'warning at 10.244.9.0-24: The node with lease 10.244.9.0-24 (10.1.10.9) will lose its subnet when flanneld restarts, because the subnet does not fit the network config. Its pods keep their old IPs until they are recreated.',
+    'warning at 10.244.9.0-24: The node with lease 10.244.9.0-24 (10.1.10.9) will lose its subnet at its next reboot or flanneld restart, because the subnet does not fit the network config. Only the restart cuts off running pods, which keep their old IPs.',
     { leases: [node(9)] },
     { leases: [node(10), node(99)] },
   ],
