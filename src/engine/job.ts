@@ -68,6 +68,8 @@ export interface Job {
    * repeats it.
    */
   adviseOnWrites?(report: Readonly<RunReport>): Advice | null;
+  /** Returns how to protect the completed writes against a node's reboot, or null. Printed remaining steps must say that instead. */
+  describePrecautions?(report: Readonly<RunReport>): Advice | null;
   /** Returns the sentence that ends the text of a successful run, such as what it could not verify, or null. */
   describeConclusion?(plan: Plan): string | null;
   /** Returns one row that repeats the result of a successful run, or null. It is printed last if the result has left the screen. */

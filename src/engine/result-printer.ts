@@ -1,11 +1,11 @@
-import type { Advice } from '../core/model/advice.ts';
+import { type Advice, advise } from '../core/model/advice.ts';
 import { formatRemainingSteps } from '../io/output/plan/remaining-steps.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
 import { hasScrolledAway } from '../io/output/terminal/scrolling.ts';
 import { detectAdviceStyle } from '../io/output/terminal/style.ts';
-import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
+import { writeAdvice, writeWrapped } from '../io/output/terminal/write-wrapped.ts';
 
-/** Prints the result of a run and what follows it, and knows whether that result is still on the screen. With JSON, it prints nothing. */
+/** Prints the result of a run and what follows it, and knows whether that result is still on the screen. With JSON, it prints only advice. */
 export class ResultPrinter {
   readonly #printedTexts: string[] = [];
   #hasPrintedSteps = false;
@@ -33,6 +33,14 @@ export class ResultPrinter {
     this.#printedTexts.push(text);
     this.#hasPrintedSteps = true;
     writeLine(this.runtime.stdout, text);
+  }
+
+  /** Prints advice that the numbered steps would include, unless they were printed. With JSON, it goes to standard error. */
+  printUnlessInSteps(advice: Advice): void {
+    if (this.#hasPrintedSteps) return;
+    const { stdout, stderr } = this.runtime;
+    writeAdvice(this.isJson ? stderr : stdout, advise`\n${advice}`, this.runtime);
+    this.#hasPrintedSteps = true;
   }
 
   printRollback(lines: readonly string[]): void {

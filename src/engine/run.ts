@@ -434,6 +434,9 @@ class JobRun {
     } else {
       for (const restart of restarts) this.#printer.printMessage(restart);
     }
+
+    const precautions = job.describePrecautions?.(report);
+    if (precautions) this.#printer.printUnlessInSteps(precautions);
   }
 
   private async printRollback(result: RecordedWriteOutcome, hasWritten: boolean): Promise<void> {

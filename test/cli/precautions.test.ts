@@ -29,7 +29,8 @@ const INIT =
 const PIN_MACS =
   "A node's next reboot changes its MAC. To pin it, run as root on each node: flannel-bigip node service install flannel-bigip node pin-mac";
 const BOOT_SCRIPT = 'A boot script or unit that writes the config would undo the new range.';
-const AFTER_REBOOT = /After a node's reboot, bigip-1 cannot reach .*watch.*apply/;
+const AFTER_REBOOT =
+  /Unless a node's MAC is pinned, its reboot cuts its pods off from bigip-1\..*watch.*apply/;
 
 const unwrap = (text: string) => text.replace(/\s+/g, ' ');
 const count = (text: string, part: string) => text.split(part).length - 1;
@@ -92,6 +93,20 @@ describe('the advice to pin the MACs', () => {
   ])('follows %s once: %#', async (line, site) => {
     const { run } = await startCluster({ site });
     expect(count(await run(line), PIN_MACS)).toBe(1);
+  });
+
+  it('goes to standard output before the rollback, or to standard error with JSON', async () => {
+    const apply = async (...args: string[]) => {
+      const { cwd, env, kubeconfig } = await startCluster({ site: DEFAULT_SITE_YAML });
+      return runCliFast(['apply', '--yes', ...kubeconfig, ...args], { cwd, env });
+    };
+    const text = await apply();
+    expect(text.stdout).toMatch(/node pin-mac.*boot script.*To roll back/s);
+    expect(text.stderr).not.toMatch(/pin-mac|boot script/);
+
+    const json = await apply('-o', 'json');
+    expect(JSON.parse(json.stdout).outcome).toBe('applied');
+    expect(json.stderr).toMatch(/node pin-mac.*boot script/s);
   });
 
   it("is not repeated after the warning about a rebooted node's MAC", async () => {

@@ -6,7 +6,8 @@ import type { Finding } from '../../core/model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { checkPrefixAmongLeases } from '../../core/plan/gate/misplaced-prefix.ts';
-import { adviseOnCompletedWrites } from '../../core/plan/precautions.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
+import { describePrecautions } from '../../core/plan/precautions.ts';
 import { skipsPrompt } from '../../engine/ask-approval.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
@@ -127,8 +128,9 @@ function createAddJob(
     listRemainingSteps: () => latest.remainingSteps ?? [],
     adviseOnWrites(report) {
       const hasPrintedSteps = report.outcome === 'applied' && options.output === 'table';
-      return hasPrintedSteps ? null : adviseOnCompletedWrites(report, latest.site ?? null);
+      return hasPrintedSteps ? null : adviseOnNewAnnotations(report, null);
     },
+    describePrecautions: (report) => describePrecautions(report, latest.site ?? null),
     describeClosingRow: ({ observed, written }) =>
       latest.remainingSteps ? describeClosingRow(latest, observed, written) : null,
     describeConclusion: () =>

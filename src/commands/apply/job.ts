@@ -7,8 +7,9 @@ import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-m
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
-import { adviseOnCompletedWrites } from '../../core/plan/precautions.ts';
+import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
@@ -79,7 +80,8 @@ function createApplyJob(
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     checkAfterWriting: checkLateLeases,
-    adviseOnWrites: (report) => adviseOnCompletedWrites(report, site),
+    adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
+    describePrecautions: (report) => describePrecautions(report, site),
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);

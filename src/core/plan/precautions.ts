@@ -12,19 +12,15 @@ import { type BigIp, hasPodRoutes, type Site, vxlanBigips } from '../site/site.t
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { parseWrittenConfig } from './etcd/restart.ts';
 import { PIN_MAC_COMMANDS } from './nodes/annotations.ts';
-import {
-  adviseOnNewAnnotations,
-  type FinishedRun,
-  needsAnnotationAdvice,
-} from './nodes/cis-restart.ts';
+import { type FinishedRun, needsAnnotationAdvice } from './nodes/cis-restart.ts';
 
 export const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
 
 export const BOOT_SCRIPT_WARNING =
   'A boot script or unit that writes the config would undo the new range.';
 
-/** Returns what the user must know after the completed writes of `add` or `apply`, or null. */
-export function adviseOnCompletedWrites(run: FinishedRun, site: Site | null): Advice | null {
+/** Returns the precautions that the completed writes of `add` or `apply` call for, or null. */
+export function describePrecautions(run: FinishedRun, site: Site | null): Advice | null {
   const changes = run.written.filter(({ status }) => status === 'done').map(({ change }) => change);
   const needsPinnedMacs =
     changes.some(addsFirstAnnotations) && needsAnnotationAdvice(run.plan, site);
@@ -34,7 +30,6 @@ export function adviseOnCompletedWrites(run: FinishedRun, site: Site | null): Ad
     );
 
   const paragraphs = [
-    adviseOnNewAnnotations(run, site),
     needsPinnedMacs ? PIN_MACS : null,
     adviseOnRebootsWithoutCis(site?.bigips.filter(hasPodRoutes).filter(hasNewLease) ?? []),
     movesRangeOffBigip(changes, run.observed, site) ? BOOT_SCRIPT_WARNING : null,
@@ -47,7 +42,7 @@ function adviseOnRebootsWithoutCis(bigips: readonly BigIp[]): string | null {
   if (bigips.length === 0) return null;
 
   const names = bigips.map(({ name }) => name).join(' and ');
-  const advice = `After a node's reboot, ${names} cannot reach its pods, because the node has a new MAC. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
+  const advice = `Unless a node's MAC is pinned, its reboot cuts its pods off from ${names}. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
   if (bigips.every(({ management }) => management !== null)) return advice;
   return `${advice} For a BIG-IP without management.url, run the commands from ${nameCommand('diff', '--tmsh')} instead.`;
 }

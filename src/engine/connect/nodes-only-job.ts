@@ -1,6 +1,7 @@
 import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { planAnnotationsWithoutSite } from '../../core/plan/nodes/annotations.ts';
-import { adviseOnCompletedWrites } from '../../core/plan/precautions.ts';
+import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
+import { describePrecautions } from '../../core/plan/precautions.ts';
 import { findDefaultSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
@@ -37,7 +38,8 @@ export async function prepareNodesOnlyJob(
       summaryVerb: 'Applied',
       noChangesMessage: 'The annotations of the Nodes that have a lease in etcd are up to date.',
       plan: planAnnotationsWithoutSite,
-      adviseOnWrites: (report) => adviseOnCompletedWrites(report, null),
+      adviseOnWrites: (report) => adviseOnNewAnnotations(report, null),
+      describePrecautions: (report) => describePrecautions(report, null),
     },
   };
 }

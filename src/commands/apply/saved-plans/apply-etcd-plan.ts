@@ -1,7 +1,7 @@
 import type { ExitCode } from '../../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../../core/model/state.ts';
 import { checkLateLeases } from '../../../core/plan/etcd/late-leases.ts';
-import { adviseOnCompletedWrites } from '../../../core/plan/precautions.ts';
+import { describePrecautions } from '../../../core/plan/precautions.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import type { JobContext } from '../../../engine/job-context.ts';
@@ -40,7 +40,7 @@ export function applyEtcdPlan(
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
     formatRollback,
     checkAfterWriting: checkLateLeases,
-    adviseOnWrites: (report) => adviseOnCompletedWrites(report, site),
+    describePrecautions: (report) => describePrecautions(report, site),
     plan: (observed) => planWith(planRemainingChanges, observed),
     planAfterWriting: (observed) => planWith(replanAfterWriting, observed),
   };
