@@ -1,7 +1,7 @@
 // Every flanneld has moved to `--kube-subnet-mgr`, the old leases are still in etcd, and one node has rebooted since. The tests play the
 // DaemonSet controller and flanneld on a real API server.
 
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { BIGIP_FLAGS } from '../add/keys.ts';
@@ -30,6 +30,7 @@ const DAEMON_SETS = '/apis/apps/v1/namespaces/kube-system/daemonsets';
 const FLAG = '--kube-subnet-mgr';
 const [{ mac: OLD_MAC }] = DEFAULT_TEST_NODES;
 const NEW_MAC = '5a:7d:2e:91:0c:99';
+const LOST_POD = '10.244.23.5';
 
 interface DaemonSet {
   readonly args?: readonly string[];
@@ -92,7 +93,10 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
   async function moveCluster(daemonSet: DaemonSet | null = {}, mac = NEW_MAC) {
     await cluster.must('admin', 'DELETE', NODES);
     await cluster.must('admin', 'DELETE', DAEMON_SETS);
-    const device = await startBigIp({ macDelay: 0 });
+    const device = await startBigIp({
+      macDelay: 0,
+      isAnswering: (address) => address !== LOST_POD,
+    });
     onTestFinished(() => device.stop());
     const site = new BigIpSite([device], {
       'flannel-bigip.yaml': `${bigipSiteYaml([device])}    cis: false\n`,
@@ -119,7 +123,10 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
       bigipWrites: listWriteRequests(device),
       mac: await readAnnotatedMac(),
     });
-    return { device, site, run, runWithoutSite, readState };
+    const siteFile = path.join(site.folder, 'flannel-bigip.yaml');
+    const editSite = (from: string | RegExp, to: string) =>
+      writeFileSync(siteFile, readFileSync(siteFile, 'utf8').replace(from, to));
+    return { device, site, editSite, run, runWithoutSite, readState };
   }
 
   it('are not written to a Node without a site file', async () => {
@@ -182,6 +189,14 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     expect(result.stdout).not.toContain(OLD_MAC);
   });
 
+  it('get no fix from doctor ping, which reads the Nodes after a lost ping', async () => {
+    const { editSite, run } = await moveCluster();
+    editSite('cis: false', 'cis: true');
+    const result = await run(`doctor ping ${LOST_POD}`);
+    expect(result).toEndWith(2, { stdout: ['look like leftovers'] });
+    expect(result.stdout).not.toContain('flannel-bigip apply');
+  });
+
   it("do not make doctor's diagram claim that the BIG-IP has no lease", async () => {
     const { run } = await moveCluster();
     const { stdout } = await run('doctor --only etcd,nodes,bigip -o html');
@@ -210,23 +225,70 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     expect(await run('apply --yes')).toEndWith(0);
   });
 
+  it('cause no error for static routes, which need no MAC', async () => {
+    const { editSite, run } = await moveCluster();
+    editSite(/subnet:.*/, 'mode: static-routes');
+    editSite(/ +(vtepMAC|selfIP|cis):.*\n/g, '');
+
+    expect(await run('apply --confirm site-a')).toEndWith(0);
+    expect(await run('diff')).toEndWith(0, { stdout: ['2/2 nodes routed'] });
+    expect(await readAnnotatedMac()).toBe(NEW_MAC);
+  });
+
+  it('keep --replace from recreating a tunnel, whose new MAC no node would learn', async () => {
+    const { editSite, run, readState } = await moveCluster();
+    editSite('10.1.10.245', '10.1.10.246');
+    const before = await readState();
+    expect(await run('apply --replace --confirm site-a')).toEndWith(1, {
+      stdout: ['must be recreated'],
+    });
+    expect(await readState()).toEqual(before);
+  });
+
+  it("do not show whether a change to the BIG-IP's tunnel is safe", async () => {
+    const { device, run } = await moveCluster();
+    const selfIp = device.list('net/self').find(({ name }) => name === '10.244.100.10');
+    device.put('net/self', { ...selfIp, address: '10.244.100.10/25' });
+    const { dangers } = JSON.parse((await run('diff -o json')).stdout);
+    expect(JSON.stringify(dangers)).toContain('unknown whether bigip-1 would still reach all pods');
+  });
+
+  it("do not show that a node has the BIG-IP's new address", async () => {
+    const { editSite, run } = await moveCluster();
+    editSite('10.1.10.245', '10.1.10.152');
+    const { stdout } = await run('diff');
+    expect(stdout).toContain('must be recreated');
+    expect(stdout).not.toContain('10.244.61.0-24');
+  });
+
+  const PREFIX_FLAG = '--kube-annotation-prefix';
+  const DEFAULT_PREFIX = 'flannel.alpha.coreos.com';
+  const withPrefixVariable = (value: string): DaemonSet => ({
+    args: [FLAG, `${PREFIX_FLAG}=$(PREFIX)`],
+    env: [{ name: 'PREFIX', value }],
+  });
+
   it.each([
-    '--kube-annotation-prefix=flannel.alpha.coreos.com',
-    '--kube-annotation-prefix flannel.alpha.coreos.com/',
-  ])('are leftovers if the DaemonSet has %s', async (prefixFlag) => {
-    const { runWithoutSite } = await moveCluster({ args: [FLAG, ...prefixFlag.split(' ')] });
+    { args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`] },
+    { args: [FLAG, PREFIX_FLAG, `${DEFAULT_PREFIX}/`] },
+    withPrefixVariable(DEFAULT_PREFIX),
+  ])('are leftovers if the DaemonSet has the default prefix in $args', async (daemonSet) => {
+    const { runWithoutSite } = await moveCluster(daemonSet);
     expect(await runWithoutSite('apply --only nodes --yes')).toEndWith(1, { stdout: [RULE] });
   });
 
-  const OTHER_PREFIX = '--kube-annotation-prefix';
   describe.each<[string, DaemonSet | null, string?]>([
     ['there is no DaemonSet, and a boot script has copied the VNI', null],
     ['the DaemonSet has no ready pod', { readyPods: 0 }],
     ['the DaemonSet has one ready pod for two Nodes', { readyPods: 1 }],
-    ['the DaemonSet serves a second network', { args: [FLAG, `${OTHER_PREFIX}=net2.example.com`] }],
+    ['the DaemonSet serves a second network', { args: [FLAG, `${PREFIX_FLAG}=net2.example.com`] }],
     [
-      'the prefix of a second network extends the default',
-      { args: [FLAG, OTHER_PREFIX, 'flannel.alpha.coreos.com/net2'] },
+      'the prefix of a second network starts with the default',
+      { args: [FLAG, PREFIX_FLAG, `${DEFAULT_PREFIX}/net2-`] },
+    ],
+    [
+      'the prefix of a second network ends with the default',
+      withPrefixVariable(`net2.${DEFAULT_PREFIX}`),
     ],
     [
       'a variable has the prefix of a second network',
@@ -252,11 +314,12 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
   });
 
   it.each([
-    [[FLAG], 1],
-    [[FLAG, `${OTHER_PREFIX}=flannel.alpha.coreos.com`], 1],
-    [[FLAG, `${OTHER_PREFIX}=net2.example.com`], 0],
-  ])("in Kubernetes's own etcd, %j makes add exit with %i", async (args, code) => {
-    await moveCluster({ args });
+    [{}, 1],
+    [{ args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`] }, 1],
+    [withPrefixVariable(DEFAULT_PREFIX), 1],
+    [{ args: [FLAG, `${PREFIX_FLAG}=net2.example.com`] }, 0],
+  ])("in Kubernetes's own etcd, %j makes add exit with %i", async (daemonSet, code) => {
+    await moveCluster(daemonSet);
     const network = ['--network', '10.244.0.0/16', '--etcd-api', 'v3', '--dry-run'];
     const endpoints = ['--endpoints', etcd.endpoints.join()];
     expect(await runCliFast(['add', ...BIGIP_FLAGS, ...network, ...endpoints])).toEndWith(code);
@@ -267,12 +330,17 @@ describe.each(['apply --yes', 'diff', 'doctor --only etcd,nodes'])('%s', (line) 
   const annotatedNode = (mac?: string) =>
     nodeObject(21, { annotations: expectedNodeAnnotations(21, mac) });
   const ignoringSite = `${DEFAULT_SITE_YAML}kubernetes: { ignoreNodes: kubernetes.io/os=linux }\n`;
+  const routedSite = DEFAULT_SITE_YAML.replace(
+    /subnet:.*/s,
+    'mode: static-routes\n    publicIP: 10.1.10.245\n',
+  );
 
   it.each([
     ['a MAC would be replaced', annotatedNode(NEW_MAC), DEFAULT_SITE_YAML, true],
     ['the Node is in sync', annotatedNode(), DEFAULT_SITE_YAML, false],
     ['the Node has no annotations', nodeObject(21), DEFAULT_SITE_YAML, false],
     ['the Node with another MAC is ignored', annotatedNode(NEW_MAC), ignoringSite, false],
+    ['static routes need no MAC', annotatedNode(NEW_MAC), routedSite, false],
   ])('lists DaemonSets only to protect a MAC: %s', async (_, node, site, isListed) => {
     const { api, runAs } = await startCluster([node], [21], site);
     onTestFinished(() => api.stop());

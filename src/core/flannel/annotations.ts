@@ -61,13 +61,16 @@ export function enablesKubeSubnetManager(commandLine: string): boolean {
   return parseKubeSubnetManagerFlag(commandLine) === true;
 }
 
-/** Matches the flag or variable that sets another annotation prefix than flannel's default, in a command line or a stored DaemonSet. */
-const OTHER_ANNOTATION_PREFIX =
-  /(-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX)(?!\W+flannel\.alpha\.coreos\.com\/?(?![\w./-]))/;
+const ANNOTATION_PREFIX_SETTING = /-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX/;
+
+/** Matches flannel's default prefix as a whole value. The setting may get that value from a variable of the container. */
+const DEFAULT_ANNOTATION_PREFIX = /(?<![\w.-])flannel\.alpha\.coreos\.com\/?(?![a-z\d_./-])/;
 
 /** Returns whether a flanneld with these settings writes the annotations that CIS reads. One with another prefix serves a second network. */
 export function writesFlannelAnnotations(settings: string): boolean {
-  return enablesKubeSubnetManager(settings) && !OTHER_ANNOTATION_PREFIX.test(settings);
+  const hasOtherPrefix =
+    ANNOTATION_PREFIX_SETTING.test(settings) && !DEFAULT_ANNOTATION_PREFIX.test(settings);
+  return enablesKubeSubnetManager(settings) && !hasOtherPrefix;
 }
 
 /**

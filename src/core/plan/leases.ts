@@ -4,7 +4,7 @@ import { addBigipDependency, EMPTY_PLAN, type EtcdChange, type Plan } from '../m
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { Risk } from '../model/risk.ts';
 import { getObservedDevice, type ObservedEtcd, type ObservedState } from '../model/state.ts';
-import { type BigIp, type Site, vxlanBigips } from '../site/site.ts';
+import type { BigIp, Site } from '../site/site.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../traffic/site-objects.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
@@ -12,7 +12,7 @@ import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared
 import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { checkTunnelMacs, fillKnownTunnelMacs } from './etcd/macs.ts';
 import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './etcd/risks.ts';
-import { planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
+import { needsAnnotations, planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
 import {
@@ -95,9 +95,7 @@ function planKubernetesLeases(
 }
 
 function planNodeAnnotations(site: Site, observed: ObservedState, options: LeaseOptions): Plan {
-  // BIG-IPs with static routes do not need the annotations.
-  const needsAnnotations = vxlanBigips(site).length > 0 || site.bigips.length === 0;
-  if (needsAnnotations) {
+  if (needsAnnotations(site)) {
     const plan = planAnnotations(observed, site);
     return plan.changes.length === 0 ? plan : { ...plan, risks: assessVtepChanges(site, observed) };
   }

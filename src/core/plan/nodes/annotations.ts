@@ -49,6 +49,11 @@ export const PIN_MAC_COMMANDS = joinAdvice([
   onOwnLine(citeNodeCommand('node pin-mac')),
 ]);
 
+/** Returns false if every BIG-IP has static routes, which do not need the annotations. */
+export function needsAnnotations(site: Site): boolean {
+  return vxlanBigips(site).length > 0 || site.bigips.length === 0;
+}
+
 /**
  * Plans the annotations of the observed Nodes, so that each Node reflects its lease.
  *

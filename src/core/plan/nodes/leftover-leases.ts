@@ -4,11 +4,11 @@ import type { KubeSubnetManager } from '../../flannel/annotations.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
-import { planAnnotations, replacesNodeMac } from './annotations.ts';
+import { needsAnnotations, planAnnotations, replacesNodeMac } from './annotations.ts';
 
 /** Returns whether the leases in etcd would replace a MAC that a Node already has. */
 export function wouldReplaceNodeMac(observed: ObservedState, site: Site | null): boolean {
-  if (observed.etcd.state !== 'read') return false;
+  if (observed.etcd.state !== 'read' || (site !== null && !needsAnnotations(site))) return false;
   return planAnnotations(observed, site).changes.some(replacesNodeMac);
 }
 
