@@ -87,6 +87,16 @@ describe('if every flanneld has --kube-subnet-mgr', () => {
     expect(result.stdout).not.toMatch(/ip link set|node repair|systemctl/);
   });
 
+  it("doctor keeps the fix for a pod MTU that exceeds the device's", async () => {
+    const subnetFile = path.join(host.folder, 'subnet.env');
+    const lines = ['NETWORK=10.244.0.0/16', 'SUBNET=10.244.23.1/24', 'MTU=9000', 'IPMASQ=true'];
+    writeFileSync(subnetFile, lines.map((line) => `FLANNEL_${line}\n`).join(''));
+    const warnings = listChecks(await checkHost('--subnet-file', subnetFile, '-o', 'json'), 'warn');
+    expect(JSON.stringify(warnings.find(({ id }) => id === 'linux-subnet-env'))).toMatch(
+      /pod MTU.*restart/,
+    );
+  });
+
   it('doctor does not restore an entry that differs from its lease', async () => {
     host.ip(...'neigh replace 10.244.100.0 lladdr 00:0c:29:2e:db:99 dev flannel.1'.split(' '));
     const result = await checkHost('-o', 'json');

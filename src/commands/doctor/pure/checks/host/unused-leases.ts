@@ -1,8 +1,10 @@
 // A flanneld with `--kube-subnet-mgr` ignores the leases in etcd. They match its node during a move to Kubernetes leases, so the checks
 // still run. After a reboot or a new node they are outdated, and a fix that restores their values cuts off pods.
 
+import { getLeaseVtepMac } from '../../../../../core/flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { advise } from '../../../../../core/model/advice.ts';
+import { advise, nameCommand } from '../../../../../core/model/advice.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
 import type { CheckId } from '../../check.ts';
 import type { DiagnosisBasis } from '../../diagnosis-basis.ts';
@@ -22,6 +24,9 @@ const LEASE_CHECKS: readonly CheckId[] = [
   'linux-fdb',
 ];
 
+/** The checks of Nodes and BIG-IPs whose fixes copy the MACs of all leases. */
+const MAC_CHECKS: readonly CheckId[] = ['nodes-annotations', 'bigip-fdb', 'bigip-arp'];
+
 /** If this host's flanneld ignores the leases that were checked, adds a warning, and replaces each fix that is based on them. */
 export function accountForUnusedLeases(
   findings: readonly CheckFinding[],
@@ -29,7 +34,7 @@ export function accountForUnusedLeases(
 ): readonly CheckFinding[] {
   const flanneld = localNode?.host.flanneld;
   const ignoresEtcd = typeof flanneld === 'object' && flanneld.ignoresEtcd;
-  if (!ignoresEtcd || storesSubnetsInKubernetes(site)) return findings;
+  if (!localNode || !ignoresEtcd || storesSubnetsInKubernetes(site)) return findings;
 
   const nextStep = adviseOnKubernetesLeases(site.bigips);
   const warning: CheckFinding = {
@@ -40,12 +45,20 @@ export function accountForUnusedLeases(
     impact: [],
     isAside: true,
     message: 'flanneld runs with --kube-subnet-mgr, so it ignores the leases in etcd.',
-    advice: advise`If other nodes still use etcd, first finish their move, and reboot no node until then. ${nextStep}`,
+    advice: advise`If other nodes still use etcd, give them that flag too, and reboot no node until all have it. Then use the leases in Kubernetes. ${nextStep}`,
   };
-  const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer uses the leases in etcd, which can cause this result. Do not change this node to match those leases, because that can cut off pods. Check the node against the leases in Kubernetes instead. ${nextStep}`;
+  const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer updates or follows the leases in etcd. This check and its usual fix rely on those leases, and restoring their values can cut off pods. Instead, run ${nameCommand('doctor')} with the leases in Kubernetes. ${nextStep}`;
+  const unsafeChecks = hasOutdatedLease(localNode)
+    ? [...LEASE_CHECKS, ...MAC_CHECKS]
+    : LEASE_CHECKS;
   const replaceFix = (finding: CheckFinding): CheckFinding =>
-    finding.kind === 'problem' && LEASE_CHECKS.includes(finding.id) && !finding.needsNoLease
+    finding.kind === 'problem' && unsafeChecks.includes(finding.id) && !finding.needsNoLease
       ? { rule: RULE, ...finding, remediation: undefined, advice }
       : finding;
   return [...findings.map(replaceFix), warning];
+}
+
+function hasOutdatedLease({ lease, device }: HostNode): boolean {
+  const leaseMac = lease ? getLeaseVtepMac(lease) : null;
+  return leaseMac !== null && device !== undefined && leaseMac !== device.mac;
 }

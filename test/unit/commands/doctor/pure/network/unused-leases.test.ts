@@ -1,0 +1,33 @@
+import { describe, expect, it } from 'vitest';
+import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import { diagnoseSite, host, kubeNode, macOf, read } from '../observations.ts';
+
+const FLAG = '--kube-subnet-mgr';
+const FLANNELD = { since: '2026-01-01T00:00:00.000Z', release: null, complaint: null };
+
+/** The Node of this host has another MAC than its lease in etcd. */
+function findAnnotationFailure(deviceMac: string, flanneld: object) {
+  const links = host().links.map((link) => (link.vxlan ? { ...link, mac: deviceMac } : link));
+  const annotations = buildFlannelAnnotations('10.1.10.11', macOf(99));
+  const { checks } = diagnoseSite({
+    host: read(host({ links, flanneld: { ...FLANNELD, ...flanneld } })),
+    nodes: read([kubeNode(11, { annotations }), kubeNode(12)]),
+  });
+  return checks.find(({ id, status }) => id === 'nodes-annotations' && status !== 'pass');
+}
+
+describe("the fix for a Node whose MAC differs from its lease's", () => {
+  it("names the flag if the node's own device shows that the lease is outdated", () => {
+    const failure = findAnnotationFailure(macOf(99), { ignoresEtcd: true });
+    expect(failure?.remediation).toBeUndefined();
+    expect(failure?.advice).toContain(FLAG);
+  });
+
+  it.each([
+    ["the device still has the lease's MAC", macOf(11), { ignoresEtcd: true }],
+    ['flanneld uses etcd', macOf(99), {}],
+  ])('is apply if %s', (_, deviceMac, flanneld) => {
+    const failure = findAnnotationFailure(deviceMac, flanneld);
+    expect(failure?.remediation?.commands.join()).toContain('flannel-bigip apply');
+  });
+});
