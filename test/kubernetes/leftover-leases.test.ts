@@ -272,7 +272,12 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     { args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`] },
     { args: [FLAG, PREFIX_FLAG, `${DEFAULT_PREFIX}/`] },
     withPrefixVariable(DEFAULT_PREFIX),
-  ])('are leftovers if the DaemonSet has the default prefix in $args', async (daemonSet) => {
+    { args: [`flanneld ${FLAG} ${PREFIX_FLAG}=\${PREFIX:-${DEFAULT_PREFIX}}`] },
+    {
+      args: [FLAG, `${PREFIX_FLAG}=$(PREFIX)`],
+      env: [{ name: 'PREFIX', valueFrom: { configMapKeyRef: { name: 'flannel', key: 'prefix' } } }],
+    },
+  ])('are leftovers if the DaemonSet shows no other prefix: %j', async (daemonSet) => {
     const { runWithoutSite } = await moveCluster(daemonSet);
     expect(await runWithoutSite('apply --only nodes --yes')).toEndWith(1, { stdout: [RULE] });
   });
@@ -289,6 +294,10 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     [
       'the prefix of a second network ends with the default',
       withPrefixVariable(`net2.${DEFAULT_PREFIX}`),
+    ],
+    [
+      'a later flag overrides the default prefix',
+      { args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`, `${PREFIX_FLAG}=net2.example.com`] },
     ],
     [
       'a variable has the prefix of a second network',
@@ -317,6 +326,8 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     [{}, 1],
     [{ args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`] }, 1],
     [withPrefixVariable(DEFAULT_PREFIX), 1],
+    [{ env: [{ name: 'FLANNELD_KUBE_ANNOTATION_PREFIX', value: DEFAULT_PREFIX }] }, 1],
+    [{ args: [FLAG, PREFIX_FLAG, 'net2.example.com'] }, 0],
     [{ args: [FLAG, `${PREFIX_FLAG}=net2.example.com`] }, 0],
   ])("in Kubernetes's own etcd, %j makes add exit with %i", async (daemonSet, code) => {
     await moveCluster(daemonSet);

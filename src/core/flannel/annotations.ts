@@ -61,16 +61,18 @@ export function enablesKubeSubnetManager(commandLine: string): boolean {
   return parseKubeSubnetManagerFlag(commandLine) === true;
 }
 
-const ANNOTATION_PREFIX_SETTING = /-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX/;
+/** Matches the flag or variable for the annotation prefix, in a command line or a stored DaemonSet, and captures a literal value. */
+const ANNOTATION_PREFIX_SETTING =
+  /(?:-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX)[^\w$]*([a-z\d_./-]*)/g;
 
-/** Matches flannel's default prefix as a whole value. The setting may get that value from a variable of the container. */
-const DEFAULT_ANNOTATION_PREFIX = /(?<![\w.-])flannel\.alpha\.coreos\.com\/?(?![a-z\d_./-])/;
-
-/** Returns whether a flanneld with these settings writes the annotations that CIS reads. One with another prefix serves a second network. */
+/**
+ * Returns whether a flanneld with these settings may write the annotations that CIS reads. One with another prefix serves a second
+ * network. A prefix that comes from an unknown variable may be the default.
+ */
 export function writesFlannelAnnotations(settings: string): boolean {
-  const hasOtherPrefix =
-    ANNOTATION_PREFIX_SETTING.test(settings) && !DEFAULT_ANNOTATION_PREFIX.test(settings);
-  return enablesKubeSubnetManager(settings) && !hasOtherPrefix;
+  const prefix = [...settings.matchAll(ANNOTATION_PREFIX_SETTING)].at(-1)?.[1] ?? '';
+  const mayBeDefault = prefix === '' || /^flannel\.alpha\.coreos\.com\/?$/.test(prefix);
+  return enablesKubeSubnetManager(settings) && mayBeDefault;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type {
   V1ConfigMap,
+  V1Container,
   V1DaemonSet,
   V1DaemonSetStatus,
   V1Deployment,
@@ -103,7 +104,7 @@ function readPodSelector({ spec }: V1Deployment): Pick<CisDeployment, 'podSelect
 
 export const DAEMON_SETS_PATH = '/apis/apps/v1/daemonsets';
 
-/** Returns null unless a DaemonSet runs flanneld with `--kube-subnet-mgr`, and with the default annotation prefix. */
+/** Returns null unless a DaemonSet runs flanneld with `--kube-subnet-mgr`, and shows no other annotation prefix than the default. */
 export function readKubeSubnetManager({
   metadata,
   spec,
@@ -113,11 +114,17 @@ export function readKubeSubnetManager({
   if (!status?.currentNumberScheduled) return null;
 
   const containers = spec?.template.spec?.containers ?? [];
-  const settings = containers.map(({ env = [], command = [], args = [] }) =>
-    [...env.map(({ name, value }) => `${name}=${value}`), ...command, ...args].join(' '),
-  );
-  if (!settings.some(writesFlannelAnnotations)) return null;
+  if (!containers.map(formatSettings).some(writesFlannelAnnotations)) return null;
   return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: countReadyPods(status) };
+}
+
+/** Joins a container's variables and command line. If the annotation prefix is `$(NAME)`, it is resolved as Kubernetes does that. */
+function formatSettings({ env = [], command = [], args = [] }: V1Container): string {
+  const variables = env.flatMap(({ name, value }) => (value ? [`${name}=${value}`] : []));
+  const resolve = (reference: string, variableName: string) =>
+    env.find(({ name }) => name === variableName)?.value ?? reference;
+  const settings = [...variables, ...command, ...args].join(' ');
+  return settings.replace(/(?<=-kube-annotation-prefix[= ])\$\((\w+)\)/g, resolve);
 }
 
 /** Counts no more pods than the current template has, because those of an earlier one may still use etcd. */
