@@ -6,7 +6,7 @@ import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts'
 import { advise, nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
-import type { CheckId } from '../../check.ts';
+import type { CheckId, FixCommand } from '../../check.ts';
 import type { DiagnosisBasis } from '../../diagnosis-basis.ts';
 import type { CheckFinding } from '../../findings.ts';
 
@@ -23,9 +23,6 @@ const LEASE_CHECKS: readonly CheckId[] = [
   'linux-arp',
   'linux-fdb',
 ];
-
-/** The checks of Nodes and BIG-IPs whose fixes copy the MACs of all leases. */
-const MAC_CHECKS: readonly CheckId[] = ['nodes-annotations', 'bigip-fdb', 'bigip-arp'];
 
 /** If this host's flanneld ignores the leases that were checked, adds a warning, and replaces each fix that is based on them. */
 export function accountForUnusedLeases(
@@ -45,20 +42,26 @@ export function accountForUnusedLeases(
     impact: [],
     isAside: true,
     message: 'flanneld runs with --kube-subnet-mgr, so it ignores the leases in etcd.',
-    advice: advise`If other nodes still use etcd, give them that flag too, and reboot no node until all have it. Then use the leases in Kubernetes. ${nextStep}`,
+    advice: advise`During a move to Kubernetes leases, follow docs/guides/kubernetes-leases.md, and reboot no node. Once every flanneld has that flag, flannel-bigip must stop using etcd too. ${nextStep}`,
   };
-  const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer updates or follows the leases in etcd. This check and its usual fix rely on those leases, and restoring their values can cut off pods. Instead, run ${nameCommand('doctor')} with the leases in Kubernetes. ${nextStep}`;
-  const unsafeChecks = hasOutdatedLease(localNode)
-    ? [...LEASE_CHECKS, ...MAC_CHECKS]
-    : LEASE_CHECKS;
-  const replaceFix = (finding: CheckFinding): CheckFinding =>
-    finding.kind === 'problem' && unsafeChecks.includes(finding.id) && !finding.needsNoLease
-      ? { rule: RULE, ...finding, remediation: undefined, advice }
-      : finding;
+  const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer updates or follows the leases in etcd. The usual fix would restore their values, which can cut off pods. To get a safe fix, make ${nameCommand('doctor')} read the leases from Kubernetes. ${nextStep}`;
+  // `apply` copies the MACs of all leases to the Nodes and BIG-IPs, whichever check advises it.
+  const isApplyUnsafe = hasOutdatedLease(localNode);
+  const replaceFix = (finding: CheckFinding): CheckFinding => {
+    if (finding.kind !== 'problem') return finding;
+    const restoresLease = LEASE_CHECKS.includes(finding.id) && !finding.needsNoLease;
+    const runsUnsafeApply = isApplyUnsafe && finding.remediation?.commands.some(isApplyCommand);
+    if (!restoresLease && !runsUnsafeApply) return finding;
+    return { rule: RULE, ...finding, remediation: undefined, advice };
+  };
   return [...findings.map(replaceFix), warning];
 }
 
 function hasOutdatedLease({ lease, device }: HostNode): boolean {
   const leaseMac = lease ? getLeaseVtepMac(lease) : null;
   return leaseMac !== null && device !== undefined && leaseMac !== device.mac;
+}
+
+function isApplyCommand(command: FixCommand): boolean {
+  return typeof command === 'object' && 'name' in command && command.name === 'apply';
 }

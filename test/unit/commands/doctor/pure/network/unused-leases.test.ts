@@ -1,18 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
-import { diagnoseSite, host, kubeNode, macOf, read } from '../observations.ts';
+import { device, diagnoseSite, host, kubeNode, macOf, type Parts, read } from '../observations.ts';
 
 const FLAG = '--kube-subnet-mgr';
 const FLANNELD = { since: '2026-01-01T00:00:00.000Z', release: null, complaint: null };
 
 /** The Node of this host has another MAC than its lease in etcd. */
-function findAnnotationFailure(deviceMac: string, flanneld: object) {
+function diagnoseNode(deviceMac: string, flanneld: object, parts: Parts = {}) {
   const links = host().links.map((link) => (link.vxlan ? { ...link, mac: deviceMac } : link));
   const annotations = buildFlannelAnnotations('10.1.10.11', macOf(99));
-  const { checks } = diagnoseSite({
+  return diagnoseSite({
     host: read(host({ links, flanneld: { ...FLANNELD, ...flanneld } })),
     nodes: read([kubeNode(11, { annotations }), kubeNode(12)]),
+    ...parts,
   });
+}
+
+function findAnnotationFailure(deviceMac: string, flanneld: object) {
+  const { checks } = diagnoseNode(deviceMac, flanneld);
   return checks.find(({ id, status }) => id === 'nodes-annotations' && status !== 'pass');
 }
 
@@ -30,4 +35,15 @@ describe("the fix for a Node whose MAC differs from its lease's", () => {
     const failure = findAnnotationFailure(deviceMac, flanneld);
     expect(failure?.remediation?.commands.join()).toContain('flannel-bigip apply');
   });
+});
+
+it.each([
+  [macOf(99), false],
+  [macOf(11), true],
+])("with the device's MAC %s, the fix for a missing self IP is apply: %s", (mac, isApply) => {
+  const bigip = read(device({ selfIps: [] }));
+  const { checks } = diagnoseNode(mac, { ignoresEtcd: true }, { bigip });
+  const failure = checks.find(({ id }) => id === 'bigip-self-ip');
+  expect(failure?.status).not.toBe('pass');
+  expect(JSON.stringify(failure).includes('flannel-bigip apply')).toBe(isApply);
 });
