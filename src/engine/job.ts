@@ -68,7 +68,7 @@ export interface Job {
    * repeats it.
    */
   adviseOnWrites?(report: Readonly<RunReport>): Advice | null;
-  /** Returns how to protect the completed writes against a node's reboot, or null. Printed remaining steps must say that instead. */
+  /** Returns how to protect the completed writes against a node's reboot, or null. It is omitted if remaining steps are printed. */
   describePrecautions?(report: Readonly<RunReport>): Advice | null;
   /** Returns the sentence that ends the text of a successful run, such as what it could not verify, or null. */
   describeConclusion?(plan: Plan): string | null;

@@ -29,8 +29,7 @@ const INIT =
 const PIN_MACS =
   "A node's next reboot changes its MAC. To pin it, run as root on each node: flannel-bigip node service install flannel-bigip node pin-mac";
 const BOOT_SCRIPT = 'A boot script or unit that writes the config would undo the new range.';
-const AFTER_REBOOT =
-  /Unless a node's MAC is pinned, its reboot cuts its pods off from bigip-1\..*watch.*apply/;
+const AFTER_REBOOT = /A reboot gives a node a new MAC.* bigip-1 then cannot reach .*watch.*apply/;
 
 const unwrap = (text: string) => text.replace(/\s+/g, ' ');
 const count = (text: string, part: string) => text.split(part).length - 1;

@@ -42,7 +42,7 @@ function adviseOnRebootsWithoutCis(bigips: readonly BigIp[]): string | null {
   if (bigips.length === 0) return null;
 
   const names = bigips.map(({ name }) => name).join(' and ');
-  const advice = `Unless a node's MAC is pinned, its reboot cuts its pods off from ${names}. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
+  const advice = `A reboot gives a node a new MAC, unless the MAC is pinned. ${names} then cannot reach that node's pods. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
   if (bigips.every(({ management }) => management !== null)) return advice;
   return `${advice} For a BIG-IP without management.url, run the commands from ${nameCommand('diff', '--tmsh')} instead.`;
 }
