@@ -29,6 +29,7 @@ const OTHER_PROGRAM_WORDS = [
   '--iface',
   '--install-links',
   '--ip-masq',
+  '--kube-annotation-prefix',
   '--kube-subnet-mgr',
   '--kubeconfig-file',
   '--list',

@@ -263,6 +263,8 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
 
   const PREFIX_FLAG = '--kube-annotation-prefix';
   const DEFAULT_PREFIX = 'flannel.alpha.coreos.com';
+  const PREFIX_VARIABLE = 'FLANNELD_KUBE_ANNOTATION_PREFIX';
+  const valueFrom = { configMapKeyRef: { name: 'flannel', key: 'prefix' } };
   const withPrefixVariable = (value: string): DaemonSet => ({
     args: [FLAG, `${PREFIX_FLAG}=$(PREFIX)`],
     env: [{ name: 'PREFIX', value }],
@@ -274,8 +276,8 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     withPrefixVariable(DEFAULT_PREFIX),
     { args: [`flanneld ${FLAG} ${PREFIX_FLAG}=\${PREFIX:-${DEFAULT_PREFIX}}`] },
     {
-      args: [FLAG, `${PREFIX_FLAG}=$(PREFIX)`],
-      env: [{ name: 'PREFIX', valueFrom: { configMapKeyRef: { name: 'flannel', key: 'prefix' } } }],
+      args: [FLAG, `${PREFIX_FLAG}=$(${PREFIX_VARIABLE})`, '--ip-masq'],
+      env: [{ name: PREFIX_VARIABLE, valueFrom }],
     },
   ])('are leftovers if the DaemonSet shows no other prefix: %j', async (daemonSet) => {
     const { runWithoutSite } = await moveCluster(daemonSet);
@@ -301,7 +303,7 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     ],
     [
       'a variable has the prefix of a second network',
-      { env: [{ name: 'FLANNELD_KUBE_ANNOTATION_PREFIX', value: 'net2.example.com' }] },
+      { env: [{ name: PREFIX_VARIABLE, value: 'net2.example.com' }] },
     ],
     ['listing DaemonSets is forbidden', {}, 'annotator'],
   ])('look like leases in use if %s', (_, daemonSet, user) => {
@@ -326,7 +328,16 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     [{}, 1],
     [{ args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`] }, 1],
     [withPrefixVariable(DEFAULT_PREFIX), 1],
-    [{ env: [{ name: 'FLANNELD_KUBE_ANNOTATION_PREFIX', value: DEFAULT_PREFIX }] }, 1],
+    [{ env: [{ name: PREFIX_VARIABLE, value: DEFAULT_PREFIX }] }, 1],
+    [{ env: [{ name: PREFIX_VARIABLE, valueFrom }] }, 1],
+    [{ env: [{ name: PREFIX_VARIABLE, value: 'net2.example.com' }] }, 0],
+    [
+      {
+        args: [FLAG, `${PREFIX_FLAG}=${DEFAULT_PREFIX}`],
+        env: [{ name: PREFIX_VARIABLE, value: 'net2.example.com' }],
+      },
+      1,
+    ],
     [{ args: [FLAG, PREFIX_FLAG, 'net2.example.com'] }, 0],
     [{ args: [FLAG, `${PREFIX_FLAG}=net2.example.com`] }, 0],
   ])("in Kubernetes's own etcd, %j makes add exit with %i", async (daemonSet, code) => {

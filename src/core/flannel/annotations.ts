@@ -61,18 +61,21 @@ export function enablesKubeSubnetManager(commandLine: string): boolean {
   return parseKubeSubnetManagerFlag(commandLine) === true;
 }
 
-/** Matches the flag or variable for the annotation prefix, in a command line or a stored DaemonSet, and captures a literal value. */
-const ANNOTATION_PREFIX_SETTING =
-  /(?:-kube-annotation-prefix|FLANNELD_KUBE_ANNOTATION_PREFIX)[^\w$]*([a-z\d_./-]*)/g;
+// These patterns capture the annotation prefix in a command line or a stored DaemonSet, if it is a literal value.
+const PREFIX_FLAG = /-kube-annotation-prefix[^\w$]*([a-z\d_./-]*)/g;
+const PREFIX_VARIABLE = /FLANNELD_KUBE_ANNOTATION_PREFIX[^\w$]*([a-z\d_./-]*)/g;
 
 /**
  * Returns whether a flanneld with these settings may write the annotations that CIS reads. One with another prefix serves a second
  * network. A prefix that comes from an unknown variable may be the default.
  */
 export function writesFlannelAnnotations(settings: string): boolean {
-  const prefix = [...settings.matchAll(ANNOTATION_PREFIX_SETTING)].at(-1)?.[1] ?? '';
-  const mayBeDefault = prefix === '' || /^flannel\.alpha\.coreos\.com\/?$/.test(prefix);
-  return enablesKubeSubnetManager(settings) && mayBeDefault;
+  // The flag overrides the variable.
+  const matches = [...settings.matchAll(PREFIX_VARIABLE), ...settings.matchAll(PREFIX_FLAG)];
+  const prefix = matches.at(-1)?.[1] ?? '';
+  const isDomain = prefix.includes('.');
+  const hasOtherPrefix = isDomain && !/^flannel\.alpha\.coreos\.com\/?$/.test(prefix);
+  return enablesKubeSubnetManager(settings) && !hasOtherPrefix;
 }
 
 /**

@@ -118,7 +118,7 @@ export function readKubeSubnetManager({
   return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: countReadyPods(status) };
 }
 
-/** Joins a container's variables and command line. If the annotation prefix is `$(NAME)`, it is resolved as Kubernetes does that. */
+/** Joins a container's variables and command line. An annotation prefix of the form `$(NAME)` is replaced with that variable's value. */
 function formatSettings({ env = [], command = [], args = [] }: V1Container): string {
   const variables = env.flatMap(({ name, value }) => (value ? [`${name}=${value}`] : []));
   const resolve = (reference: string, variableName: string) =>
