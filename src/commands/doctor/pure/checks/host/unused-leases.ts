@@ -8,7 +8,8 @@ import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
 import type { CheckId, FixCommand } from '../../check.ts';
 import type { DiagnosisBasis } from '../../diagnosis-basis.ts';
-import type { CheckFinding } from '../../findings.ts';
+import type { CheckDetails, CheckFinding } from '../../findings.ts';
+import { runsApply } from '../../fixes/paused-fixes.ts';
 
 const RULE = 'leases-in-kubernetes';
 
@@ -42,7 +43,7 @@ export function accountForUnusedLeases(
     impact: [],
     isAside: true,
     message: 'flanneld runs with --kube-subnet-mgr, so it ignores the leases in etcd.',
-    advice: advise`During a move to Kubernetes leases, follow docs/guides/kubernetes-leases.md, and reboot no node. Once every flanneld has that flag, flannel-bigip must stop using etcd too. ${nextStep}`,
+    advice: advise`During a move to Kubernetes leases, follow the guide "Leases in Kubernetes", and reboot no node. Take the following step only after every flanneld has that flag. ${nextStep}`,
   };
   const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer updates or follows the leases in etcd. The usual fix would restore their values, which can cut off pods. To get a safe fix, make ${nameCommand('doctor')} read the leases from Kubernetes. ${nextStep}`;
   // `apply` copies the MACs of all leases to the Nodes and BIG-IPs, whichever check advises it.
@@ -50,7 +51,7 @@ export function accountForUnusedLeases(
   const replaceFix = (finding: CheckFinding): CheckFinding => {
     if (finding.kind !== 'problem') return finding;
     const restoresLease = LEASE_CHECKS.includes(finding.id) && !finding.needsNoLease;
-    const runsUnsafeApply = isApplyUnsafe && finding.remediation?.commands.some(isApplyCommand);
+    const runsUnsafeApply = isApplyUnsafe && advisesApply(finding);
     if (!restoresLease && !runsUnsafeApply) return finding;
     return { rule: RULE, ...finding, remediation: undefined, advice };
   };
@@ -62,6 +63,9 @@ function hasOutdatedLease({ lease, device }: HostNode): boolean {
   return leaseMac !== null && device !== undefined && leaseMac !== device.mac;
 }
 
-function isApplyCommand(command: FixCommand): boolean {
-  return typeof command === 'object' && 'name' in command && command.name === 'apply';
+function advisesApply({ remediation, advice = '' }: CheckDetails): boolean {
+  const commands = remediation?.commands ?? [];
+  const isApply = (command: FixCommand) =>
+    typeof command === 'object' && 'name' in command && command.name === 'apply';
+  return commands.some(isApply) || runsApply(advice);
 }

@@ -1,6 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
-import { device, diagnoseSite, host, kubeNode, macOf, type Parts, read } from '../observations.ts';
+import {
+  device,
+  diagnoseSite,
+  host,
+  kubeNode,
+  macOf,
+  NOT_READ,
+  type Parts,
+  read,
+} from '../observations.ts';
 
 const FLAG = '--kube-subnet-mgr';
 const FLANNELD = { since: '2026-01-01T00:00:00.000Z', release: null, complaint: null };
@@ -10,7 +19,7 @@ function diagnoseNode(deviceMac: string, flanneld: object, parts: Parts = {}) {
   const links = host().links.map((link) => (link.vxlan ? { ...link, mac: deviceMac } : link));
   const annotations = buildFlannelAnnotations('10.1.10.11', macOf(99));
   return diagnoseSite({
-    host: read(host({ links, flanneld: { ...FLANNELD, ...flanneld } })),
+    host: read(host({ links, traces: [], flanneld: { ...FLANNELD, ...flanneld } })),
     nodes: read([kubeNode(11, { annotations }), kubeNode(12)]),
     ...parts,
   });
@@ -47,3 +56,20 @@ it.each([
   expect(failure?.status).not.toBe('pass');
   expect(JSON.stringify(failure).includes('flannel-bigip apply')).toBe(isApply);
 });
+
+it.each([
+  [macOf(99), false],
+  [macOf(11), true],
+])(
+  "with the device's MAC %s, the advice for missing FDB records names apply: %s",
+  (mac, isApply) => {
+    const bigip = read(device({ fdb: [], arp: [], members: [] }));
+    const { checks } = diagnoseNode(
+      mac,
+      { ignoresEtcd: true },
+      { bigip, nodes: NOT_READ, pings: { answers: {} } },
+    );
+    const failures = checks.filter(({ id }) => id === 'bigip-fdb');
+    expect(JSON.stringify(failures).includes('flannel-bigip apply')).toBe(isApply);
+  },
+);
