@@ -5,12 +5,12 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
-import { freePorts } from '../support/network/ports.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -75,11 +75,7 @@ describe(
     let cluster: LabCluster;
 
     beforeAll(async () => {
-      const [port = 0] = await freePorts(1);
-      cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', {
-        etcd: etcd.endpoints[0] ?? '',
-        port,
-      });
+      cluster = await createRealCluster(etcd);
       await cluster.serve();
       const create = (path: string, object: object) => cluster.must('admin', 'POST', path, object);
       await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', DEFINITION);

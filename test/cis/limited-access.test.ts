@@ -4,7 +4,7 @@ import http from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { loadAs3Tenants } from '../support/bigip/as3.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { loadRecording, type RecordedObject, vary } from '../support/cis/recordings.ts';
@@ -13,7 +13,7 @@ import { startCli, temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { ExistingSetup } from '../support/existing-setup.ts';
 import { renderText } from '../support/kubernetes/helm.ts';
-import { freePorts } from '../support/network/ports.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { storeWith } from '../support/sites.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -138,9 +138,7 @@ describe('doctor with limited access', requirePrograms('kube-apiserver', 'helm',
   }
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const at = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', at);
+    cluster = await createRealCluster(etcd);
     device = await startBigIp({ underlay: '192.0.2.5/24', restrictions: { isRemote: true } });
     await once(application.listen(0, '127.0.0.1'), 'listening');
     await cluster.serve();

@@ -7,15 +7,15 @@ import type { V1ConfigMap, V1Deployment } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import packageJson from '../../package.json' with { type: 'json' };
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
 import { startPod } from '../support/kubernetes/pod.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -87,9 +87,7 @@ describe('in the pod of the kustomization', requirePrograms('kube-apiserver'), (
 
   const kubeconfigs = { watch: '', admin: '' };
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', addresses);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     await create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', POLICY_DEFINITION);
     // A violation of Pod Security is a warning for a Deployment.

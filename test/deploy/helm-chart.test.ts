@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { V1ConfigMap, V1Deployment, V1Job, V1PodSpec } from '@kubernetes/client-node';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
@@ -20,6 +20,7 @@ import {
 } from '../support/kubernetes/helm.ts';
 import { leaseNode, nodeObject } from '../support/kubernetes/nodes.ts';
 import { prepareContainer } from '../support/kubernetes/pod-from-spec.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { freePorts } from '../support/network/ports.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -94,9 +95,7 @@ function defineClusterTests(): void {
   let cluster: LabCluster;
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', addresses);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     // The API server creates its default roles and namespaces shortly after it starts.
     await waitUntil('the API server to be ready', () => kubectl(['get', '--raw=/readyz']));

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { BigIpSite, listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
@@ -10,8 +10,8 @@ import { temporaryFolder } from '../support/cli/process.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { findGateway, useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { siteFileHeader } from '../support/sites.ts';
 import { requirePrograms, skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -140,11 +140,7 @@ describe('a real API server', requirePrograms('kube-apiserver'), () => {
   let cluster: LabCluster;
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', {
-      etcd: etcd.endpoints[0] ?? '',
-      port,
-    });
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     await cluster.must('admin', 'POST', '/api/v1/nodes', leaseNode(151, 1));
     const readNodes = { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list', 'watch'] };

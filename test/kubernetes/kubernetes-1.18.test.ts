@@ -7,12 +7,11 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { findOldKubernetes } from '../../scripts/test/conda-programs.mjs';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { DEFAULT_TEST_NODES, TUNNEL_MACS } from '../support/bigip/site.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { BIGIP_LEASE_KEY, CONFIG_KEY, formatLeaseKey } from '../support/etcd/etcd-site.ts';
@@ -20,9 +19,9 @@ import { createEtcdTestClient, type EtcdTestClient } from '../support/etcd/test-
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { ExistingSetup, PODS } from '../support/existing-setup.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { serviceOf } from '../support/kubernetes/services.ts';
 import { getTestCertificates } from '../support/network/certificates.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { ETCD_PREFIX, LEASE_VALUE, nodeLease } from '../support/sites.ts';
 import { requireOldKubernetes, skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -170,9 +169,7 @@ describe('Kubernetes 1.18 with flannel on etcd v2', {
   }
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const at = { etcd: kubernetesEtcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', at);
+    cluster = await createRealCluster(kubernetesEtcd);
     await cluster.startOldKubernetes(findOldKubernetes() ?? '');
     for (const { number } of DEFAULT_TEST_NODES) await create('/api/v1/nodes', nodeObject(number));
     await createAccounts();

@@ -5,7 +5,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { BIGIP_FLAGS } from '../add/keys.ts';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { BACKEND_DATA, renderLeaseAnnotations } from '../lab/kubernetes/node-lease.ts';
 import { startBigIp } from '../support/bigip/device.ts';
 import {
@@ -15,11 +15,10 @@ import {
   listWriteRequests,
 } from '../support/bigip/site.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { expectedNodeAnnotations, startCluster } from '../support/kubernetes/cluster.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
-import { freePorts } from '../support/network/ports.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { DEFAULT_SITE_YAML } from '../support/sites.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -43,9 +42,7 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
   let cluster: LabCluster;
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', addresses);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     const rule = { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list', 'patch'] };
     await cluster.allow('annotator', [rule]);

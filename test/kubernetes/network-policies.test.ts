@@ -11,9 +11,8 @@ import { getReadValue } from '../../src/core/model/reading.ts';
 import { ClusterView } from '../../src/core/traffic/cluster-view.ts';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import {
   ExistingSetup,
@@ -26,8 +25,8 @@ import {
 import type { ApiServer } from '../support/kubernetes/api-server.ts';
 import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
 import { buildSite } from '../unit/snapshots.ts';
@@ -188,9 +187,7 @@ describe('a real API server', requirePrograms('kube-apiserver'), () => {
   let cluster: LabCluster;
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const options = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', options);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     const create = (url: string, object: object) => cluster.must('admin', 'POST', url, object);
     await create('/api/v1/nodes', withNetworkUnavailable(leaseNode(151, 23), 'True'));

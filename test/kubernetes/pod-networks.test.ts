@@ -5,7 +5,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { listReadItems } from '../../src/core/model/reading.ts';
 import { KubernetesProvider } from '../../src/providers/kubernetes/provider.ts';
 import { systemClock } from '../../src/system-clock.ts';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runBuiltCli } from '../support/cli/built-cli.ts';
@@ -13,9 +13,9 @@ import { temporaryFolder } from '../support/cli/process.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { serviceOf } from '../support/kubernetes/services.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { siteFileHeader } from '../support/sites.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -300,9 +300,7 @@ describe('blocks of Calico in a real Kubernetes', requirePrograms('kube-apiserve
   let cluster: LabCluster;
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.48.0.0/16', addresses);
+    cluster = await createRealCluster(etcd, '10.48.0.0/16');
     await cluster.serve();
     const create = (where: string, object: object) => cluster.must('admin', 'POST', where, object);
     await create(DEFINITIONS, DEFINITION);

@@ -4,12 +4,12 @@ import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import { putPool, putVirtualServer } from '../support/bigip/applications.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { ExistingSetup, NODES, PODS } from '../support/existing-setup.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { serviceOf } from '../support/kubernetes/services.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
 import {
@@ -19,7 +19,6 @@ import {
   ruleOf,
   VIP,
 } from '../support/kubernetes/web-routes.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -119,9 +118,7 @@ describe('a real API server', requirePrograms('kube-apiserver'), () => {
   }
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const options = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', options);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
     for (const node of NODES) await create('/api/v1/nodes', node);
     await create('/api/v1/namespaces', { metadata: { name: 'shop' } });

@@ -3,16 +3,15 @@ import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { BACKEND_DATA, BACKEND_TYPE, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
-import { LabCluster } from '../lab/kubernetes/cluster.ts';
+import type { LabCluster } from '../lab/kubernetes/cluster.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { holdNextRequest } from '../support/bigip/held-requests.ts';
 import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { freePorts } from '../support/network/ports.ts';
 import { siteFileHeader } from '../support/sites.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -115,9 +114,7 @@ bigips: ${JSON.stringify(bigips)}
   }
 
   beforeAll(async () => {
-    const [port = 0] = await freePorts(1);
-    const addresses = { etcd: etcd.endpoints[0] ?? '', port };
-    cluster = new LabCluster(temporaryFolder(), '10.244.0.0/16', addresses);
+    cluster = await createRealCluster(etcd);
     await cluster.serve();
   });
   afterAll(() => cluster.stop());
