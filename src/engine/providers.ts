@@ -167,7 +167,7 @@ export class ProviderSet {
     const cluster = getKubernetesProvider(this.access);
     if (!check || !cluster) return observed;
 
-    // The planner loads the YAML library, which `list` must start without.
+    // Imported late, because the planner loads the YAML library, which would slow down the start of `list`.
     const { runsOnEveryNode, wouldReplaceNodeMac } = await import(
       '../core/plan/nodes/leftover-leases.ts'
     );

@@ -35,7 +35,7 @@ export class ResultPrinter {
     writeLine(this.runtime.stdout, text);
   }
 
-  /** Prints advice as the only step, unless numbered steps have included it. With JSON, it goes to standard error. */
+  /** Prints advice, unless numbered steps were printed, which already contain it. With JSON, it goes to standard error. */
   printUnlessInSteps(advice: Advice): void {
     if (this.#hasPrintedSteps) return;
     const { stdout, stderr } = this.runtime;

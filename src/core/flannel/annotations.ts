@@ -73,8 +73,10 @@ export function writesFlannelAnnotations(settings: string): boolean {
   // The flag overrides the variable.
   const matches = [...settings.matchAll(PREFIX_VARIABLE), ...settings.matchAll(PREFIX_FLAG)];
   const prefix = matches.at(-1)?.[1] ?? '';
+  // If the variable has no literal value, its pattern captures the next word, such as the name of a ConfigMap.
   const isDomain = prefix.includes('.');
-  const hasOtherPrefix = isDomain && !/^flannel\.alpha\.coreos\.com\/?$/.test(prefix);
+  const isDefault = [prefix, `${prefix}/`].includes(FLANNEL_ANNOTATION_PREFIX);
+  const hasOtherPrefix = isDomain && !isDefault;
   return enablesKubeSubnetManager(settings) && !hasOtherPrefix;
 }
 

@@ -128,7 +128,7 @@ function planDevices(
   const isWritten = (name: string) =>
     options.writesPeersTogether && only(name) && !skippedBigips.has(name);
   const isPartialRun = options.writesPeersTogether && !site.bigips.every(({ name }) => only(name));
-  const isLeaseStoreUnreachable =
+  const isLeaseStoreUnusable =
     observed[getLeaseProviderName(site)].state === 'failed' ||
     observed.leftoverLeases !== undefined;
   const isBackendRejected =
@@ -154,7 +154,7 @@ function planDevices(
       cluster,
       pods,
       canMoveRoutes,
-      isLeaseStoreUnreachable,
+      isLeaseStoreUnusable,
       isBackendRejected,
       areLeasesUnknown: areLeasesUnknown(observed, site),
       otherClusterId: findUnexpectedClusterId(site, observed),

@@ -15,11 +15,7 @@ import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './
 import { needsAnnotations, planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
-import {
-  checkForKubeSubnetManager,
-  checkLeftoverLeases,
-  planNoChanges,
-} from './nodes/subnet-manager.ts';
+import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.ts';
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 
@@ -49,10 +45,8 @@ export function planLeaseStores(
 
   const { etcd } = observed;
   const leases = getObservedLeases(observed, site);
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
   const wrongStoreFinding = options.checksLeaseStore
-    ? (checkLeftoverLeases(observed, site.bigips) ??
-      checkForKubeSubnetManager(leases, nodes, site.bigips))
+    ? checkForWrongLeaseStore(observed, leases, site.bigips)
     : null;
   const isWrongStore = wrongStoreFinding?.severity === 'error';
   // The warning that flannel may not use etcd is omitted if etcd was not read, because no leases are written in that case.

@@ -59,8 +59,8 @@ export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, 
   readonly pods: readonly Pod[] | null;
   /** True if routes may be moved to another BIG-IP folder, which requires that this run writes to every unit of the device group. */
   readonly canMoveRoutes: boolean;
-  /** True if reading the leases failed. The tunnel is then not recreated, because its new MAC could not be written to the lease. */
-  readonly isLeaseStoreUnreachable?: boolean;
+  /** True if reading the leases failed, or if they are leftovers. The tunnel is then not recreated, because no node would learn its new MAC. */
+  readonly isLeaseStoreUnusable?: boolean;
   /** True if the plan rejects the site file's port or VNI. The tunnel and its profile then stay as they are. */
   readonly isBackendRejected?: boolean;
   /** True if the read of the leases failed, is still pending or is outdated, so that `leases` cannot be trusted. */

@@ -5,7 +5,6 @@ import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import { resolveSite } from '../../../core/leases/resolve-site.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import type { Finding } from '../../../core/model/finding.ts';
-import { getKnownNodes } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { type HostNode, identifyHostNode } from '../../../core/plan/host/host-node.ts';
 import {
@@ -13,10 +12,7 @@ import {
   ignoreNodesLeftOutByCis,
 } from '../../../core/plan/nodes/cis-node-selector.ts';
 import { getLeasesForReachability } from '../../../core/plan/nodes/node-reservations.ts';
-import {
-  checkForKubeSubnetManager,
-  checkLeftoverLeases,
-} from '../../../core/plan/nodes/subnet-manager.ts';
+import { checkForWrongLeaseStore } from '../../../core/plan/nodes/subnet-manager.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import type { Observations } from './check.ts';
 import { markHiddenPools } from './restricted-access.ts';
@@ -42,7 +38,7 @@ interface SiteComparison {
   /** What `apply` would do. */
   readonly plan: Plan;
   readonly unmatched: UnmatchedNodes;
-  /** Set if the site file expects flannel's leases in etcd, but the Nodes show that flannel stores them in Kubernetes. */
+  /** Set if the site file expects flannel's leases in etcd, but the cluster shows that flannel stores them in Kubernetes. */
   readonly etcdUnusedError: Finding | null;
 }
 
@@ -126,8 +122,6 @@ function findEtcdUnusedError(
   { site, observed }: Observations,
 ): Finding | null {
   if (storesSubnetsInKubernetes(site)) return null;
-  const finding =
-    checkLeftoverLeases(observed, site.bigips) ??
-    checkForKubeSubnetManager(leases, getKnownNodes(observed.nodes), site.bigips);
+  const finding = checkForWrongLeaseStore(observed, leases, site.bigips);
   return finding?.severity === 'error' ? finding : null;
 }

@@ -41,7 +41,7 @@ import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { DOCTOR_PING_LINE } from '../../traffic/tunnel-test.ts';
 import { assessCisRestart } from './cis-restart.ts';
 import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
-import { checkForKubeSubnetManager, checkLeftoverLeases, planNoChanges } from './subnet-manager.ts';
+import { checkForWrongLeaseStore, planNoChanges } from './subnet-manager.ts';
 
 /** The commands that keep a node's MAC across reboots. */
 export const PIN_MAC_COMMANDS = joinAdvice([
@@ -157,10 +157,7 @@ export function matchManagedNodesToLeases(
 
 /** Plans the annotations of all Nodes without a site file. Plans no changes if flanneld itself maintains the annotations. */
 export function planAnnotationsWithoutSite(observed: ObservedState): Plan {
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const finding =
-    checkLeftoverLeases(observed, []) ??
-    checkForKubeSubnetManager(getObservedLeases(observed, null), nodes, []);
+  const finding = checkForWrongLeaseStore(observed, getObservedLeases(observed, null), []);
   if (finding === null) return planAnnotations(observed, null);
 
   const findingPlan = planNoChanges('nodes', finding);

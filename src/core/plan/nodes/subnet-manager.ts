@@ -5,9 +5,25 @@ import { type Advice, advise, citeCommand, ifSiteFile, onOwnLine } from '../../m
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import type { ObservedState } from '../../model/state.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp } from '../../site/site.ts';
 import { suggestSubnetManagerEdit } from '../../site/snippets.ts';
+
+/**
+ * Reports that flannel keeps its leases in Kubernetes although etcd was expected, as its DaemonSet or the Nodes' annotations show.
+ *
+ * @param leases the leases in etcd; null if they are unknown
+ */
+export function checkForWrongLeaseStore(
+  observed: ObservedState,
+  leases: readonly Lease[] | null,
+  bigips: readonly BigIp[],
+): Finding | null {
+  return (
+    checkLeftoverLeases(observed, bigips) ??
+    checkForKubeSubnetManager(leases, getKnownNodes(observed.nodes), bigips)
+  );
+}
 
 /**
  * Detects that flannel stores its leases in Node annotations (`--kube-subnet-mgr`) although etcd was expected.
@@ -46,7 +62,7 @@ export function checkForKubeSubnetManager(
   return liveWarning(rule, undefined, message, fix);
 }
 
-/** Returns the error for leases that the read has marked as leftovers, or null. */
+/** Returns an error if `markLeftoverLeases` has found that the leases in etcd are leftovers. */
 export function checkLeftoverLeases(
   { leftoverLeases }: ObservedState,
   bigips: readonly BigIp[],

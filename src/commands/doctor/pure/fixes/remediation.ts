@@ -3,7 +3,12 @@ import {
   type FlanneldRestartScope,
   RESTART_SCOPE_TEXT,
 } from '../../../../core/flannel/unreadable-entry.ts';
-import { asSiteEdit, citeCommand, joinAdvice } from '../../../../core/model/advice.ts';
+import {
+  type AdvisedCommand,
+  asSiteEdit,
+  citeCommand,
+  joinAdvice,
+} from '../../../../core/model/advice.ts';
 import type { Plan } from '../../../../core/model/change.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
@@ -169,4 +174,9 @@ export function formatFixHeading({ purpose }: Pick<Remediation, 'purpose'>): str
 /** Formats the command that prints the log of a CIS Deployment, as an indented line of advice. */
 export function formatCisLogsCommand({ namespace = 'kube-system', name }: CisDeployment): string {
   return `  kubectl -n ${quoteShellWord(namespace)} logs deployment/${quoteShellWord(name)}`;
+}
+
+/** Lists the steps of a fix that run flannel-bigip itself. */
+export function listOwnCommands(commands: readonly FixCommand[]): AdvisedCommand[] {
+  return commands.filter((command) => typeof command === 'object' && 'name' in command);
 }

@@ -24,7 +24,7 @@ import {
   type Observations,
   type Remediation,
 } from '../check.ts';
-import { addImpact } from './remediation.ts';
+import { addImpact, listOwnCommands } from './remediation.ts';
 
 export type FixRenderer = (
   id: CheckId,
@@ -112,9 +112,9 @@ function addRestartEffects(
 
 /** `apply --prune` does not count, because its fix has the impact of its own plan. */
 function runsApply({ commands }: Remediation): boolean {
-  return commands
-    .filter((command) => typeof command === 'object' && 'name' in command)
-    .some(({ name, args }) => name === 'apply' && !args.includes('--prune'));
+  return listOwnCommands(commands).some(
+    ({ name, args }) => name === 'apply' && !args.includes('--prune'),
+  );
 }
 
 /** `node repair` corrects the entries of all leases, whichever fault it is advised for. */
@@ -123,9 +123,7 @@ function describeMovedFdbEntries(
   localNode: HostNode | null,
   { etcd }: ObservedState,
 ): string {
-  const runsRepair = commands.some(
-    (command) => typeof command === 'object' && 'name' in command && command.name === 'node repair',
-  );
+  const runsRepair = listOwnCommands(commands).some(({ name }) => name === 'node repair');
   if (!runsRepair || localNode === null || etcd.state !== 'read') return 'nothing';
 
   const { compared } = compareKernelEntries(localNode, etcd.value.keys.leases);

@@ -55,7 +55,7 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
     ...entries.steps,
     ...leftovers.steps,
   ];
-  const mayRecreate = task.replace && !task.isLeaseStoreUnreachable && !task.isBackendRejected;
+  const mayRecreate = task.replace && !task.isLeaseStoreUnusable && !task.isBackendRejected;
   const findings = [
     ...vtep.findings,
     ...checkAddingTunnelToRouteDomain(vtep.steps, device, task.canMoveRoutes),
@@ -124,7 +124,7 @@ export function isTunnelCreation({
 function createTunnelMustBeRecreatedError(
   { bigip, tunnel }: DesiredDevice,
   reason: string,
-  { device, isLeaseStoreUnreachable, isBackendRejected }: DevicePlanTask,
+  { device, isLeaseStoreUnusable, isBackendRejected }: DevicePlanTask,
 ): Finding {
   const message = `The tunnel ${tunnel.path} must be recreated, because ${reason}.`;
   if (isBackendRejected) {
@@ -132,7 +132,7 @@ function createTunnelMustBeRecreatedError(
     return liveError('object-differs', tunnel.path, message, fix);
   }
 
-  const replaceAdvice = isLeaseStoreUnreachable
+  const replaceAdvice = isLeaseStoreUnusable
     ? "Restore access to flannel's leases first, so that the new tunnel's MAC can be published to the nodes. Then pass --replace to recreate the tunnel."
     : advise`Run ${citeCommand('apply', '--replace')}. Impact of the fix: all traffic through the tunnel is interrupted, and its MAC may change.`;
 

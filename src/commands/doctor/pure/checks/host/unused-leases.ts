@@ -1,15 +1,16 @@
 // A flanneld with `--kube-subnet-mgr` ignores the leases in etcd. They match its node during a move to Kubernetes leases, so the checks
-// still run. After a reboot or a new node they are outdated, and a fix that restores their values cuts off pods.
+// still run. Once a node reboots or joins, they are outdated, and a fix that restores their values cuts off pods.
 
 import { getLeaseVtepMac } from '../../../../../core/flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import { advise, nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
-import type { CheckId, FixCommand } from '../../check.ts';
+import type { CheckId } from '../../check.ts';
 import type { DiagnosisBasis } from '../../diagnosis-basis.ts';
 import type { CheckDetails, CheckFinding } from '../../findings.ts';
 import { runsApply } from '../../fixes/paused-fixes.ts';
+import { listOwnCommands } from '../../fixes/remediation.ts';
 
 const RULE = 'leases-in-kubernetes';
 
@@ -64,8 +65,6 @@ function hasOutdatedLease({ lease, device }: HostNode): boolean {
 }
 
 function advisesApply({ remediation, advice = '' }: CheckDetails): boolean {
-  const commands = remediation?.commands ?? [];
-  const isApply = (command: FixCommand) =>
-    typeof command === 'object' && 'name' in command && command.name === 'apply';
-  return commands.some(isApply) || runsApply(advice);
+  const commands = listOwnCommands(remediation?.commands ?? []);
+  return commands.some(({ name }) => name === 'apply') || runsApply(advice);
 }

@@ -121,13 +121,13 @@ function findMtuProblem({ name, mtu }: Link, underlay: Link | undefined): CheckD
   const maxMtu = underlay.mtu - VXLAN_OVERHEAD_BYTES;
   if (mtu <= maxMtu) return [];
 
-  const problem = {
+  const problem: CheckDetails = {
     message: `The MTU of ${name} is too large for the underlying interface ${underlay.name}, so large packets are dropped.`,
     expected: `at most ${maxMtu}`,
     found: `${mtu}`,
     remediation: createNonDisruptiveFix(`ip link set dev ${name} mtu ${maxMtu}`),
     needsNoLease: true,
-  } as const;
+  };
   return [problem];
 }
 
