@@ -196,16 +196,18 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
   describe('without a subnet', () => {
     const NARROWED = clusterKeys(configWithRange(1, 99), { 100: LEASE_VALUE });
 
-    it.each(['10.244.100.10', '10.244.100.10%0/16'])(
-      'takes the subnet of the self IP %s',
-      async (selfIP) => {
-        await client.fill(clusterKeys());
-        expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', selfIP)).toEndWith(0, {
-          stdout: ['doctor ping 10.244.100.10'],
-        });
-        expect(await client.all()).toEqual(NARROWED);
-      },
-    );
+    it.each([
+      '10.244.100.10',
+      '10.244.100.10%0/16',
+      '10.244.100.10/255.255.0.0',
+      '10.244.100.10%0/255.255.0.0',
+    ])('takes the subnet of the self IP %s', async (selfIP) => {
+      await client.fill(clusterKeys());
+      expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', selfIP)).toEndWith(0, {
+        stdout: ['doctor ping 10.244.100.10'],
+      });
+      expect(await client.all()).toEqual(NARROWED);
+    });
 
     it('rejects the self IP of the VLAN', async () => {
       await client.fill(clusterKeys());
@@ -214,20 +216,27 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
       });
     });
 
-    it('rejects a self IP whose mask does not cover the pods', async () => {
+    it.each([
+      ['24', 'Change it on the BIG-IP to /16.'],
+      ['255.255.255.0', 'Change it on the BIG-IP to /16.'],
+      ['255.0.255.0', 'The mask 255.0.255.0 is not contiguous'],
+    ])('rejects a self IP with the mask %s', async (mask, reason) => {
       await client.fill(clusterKeys());
-      expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', '10.244.100.10/24')).toEndWith(3, {
-        stderr: ['Change it on the BIG-IP to /16.'],
+      expect(await add(...BIGIP_FLAGS, '--bigip-self-ip', `10.244.100.10/${mask}`)).toEndWith(3, {
+        stderr: [reason],
       });
     });
 
-    it('asks for the self IP in a terminal', async () => {
-      await client.fill(clusterKeys());
-      expect(
-        await addInTerminal([], [[SELF_IP_QUESTION, `10.244.100.10${ENTER}`], APPROVE]),
-      ).toEndWith(0);
-      expect(await client.all()).toEqual(NARROWED);
-    });
+    it.each(['', '/255.255.0.0'])(
+      'asks in a terminal for the self IP, with the mask %j',
+      async (mask) => {
+        await client.fill(clusterKeys());
+        expect(
+          await addInTerminal([], [[SELF_IP_QUESTION, `10.244.100.10${mask}${ENTER}`], APPROVE]),
+        ).toEndWith(0);
+        expect(await client.all()).toEqual(NARROWED);
+      },
+    );
 
     it("keeps the BIG-IP's lease if the answer is empty", async () => {
       await client.fill(NARROWED);

@@ -190,10 +190,18 @@ describe('a self IP as tmsh prints it', () => {
   const WITH_IPV4_VALUES = `${BIGIP},subnet=10.244.100.0/24,selfIP=10.244.100.10,publicIPv6=fd00:10::9,vtepMACv6=00:0c:29:2e:db:97`;
   const WITHOUT_PUBLIC_IP = '--bigip name=f5,vtepMAC=00:0c:29:2e:db:99';
 
-  it.each(['/16', '%0', '%0/16', '/8'])('is stored without %s', async (suffix) => {
-    const exchanges = [ACCEPT_SUBNET, typeSelfIp(`10.244.255.10${suffix}`), ACCEPT_RANGE, ...WRITE];
-    expect((await init(BIGIP, exchanges)).site.bigips[0].selfIP).toBe('10.244.255.10');
-  });
+  it.each(['/16', '%0', '%0/16', '/8', '/255.255.0.0', '%0/255.0.0.0'])(
+    'is stored without %s',
+    async (suffix) => {
+      const exchanges = [
+        ACCEPT_SUBNET,
+        typeSelfIp(`10.244.255.10${suffix}`),
+        ACCEPT_RANGE,
+        ...WRITE,
+      ];
+      expect((await init(BIGIP, exchanges)).site.bigips[0].selfIP).toBe('10.244.255.10');
+    },
+  );
 
   it('gets the offer of its subnet, and is plain in the command that resumes', async () => {
     const { screen } = await init(BIGIP, [
@@ -208,12 +216,18 @@ describe('a self IP as tmsh prints it', () => {
   it.each([
     ['10.244.255.10/24', 'With the mask /24'],
     ['10.244.100.10%0/17', 'With the mask /17'],
+    ['10.244.255.10/255.255.255.0', 'With the mask /24'],
+    ['10.244.100.10/255.0.255.0', 'The mask 255.0.255.0 is not contiguous'],
+    ['10.244.100.10%0/0.0.255.255', 'The mask 0.0.255.255 is not contiguous'],
+    ['10.244.100.10/255.255.0', 'is not an IPv4 address'],
+    ['10.244.100.10%2/255.255.0.0', 'is in route domain 2'],
     ['10.244.100.10%2/16', 'is in route domain 2'],
     ['10.1.10.9/24', "is outside flannel's network"],
     ['10.244.100.10/33', 'is not an IPv4 address'],
     ['10.244.100.10/', 'is not an IPv4 address'],
     ['%0', 'is not an IPv4 address'],
     ['10.244.61.10/16', 'which cannot be reserved.'],
+    ['10.244.61.10/255.255.0.0', 'which cannot be reserved.'],
   ])('is rejected if it is %s', async (input, reason) => {
     const { screen } = await init(BIGIP, [ACCEPT_SUBNET, typeSelfIp(input), [reason, INTERRUPT]]);
     expect(screen).not.toContain(OFFER);
@@ -222,6 +236,7 @@ describe('a self IP as tmsh prints it', () => {
   it.each([
     ['/56', 'Reserve fd00:244:0:f0::/64'],
     ['/64', 'With the mask /64'],
+    ['/255.255.0.0', 'is not an IPv6 address'],
   ])('is compared with the IPv6 network if its mask is %s', async (mask, response) => {
     const exchanges: PromptResponse[] = [
       ['IPv6 pod subnet to reserve:', ENTER],
@@ -233,6 +248,7 @@ describe('a self IP as tmsh prints it', () => {
 
   it.each([
     ['10.1.10.9', '%0/24'],
+    ['10.1.10.9', '/255.255.255.0'],
     ['10.1.10.0', '/16'],
     ['10.1.10.0', '/31'],
     ['10.1.10.0', '/32'],
@@ -250,6 +266,8 @@ describe('a self IP as tmsh prints it', () => {
   it.each([
     ['10.1.10.9%2/24', WITHOUT_PUBLIC_IP, 'is in route domain 2'],
     ['10.1.10.0/24', WITHOUT_PUBLIC_IP, 'is a network address'],
+    ['10.1.10.0/255.255.255.0', WITHOUT_PUBLIC_IP, 'is a network address'],
+    ['10.1.10.9/255.0.255.0', '--bigip name=f5,mode=static-routes', 'is not contiguous'],
     ['10.1.10.8%0/30', WITHOUT_PUBLIC_IP, 'is a network address'],
     ['10.1.10.0/24', '--bigip name=f5,mode=static-routes', 'is a network address'],
     ['10.1.10.9/33', WITHOUT_PUBLIC_IP, 'is not an IPv4 address'],
@@ -264,6 +282,7 @@ describe('a self IP as tmsh prints it', () => {
 
   it.each([
     ['10.244.100.10/16', '10.244.100.0/24', BIGIP, {}],
+    ['10.244.100.10/255.255.0.0', '10.244.100.0/24', BIGIP, {}],
     ['10.244.120.10%0/16', '10.244.120.0/24', BIGIP, {}],
     ['fd00:244:0:f0::10/56', 'fd00:244:0:f0::/64', WITH_IPV4_VALUES, DUAL_STACK],
   ])("is corrected from %s to %s at the subnet's prompt", async (input, subnet, flags, keys) => {

@@ -19,7 +19,7 @@ export interface AddRequest {
   readonly subnet: string | undefined;
   readonly publicIP: string;
   readonly vtepMAC: string;
-  /** The self IP on the tunnel, with or without its prefix length. */
+  /** The self IP on the tunnel, with or without its mask. */
   readonly selfIP: string | undefined;
   /** The cluster CIDR, from `--network` or from `configFile`. It is needed only if etcd has no network config. */
   readonly network: string | undefined;

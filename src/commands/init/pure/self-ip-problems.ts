@@ -1,11 +1,32 @@
+import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import { parseRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import {
   clearHostBits,
   containsAddress,
   formatSubnet,
+  parseIpv4,
   parseSubnet,
+  type Subnet,
 } from '../../../util/net/address.ts';
+
+/** Parses a self IP with its mask, which is a prefix length or is dotted: `10.244.100.10/16` or `10.244.100.10/255.255.0.0`. */
+export function parseSelfIpWithMask(text: string): Subnet | null {
+  return findDottedMask(text) === null ? parseSubnet(text) : parseLenientSubnet(text);
+}
+
+/** Explains why a self IP's dotted mask is invalid. Returns null for any other text. */
+export function findDottedMaskProblem(selfIP: string): string | null {
+  const mask = findDottedMask(selfIP);
+  if (mask === null || parseSelfIpWithMask(selfIP) !== null) return null;
+  return `The mask ${mask} is not contiguous. A valid mask has all its 1 bits first, as in 255.255.0.0.`;
+}
+
+/** Returns the mask of a text in the form IPV4/IPV4, and null for any other text. */
+function findDottedMask(text: string): string | null {
+  const [, address = '', mask = ''] = /^(.*)\/(.*)$/.exec(text) ?? [];
+  return parseIpv4(address) !== null && parseIpv4(mask) !== null ? mask : null;
+}
 
 /** Explains why `add` and `init` reject an address in a route domain other than the default one. Returns null for any other text. */
 export function findRouteDomainProblem(address: string): string | null {
@@ -16,8 +37,11 @@ export function findRouteDomainProblem(address: string): string | null {
 
 /** Explains why a text cannot be the self IP of a tunnel to this network. Returns null if it can. */
 export function findSelfIpProblem(selfIP: string, { network }: AllocationRange): string | null {
+  const maskProblem = findDottedMaskProblem(selfIP);
+  if (maskProblem !== null) return maskProblem;
+
   const address = selfIP.includes('/')
-    ? parseSubnet(selfIP)
+    ? parseSelfIpWithMask(selfIP)
     : parseSubnet(`${selfIP}/${network.length}`);
   if (address?.family !== network.family)
     return `${selfIP} is not an IPv${network.family} address.`;
@@ -33,7 +57,7 @@ export function explainSelfIpAsSubnet(
   text: string,
   { network, subnetLen }: AllocationRange,
 ): string | null {
-  const address = parseSubnet(text);
+  const address = parseSelfIpWithMask(text);
   if (address?.family !== network.family || address.length >= subnetLen) return null;
 
   const subnet = clearHostBits({ ...address, length: subnetLen });
