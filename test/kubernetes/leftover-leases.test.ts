@@ -32,6 +32,7 @@ const NEW_MAC = '5a:7d:2e:91:0c:99';
 const LOST_POD = '10.244.23.5';
 
 interface DaemonSet {
+  readonly command?: readonly string[];
   readonly args?: readonly string[];
   readonly env?: readonly object[];
   readonly readyPods?: number;
@@ -53,9 +54,14 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
   });
   afterAll(() => cluster.stop());
 
-  async function deployFlannel({ args = [FLAG], env = [], readyPods = 2 }: DaemonSet) {
+  async function deployFlannel({
+    command = [],
+    args = [FLAG],
+    env = [],
+    readyPods = 2,
+  }: DaemonSet) {
     const labels = { app: 'flannel' };
-    const containers = [{ name: 'flannel', image: 'flannel', args, env }];
+    const containers = [{ name: 'flannel', image: 'flannel', command, args, env }];
     await cluster.must('admin', 'POST', DAEMON_SETS, {
       metadata: { name: 'flannel' },
       spec: {
@@ -281,7 +287,32 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     expect(await runWithoutSite('apply --only nodes --yes')).toEndWith(1, { stdout: [RULE] });
   });
 
+  const SHELL = ['sh', '-c'];
+  const COMMENT = `# was: flanneld ${FLAG}`;
+  const FLANNELD_ON_ETCD = 'exec flanneld --etcd-endpoints=http://127.0.0.1:2379';
+
+  it.each<DaemonSet>([
+    { command: ['flanneld', FLAG], args: [] },
+    { command: SHELL, args: [`# Leases are on the Nodes.\nexec flanneld ${FLAG}`] },
+    { command: SHELL, args: [`exec flanneld ${FLAG} # Leases are on the Nodes.`] },
+    { command: SHELL, args: [`flanneld ${FLAG}\n# was: ${FLAG}=false ${PREFIX_FLAG}=example.com`] },
+    { command: [...SHELL, '# The flags are arguments.\nexec flanneld "$@" # all', 'sh'] },
+    { args: [], env: [{ name: 'OPTIONS', value: FLAG }] },
+    { args: [], env: [{ name: 'OPTIONS', value: `--ip-masq\n${COMMENT}` }] },
+  ])('are leftovers if the flag is outside the comments of a script: %j', async (daemonSet) => {
+    const { runWithoutSite } = await moveCluster(daemonSet);
+    expect(await runWithoutSite('apply --only nodes --yes')).toEndWith(1, { stdout: [RULE] });
+  });
+
   describe.each<[string, DaemonSet | null, string?]>([
+    [
+      "the flag is only in a comment of the DaemonSet's command",
+      { command: [...SHELL, `${COMMENT}\n${FLANNELD_ON_ETCD}`], args: [] },
+    ],
+    [
+      "the flag is only in an indented comment of the DaemonSet's argument",
+      { command: SHELL, args: [`set -e\n \t${COMMENT}\n${FLANNELD_ON_ETCD}`] },
+    ],
     ['there is no DaemonSet, and a boot script has copied the VNI', null],
     ['the DaemonSet has no ready pod', { readyPods: 0 }],
     ['the DaemonSet has one ready pod for two Nodes', { readyPods: 1 }],

@@ -118,12 +118,18 @@ export function readKubeSubnetManager({
   return { name: `${metadata?.namespace}/${metadata?.name}`, readyPods: countReadyPods(status) };
 }
 
-/** Joins a container's variables and command line. An annotation prefix of the form `$(NAME)` is replaced with that variable's value. */
+const SHELL_COMMENT_LINE = /^[ \t]*#.*/gm;
+
+/**
+ * Joins a container's variables and command line, without the comment lines of a script in that command line. An annotation prefix of the
+ * form `$(NAME)` is replaced with that variable's value.
+ */
 function formatSettings({ env = [], command = [], args = [] }: V1Container): string {
   const variables = env.flatMap(({ name, value }) => (value ? [`${name}=${value}`] : []));
   const resolve = (reference: string, variableName: string) =>
     env.find(({ name }) => name === variableName)?.value ?? reference;
-  const settings = [...variables, ...command, ...args].join(' ');
+  const commandLine = [...command, ...args].map((word) => word.replace(SHELL_COMMENT_LINE, ''));
+  const settings = [...variables, ...commandLine].join(' ');
   return settings.replace(/(?<=-kube-annotation-prefix[= ])\$\((\w+)\)/g, resolve);
 }
 
