@@ -14,6 +14,6 @@ export function withholdApply(check: Check<Advice>): Check<Advice> {
   return runsApply(advice) ? { ...check, advice: PAUSE_ADVICE } : check;
 }
 
-export function runsApply(advice: Advice): boolean {
+function runsApply(advice: Advice): boolean {
   return listCommands(advice).some(({ name }) => name === 'apply');
 }

@@ -3,13 +3,12 @@
 
 import { getLeaseVtepMac } from '../../../../../core/flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
-import { advise, nameCommand } from '../../../../../core/model/advice.ts';
+import { advise, listCommands, nameCommand } from '../../../../../core/model/advice.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
 import type { CheckId } from '../../check.ts';
 import type { DiagnosisBasis } from '../../diagnosis-basis.ts';
 import type { CheckDetails, CheckFinding } from '../../findings.ts';
-import { runsApply } from '../../fixes/paused-fixes.ts';
 import { listOwnCommands } from '../../fixes/remediation.ts';
 
 const RULE = 'leases-in-kubernetes';
@@ -47,13 +46,13 @@ export function accountForUnusedLeases(
     advice: advise`During a move to Kubernetes leases, follow the guide "Leases in Kubernetes", and reboot no node. Take the following step only after every flanneld has that flag. ${nextStep}`,
   };
   const advice = advise`flanneld runs with --kube-subnet-mgr, so it no longer updates or follows the leases in etcd. The usual fix would restore their values, which can cut off pods. To get a safe fix, make ${nameCommand('doctor')} read the leases from Kubernetes. ${nextStep}`;
-  // `apply` copies the MACs of all leases to the Nodes and BIG-IPs, whichever check advises it.
-  const isApplyUnsafe = hasOutdatedLease(localNode);
+  // `apply` and `watch` copy the MACs of all leases to the Nodes and BIG-IPs, whichever check advises them.
+  const isLeaseOutdated = hasOutdatedLease(localNode);
   const replaceFix = (finding: CheckFinding): CheckFinding => {
     if (finding.kind !== 'problem') return finding;
     const restoresLease = LEASE_CHECKS.includes(finding.id) && !finding.needsNoLease;
-    const runsUnsafeApply = isApplyUnsafe && advisesApply(finding);
-    if (!restoresLease && !runsUnsafeApply) return finding;
+    const copiesOldMac = isLeaseOutdated && advisesApplyOrWatch(finding);
+    if (!restoresLease && !copiesOldMac) return finding;
     return { rule: RULE, ...finding, remediation: undefined, advice };
   };
   return [...findings.map(replaceFix), warning];
@@ -64,7 +63,7 @@ function hasOutdatedLease({ lease, device }: HostNode): boolean {
   return leaseMac !== null && device !== undefined && leaseMac !== device.mac;
 }
 
-function advisesApply({ remediation, advice = '' }: CheckDetails): boolean {
-  const commands = listOwnCommands(remediation?.commands ?? []);
-  return commands.some(({ name }) => name === 'apply') || runsApply(advice);
+function advisesApplyOrWatch({ remediation, advice = '' }: CheckDetails): boolean {
+  const commands = [...listOwnCommands(remediation?.commands ?? []), ...listCommands(advice)];
+  return commands.some(({ name }) => name === 'apply' || name === 'watch');
 }

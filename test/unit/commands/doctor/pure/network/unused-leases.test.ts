@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import { buildSite } from '../../../../snapshots.ts';
 import {
   device,
   diagnoseSite,
@@ -71,5 +72,22 @@ it.each([
     );
     const failures = checks.filter(({ id }) => id === 'bigip-fdb');
     expect(JSON.stringify(failures).includes('flannel-bigip apply')).toBe(isApply);
+  },
+);
+
+it.each([
+  ['has outdated the lease', macOf(99), { ignoresEtcd: true }, false],
+  ["has the lease's MAC", macOf(11), { ignoresEtcd: true }, true],
+  ['still uses etcd', macOf(99), {}, true],
+])(
+  'advises watch for a missing FDB record only if it is safe: the node %s',
+  (_, mac, flanneld, isAdvised) => {
+    const bigip = read(device({ fdb: device().fdb.slice(1), members: [] }));
+    const site = { ...buildSite(), kubernetes: { kubeconfig: 'admin.conf' } };
+    const parts = { site, bigip, nodes: NOT_READ, pings: { answers: {} } };
+    const { checks } = diagnoseNode(mac, flanneld, parts);
+    const failures = checks.filter(({ id, status }) => id === 'bigip-fdb' && status !== 'pass');
+    expect(failures).not.toEqual([]);
+    expect(JSON.stringify(failures).includes('flannel-bigip watch')).toBe(isAdvised);
   },
 );
