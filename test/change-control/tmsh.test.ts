@@ -26,7 +26,7 @@ save sys config
 # delete net tunnels vxlan fl-vxlan
 # save sys config
 `,
-      stderr: '',
+      stderr: ['pipe in the current configuration'],
     });
   });
 

@@ -6,6 +6,7 @@ import { type CliError, EXIT, type ExitCode, usageError } from '../../core/model
 import type { ObservedBigip, ObservedState, ReadResult } from '../../core/model/state.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../core/plan/bigip/tmsh-advice.ts';
+import { buildTmshListCommand } from '../../core/plan/bigip/tmsh-list-command.ts';
 import { previewWrites } from '../../core/plan/gate/gate.ts';
 import { addCutOffWarnings } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
@@ -22,7 +23,6 @@ import {
   readDeviceFromListing,
 } from '../../providers/bigip/tmsh/listed-bigip.ts';
 import {
-  buildTmshListCommand,
   describeKindsAssumedEmpty,
   parseListingFromStdin,
 } from '../../providers/bigip/tmsh/listing.ts';

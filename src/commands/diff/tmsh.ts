@@ -6,6 +6,7 @@ import { addClusterChecks, NO_PROVIDERS, withProviders } from '../../engine/prov
 import { parseDuration } from '../../io/command-line/duration.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
+import { suggestPipingConfiguration } from './output/tmsh-script.ts';
 import { parseBigipsFromTmshOutput, showTmshDiff } from './tmsh-job.ts';
 
 /**
@@ -33,8 +34,8 @@ export async function runTmshDiff(
   );
 
   const isStdinInUse = flags.file === '-' || loaded.site.kubernetes.nodeList === '-';
-  const readsStdin =
-    offlineBigips.length > 0 && !fromNothing && !isStdinInUse && !runtime.stdin.isTTY;
+  const acceptsListing = offlineBigips.length > 0 && !fromNothing && !isStdinInUse;
+  const readsStdin = acceptsListing && !runtime.stdin.isTTY;
   const listingText = readsStdin ? await readListingFromStdin(runtime, flags.timeout) : '';
   const listed = await parseBigipsFromTmshOutput(listingText, offlineBigips, loaded.site);
 
@@ -53,9 +54,12 @@ export async function runTmshDiff(
     output: flags.output,
     fromNothing,
   };
-  return withProviders(access, runtime, (providers) =>
+  const exitCode = await withProviders(access, runtime, (providers) =>
     showTmshDiff(listed, request, providers, runtime),
   );
+  if (acceptsListing && listed.listing === null)
+    suggestPipingConfiguration(offlineBigips, loaded.site, runtime);
+  return exitCode;
 }
 
 const LISTING_INPUT = { what: 'the output of tmsh list', maxBytes: 64 * 1024 * 1024 };

@@ -1,4 +1,5 @@
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
+import { buildTmshListCommand } from '../../core/plan/bigip/tmsh-list-command.ts';
 import { resolveDeviceNames } from '../../core/site/route-domain.ts';
 import type { BigIp, Site } from '../../core/site/site.ts';
 import {
@@ -12,7 +13,6 @@ import {
 import { type LoadedSite, loadSite, type SiteFlags } from '../../engine/connect/site-file.ts';
 import { openForReading, type ProviderAccess } from '../../engine/providers.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { buildTmshListCommand } from '../../providers/bigip/tmsh/listing.ts';
 import { showBigipObjects } from './jobs/bigips.ts';
 
 /** Runs `list BIGIP..`, which shows the network objects on the named BIG-IPs. */

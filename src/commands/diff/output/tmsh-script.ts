@@ -1,4 +1,4 @@
-import { advise, citeCommand } from '../../../core/model/advice.ts';
+import { advise, citeCommand, joinAdvice } from '../../../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -12,11 +12,13 @@ import { listRiskMessages } from '../../../core/model/risk.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { formatNameOverrides } from '../../../core/plan/bigip/desired.ts';
 import { renderTmshCommands } from '../../../core/plan/bigip/tmsh.ts';
+import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
-import type { BigIp, DeviceNames } from '../../../core/site/site.ts';
+import type { BigIp, DeviceNames, Site } from '../../../core/site/site.ts';
 import { addReservedNameAdvice } from '../../../core/site/snippets.ts';
 import { computeNetChanges } from '../../../io/output/plan/net-changes.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
+import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 
 /**
@@ -127,4 +129,16 @@ export function warnThatTmshCannotAdoptOnHaPairs(
 
   const warning = advise`warning: --tmsh does not adopt or rename routes on ${pairedBigips.join(', ')}. Both units of an HA pair must change together. Run ${citeCommand('apply')} with the same --adopt option instead. That command needs management access.`;
   writeLine(stderr, escapeUnprintable(formatAdvice(warning)));
+}
+
+/** Says how to replace the assumption that these BIG-IPs have no objects with their real configuration. */
+export function suggestPipingConfiguration(
+  bigips: readonly BigIp[],
+  site: Site,
+  runtime: Runtime,
+): void {
+  const names = bigips.map(({ name }) => name).join(' and ');
+  const commands = joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
+  const note = advise`\nThis output assumes that nothing is set up on ${names}, so it corrects no outdated route or MAC. To get only the changes that are needed, pipe in the current configuration:${commands}`;
+  writeAdvice(runtime.stderr, note, runtime);
 }

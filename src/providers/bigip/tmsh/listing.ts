@@ -1,61 +1,17 @@
 /**
  * Without REST access, the user runs `tmsh list` on the BIG-IP and passes in the output. This file
- * builds that command, and checks that the output covers what a plan depends on.
+ * checks that the output covers what a plan depends on.
  */
 import { getParentFolder } from '../../../core/model/bigip/full-paths.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
 import type { DeviceChange } from '../../../core/model/change.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
-import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
-import { type BigIp, hasPodRoutes, type Site } from '../../../core/site/site.ts';
+import {
+  buildListCommandForCommonPartition,
+  buildRecursiveListCommand,
+} from '../../../core/plan/bigip/tmsh-list-command.ts';
 import { InvalidListingError, ListingLimitError } from './object.ts';
 import { parseTmshListing, type TmshListing } from './parse.ts';
-
-/**
- * Builds the shell command that lists all objects that flannel-bigip manages on this BIG-IP.
- *
- * @param hasListedPeer true if earlier output showed an HA peer. The command then lists that peer again.
- */
-export function buildTmshListCommand(bigip: BigIp, site: Site, hasListedPeer = false): string {
-  const hasRoutes = hasPodRoutes(bigip);
-  const { partition, routeDomain } = resolveDeviceNames(bigip);
-  const tunnelKinds = [
-    'net tunnels vxlan',
-    'net tunnels tunnel',
-    'net self',
-    ...(routeDomain === 0 ? [] : ['net route-domain']),
-  ];
-  const kinds = [
-    ...(bigip.mode === 'vxlan' ? tunnelKinds : []),
-    ...(bigip.mode === 'vxlan' && !bigip.cis ? ['net fdb tunnel', 'net arp'] : []),
-    ...(hasRoutes ? ['net route'] : []),
-    ...(hasListedPeer ? ['cm device', 'cm device-group'] : []),
-  ];
-
-  // A plain `tmsh list` shows only /Common. That is not enough for another partition, or for the routes of an HA pair,
-  // which are in a separate folder.
-  const isInCommon = partition === 'Common';
-  const isPair = hasListedPeer || site.bigips.length > 1;
-  const isSingleFolder = isInCommon && !(hasRoutes && isPair);
-  return isSingleFolder
-    ? kinds.map(buildListCommandForCommonPartition).join('; ')
-    : buildRecursiveListCommand(kinds, !isInCommon);
-}
-
-function buildListCommandForCommonPartition(kind: string): string {
-  return `tmsh list ${kind}`;
-}
-
-/**
- * Builds the tmsh command that lists these kinds of object in all folders.
- *
- * @param includePartitions also list the partitions, to learn their default route domains
- */
-function buildRecursiveListCommand(kinds: readonly string[], includePartitions = false): string {
-  const commands = kinds.map((kind) => `list ${kind} recursive`);
-  if (includePartitions) commands.push('list auth partition');
-  return `tmsh -c "cd /; ${commands.join('; ')}"`;
-}
 
 /**
  * Parses the `tmsh list` output that the user passed on standard input.
