@@ -19,7 +19,7 @@ import { parseDraftNetworkConfig, type SiteDraft } from './site-draft.ts';
 import { listUnusedOptionWarnings } from './unused-options.ts';
 
 const UNMANAGED_ANNOTATIONS_WARNING =
-  "Node annotations for CIS are not managed, because the site file has no kubeconfig. When a node's VTEP MAC changes, such as after a reboot, the BIG-IP can no longer reach that node's pods. Pass --kubeconfig or set kubernetes.kubeconfig in the site file. If the cluster has no CIS, pass --without-cis.";
+  "Node annotations for CIS are not managed, because the site file has no kubeconfig. CIS reaches no pod until the Nodes are annotated. When a node's VTEP MAC changes, such as after a reboot, the BIG-IP can no longer reach that node's pods. Pass --kubeconfig or set kubernetes.kubeconfig in the site file. If the cluster has no CIS, pass --without-cis.";
 
 const ASSUMED_PORT_WARNING =
   "Assuming that flannel uses VXLAN port 8472, because its ConfigMap could not be read. The tunnel carries no traffic if the port differs (Talos uses 4789). Check Backend.Port in flannel's net-conf.json, then pass --port or set network.Backend.Port in the site file.";

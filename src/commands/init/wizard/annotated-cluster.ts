@@ -10,6 +10,7 @@ import type { Runtime } from '../../../io/output/runtime.ts';
 import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import type { Answers } from '../pure/answers.ts';
 import type { InitOptions } from '../pure/options.ts';
+import type { Question } from '../pure/questions/question.ts';
 import type { KubernetesDocument } from '../pure/site-draft.ts';
 import type { WizardProviders } from './context.ts';
 import { buildClusterSelection, toSiteFilePath } from './site-file-paths.ts';
@@ -54,6 +55,14 @@ export class AnnotatedClusterResolver {
     return loaded instanceof CliError
       ? this.runtime.formatAdvice(formatErrorWithFix(loaded))
       : null;
+  }
+
+  /** Names kubectl's kubeconfig in the note of the prompt for a kubeconfig, so that the user can type its path. */
+  async mentionDefaultKubeconfig(question: Question): Promise<Question> {
+    const loaded = await this.loadKubeconfig(undefined);
+    if (loaded === null || loaded instanceof CliError) return question;
+    const note = `${question.note}\nkubectl uses ${loaded.file}, with the context ${loaded.context}. If that is this cluster, type that path.`;
+    return { ...question, note };
   }
 
   private getEnteredPath(answers: Answers): string | undefined {

@@ -146,7 +146,11 @@ class InitScript implements InterviewScript {
     const facts = await this.gatherFacts(answers);
     const siteQuestion = findNextSiteQuestion(answers, facts);
     if (siteQuestion !== null) {
-      const adapted = this.adaptSiteQuestion(siteQuestion, answers, facts);
+      const question =
+        this.isInteractive && siteQuestion.id === 'kubeconfig'
+          ? await this.#annotatedCluster.mentionDefaultKubeconfig(siteQuestion)
+          : siteQuestion;
+      const adapted = this.adaptSiteQuestion(question, answers, facts);
       return flagAmbiguousReservation(adapted, answers, facts, this.isInteractive);
     }
 

@@ -61,7 +61,7 @@ const KUBECONFIG_QUESTION: Question = {
   id: 'kubeconfig',
   message: 'Path of the kubeconfig:',
   enterHint: 'do not manage annotations',
-  note: "CIS reads each node's VTEP MAC from annotations on its Node, which flannel does not write when it uses etcd. With a kubeconfig, apply and watch keep these annotations up to date.",
+  note: "CIS reads each node's VTEP MAC from annotations on its Node, which flannel does not write when it uses etcd. CIS reaches no pod until the Nodes are annotated. With a kubeconfig, apply and watch keep these annotations up to date.",
   isOptional: true,
 };
 
