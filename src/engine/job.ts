@@ -62,7 +62,7 @@ export interface Job {
   /** Lists the runs that the latest plan rolls back. The backups of this run name them. */
   listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */
-  listRemainingSteps?(): readonly Advice[];
+  listRemainingSteps?(report: Readonly<RunReport>): readonly Advice[];
   /**
    * Returns advice for standard error about the completed writes, or null. It is printed even if the run fails, because no later run
    * repeats it.

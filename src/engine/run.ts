@@ -302,7 +302,7 @@ class JobRun {
     if (!isRejected) this.reportNoChanges(error);
     this.#printer.recordResultInPlan('No changes.');
     if (error === null && !this.options.dryRun)
-      this.#printer.printNumberedSteps(this.job.listRemainingSteps?.() ?? []);
+      this.#printer.printNumberedSteps(this.job.listRemainingSteps?.(this.report) ?? []);
     return finishRun(error);
   }
 
@@ -428,7 +428,7 @@ class JobRun {
         ? []
         : adviseOnRestarts(report.observed, result.written, nodeLeases);
     const otherSteps =
-      writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.() ?? []) : [];
+      writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.(report) ?? []) : [];
     if (otherSteps.length > 0) {
       this.#printer.printNumberedSteps([...restarts, ...otherSteps]);
     } else {

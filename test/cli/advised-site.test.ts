@@ -29,6 +29,9 @@ const STORES = {
 /** Matches a command in backticks, or one that fills a line or a JSON string. */
 const PRINTED_COMMAND = /(?:`|^ +(?:\$ |fix: )?|^Next: |^ +")(flannel-bigip [a-z][^`"#\n]*)/gm;
 
+/** The node commands run on another host, and find their connections there. */
+const COMMANDS_WITHOUT_SITE = ['backup list', 'node service install', 'node pin-mac'];
+
 interface Target {
   readonly file: string;
   readonly endpoints: string;
@@ -69,7 +72,7 @@ async function expectSameSite(output: string, target: Target): Promise<void> {
     const words = execFileSync('bash', ['-c', script], { encoding: 'utf8' })
       .split('\0')
       .slice(0, -1);
-    if (words.join(' ') === 'backup list') continue;
+    if (COMMANDS_WITHOUT_SITE.includes(words.join(' '))) continue;
     expect(await parseCommandLine(words, runtime), command).toMatchObject({ flags: target });
   }
 }

@@ -50,8 +50,9 @@ describe('the next step that is suggested on a terminal', () => {
       ['diff', '-f', 's.yaml', '--endpoints', 'file:b.json', '--save', 'p.json'],
       `flannel-bigip apply --plan p.json --file s.yaml --endpoints file:b.json${NEW_NETWORK_WARNING}`,
     ],
+    [['apply', '-f', 's.yaml', '--yes'], null],
     [
-      ['apply', '-f', 's.yaml', '--yes'],
+      ['apply', '-f', 's.yaml', '--only', 'etcd', '--yes'],
       'flannel-bigip diff --tmsh --file s.yaml   # print the remaining commands for 负载均衡',
     ],
     [['list', '--endpoints', 'file:broken.yaml'], null],

@@ -50,7 +50,7 @@ async function startCluster({
     expect(result).toEndWith(code);
     return unwrap(result.stdout + result.stderr);
   };
-  return { cwd, env, kubeconfig, run };
+  return { api, cwd, env, kubeconfig, run };
 }
 
 describe('the advice to pin the MACs', () => {
@@ -99,13 +99,24 @@ describe('the advice to pin the MACs', () => {
       const { cwd, env, kubeconfig } = await startCluster({ site: DEFAULT_SITE_YAML });
       return runCliFast(['apply', '--yes', ...kubeconfig, ...args], { cwd, env });
     };
-    const text = await apply();
+    const text = await apply('--only', 'etcd,nodes');
     expect(text.stdout).toMatch(/node pin-mac.*boot script.*To roll back/s);
     expect(text.stderr).not.toMatch(/pin-mac|boot script/);
 
     const json = await apply('-o', 'json');
     expect(JSON.parse(json.stdout).outcome).toBe('applied');
     expect(json.stderr).toMatch(/node pin-mac.*boot script/s);
+  });
+
+  it.each([
+    ['apply --yes', DEFAULT_SITE_YAML],
+    [`${ADD} --yes`, ''],
+  ])('does not follow %s if no Node could be annotated', async (line, site) => {
+    const { api, run } = await startCluster({ site });
+    api.fail({ verb: 'patch', times: 2, answer: 403 });
+    const output = await run(line, 1);
+    expect(output).toContain(BOOT_SCRIPT);
+    expect(output).not.toContain('pin-mac');
   });
 
   it("is not repeated after the warning about a rebooted node's MAC", async () => {
@@ -137,12 +148,12 @@ describe('the advice to pin the MACs', () => {
   });
 });
 
-describe("the apply that creates a BIG-IP's lease", () => {
+describe("an apply --only that creates a BIG-IP's lease", () => {
   it.each(['cis: false', 'podRoutes: true'])('names watch instead, with %s', async (setting) => {
     const { run } = await startCluster({ site: `${DEFAULT_SITE_YAML}    ${setting}\n` });
     expect(await run('apply --dry-run')).not.toContain('reboot');
 
-    const output = await run('apply --yes');
+    const output = await run('apply --only etcd,nodes --yes');
     expect(output).toMatch(AFTER_REBOOT);
     // Neither command can write to a BIG-IP that has no management URL.
     expect(output).toMatch(/reboot.*management\.url.*diff --tmsh/);
@@ -153,7 +164,7 @@ describe("the apply that creates a BIG-IP's lease", () => {
   it('names watch after init --without-cis', async () => {
     const { run } = await startCluster();
     await run(`${INIT} --without-cis --yes`);
-    expect(await run('apply --yes')).toMatch(AFTER_REBOOT);
+    expect(await run('apply --only etcd --yes')).toMatch(AFTER_REBOOT);
   });
 });
 

@@ -128,7 +128,8 @@ export const applyCommand = defineCommand({
 
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const { entries = false, force = false } = flags;
-    const request = { site, only, planOptions, entries, force };
+    const isWholeSite = flags.only === undefined;
+    const request = { site, only, isWholeSite, planOptions, entries, force };
     return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
   },
 });
@@ -220,6 +221,14 @@ async function runSitePlan(
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
   const access = await openSiteProviders(planFlags, loaded, only, runtime);
-  const request = { site, only, planOptions, entries: false, force: false, restrictToSavedPlan };
+  const request = {
+    site,
+    only,
+    isWholeSite: false,
+    planOptions,
+    entries: false,
+    force: false,
+    restrictToSavedPlan,
+  };
   return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
 }

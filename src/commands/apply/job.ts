@@ -7,7 +7,7 @@ import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-m
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
-import { adviseOnNewAnnotations } from '../../core/plan/nodes/cis-restart.ts';
+import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -19,15 +19,19 @@ import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
 import { printNextStep } from '../../io/output/next-step.ts';
+import type { RunReport } from '../../io/output/plan/plan-json.ts';
 import {
   chooseStepAfterApply,
   printSiteRenameReminder,
   warnAboutStaleMacs,
 } from './output/next-step.ts';
+import { listFirstSetupSteps } from './pure/first-setup.ts';
 
 interface ApplyRequest {
   readonly site: Site;
   readonly only: ProviderFilter;
+  /** False with `--only` or `--plan`, which may apply just one part of a larger procedure. */
+  readonly isWholeSite: boolean;
   readonly planOptions: ApplyOptions;
   /** If true, only FDB records, ARP entries and routes are written. */
   readonly entries: boolean;
@@ -50,7 +54,7 @@ export async function applySite(
 }
 
 function createApplyJob(
-  { site, only, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
+  { site, only, isWholeSite, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
   access: ProviderAccess,
   { runtime, options, formatRollback }: JobContext,
 ): Job {
@@ -61,6 +65,14 @@ function createApplyJob(
   // A saved plan allows only the changes that were reviewed.
   const finishesDeletions = planOptions.prune && only('etcd') && restrictToSavedPlan === undefined;
   let unfinishedDeletions: readonly StoredLease[] = [];
+  // A site file that came from standard input is not available to the next command.
+  const canAdviseCommands = options.file !== '-';
+  const listRemainingSteps = (run: FinishedRun) =>
+    isWholeSite && canAdviseCommands && options.output === 'table'
+      ? listFirstSetupSteps(run, site)
+      : [];
+  const hasPrintedSteps = (report: RunReport) =>
+    report.outcome === 'applied' && listRemainingSteps(report).length > 0;
   return {
     getDesiredState: () => site,
     siteName: site.name,
@@ -80,13 +92,15 @@ function createApplyJob(
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     checkAfterWriting: checkLateLeases,
-    adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
+    listRemainingSteps,
+    adviseOnWrites: (report) =>
+      hasPrintedSteps(report) ? null : adviseOnNewAnnotations(report, site),
     describePrecautions: (report) => describePrecautions(report, site),
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);
     },
-    async finish() {
+    async finish(report) {
       const leaseProviderName = getLeaseProviderName(site);
       const leasesToUpdate = bigipsWithStaleMac.filter((name) => bigipsWithNewTunnel.has(name));
       if (leasesToUpdate.length > 0 && !only(leaseProviderName)) {
@@ -98,8 +112,7 @@ function createApplyJob(
       if (planOptions.adopt && changedBigips.size > 0) {
         printSiteRenameReminder(planOptions.adopt, runtime);
       }
-      // A site file that came from standard input is not available to the next command.
-      if (options.file !== '-') {
+      if (canAdviseCommands && !hasPrintedSteps(report)) {
         const [command, reason] = chooseStepAfterApply(site, changedBigips);
         printNextStep(runtime, options.output, command, reason);
       }

@@ -44,6 +44,11 @@ export function describeRestartPrice(restart: CisRestart): string {
   return [adviseAnnotatingFirst(restart), describeRestartOutage(restart) ?? []].flat().join(' ');
 }
 
+/** Follows the advice to start CIS, for the case that CIS was already running when the Nodes were annotated. */
+export function adviseRestartIfPublishing(restart: CisRestart): string {
+  return `If CIS already publishes pods on a newly annotated Node, restart it. ${describeRestartPrice(restart)}`;
+}
+
 /** Explains how to restart CIS if the name of its Deployment is unknown. It follows a sentence such as "Restart CIS.". */
 export function explainHowToRestart(restart: CisRestart): string {
   return `${describeRestartPrice(restart)} ${CIS_START_WARNING} As a cluster administrator, find its Deployment, and restart it:\n  ${FIND_CIS_COMMAND}\n  kubectl -n NAMESPACE rollout restart deployment/NAME`;

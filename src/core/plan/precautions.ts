@@ -11,30 +11,48 @@ import type { ObservedState } from '../model/state.ts';
 import { type BigIp, hasPodRoutes, type Site, vxlanBigips } from '../site/site.ts';
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { parseWrittenConfig } from './etcd/restart.ts';
-import { PIN_MAC_COMMANDS } from './nodes/annotations.ts';
-import { type FinishedRun, needsAnnotationAdvice } from './nodes/cis-restart.ts';
+import { citePinMacCommands } from './nodes/annotations.ts';
+import {
+  type FinishedRun,
+  listWrittenChanges,
+  needsAnnotationAdvice,
+} from './nodes/cis-restart.ts';
 
-export const PIN_MACS = advise`A node's next reboot changes its MAC. To pin it, run as root on each node:${PIN_MAC_COMMANDS}`;
+const PIN_INTRODUCTION =
+  "A node's next reboot changes its MAC. To pin it, run as root on each node:";
+
+export const PIN_MACS = advise`${PIN_INTRODUCTION}${citePinMacCommands()}`;
+
+export const PIN_MACS_WITHOUT_CIS = advise`${PIN_INTRODUCTION}${citePinMacCommands('--no-annotate')}`;
 
 export const BOOT_SCRIPT_WARNING =
   'A boot script or unit that writes the config would undo the new range.';
 
 /** Returns the precautions that the completed writes of `add` or `apply` call for, or null. */
 export function describePrecautions(run: FinishedRun, site: Site | null): Advice | null {
-  const changes = run.written.filter(({ status }) => status === 'done').map(({ change }) => change);
-  const needsPinnedMacs =
-    changes.some(addsFirstAnnotations) && needsAnnotationAdvice(run.plan, site);
-  const hasNewLease = ({ name }: BigIp) =>
-    changes.some(
-      ({ kind, action, about }) => kind === 'lease' && action === 'create' && about === name,
-    );
+  const changes = listWrittenChanges(run);
+  const newBigips = site?.bigips.filter((bigip) => hasNewLease(bigip, changes)) ?? [];
 
   const paragraphs = [
-    needsPinnedMacs ? PIN_MACS : null,
-    adviseOnRebootsWithoutCis(site?.bigips.filter(hasPodRoutes).filter(hasNewLease) ?? []),
+    needsPinnedMacs(run, site) ? PIN_MACS : null,
+    adviseOnRebootsWithoutCis(newBigips.filter(hasPodRoutes)),
     movesRangeOffBigip(changes, run.observed, site) ? BOOT_SCRIPT_WARNING : null,
   ].filter((paragraph) => paragraph !== null);
   return paragraphs.length === 0 ? null : joinAdvice(paragraphs, '\n');
+}
+
+/** Returns whether a run has given a Node the first annotations, and CIS depends on the MAC in them. */
+export function needsPinnedMacs(run: FinishedRun, site: Site | null): boolean {
+  return (
+    listWrittenChanges(run).some(addsFirstAnnotations) && needsAnnotationAdvice(run.plan, site)
+  );
+}
+
+/** Returns whether changes create a BIG-IP's lease in etcd. */
+export function hasNewLease({ name }: BigIp, changes: readonly Change[]): boolean {
+  return changes.some(
+    ({ kind, action, about }) => kind === 'lease' && action === 'create' && about === name,
+  );
 }
 
 /** @param bigips BIG-IPs that get the nodes' MACs from flannel-bigip, and not from CIS */

@@ -15,6 +15,7 @@ const FLAGS_OF_OTHER_PROGRAMS = [
   '--kube-subnet-mgr',
   '--listen-client-http-urls',
   '--node-ip',
+  '--pool-member-type',
   '--snapshot-count',
 ];
 

@@ -1,5 +1,5 @@
 import {
-  describeRestartPrice,
+  adviseRestartIfPublishing,
   explainHowToRestart,
   UNKNOWN_CIS,
 } from '../../../core/cis/restart.ts';
@@ -85,7 +85,7 @@ function chooseCisStep(
     return { text: `${RESTART_CIS} ${explainHowToRestart(UNKNOWN_CIS)}`, isRestart: true };
 
   if (listNodesMadeUsable(nodes, plan.changes, site).length > 0) {
-    const text = `${START_CIS} If CIS already publishes pods on a newly annotated Node, restart it. ${describeRestartPrice(UNKNOWN_CIS)}`;
+    const text = `${START_CIS} ${adviseRestartIfPublishing(UNKNOWN_CIS)}`;
     return { text, isRestart: true };
   }
   if (hasAnnotatedNodes) return { text: START_CIS, isRestart: false };

@@ -19,6 +19,7 @@ import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import {
+  type Advice,
   advise,
   citeCommand,
   citeNodeCommand,
@@ -43,11 +44,13 @@ import { assessCisRestart } from './cis-restart.ts';
 import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
 import { checkForWrongLeaseStore, planNoChanges } from './subnet-manager.ts';
 
-/** The commands that keep a node's MAC across reboots. */
-export const PIN_MAC_COMMANDS = joinAdvice([
-  onOwnLine(citeNodeCommand('node service install')),
-  onOwnLine(citeNodeCommand('node pin-mac')),
-]);
+/** Cites the commands that keep a node's MAC across reboots. */
+export function citePinMacCommands(...installFlags: string[]): Advice {
+  return joinAdvice([
+    onOwnLine(citeNodeCommand('node service install', ...installFlags)),
+    onOwnLine(citeNodeCommand('node pin-mac')),
+  ]);
+}
 
 /** Returns false if every BIG-IP has static routes, which do not need the annotations. */
 export function needsAnnotations(site: Site): boolean {
@@ -266,6 +269,6 @@ function createStaleArpEntryWarning(names: readonly string[], restart: CisRestar
   const check = mayKeepStaleEntries(restart)
     ? advise`If that does not help, run:${ifAvailable('cluster access', DOCTOR_PING_LINE, PING_AS_ADMINISTRATOR)}\n`
     : '';
-  const fix = advise`Restart CIS after this change. ${explainHowToRestart(restart)}\n${check}To keep the MAC across reboots, run as root on each node:${PIN_MAC_COMMANDS}`;
+  const fix = advise`Restart CIS after this change. ${explainHowToRestart(restart)}\n${check}To keep the MAC across reboots, run as root on each node:${citePinMacCommands()}`;
   return liveWarning('stale-arp-entry', names[0], message, fix);
 }

@@ -18,15 +18,17 @@ export interface FinishedRun {
   readonly written: readonly WriteResult[];
 }
 
-/** Returns the advice for a run that has made the annotations of some Nodes usable for CIS, and otherwise null. */
-export function adviseOnNewAnnotations(
-  { plan, observed, written }: FinishedRun,
-  site: Site | null,
-): string | null {
-  if (!needsAnnotationAdvice(plan, site)) return null;
+/** Lists the changes whose writes have succeeded. */
+export function listWrittenChanges({ written }: FinishedRun): Change[] {
+  return written.filter(({ status }) => status === 'done').map(({ change }) => change);
+}
 
-  const nodes = getKnownNodes(observed.nodes);
-  const changes = written.filter(({ status }) => status === 'done').map(({ change }) => change);
+/** Returns the advice for a run that has made the annotations of some Nodes usable for CIS, and otherwise null. */
+export function adviseOnNewAnnotations(run: FinishedRun, site: Site | null): string | null {
+  if (!needsAnnotationAdvice(run.plan, site)) return null;
+
+  const nodes = getKnownNodes(run.observed.nodes);
+  const changes = listWrittenChanges(run);
   const names = listNodesMadeUsable(nodes, changes, site);
   if (names.length === 0) return null;
 
