@@ -139,6 +139,6 @@ export function suggestPipingConfiguration(
 ): void {
   const names = bigips.map(({ name }) => name).join(' and ');
   const commands = joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
-  const note = advise`\nThis output assumes that nothing is set up on ${names}, so it corrects no outdated route or MAC. To get only the changes that are needed, pipe in the current configuration:${commands}`;
+  const note = advise`\nThis output assumes that nothing is set up on ${names}. Its commands fail for objects that already exist, and correct no outdated route or MAC. To get only the changes that are needed, pipe in the current configuration:${commands}`;
   writeAdvice(runtime.stderr, note, runtime);
 }
