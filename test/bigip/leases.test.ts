@@ -40,9 +40,8 @@ describe('apply of a whole site', () => {
         'nodes',
       ]);
       expect(await site.run(['apply', '--yes', ...kubeconfigArgs])).toEndWith(0, {
-        stderr: [
-          /^\nContainer Ingress Services .* on node-151, node-152, restart CIS.*\n( {2}kubectl .*\n){2}$/,
-        ],
+        stdout: ['If CIS already publishes pods on a newly annotated Node, restart it.'],
+        stderr: '',
       });
       expect(readBigipLeaseValue(site)).toBe(VALUE(MAC));
       expect(api.store.get('node-151')?.metadata.annotations).toMatchObject({

@@ -220,7 +220,7 @@ describe("a node list with the CNI plugin's custom resources", () => {
       ];
       expect({ createdRoutes: createdRoutes.map(([, route]) => route), stderr }).toEqual({
         createdRoutes: routes,
-        stderr: '',
+        stderr: expect.stringMatching(/^\nThis output assumes .*\n {2}ssh .*\n$/),
       });
     },
   );
