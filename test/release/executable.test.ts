@@ -152,9 +152,8 @@ describe('the executable, a BIG-IP and a cluster', () => {
     await api.stop();
 
     expect(result).toEndWith(0, {
-      stderr: [
-        /^\nContainer Ingress Services .* on node-151, node-152, restart CIS.*\n( {2}kubectl .*\n){2}$/,
-      ],
+      stdout: ['If CIS already publishes pods on a newly annotated Node, restart it.'],
+      stderr: '',
     });
     expect(bigip.saves).toBe(1);
     expect([...bigip.tokens]).toEqual([]);
