@@ -13,7 +13,8 @@ import {
   onOwnLine,
 } from '../../../core/model/advice.ts';
 import { getKnownNodes, getObservedDevice } from '../../../core/model/state.ts';
-import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import { buildPartitionPath } from '../../../core/plan/bigip/desired.ts';
+import { citePipedTmshDiffs } from '../../../core/plan/bigip/tmsh-list-command.ts';
 import {
   adviseOnNewAnnotations,
   assessCisRestart,
@@ -56,13 +57,14 @@ export function listFirstSetupSteps(run: FinishedRun, site: Site): Advice[] {
   const { observed } = run;
   const changes = listWrittenChanges(run);
   const newBigips = vxlanBigips(site).filter((bigip) => hasNewLease(bigip, changes));
-  if (!isFirstSetup(newBigips, run, site)) return [];
+  if (newBigips.length === 0 || !doStepsCoverRun(newBigips, run, site)) return [];
 
   const managedBigips = newBigips.filter(hasAccount);
   const manualBigips = newBigips.filter((bigip) => !hasAccount(bigip));
   const cisBigips = newBigips.filter(usesCis);
   const hasCis = cisBigips.length > 0;
-  // An older BIG-IP with CIS depends on the Nodes' annotations too, and no later run repeats the advice about them.
+  // Even if no new BIG-IP uses CIS, an older one may. The list then includes the advice about the annotations that this run has written,
+  // because no later run repeats that advice.
   const needsPinning = hasCis || manualBigips.length > 0 || needsPinnedMacs(run, site);
   const pinStep = vxlanBigips(site).some(usesCis) ? PIN_MACS : PIN_MACS_WITHOUT_CIS;
 
@@ -81,14 +83,14 @@ export function listFirstSetupSteps(run: FinishedRun, site: Site): Advice[] {
 }
 
 /** The steps do not cover a BIG-IP that the run has skipped, static routes, or the repair of a Node's MAC. */
-function isFirstSetup(
+function doStepsCoverRun(
   newBigips: readonly TunnelBigIp[],
   { observed, plan }: FinishedRun,
   site: Site,
 ): boolean {
   const isSkipped = (bigip: TunnelBigIp) =>
     hasAccount(bigip) && getObservedDevice(observed, bigip.name) === null;
-  if (newBigips.length === 0 || newBigips.some(isSkipped)) return false;
+  if (newBigips.some(isSkipped)) return false;
   return routedBigips(site).length === 0 && !warnsAboutStaleArpEntries(plan);
 }
 
@@ -104,7 +106,7 @@ function describeTmshSetup(bigips: readonly TunnelBigIp[], site: Site): Advice |
 function describeCisStart(bigips: readonly TunnelBigIp[], run: FinishedRun, site: Site): string {
   const paths = bigips
     .map(resolveDeviceNames)
-    .map(({ partition, tunnel }) => `/${partition}/${tunnel}`);
+    .map((names) => buildPartitionPath(names, names.tunnel));
   const flag = `--flannel-name=${quoteShellWord(paths[0] ?? '')}`;
   // Without an account, the tunnel was not read, and may have any name.
   const isPathKnown = bigips.every(hasAccount) && new Set(paths).size === 1;
@@ -146,6 +148,6 @@ function describeWatchService(bigips: readonly TunnelBigIp[]): string | null {
 function describeManualUpdates(bigips: readonly TunnelBigIp[], site: Site): Advice | null {
   if (bigips.length === 0) return null;
 
-  const commands = joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
+  const commands = citePipedTmshDiffs(bigips, site);
   return advise`When a node joins, pin its MAC. Then pipe in the configuration of ${joinNames(bigips)} to print the new commands, and paste them into tmsh:${commands}`;
 }

@@ -1,4 +1,4 @@
-import { advise, citeCommand, joinAdvice } from '../../../core/model/advice.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -12,7 +12,7 @@ import { listRiskMessages } from '../../../core/model/risk.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { formatNameOverrides } from '../../../core/plan/bigip/desired.ts';
 import { renderTmshCommands } from '../../../core/plan/bigip/tmsh.ts';
-import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import { citePipedTmshDiffs } from '../../../core/plan/bigip/tmsh-list-command.ts';
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import type { BigIp, DeviceNames, Site } from '../../../core/site/site.ts';
 import { addReservedNameAdvice } from '../../../core/site/snippets.ts';
@@ -138,7 +138,7 @@ export function suggestPipingConfiguration(
   runtime: Runtime,
 ): void {
   const names = bigips.map(({ name }) => name).join(' and ');
-  const commands = joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
+  const commands = citePipedTmshDiffs(bigips, site);
   const note = advise`\nThis output assumes that nothing is set up on ${names}. Its commands fail for objects that already exist, and correct no outdated route or MAC. To get only the changes that are needed, pipe in the current configuration:${commands}`;
   writeAdvice(runtime.stderr, note, runtime);
 }

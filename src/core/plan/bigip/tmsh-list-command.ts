@@ -1,12 +1,16 @@
 // Without REST access, the user runs `tmsh list` on the BIG-IP, and passes in the output. This file builds that command.
 
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
-import { type Advice, advise, asCommandLine, citeCommand } from '../../model/advice.ts';
+import { type Advice, advise, asCommandLine, citeCommand, joinAdvice } from '../../model/advice.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type BigIp, hasPodRoutes, type Site } from '../../site/site.ts';
 
-/** Returns a line break, followed by the indented command line that pipes a BIG-IP's configuration into `diff --tmsh`. */
-export function citePipedTmshDiff(bigip: BigIp, site: Site): Advice {
+/** Cites for each BIG-IP, on a new indented line, the command that pipes its configuration into `diff --tmsh`. */
+export function citePipedTmshDiffs(bigips: readonly BigIp[], site: Site): Advice {
+  return joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
+}
+
+function citePipedTmshDiff(bigip: BigIp, site: Site): Advice {
   const listCommand = buildTmshListCommand(bigip, site);
   const quotedCommand = listCommand.includes('"')
     ? quoteShellWord(listCommand)
