@@ -1,5 +1,6 @@
 import { main } from './cli/main.ts';
 import { EXIT, fileAccessError } from './core/model/errors.ts';
+import { closeTrackedSockets, trackAnnouncedSockets } from './io/files/client-sockets.ts';
 import { optimizeForLowMemory, optimizeForShortRun } from './io/files/runtime.ts';
 import { openStandardStream } from './io/files/standard-stream.ts';
 import { clearProgress } from './io/output/terminal/progress.ts';
@@ -65,6 +66,7 @@ export async function start(): Promise<void> {
   const args = process.argv.slice(2);
   if (args[0] === 'doctor') optimizeForShortRun();
 
+  trackAnnouncedSockets();
   const exitCode = await main(args, {
     env,
     cwd: process.cwd(),
@@ -97,6 +99,8 @@ export async function start(): Promise<void> {
     },
     clock: systemClock,
   });
+  // After an interrupt, an exit handler may still need its socket to log out of a BIG-IP.
+  if (!isExiting) closeTrackedSockets();
   // A status such as 2 would tell a script that the report is complete.
   process.exitCode = hasOutputFailed ? EXIT.failed : exitCode;
 }

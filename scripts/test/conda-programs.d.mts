@@ -1,2 +1,3 @@
 export function addCondaProgramsToPath(): void;
 export function findOldKubernetes(): string | null;
+export function findOldEtcd(): string | null;

@@ -1,4 +1,4 @@
-// Debian has no packages of Helm and the Kubernetes servers, so they come from conda-forge. They are
+// Debian has no packages of Helm, the Kubernetes servers and an old etcd, so they come from conda-forge. They are
 // installed in the user's cache folder, where every checkout of this repository finds them.
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,6 +8,8 @@ import path from 'node:path';
 const PACKAGES = ['kubernetes-server=1.34.3', 'kubernetes-helm=4.2.0'];
 /** The oldest supported Kubernetes. Its programs have the same names, so they get a folder that is not on PATH. */
 const OLD_KUBERNETES = ['kubernetes-server=1.18.8'];
+/** This build can be limited to TLS 1.2. Its folder is not on PATH either. */
+const OLD_ETCD = ['etcd=3.4.16'];
 
 const cacheFolder = process.env.XDG_CACHE_HOME || path.join(homedir(), '.cache');
 
@@ -30,6 +32,11 @@ export function findOldKubernetes() {
   return findPrograms(OLD_KUBERNETES);
 }
 
+/** Returns the folder with the programs of etcd 3.4.16, or null if they are not installed. */
+export function findOldEtcd() {
+  return findPrograms(OLD_ETCD);
+}
+
 /** Makes this process and its children prefer the pinned programs, if they are installed. */
 export function addCondaProgramsToPath() {
   const folder = findPrograms(PACKAGES);
@@ -38,7 +45,7 @@ export function addCondaProgramsToPath() {
 
 /** Installs the pinned packages unless they are in the cache, and returns the exit code. */
 export function installCondaPrograms() {
-  return installPackages(PACKAGES) || installPackages(OLD_KUBERNETES);
+  return installPackages(PACKAGES) || installPackages(OLD_KUBERNETES) || installPackages(OLD_ETCD);
 }
 
 function installPackages(packages) {

@@ -303,7 +303,7 @@ describe('an unreachable etcd', () => {
     const host = await startHost();
     expect(await host.run(...list(api, 'http://10.9.9.9:2379'))).toEndWith(1, {
       stderr:
-        /^error: Cannot connect to etcd at 10\.9\.9\.9:2379: (the connection was refused, or )?there is no route to the host\. Check the endpoint address[^.]*\.\n$/,
+        /^error: Cannot connect to etcd at 10\.9\.9\.9:2379: there is no route to the host\. Check the endpoint address[^.]*\.\n$/,
     });
   });
 });

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { TlsFiles } from '../../src/providers/etcd/connection.ts';
 import { openStore } from '../../src/providers/etcd/open-store.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -9,6 +9,7 @@ import type { Etcd } from '../support/etcd/server.ts';
 import { captureStoreError } from '../support/etcd/store-error.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { encryptKey, getTestCertificates } from '../support/network/certificates.ts';
+import { startProxy } from '../support/network/proxy.ts';
 
 const files = getTestCertificates();
 const trusted = trustedTls(files);
@@ -120,6 +121,22 @@ describe.each(['v2', 'v3'] as const)('opening the %s store', (api) => {
     const { store } = await openStore(createEtcdTestConnection(plain.endpoints, { tls }), api);
     store.close();
     expect(store.api).toBe(api);
+  });
+
+  it("leaves a write's outcome open if its member goes away, and another has a TLS fault", async () => {
+    const proxy = await startProxy(`https://${getHost(good)}`);
+    const endpoints = [`https://${proxy.host}`, ...expired.endpoints];
+    const connection = createEtcdTestConnection(endpoints, { tls: trusted });
+    const { store } = await openStore(connection, api);
+    onTestFinished(() => store.close());
+    await proxy.stop();
+
+    const absent = { liveValue: null, revision: null, configRevision: null };
+    const write = store.write({ key: `${connection.prefix}/config`, value: '{}', ...absent });
+    await expect(write).rejects.toMatchObject({
+      transient: true,
+      message: expect.stringContaining('its certificate has expired'),
+    });
   });
 
   describe('with TLS files that cannot be used', () => {

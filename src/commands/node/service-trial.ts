@@ -1,6 +1,7 @@
 /** Does a read-only trial of `node annotate` with the settings of its systemd unit, so that a wrong setting shows before the next boot. */
 
 import { existsSync } from 'node:fs';
+import type { Advice } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
 import { ANNOTATE_TIMEOUT } from '../../core/plan/host/systemd-units.ts';
@@ -141,14 +142,17 @@ async function findAnnotationPlanProblems(
   }
 }
 
-function chooseEtcdFix(error: unknown, { etcdFlags }: ResolvedUnitSettings): string {
+function chooseEtcdFix(error: unknown, { etcdFlags }: ResolvedUnitSettings): Advice {
+  // No flag of `node service install` fixes the key usage of etcd's certificate.
+  if (error instanceof StoreError && error.failure === 'tls-key-usage' && error.fix)
+    return error.fix;
   if (error instanceof StoreError) return FIX_BY_STORE_FAILURE[error.failure] ?? ENDPOINTS_FIX;
   // Any error but a `StoreError` occurred before connecting to etcd, for example because the password is missing.
   return etcdFlags.user === undefined ? GENERAL_ETCD_FIX : CREDENTIALS_FIX;
 }
 
 /** Converts an error from the trial run of `node annotate` into a warning. Interrupts and unexpected errors are rethrown. */
-function convertErrorToUnitProblem(error: unknown, fix: string): UnitProblem {
+function convertErrorToUnitProblem(error: unknown, fix: Advice): UnitProblem {
   if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
   return {
     message: `A trial run of the systemd unit that annotates the Node failed. ${error.message}`,

@@ -196,6 +196,7 @@ async function runSession(
     ]).finally(async () => {
       abortController.abort();
       await Promise.all(pollers.map((poller) => poller.shutDown()));
+      getRequiredProvider(access.etcd)?.abortRequests();
       await kubernetes?.abortRequests();
     });
   });
@@ -264,7 +265,7 @@ async function followEtcd(session: WatchSession): Promise<void> {
   const { signal } = session.abortController;
   const etcd = getRequiredProvider(session.watched.access.etcd);
   while (etcd && !signal.aborted) {
-    await consumeEtcdUpdates(etcd, session).catch((error: unknown) => {
+    await session.waitForRead(consumeEtcdUpdates(etcd, session)).catch((error: unknown) => {
       if (!(error instanceof CliError)) throw error;
       if (!signal.aborted) session.recordConnectionStatus('etcd', error);
     });

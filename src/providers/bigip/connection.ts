@@ -74,11 +74,13 @@ export function createDeviceAgent(access: DeviceAccess): Agent {
 /**
  * Reads the TLS certificate of a BIG-IP without sending an HTTP request.
  *
+ * @param onError receives the error of a failed connection
  * @returns null if the BIG-IP is unreachable or presents no certificate
  */
 export function fetchServerCertificate(
   url: string,
   timeoutMs: number,
+  onError?: (error: Error) => void,
 ): Promise<ServerCertificate | null> {
   const { hostname, port } = new URL(url);
   const host = hostname.replace(/^\[|\]$/g, '');
@@ -96,7 +98,10 @@ export function fetchServerCertificate(
     });
     socket.once('timeout', () => socket.destroy());
     socket.once('close', () => resolve(null));
-    socket.once('error', () => resolve(null));
+    socket.once('error', (error) => {
+      onError?.(error);
+      resolve(null);
+    });
   });
 }
 

@@ -30,6 +30,8 @@ export interface EtcdConnection {
   /** The proxy to connect through, or null to connect directly. */
   readonly proxy: HttpProxy | null;
   readonly clock: Clock;
+  /** Ends the operations in progress, which then throw the signal's reason. */
+  readonly signal?: AbortSignal;
   readonly transport?: Transport | undefined;
 }
 

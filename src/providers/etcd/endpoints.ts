@@ -1,6 +1,5 @@
 import { type Advice, advise } from '../../core/model/advice.ts';
-import type { Clock } from '../../util/clock.ts';
-import { extractHostAndPort } from '../../util/net/errors.ts';
+import { extractHostAndPort, isTlsFailure, TLS_FAILURE_KINDS } from '../../util/net/errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
 import { etcdTimeoutError, StoreError } from './errors.ts';
@@ -17,10 +16,11 @@ const TIMEOUT_GRACE_MS = 100;
 
 /**
  * Provides failover between the endpoints of one etcd cluster. Each operation starts at the endpoint that responded
- * last, and moves to the next one after a transient failure. One timeout covers all attempts.
+ * last, and moves to the next one after a transient failure or a TLS fault. One timeout covers all attempts.
  */
 export class EndpointPool {
   #preferredIndex = 0;
+  #hasSucceeded = false;
 
   constructor(
     readonly connection: EtcdConnection,
@@ -36,7 +36,7 @@ export class EndpointPool {
    * Runs an operation on the first endpoint that responds. If all endpoints fail and one may recover, they are all
    * retried once. Further retries happen only while etcd reports that it is busy.
    *
-   * @throws StoreError if no endpoint succeeds before the timeout, or a failure is not transient
+   * @throws StoreError if no endpoint succeeds before the timeout, or etcd rejects the request
    */
   async run<T>(operation: Operation<T>): Promise<T> {
     try {
@@ -53,7 +53,7 @@ export class EndpointPool {
   }
 
   private async runWithRetries<T>(operation: Operation<T>): Promise<T> {
-    const { endpoints, timeout, clock } = this.connection;
+    const { endpoints, timeout, clock, signal } = this.connection;
     const deadline = clock.monotonicMs() + timeout;
     const allFailures: StoreError[] = [];
     for (let isRetry = false; ; isRetry = true) {
@@ -61,14 +61,16 @@ export class EndpointPool {
       if ('result' in round) return round.result;
 
       allFailures.push(...round.failures);
-      const failureKinds = round.failures.map(({ failure }) => failure);
+      const failureKinds = round.failures
+        .filter(({ transient }) => transient)
+        .map(({ failure }) => failure);
       const mayRecover = isRetry
         ? failureKinds.includes('busy')
         : failureKinds.some((kind) => kind !== 'unreachable');
       if (!mayRecover || clock.monotonicMs() + RETRY_DELAY_MS >= deadline) {
-        throw summarizeFailures(allFailures, endpoints);
+        throw summarizeFailures(allFailures, endpoints, this.#hasSucceeded);
       }
-      await clock.sleep(RETRY_DELAY_MS);
+      await clock.sleep(RETRY_DELAY_MS, signal);
     }
   }
 
@@ -77,20 +79,27 @@ export class EndpointPool {
     deadline: number,
     isRetry: boolean,
   ): Promise<{ readonly result: T } | { readonly failures: readonly StoreError[] }> {
-    const { endpoints, clock } = this.connection;
+    const { endpoints, signal } = this.connection;
     const start = this.#preferredIndex;
     const failures: StoreError[] = [];
     for (let tried = 0; tried < endpoints.length; tried++) {
+      signal?.throwIfAborted();
       const index = (start + tried) % endpoints.length;
       const endpoint = endpoints[index] ?? '';
       const timeoutMs = this.chooseAttemptTimeout(deadline, endpoints.length - tried - 1, isRetry);
       try {
         const attempt = operation(endpoint, timeoutMs, isRetry || failures.length > 0);
-        const result = await withTimeout(attempt, timeoutMs + TIMEOUT_GRACE_MS, endpoint, clock);
+        const result = await withTimeout(
+          attempt,
+          timeoutMs + TIMEOUT_GRACE_MS,
+          endpoint,
+          this.connection,
+        );
         this.#preferredIndex = index;
+        this.#hasSucceeded = true;
         return { result };
       } catch (error) {
-        failures.push(await this.rethrowUnlessTransient(error, endpoint, deadline));
+        failures.push(await this.explainMemberFailure(error, endpoint, deadline));
       }
     }
     return { failures };
@@ -113,13 +122,14 @@ export class EndpointPool {
     return Math.max(Math.ceil(deadline - this.connection.clock.monotonicMs()), 1);
   }
 
-  /** Returns the error if another endpoint may still succeed, and throws otherwise. */
-  private async rethrowUnlessTransient(
+  /** Returns the cause of a failure if another endpoint may still succeed, and throws the error otherwise. */
+  private async explainMemberFailure(
     error: unknown,
     endpoint: string,
     deadline: number,
   ): Promise<StoreError> {
-    if (!(error instanceof StoreError) || !error.transient) throw error;
+    if (!(error instanceof StoreError)) throw error;
+    if (!error.transient && !isTlsFailure(error.failure)) throw error;
     // Do not probe for TLS problems if a proxy is configured, because the probe would bypass the proxy.
     if (error.failure !== 'closed' || this.connection.proxy) return error;
     const diagnosis = await diagnoseClosedConnection(
@@ -128,8 +138,7 @@ export class EndpointPool {
       this.millisecondsUntil(deadline),
       this.connection.clock,
     );
-    if (diagnosis !== null) throw diagnosis;
-    return error;
+    return diagnosis ?? error;
   }
 }
 
@@ -139,21 +148,25 @@ export class EndpointPool {
  */
 type Operation<T> = (endpoint: string, timeoutMs: number, mayHaveRun: boolean) => Promise<T>;
 
-/** Enforces a time limit on an attempt, because client libraries can exceed their own timeout while connecting. */
+/** Ends an attempt after a time limit or on the connection's signal, because client libraries can exceed their own timeout while connecting. */
 async function withTimeout<T>(
   attempt: Promise<T>,
   timeoutMs: number,
   endpoint: string,
-  clock: Clock,
+  { clock, signal }: EtcdConnection,
 ): Promise<T> {
   let cancelTimer = () => {};
+  let abort = () => {};
   const timeout = new Promise<never>((_, reject) => {
     cancelTimer = clock.startTimer(timeoutMs, () => reject(etcdTimeoutError(endpoint)));
+    abort = () => reject(signal?.reason);
   });
+  signal?.addEventListener('abort', abort);
   try {
     return await Promise.race([attempt, timeout]);
   } finally {
     cancelTimer();
+    signal?.removeEventListener('abort', abort);
   }
 }
 
@@ -187,13 +200,34 @@ function addProxyToMessage(proxy: HttpProxy, error: StoreError): StoreError {
 function summarizeFailures(
   failures: readonly StoreError[],
   endpoints: readonly string[],
+  hasSucceededBefore: boolean,
 ): StoreError {
-  const noLeaderFailure = failures.find((failure) => failure.failure === 'no-leader');
-  const cause = noLeaderFailure ?? (failures.at(-1) as StoreError);
-  if (endpoints.length === 1) return cause;
+  const cause = chooseMainFailure(failures, hasSucceededBefore);
+  const haveAllSameTlsFault =
+    isTlsFailure(cause.failure) && failures.every(({ failure }) => failure === cause.failure);
+  if (endpoints.length === 1 || haveAllSameTlsFault) return cause;
+
   const hosts = endpoints.map(extractHostAndPort).join(', ');
   const reasons = [...new Set(failures.map((failure) => failure.message))];
   const fix = cause.fix ?? 'Check the endpoint addresses, and make sure that etcd is running.';
   const message = `All ${endpoints.length} etcd endpoints (${hosts}) failed. ${reasons.join(' ')}`;
   return new StoreError(cause.failure, message, { cause, fix });
+}
+
+/**
+ * Chooses the failure that determines the fix, and how callers react. Until an operation has succeeded, a TLS fault outranks a member that
+ * is down, because `init` prompts for what that fault needs. Afterwards, a transient failure outranks it, because a write without a
+ * response may have taken effect.
+ */
+function chooseMainFailure(
+  failures: readonly StoreError[],
+  hasSucceededBefore: boolean,
+): StoreError {
+  const rankedKinds = ['no-leader', ...(hasSucceededBefore ? [] : TLS_FAILURE_KINDS)];
+  const [highestRanked] = rankedKinds.flatMap((kind) =>
+    failures.filter(({ failure }) => failure === kind),
+  );
+  return (
+    highestRanked ?? failures.findLast(({ transient }) => transient) ?? (failures[0] as StoreError)
+  );
 }

@@ -26,7 +26,7 @@ export type StoreFailure =
   | 'bad-store'
   | 'refused';
 
-/** The failures after which another endpoint may still succeed. */
+/** The failures that may end by themselves. */
 const TRANSIENT_FAILURES: readonly StoreFailure[] = [
   'unreachable',
   'closed',

@@ -1,6 +1,7 @@
 import http from 'node:http';
 import tls from 'node:tls';
 import type { Clock } from '../../util/clock.ts';
+import { classifyConnectionError, isTlsFailure } from '../../util/net/errors.ts';
 import { buildServerNameOptions, type TlsOptions } from '../tls/client-options.ts';
 import {
   etcdTlsMismatchError,
@@ -32,9 +33,8 @@ export async function diagnoseClosedConnection(
   };
 
   if (protocol === 'http:') {
-    const speaksTls = (await tryHandshake({ ...address, rejectUnauthorized: false }, waitMs, clock))
-      .isEstablished;
-    return speaksTls ? etcdTlsMismatchError(endpoint, undefined) : null;
+    const handshake = await tryHandshake({ ...address, rejectUnauthorized: false }, waitMs, clock);
+    return provesTls(handshake) ? etcdTlsMismatchError(endpoint, undefined) : null;
   }
 
   const verifiedOptions = { ...address, ...tlsOptions, ...buildServerNameOptions(address.host) };
@@ -52,12 +52,24 @@ export async function diagnoseClosedConnection(
   return isEstablished ? unknownEtcdConnectionError(endpoint, error.message, error) : null;
 }
 
+interface Handshake {
+  readonly isEstablished: boolean;
+  readonly error: NodeJS.ErrnoException | null;
+}
+
+/** A failed handshake can prove TLS too. With TLS 1.2, for example, etcd rejects a client without a certificate before the handshake ends. */
+function provesTls({ isEstablished, error }: Handshake): boolean {
+  if (isEstablished || error === null) return isEstablished;
+  const failure = classifyConnectionError(`${error.code ?? ''} ${error.message}`, error);
+  return failure !== undefined && isTlsFailure(failure.kind) && failure.kind !== 'tls-mismatch';
+}
+
 /**
  * Reports whether a TLS handshake completes on the client side, and any error. A rejection may arrive after the
  * handshake.
  */
 function tryHandshake(options: tls.ConnectionOptions, waitMs: number, clock: Clock) {
-  return new Promise<{ isEstablished: boolean; error: NodeJS.ErrnoException | null }>((resolve) => {
+  return new Promise<Handshake>((resolve) => {
     let isEstablished = false;
     const socket = tls.connect(options, () => {
       isEstablished = true;

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import { writesFlannelAnnotations } from '../../core/flannel/annotations.ts';
 import { describeLimitExceededByValue } from '../../core/flannel/exceeded-limits.ts';
 import { isNodeLease, parseLeaseValue } from '../../core/flannel/lease.ts';
@@ -87,9 +88,12 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
    */
   #writtenConfigRevision: string | null | undefined;
   #connection: EtcdConnection;
+  readonly #requests = new AbortController();
 
   constructor(readonly access: EtcdProviderOptions) {
-    this.#connection = access.connection;
+    // Each of the parallel requests listens to the signal.
+    setMaxListeners(0, this.#requests.signal);
+    this.#connection = { ...access.connection, signal: this.#requests.signal };
   }
 
   get address(): string {
@@ -137,7 +141,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     } catch (error) {
       if (!retryLogin || !(error instanceof StoreError) || error.failure !== 'auth-failed')
         throw error;
-      this.#connection = await retryLogin(error);
+      this.#connection = { ...(await retryLogin(error)), signal: this.#requests.signal };
       return this.open();
     }
   }
@@ -305,6 +309,11 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       const isOutcomeUnknown = error instanceof StoreError && error.transient;
       return { change, status: isOutcomeUnknown ? 'unknown' : 'failed', error };
     }
+  }
+
+  /** Fails the requests in progress, which would otherwise last until their timeout, and all later requests. */
+  abortRequests(): void {
+    this.#requests.abort(new CliError('The request to etcd was aborted.'));
   }
 
   close(): Promise<void> {

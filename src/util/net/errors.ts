@@ -3,23 +3,28 @@
 import { escapeUnprintable } from '../printable.ts';
 import { describeCertificateNames, isNameMismatch } from './certificate-names.ts';
 
-const NETWORK_FAILURE_KINDS = [
-  'unreachable',
-  'closed',
-  'timeout',
+/** The faults of a TLS connection. The two that a TLS file of the client can fix come first. */
+export const TLS_FAILURE_KINDS = [
+  'tls-client-certificate',
   'tls-untrusted',
   'tls-name',
   'tls-expired',
-  'tls-client-certificate',
+  'tls-key-usage',
   'tls-mismatch',
   'tls-version',
 ] as const;
+
+const NETWORK_FAILURE_KINDS = ['unreachable', 'closed', 'timeout', ...TLS_FAILURE_KINDS] as const;
 
 /** The category of a failed connection to a server. */
 export type NetworkFailureKind = (typeof NETWORK_FAILURE_KINDS)[number];
 
 export function isNetworkFailure(kind: string): boolean {
   return NETWORK_FAILURE_KINDS.some((networkKind) => networkKind === kind);
+}
+
+export function isTlsFailure(kind: string): boolean {
+  return TLS_FAILURE_KINDS.some((tlsKind) => tlsKind === kind);
 }
 
 /** The details about a server that connection error messages need. */
@@ -45,11 +50,11 @@ export interface ConnectionFailure {
   readonly fix: (server: ServerDescription) => string;
 }
 
-/** A known cause, with the pattern that recognizes it in an error message. */
+/** A known cause, with the pattern that recognizes it in the result of `normalizeErrorText`. */
 type KnownFailure = ConnectionFailure & { readonly pattern: RegExp };
 
 export const TIMEOUT_FAILURE: KnownFailure = {
-  pattern: /timed? ?out|ETIMEDOUT|deadline exceeded|UND_ERR_\w*TIMEOUT|abort/i,
+  pattern: /timed? ?out|ETIMEDOUT|deadline exceeded|abort/i,
   kind: 'timeout',
   explanation: 'the request timed out',
   fix: ({ addressSetting }) => `Check ${addressSetting} and any firewalls, or increase --timeout.`,
@@ -57,7 +62,7 @@ export const TIMEOUT_FAILURE: KnownFailure = {
 
 export const TLS_MISMATCH_FAILURE: KnownFailure = {
   pattern:
-    /wrong.version.number|packet.length.too.long|EPROTO.*(http request|unsupported protocol)|client sent an HTTP request to an HTTPS server|HPE_INVALID|Parse Error|Expected HTTP\//i,
+    /wrong version number|packet length too long|EPROTO.*(http request|unsupported protocol)|client sent an HTTP request to an HTTPS server|HPE INVALID|Parse Error|Expected HTTP\//i,
   kind: 'tls-mismatch',
   explanation: 'the server %s',
   fix: ({ url }) =>
@@ -67,7 +72,7 @@ export const TLS_MISMATCH_FAILURE: KnownFailure = {
 };
 
 const NAME_FAILURE: KnownFailure = {
-  pattern: /ERR_TLS_CERT_ALTNAME|altnames|does not match certificate/i,
+  pattern: /ERR TLS CERT ALTNAME|altnames|does not match certificate/i,
   kind: 'tls-name',
   explanation: 'its certificate is not valid for this host name or IP address',
   fix: () =>
@@ -108,30 +113,39 @@ export function quoteUnknownFailure(text: string): ConnectionFailure {
 const KNOWN_FAILURES: readonly KnownFailure[] = [
   TLS_MISMATCH_FAILURE,
   {
-    pattern: /alert.protocol.version|ERR_SSL_UNSUPPORTED_PROTOCOL/i,
+    pattern: /alert protocol version|unsupported protocol/i,
     kind: 'tls-version',
     explanation: 'the server supports neither TLS 1.2 nor TLS 1.3',
     fix: () => 'Upgrade the server.',
   },
   {
-    pattern: /no.application.protocol/i,
+    pattern: /no application protocol/i,
     kind: 'closed',
     explanation: 'the server does not support HTTP/1.1',
     fix: ({ addressSetting }) => `Check ${addressSetting}, and any proxies in between.`,
   },
   {
-    pattern:
-      /SELF_SIGNED_CERT|DEPTH_ZERO|self[- ]signed certificate|UNABLE_TO_(VERIFY|GET)|unable to (verify|get)|signature failure/i,
+    // Bun rejects a CA file without a valid certificate as "Invalid CA". Node.js accepts that file, and then trusts no server.
+    pattern: /self[- ]signed cert|unable to (verify|get)|signature failure|invalid CA$/i,
     kind: 'tls-untrusted',
     explanation: 'its certificate is not signed by a trusted CA',
     fix: ({ untrustedServerFix }) => untrustedServerFix,
   },
   NAME_FAILURE,
   {
-    pattern: /CERT_HAS_EXPIRED|certificate has expired/i,
+    pattern: /cert(ificate)? has expired/i,
     kind: 'tls-expired',
     explanation: 'its certificate has expired',
     fix: () => "Renew the server's certificate.",
+  },
+  {
+    // Only BoringSSL checks this bit.
+    pattern: /key usage bit incorrect/i,
+    kind: 'tls-key-usage',
+    explanation:
+      'the key usage of its certificate does not include digitalSignature, which this build of flannel-bigip requires',
+    fix: () =>
+      'Give the server a new certificate with digitalSignature, or install the npm build, which does not require it.',
   },
   {
     pattern: /alert certificate expired|expired certificate/i,
@@ -141,13 +155,13 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     pattern:
-      /alert (bad|unknown) certificate|bad certificate|certificate required|alert unknown ca|alert number (42|46|48|116)/i,
+      /alert unknown certificate|bad certificate|certificate (required|unknown)|alert unknown ca|alert number (42|46|48|116)/i,
     kind: 'tls-client-certificate',
     explanation: 'the server requires a client certificate from a CA that it trusts',
     fix: ({ clientCertificateFix }) => clientCertificateFix,
   },
   {
-    pattern: /ENOTFOUND|EAI_AGAIN|Name resolution failed/i,
+    pattern: /ENOTFOUND|EAI AGAIN|Name resolution failed/i,
     kind: 'unreachable',
     explanation: 'the host name cannot be resolved',
     fix: () => 'Check the host name, or use an IP address.',
@@ -161,7 +175,7 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     pattern:
-      /ECONNRESET|EPIPE|hang up|closed|other side|GOAWAY|UND_ERR_SOCKET|Connection dropped|socket disconnected|Failed to connect|No connection established/i,
+      /ECONNRESET|EPIPE|hang up|closed|other side|GOAWAY|UND ERR SOCKET|Connection dropped|socket disconnected|Failed to connect|No connection established/i,
     kind: 'closed',
     explanation: 'the server closed the connection',
     fix: ({ name }) =>
@@ -179,6 +193,14 @@ export function extractHostAndPort(url: string): string {
   return url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
 }
 
+/**
+ * Gives an error's text one spelling for both TLS libraries, apart from its case. OpenSSL, in Node.js, writes `sslv3 alert bad certificate`. BoringSSL, in the
+ * standalone executable, writes `SSLV3_ALERT_BAD_CERTIFICATE`.
+ */
+export function normalizeErrorText(text: string): string {
+  return text.replaceAll('_', ' ');
+}
+
 /** Identifies the cause of a connection error from the error itself, or else from its text. Returns undefined if no known cause matches. */
 export function classifyConnectionError(
   text: string,
@@ -189,7 +211,8 @@ export function classifyConnectionError(
     const explanation = `its certificate is not valid for ${error.host}. ${describeCertificateNames(error)}`;
     return { ...NAME_FAILURE, explanation };
   }
-  return KNOWN_FAILURES.find(({ pattern }) => pattern.test(text));
+  const normalizedText = normalizeErrorText(text);
+  return KNOWN_FAILURES.find(({ pattern }) => pattern.test(normalizedText));
 }
 
 /** Builds the error message and suggested fix for a server that cannot be reached. */
@@ -197,11 +220,7 @@ export function describeConnectionFailure(server: ServerDescription, failure: Co
   const host = extractHostAndPort(server.url);
   const serverTlsMode = isHttps(server.url) ? 'does not use TLS' : 'requires TLS';
   const isRefusedByOtherHost = failure === REFUSED_FAILURE && !LOOPBACK.test(host);
-  // The standalone executable runs on Bun, which also reports ECONNREFUSED if there is no route to the host.
-  const mayBeMissingRoute = isRefusedByOtherHost && 'bun' in process.versions;
-  const explanation = mayBeMissingRoute
-    ? `${failure.explanation}, or there is no route to the host`
-    : failure.explanation.replace(/^the server %s/, `the server ${serverTlsMode}`);
+  const explanation = failure.explanation.replace(/^the server %s/, `the server ${serverTlsMode}`);
   const hint = isRefusedByOtherHost ? server.remoteRefusalHint : undefined;
   return {
     message: `Cannot connect to ${server.name} at ${host}: ${explanation}.`,

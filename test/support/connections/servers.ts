@@ -86,18 +86,16 @@ export function useKubernetesTarget(
 export function useBigipTarget(
   run: CliRunner,
   server: KeyPair,
-): TlsTarget & { received: Received } {
+): TlsTarget & { received: Received; getUrl(): string } {
   const front = useTlsFront(server, startBigIp);
+  const getUrl = () => `https://127.0.0.1:${front.port}`;
   return {
+    getUrl,
     // An unconfigured BIG-IP differs from the site file.
     successCode: 2,
     received: front.received,
     connect({ ca, env, fingerprint }) {
-      const management = JSON.stringify({
-        url: `https://127.0.0.1:${front.port}`,
-        ca,
-        fingerprint,
-      });
+      const management = JSON.stringify({ url: getUrl(), ca, fingerprint });
       const site = `${DEFAULT_SITE_YAML}    management: ${management}\n`;
       const { user, password } = front.upstream;
       return run(['diff', '--only', 'bigip'], {

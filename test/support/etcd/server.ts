@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { findOldEtcd } from '../../../scripts/test/conda-programs.mjs';
 import type { Certificates, KeyPair } from '../network/certificates.ts';
 import { freePorts } from '../network/ports.ts';
 import { waitUntil } from '../wait.ts';
@@ -13,6 +14,8 @@ export interface EtcdOptions {
   readonly tls?: Certificates;
   /** With `tls`, a server certificate to present instead of the valid one. */
   readonly server?: KeyPair;
+  /** Runs etcd 3.4.16 without TLS 1.3. The test needs `requireOldEtcd`. */
+  readonly hasOnlyTls12?: boolean;
   readonly members?: number;
   /** A file from `etcdctl snapshot save`, from which each member is restored before it starts. */
   readonly snapshotFile?: string;
@@ -91,7 +94,10 @@ export async function startEtcd(options: EtcdOptions = {}): Promise<Etcd> {
         : []),
       ...(options.args ?? []),
     ];
-    return spawn(ETCD_BINARY, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+    const [program, env] = options.hasOnlyTls12
+      ? [`${findOldEtcd()}/etcd`, { ...process.env, GODEBUG: 'tls13=0' }]
+      : [ETCD_BINARY, process.env];
+    return spawn(program, args, { env, stdio: ['ignore', 'ignore', 'pipe'] });
   };
   const restoreMembers = (snapshotFile: string) => {
     for (const [i, name] of names.entries()) {

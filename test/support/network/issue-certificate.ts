@@ -29,6 +29,10 @@ export interface CertificateOptions {
   readonly isCa?: boolean;
   readonly isClient?: boolean;
   readonly isExpired?: boolean;
+  /** The default is an EC key. A certificate with an RSA key needs an issuer with an EC key. */
+  readonly hasRsaKey?: boolean;
+  /** A combination of `KeyUsageFlags`. By default, the certificate does not limit its key's usage. */
+  readonly keyUsage?: number;
 }
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -46,7 +50,9 @@ export function issueCertificate(
   options: CertificateOptions,
 ): KeyPair {
   const { issuer, subject = `/CN=${name}`, isExpired } = options;
-  const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
+  const { publicKey, privateKey } = options.hasRsaKey
+    ? generateKeyPairSync('rsa', { modulusLength: 2048 })
+    : generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const publicKeyDer = publicKey.export({ type: 'spki', format: 'der' });
 
   const contents = new x509.TBSCertificate({
@@ -88,7 +94,8 @@ function parseSubject(subject: string): x509.Name {
   return new x509.Name(attributes);
 }
 
-function buildExtensions({ hosts, isCa = false, isClient }: CertificateOptions): x509.Extensions {
+function buildExtensions(options: CertificateOptions): x509.Extensions {
+  const { hosts, isCa = false, isClient, keyUsage } = options;
   const extensions = new x509.Extensions();
   const addExtension = (extnID: string, value: object) => {
     const extnValue = new OctetString(AsnConvert.serialize(value));
@@ -96,6 +103,7 @@ function buildExtensions({ hosts, isCa = false, isClient }: CertificateOptions):
   };
 
   addExtension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: isCa }));
+  if (keyUsage) addExtension(x509.id_ce_keyUsage, new x509.KeyUsage(keyUsage));
   if (isClient) {
     addExtension(x509.id_ce_extKeyUsage, new x509.ExtendedKeyUsage([x509.id_kp_clientAuth]));
   }

@@ -28,8 +28,9 @@ interface ProxyOptions {
    */
   readonly pass?: (piece: ProxyChunk) => Promise<number | undefined> | number | string | undefined;
   readonly counter?: ChunkCounter;
-  /** Makes the proxy terminate TLS, with this certificate and range of TLS versions. */
-  readonly tls?: KeyPair & Pick<tls.TlsOptions, 'minVersion' | 'maxVersion'>;
+  /** Makes the proxy terminate TLS, with this certificate and these settings. */
+  readonly tls?: KeyPair &
+    Pick<tls.TlsOptions, 'minVersion' | 'maxVersion' | 'ALPNProtocols' | 'requestCert' | 'ca'>;
 }
 
 /** A TCP proxy on loopback. */
@@ -120,11 +121,11 @@ export async function startProxy(
   };
 }
 
-const tlsOptions = ({ cert, key, ...versions }: NonNullable<ProxyOptions['tls']>) => ({
-  ...versions,
+const tlsOptions = ({ cert, key, ...settings }: NonNullable<ProxyOptions['tls']>) => ({
+  ALPNProtocols: ['h2', 'http/1.1'],
+  ...settings,
   cert: readFileSync(cert),
   key: readFileSync(key),
-  ALPNProtocols: ['h2', 'http/1.1'],
   // OpenSSL disables old TLS versions at higher security levels.
   ciphers: 'DEFAULT:@SECLEVEL=0',
 });

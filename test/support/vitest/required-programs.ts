@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { TestOptions } from 'vitest';
-import { findOldKubernetes } from '../../../scripts/test/conda-programs.mjs';
+import { findOldEtcd, findOldKubernetes } from '../../../scripts/test/conda-programs.mjs';
 import { supportsV2Store } from '../etcd/server.ts';
 
 declare module 'vitest' {
@@ -47,6 +47,12 @@ export function requirePrograms(...programs: readonly string[]): TestOptions {
 export function requireOldKubernetes(): TestOptions {
   const skipped = { skip: true, meta: { skipReason: 'Kubernetes 1.18 is not installed' } };
   return forbidSkipInCi(findOldKubernetes() === null ? skipped : {});
+}
+
+/** Like `requirePrograms`, for the etcd that can be limited to TLS 1.2, which is not on PATH. */
+export function requireOldEtcd(): TestOptions {
+  const skipped = { skip: true, meta: { skipReason: 'etcd 3.4.16 is not installed' } };
+  return forbidSkipInCi(findOldEtcd() === null ? skipped : {});
 }
 
 /**

@@ -14,10 +14,11 @@ import { askChoice, askText, promptForPassword } from '../../../io/output/termin
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { writeAdvice, writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
-import type { DeviceAccess } from '../../../providers/bigip/connection.ts';
+import type { DeviceAccess, ServerCertificate } from '../../../providers/bigip/connection.ts';
 import {
   DeviceError,
   type DeviceErrorKind,
+  explainDeviceConnectionError,
   suggestOtherPort,
 } from '../../../providers/bigip/errors.ts';
 import { BigipProvider } from '../../../providers/bigip/provider.ts';
@@ -95,7 +96,8 @@ export class BigipDiscovery {
   async findConnectionError(address: string): Promise<string | null> {
     const url = parseManagementUrl(address);
     if (url === null || this.flags.offline) return null;
-    return (await this.fetchCertificate(url)) === null ? describeSilentUrl(url) : null;
+    const certificate = await this.fetchCertificate(url);
+    return 'problem' in certificate ? certificate.problem : null;
   }
 
   private listBigipsToRead(answers: Answers) {
@@ -116,16 +118,24 @@ export class BigipDiscovery {
     });
   }
 
-  private async fetchCertificate(url: string) {
+  private async fetchCertificate(
+    url: string,
+  ): Promise<ServerCertificate | { readonly problem: string }> {
     const { fetchServerCertificate } = await import('../../../providers/bigip/connection.ts');
-    return fetchServerCertificate(url, this.#timeout);
+    let problem = describeSilentUrl(url);
+    const certificate = await fetchServerCertificate(url, this.#timeout, (cause) => {
+      const error = explainDeviceConnectionError(url, cause);
+      if (error.kind === 'tls-key-usage')
+        problem = this.runtime.formatAdvice(formatErrorWithFix(error));
+    });
+    return certificate ?? { problem };
   }
 
   private async discoverBigip(url: string, trust: TlsTrust): Promise<DiscoveredBigip | null> {
     const { insecure = false } = this.flags;
     const certificate = await this.fetchCertificate(url);
-    if (certificate === null) {
-      this.warnUnreadable(describeSilentUrl(url));
+    if ('problem' in certificate) {
+      this.warnUnreadable(certificate.problem);
       return null;
     }
     if (insecure) this.providers.warnInsecure('this BIG-IP', url, this.runtime);

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { advise, nameCommand } from '../../../core/model/advice.ts';
+import { type Advice, advise, nameCommand } from '../../../core/model/advice.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { SystemdUnit, SystemdUnitSettings } from '../../../core/plan/host/systemd-units.ts';
 import { isFailedResult } from '../../../core/plan/host/unit-results.ts';
@@ -70,10 +70,10 @@ function describeConnections({ flanneldFile, etcd, kubeconfig }: SystemdUnitSett
   ];
 }
 
-/** A reason why a systemd unit would fail at boot. `fix` names the flags of `node service install` that correct it. */
+/** A reason why a systemd unit would fail at boot. `fix` usually names the flags of `node service install` that correct it. */
 export interface UnitProblem {
   readonly message: string;
-  readonly fix: string;
+  readonly fix: Advice;
 }
 
 /** Warns about each reason why a systemd unit would fail at boot. */

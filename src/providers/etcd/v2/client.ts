@@ -1,5 +1,6 @@
 import type net from 'node:net';
 import { Agent, buildConnector, type Dispatcher, ProxyAgent, request } from 'undici';
+import { trackSocket } from '../../../io/files/client-sockets.ts';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
 import type { TlsOptions } from '../../tls/client-options.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
@@ -178,7 +179,7 @@ function keyUrl(endpoint: string, key: string): string {
 }
 
 /**
- * Creates a connector whose sockets do not keep the process alive, because neither aborting a request nor closing the
+ * Creates a connector whose sockets are closed when the command ends, because neither aborting a request nor closing the
  * agent ends a TLS handshake with an unresponsive host.
  */
 function createConnector(tls: TlsOptions | null, timeout: number): buildConnector.connector {
@@ -186,7 +187,7 @@ function createConnector(tls: TlsOptions | null, timeout: number): buildConnecto
   return (options, callback) => {
     // undici's connector returns the socket, although its type declares no return value.
     const socket: unknown = dial(options, callback);
-    (socket as net.Socket | undefined)?.unref();
+    trackSocket(socket as net.Socket);
     return socket;
   };
 }

@@ -1,6 +1,10 @@
 import { MIB } from '../../../util/input-limits.ts';
 import { isNameMismatch } from '../../../util/net/certificate-names.ts';
-import { extractHostAndPort, quoteErrorText } from '../../../util/net/errors.ts';
+import {
+  extractHostAndPort,
+  normalizeErrorText,
+  quoteErrorText,
+} from '../../../util/net/errors.ts';
 import {
   etcdBusyError,
   etcdPermissionError,
@@ -71,7 +75,9 @@ export function explainV3Error(endpoint: string, error: unknown): StoreError {
   const etcdAtHost = `etcd at ${extractHostAndPort(endpoint)}`;
   const [, failure, message, fix] = KNOWN_REJECTIONS.find(([pattern]) => pattern.test(text)) ?? [];
   if (failure) return new StoreError(failure, `${etcdAtHost} ${message}`, { cause: error, fix });
-  if (/Protocol error|no application protocol/.test(text)) return noHttp2Error(endpoint, error);
+  const isHttp2Rejected =
+    /Protocol error/.test(text) || /no application protocol/i.test(normalizeErrorText(text));
+  if (isHttp2Rejected) return noHttp2Error(endpoint, error);
   return explainOtherError(endpoint, text, error);
 }
 

@@ -42,9 +42,11 @@ export class EtcdTls extends ChannelCredentials {
 
   #handshake(socket: net.Socket): ReturnType<Connector['connect']> {
     return new Promise((resolve, reject) => {
-      const tlsSocket = tls.connect({ ...this.tlsOptions, socket, ALPNProtocols: ['h2'] }, () =>
-        resolve({ socket: tlsSocket, secure: true }),
-      );
+      const tlsSocket = tls.connect({ ...this.tlsOptions, socket, ALPNProtocols: ['h2'] }, () => {
+        // A TLS proxy may select no protocol. Node.js then tries HTTP/2, but Bun does so only if the socket names that protocol.
+        tlsSocket.alpnProtocol ||= 'h2';
+        resolve({ socket: tlsSocket, secure: true });
+      });
       tlsSocket.on('error', (error) => {
         if (isNameMismatch(error)) this.#lastNameMismatch = error;
         reject(error);
