@@ -3,8 +3,9 @@ import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:f
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli, temporaryFolder } from '../support/cli/process.ts';
+import { ENTER, runCommandWithPrompts } from '../support/cli/prompts.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
-import { clusterStoreJson } from '../support/kubernetes/cluster.ts';
+import { clusterStoreJson, expectedNodeAnnotations } from '../support/kubernetes/cluster.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 
 const PIN = 'flannel-bigip-pin-mac.service';
@@ -197,10 +198,14 @@ describe('node service on a host', () => {
     return runOnSystemd('-mn', args);
   }
 
+  function buildSystemdCommand(namespaces: string) {
+    const script = `mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/lib && mkdir -p /run/systemd/system && exec "$@"`;
+    return ['unshare', namespaces, 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
+  }
+
   function runOnSystemd(namespaces: string, args: readonly string[], variables = {}) {
     writeFileSync(path.join(folder, 'calls'), '');
-    const script = `mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /var/lib && mkdir -p /run/systemd/system && exec "$@"`;
-    const command = ['unshare', namespaces, 'sh', '-c', script, 'sh', ...CLI_COMMAND] as const;
+    const command = buildSystemdCommand(namespaces);
     const env = { ...variables, PATH: `${folder}:${process.env['PATH']}` };
     return runCli(['node', 'service', ...args, '--unit-dir', `${folder}/units`], { command, env });
   }
@@ -244,7 +249,7 @@ describe('node service on a host', () => {
     let api: ApiServer;
     let kubeconfig: string;
     beforeEach(async () => {
-      api = await startApiServer([nodeObject(21)]);
+      api = await startApiServer([nodeObject(21, { annotations: expectedNodeAnnotations(21) })]);
       writeFileSync(path.join(folder, 'etcd.json'), clusterStoreJson([21]));
       kubeconfig = api.kubeconfig('system:node:node-21');
       writeService('kubelet', `--v=4 \\\n--kubeconfig=${kubeconfig}`);
@@ -285,6 +290,60 @@ describe('node service on a host', () => {
     ])('warns about a wrong %s, names that flag, and still installs', async (flag, value) => {
       expect(await install('', '', flag, value)).toEndWith(0, { stderr: ['warning: ', flag] });
       expect(units()).toContain(ANNOTATE);
+    });
+
+    it('gives no advice about the annotations of a Node that has them', async () => {
+      expect((await install('')).stdout).not.toContain('systemctl start');
+    });
+
+    describe('on a Node without annotations', () => {
+      const ADVICE = `This Node lacks the annotations that Container Ingress Services (CIS) needs. To add them now, run:
+  systemctl start flannel-bigip-annotate
+If CIS already publishes pods on this Node, restart CIS once every Node with a published pod is annotated.
+`;
+      beforeEach(() => void api.store.update(nodeObject(21)));
+
+      it('ends with the command that adds them, also if the units are already installed', async () => {
+        const first = await install('');
+        expect(first).toEndWith(0, { stdout: ['Installed and enabled'], stderr: '' });
+        expect(first.stdout.slice(-ADVICE.length)).toBe(ADVICE);
+        expect(calls().join()).not.toContain('start');
+        expect(api.requests.map(({ verb }) => verb)).toEqual(['get']);
+
+        const second = await install('');
+        expect(second).toEndWith(0, { stdout: /^No changes\./ });
+        expect(second.stdout.slice(-ADVICE.length)).toBe(ADVICE);
+      });
+
+      it.each([
+        ['with --no-annotate', ['--no-annotate']],
+        ['if the trial fails', ['--prefix', '/elsewhere']],
+        ['if the unit would not find its program', ['--executable', '/missing/flannel-bigip']],
+      ])('omits that command %s', async (_, args) => {
+        const result = await install('', '', ...args);
+        expect(result).toEndWith(0);
+        expect(result.stdout).not.toContain('systemctl start');
+      });
+
+      it('omits that command if the node has no lease yet', async () => {
+        writeFileSync(path.join(folder, 'etcd.json'), clusterStoreJson([22]));
+        const result = await install('');
+        expect(result).toEndWith(0, { stderr: ['trial run'] });
+        expect(result.stdout).not.toContain('systemctl start');
+      });
+
+      it('omits that command if the user declines', async () => {
+        writeService('flanneld', `--etcd-endpoints=file:${folder}/etcd.json`);
+        const args = ['node', 'service', 'install', '--unit-dir', `${folder}/units`];
+        const { code, screen } = await runCommandWithPrompts(
+          [...buildSystemdCommand('-m'), ...args],
+          folder,
+          [['Install these units?', `n${ENTER}`]],
+          { env: { PATH: `${folder}:${process.env['PATH']}` } },
+        );
+        expect(code).toBe(1);
+        expect(screen).not.toMatch(/systemctl start|trial run/);
+      });
     });
 
     it("warns that a password in flanneld's arguments is not passed on", async () => {

@@ -1,6 +1,7 @@
 /** Does a read-only trial of `node annotate` with the settings of its systemd unit, so that a wrong setting shows before the next boot. */
 
 import { existsSync } from 'node:fs';
+import { isAnnotatedForCis } from '../../core/cis/node-annotations.ts';
 import type { Advice } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
@@ -44,19 +45,25 @@ const FIX_BY_STORE_FAILURE: Partial<Record<StoreError['failure'], string>> = {
   'api-off': KEYS_FIX,
 };
 
-/** Lists the reasons why the systemd units of `node service` would fail if they ran now. It does not wait for flanneld's VXLAN device. */
-export async function findUnitProblems(
+interface TrialResult {
+  /** The reasons why the units would fail if they ran now. */
+  readonly problems: readonly UnitProblem[];
+  /** True if the Node lacks the annotations that CIS needs, and the annotate unit would add them. */
+  readonly wouldAddAnnotations?: boolean;
+}
+
+/** Finds out what the systemd units of `node service` would do if they ran now. It does not wait for flanneld's VXLAN device. */
+export async function tryUnits(
   settings: ResolvedUnitSettings,
   runtime: Runtime,
-): Promise<UnitProblem[]> {
-  const problems: UnitProblem[] = settings.command
-    .filter((file) => !existsSync(file))
-    .map((file) => ({
-      message: `The systemd units run ${file}, which does not exist.`,
-      fix: 'Pass the path of flannel-bigip with --executable.',
-    }));
+): Promise<TrialResult> {
+  const missingFiles = settings.command.filter((file) => !existsSync(file));
+  const problems: UnitProblem[] = missingFiles.map((file) => ({
+    message: `The systemd units run ${file}, which does not exist.`,
+    fix: 'Pass the path of flannel-bigip with --executable.',
+  }));
   if (!settings.order.hasFlanneldUnit) problems.push(describeMissingFlanneldUnit(settings));
-  if (!settings.annotate) return problems;
+  if (!settings.annotate) return { problems };
 
   // A systemd unit starts in `/`, has no terminal, and gets variables only from its environment files.
   const env = {
@@ -65,10 +72,11 @@ export async function findUnitProblems(
     ...settings.environment,
     CI: 'true',
   };
-  return [
-    ...problems,
-    ...(await findNodeAnnotateProblems(settings, { ...runtime, cwd: '/', env })),
-  ];
+  const trial = await tryNodeAnnotate(settings, { ...runtime, cwd: '/', env });
+  return {
+    problems: [...problems, ...trial.problems],
+    wouldAddAnnotations: trial.wouldAddAnnotations === true && missingFiles.length === 0,
+  };
 }
 
 function describeMissingFlanneldUnit({ flanneldUnit, pin }: ResolvedUnitSettings): UnitProblem {
@@ -81,16 +89,16 @@ function describeMissingFlanneldUnit({ flanneldUnit, pin }: ResolvedUnitSettings
   };
 }
 
-async function findNodeAnnotateProblems(
+async function tryNodeAnnotate(
   settings: ResolvedUnitSettings,
   runtime: Runtime,
-): Promise<UnitProblem[]> {
+): Promise<TrialResult> {
   const [etcd, nodes] = await Promise.allSettled([
     settings.isPasswordOmitted ? null : readEtcd(settings, runtime),
     readLocalNode(settings, runtime),
   ]);
   if (etcd.status === 'fulfilled' && etcd.value !== null && nodes.status === 'fulfilled') {
-    return findAnnotationPlanProblems({ ...nodes.value, etcd: etcd.value.etcd }, runtime);
+    return tryAnnotationPlan({ ...nodes.value, etcd: etcd.value.etcd }, runtime);
   }
 
   const problems = settings.isPasswordOmitted ? [OMITTED_PASSWORD] : [];
@@ -99,7 +107,7 @@ async function findNodeAnnotateProblems(
   }
   if (nodes.status === 'rejected')
     problems.push(convertErrorToUnitProblem(nodes.reason, KUBECONFIG_FIX));
-  return problems;
+  return { problems };
 }
 
 async function readEtcd(
@@ -123,22 +131,20 @@ async function readLocalNode(
   return observed;
 }
 
-async function findAnnotationPlanProblems(
-  observed: ObservedState,
-  { env }: Runtime,
-): Promise<UnitProblem[]> {
+async function tryAnnotationPlan(observed: ObservedState, { env }: Runtime): Promise<TrialResult> {
   try {
     const { keys } = unwrapReadResult(observed.etcd);
     const reading = await readLocalVtep(keys, async () => unwrapReadResult(observed.nodes), env);
     if (reading.vtep === null && reading.hasDevice) {
-      return [
-        convertErrorToUnitProblem(new CliError(reading.pendingStep), `${KEYS_FIX} ${NAT_FIX}`),
-      ];
+      const error = new CliError(reading.pendingStep);
+      return { problems: [convertErrorToUnitProblem(error, `${KEYS_FIX} ${NAT_FIX}`)] };
     }
-    planLocalNodeAnnotations(observed, null, reading.vtep);
-    return [];
+
+    const { changes } = planLocalNodeAnnotations(observed, null, reading.vtep);
+    const isAnnotated = unwrapReadResult(observed.nodes).every(isAnnotatedForCis);
+    return { problems: [], wouldAddAnnotations: !isAnnotated && changes.length > 0 };
   } catch (error) {
-    return [convertErrorToUnitProblem(error, KEYS_FIX)];
+    return { problems: [convertErrorToUnitProblem(error, KEYS_FIX)] };
   }
 }
 

@@ -14,9 +14,14 @@ import {
   uninstallUnits,
 } from './jobs/service.ts';
 import { formatMacMismatch } from './output/pin.ts';
-import { printUnitFiles, writeUnitProblems, writeUnitStatuses } from './output/units.ts';
+import {
+  printUnitFiles,
+  suggestAnnotatingNow,
+  writeUnitProblems,
+  writeUnitStatuses,
+} from './output/units.ts';
 import { resolveUnitSettings, SYSTEMD_UNIT_OPTIONS } from './service-settings.ts';
-import { findUnitProblems } from './service-trial.ts';
+import { tryUnits } from './service-trial.ts';
 
 const UNIT_DIR_OPTION = {
   'unit-dir': {
@@ -57,8 +62,12 @@ const installCommand = defineCommand({
     }
     const units = buildSystemdUnits(settings);
     requireSystemd();
-    writeUnitProblems(await findUnitProblems(settings, runtime), runtime);
-    return installUnits(units, settings, flags.unitDir, flags.yes, runtime);
+    const trial = await tryUnits(settings, runtime);
+    writeUnitProblems(trial.problems, runtime);
+
+    const exitCode = await installUnits(units, settings, flags.unitDir, flags.yes, runtime);
+    if (exitCode === EXIT.done && trial.wouldAddAnnotations) suggestAnnotatingNow(runtime);
+    return exitCode;
   },
 });
 

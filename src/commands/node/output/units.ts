@@ -82,3 +82,13 @@ export function writeUnitProblems(problems: readonly UnitProblem[], runtime: Run
     writeAdvice(runtime.stderr, advise`warning: ${formatErrorWithFix(problem)}`, runtime);
   }
 }
+
+/** Says how to annotate the Node before the next boot. Until then, a published pod on this Node keeps CIS from adding any ARP entry. */
+export function suggestAnnotatingNow(runtime: Runtime): void {
+  const lines = [
+    'This Node lacks the annotations that Container Ingress Services (CIS) needs. To add them now, run:',
+    '  systemctl start flannel-bigip-annotate',
+    'If CIS already publishes pods on this Node, restart CIS once every Node with a published pod is annotated.',
+  ];
+  writeAdvice(runtime.stdout, lines.join('\n'), runtime);
+}
