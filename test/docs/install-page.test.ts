@@ -57,3 +57,25 @@ it.each(['docs/guides/install.md', 'examples/ci/gitlab-ci.yml'])(
     for (const command of commands) expect(command).toContain(' --allow-git=all ');
   },
 );
+
+it('the guide for watch finds the unit of a package that npm has installed with --prefix', () => {
+  const section = readPage('docs/guides/watch.md').find(
+    ({ title }) => title === 'Run watch with systemd',
+  );
+  const commands = section?.blocks.find(({ kind }) => kind === 'fence')?.text ?? '';
+  const prefix = temporaryFolder();
+  const env = {
+    ...process.env,
+    PATH: `${path.join(prefix, 'bin')}${path.delimiter}${process.env['PATH']}`,
+    npm_config_cache: temporaryFolder(),
+    npm_config_offline: 'true',
+  };
+  const options = { cwd: prefix, env, stdio: 'pipe' } as const;
+  execFileSync('npm', ['install', '-g', '--prefix', prefix, packNpmTarball()], options);
+
+  execFileSync('sh', ['-ec', commands.replace('/etc/systemd/system', prefix)], options);
+
+  expect(readFileSync(path.join(prefix, 'flannel-bigip-watch.service'), 'utf8')).toMatch(
+    new RegExp(`^ExecStart=/\\S*node ${prefix}/bin/flannel-bigip watch`, 'm'),
+  );
+});
