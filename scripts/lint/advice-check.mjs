@@ -46,7 +46,7 @@ const EXEMPTIONS = {
 
 /** Matches commands that only read, and changes that flannel-bigip plans itself. */
 const SAFE_PHRASES =
-  /--tmsh|tmsh (?:list|show)|its output into tmsh|run \.\.\. to (?:delete|remove)/gi;
+  /--tmsh|tmsh (?:-q )?(?:list|show)|its output into tmsh|run \.\.\. to (?:delete|remove)/gi;
 const DESTRUCTIVE_WORD = /\b(?:tmsh|delete|remove)\b/i;
 
 const isCallOf = (node, names) => ts.isCallExpression(node) && names.has(node.expression.getText());

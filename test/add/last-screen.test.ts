@@ -93,6 +93,10 @@ describe('the remaining steps', () => {
     expect(listSteps(getLastScreen(await add([node, annotatedNode(12)], lease)))).toEqual(steps);
   });
 
+  it("cover a node that joins later, also after a node's new MAC", async () => {
+    expect(unwrap(await add([rebooted], LEASE_VALUE))).toContain('and on each new node after it');
+  });
+
   it('are those of the first day after first annotations', async () => {
     expect(listSteps(await add([nodeObject(11)], LEASE_VALUE))).toEqual(FIRST_STEPS);
   });

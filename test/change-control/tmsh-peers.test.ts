@@ -75,7 +75,7 @@ describe('diff --tmsh with one BIG-IP in the site file', () => {
     const input = `tmsh list net route\n${ROUTE}tmsh list cm device-group\n${FAILOVER_GROUP}`;
     expect(await diff(input)).toEndWith(3, {
       stderr: [
-        'tmsh -c "cd /; list net route recursive; list cm device recursive; list cm device-group recursive"',
+        'tmsh -q -c "cd /; list net route recursive; list cm device recursive; list cm device-group recursive"',
       ],
     });
   });

@@ -4,6 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { BigIpSite, bigipStoreJson, DEFAULT_TEST_NODES } from '../support/bigip/site.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { openTerminal } from '../support/cli/terminal.ts';
 import { DEFAULT_SITE_YAML, HA_PAIR_SITE_YAML } from '../support/sites.ts';
 
 const ETCD = 'etcd: { endpoints: ["file:store.json"] }\n';
@@ -61,9 +63,19 @@ describe('diff --tmsh without input', () => {
     expect(result.stdout).not.toContain('ssh');
   });
 
+  it('prints that command in a terminal too', async () => {
+    const files = {
+      'flannel-bigip.yaml': DEFAULT_SITE_YAML + ETCD,
+      'store.json': bigipStoreJson(),
+    };
+    expect(await openTerminal(['diff', '--tmsh'], temporaryFolder(files)).ended).toEndWith(2, {
+      screen: /assumes that nothing is set up.*ssh root@BIGIP-ADDRESS "tmsh -q list /s,
+    });
+  });
+
   it('lists only the routes for static routes', async () => {
     const [pipe] = listPipes((await diff(ROUTED)).stderr);
-    expect(runPipe(pipe).remoteCommand).toBe('tmsh list net route');
+    expect(runPipe(pipe).remoteCommand).toBe('tmsh -q list net route');
   });
 
   it.each([
@@ -88,7 +100,7 @@ describe('diff --tmsh without input', () => {
     const [first, second] = listPipes((await diff(site)).stderr).map(runPipe);
     expect(first?.args).toEqual(['diff', '--tmsh', '--only', 'bigip/etcd']);
     expect(second?.args).toEqual(['diff', '--tmsh', '--only', 'bigip-2']);
-    expect(second?.remoteCommand).toMatch(/^tmsh -c "cd \/; .*list net route recursive"$/);
+    expect(second?.remoteCommand).toMatch(/^tmsh -q -c "cd \/; .*list net route recursive"$/);
     expect(listPipes((await diff(site, ['--only', 'bigip-2'])).stderr)).toEqual([
       expect.stringMatching(/--only bigip-2$/),
     ]);
@@ -102,5 +114,27 @@ describe('diff --tmsh without input', () => {
   it('says nothing with --from-nothing, or if the site file occupies standard input', async () => {
     expect(await diff(DEFAULT_SITE_YAML, ['--from-nothing'])).toEndWith(0, { stderr: '' });
     expect(await diff('', ['--file', '-'], DEFAULT_SITE_YAML)).toEndWith(2, { stderr: '' });
+  });
+});
+
+describe('diff --tmsh with the listing of a BIG-IP that has all objects', () => {
+  const PROMPT = 'admin@(bigip1)(cfg-sync Standalone)(Active)(/Common)(tmos)# ';
+  const KINDS = ['net tunnels vxlan', 'net tunnels tunnel', 'net self'];
+
+  it.each<[string, (kind: string) => string, string]>([
+    ['the output of tmsh -q', () => '', ''],
+    ['a shell session with tmsh -q', (kind) => `[root@f5:Active] ~ # tmsh -q list ${kind}\n`, ''],
+    ['a shell session without -q', (kind) => `[root@f5:Active] ~ # tmsh list ${kind}\n`, ''],
+    [
+      'a tmsh session in which the user turned off the pager, and answered y',
+      (kind) => `${PROMPT}list ${kind}\nDisplay all 120 items? (y/n) y\n`,
+      `${PROMPT}modify cli preference pager disabled\n`,
+    ],
+  ])('finds no change in %s', async (_, formatCommand, preamble) => {
+    const { stdout: script } = await diff(DEFAULT_SITE_YAML);
+    const listings = KINDS.map(
+      (kind) => formatCommand(kind) + simulateListing(script, `list ${kind}`),
+    );
+    expect(await diff(DEFAULT_SITE_YAML, [], preamble + listings.join(''))).toEndWith(0);
   });
 });

@@ -263,7 +263,7 @@ bigips:
   it('says what it assumes of a folder that is not listed', async () => {
     const { stdout } = await diffPair('net route default { network default }', '--only', 'bigip-1');
     expect(stdout).toContain(
-      '# Assuming that /LOCAL_ONLY has no `net route` objects, because the tmsh output lists none. To confirm, run `tmsh -c "cd /; list net route recursive"`.\n',
+      '# Assuming that /LOCAL_ONLY has no `net route` objects, because the tmsh output lists none. To confirm, run `tmsh -q -c "cd /; list net route recursive"`.\n',
     );
   });
 
@@ -279,7 +279,7 @@ bigips:
   ])('rejects invalid or incomplete tmsh output: %j', async (input, reason) => {
     expect(await offline(input)).toEndWith(3, {
       stdout: '',
-      stderr: `error: ${reason}. Run this command on the BIG-IP, and pass its complete output on standard input:\n  tmsh list net tunnels vxlan; tmsh list net tunnels tunnel; tmsh list net self\n`,
+      stderr: `error: ${reason}. Run this command on the BIG-IP, and pass its complete output on standard input:\n  tmsh -q list net tunnels vxlan; tmsh -q list net tunnels tunnel; tmsh -q list net self\n`,
     });
   });
 

@@ -63,9 +63,10 @@ async function startSite({
 
 /** Returns the site file's line and the variables with which the last BIG-IP of a site has an account. */
 async function createAccount(names = '') {
-  const { url, ca, user, password } = await startBigip({ macDelay: 0 });
+  const device = await startBigip({ macDelay: 0 });
+  const { url, ca, user, password } = device;
   const management = `    management: { url: "${url}", ca: ${ca}${names} }\n`;
-  return { management, env: { BIGIP_USERNAME: user, BIGIP_PASSWORD: password } };
+  return { device, management, env: { BIGIP_USERNAME: user, BIGIP_PASSWORD: password } };
 }
 
 const summarize = (steps: readonly string[]) =>
@@ -82,6 +83,13 @@ describe('the steps of a first setup', () => {
     expect(text).not.toContain('restart');
   });
 
+  it("give CIS the tunnel's path with its partition", async () => {
+    const { device, management, env } = await createAccount(', partition: k8s');
+    device.put('auth/partition', { name: 'k8s', defaultRouteDomain: 0 });
+    const { steps } = await (await startSite({ site: DEFAULT_SITE_YAML + management, env })).run();
+    expect(steps[0]).toContain('and --flannel-name=/k8s/fl-tunnel.');
+  });
+
   it('concern only the new BIG-IP, and do not restart CIS for annotated Nodes', async () => {
     const { run } = await startSite({ site: HA_PAIR_SITE_YAML });
     await run();
@@ -96,8 +104,8 @@ describe('the steps of a first setup', () => {
   it('pipe the configuration of each new BIG-IP separately', async () => {
     const site = HA_PAIR_SITE_YAML.replaceAll(/selfIP.*\n/g, `$&${NO_CIS}`);
     const { steps } = await (await startSite({ site })).run();
-    expect(steps[0]).toMatch(/diff --tmsh$/);
-    expect(steps[3]).toMatch(/ssh .*\| flannel-bigip diff --tmsh --only bigip-1 ssh .* bigip-2$/);
+    expect(steps[0]).toMatch(/ssh .*\| flannel-bigip diff --tmsh --only bigip-1 ssh .* bigip-2$/);
+    expect(steps[3]).toMatch(/^When a node joins.* bigip-1 and bigip-2 again/);
   });
 
   it('send each BIG-IP to its own tools if only one has an account', async () => {
@@ -111,7 +119,7 @@ describe('the steps of a first setup', () => {
         /^Ping a pod from bigip-2, with `tmsh.* from bigip-1: flannel-bigip doctor ping POD-IP$/,
         /--no-annotate/,
         /bigip-1.*watch` as a service/,
-        /^When a node joins.*--only bigip-2$/,
+        /^When a node joins.* for bigip-2 again/,
         /^A boot script/,
       ].map((step) => expect.stringMatching(step)),
     );

@@ -27,7 +27,7 @@ const ADD = `add 10.244.100.0/24 ${BIGIP_FLAGS.join(' ')}`;
 const INIT =
   'init --name prod --bigip-subnet 10.244.100.0/24 --bigip-public-ip 10.1.10.245 --bigip-vtep-mac 00:0c:29:2e:db:2e --bigip-self-ip 10.244.100.10';
 const PIN_MACS =
-  "A node's next reboot changes its MAC. To pin it, run as root on each node: flannel-bigip node service install flannel-bigip node pin-mac";
+  "A node's next reboot changes its MAC. To pin it, run as root on each node, and on each new node after it has joined, before it gets pods: flannel-bigip node service install flannel-bigip node pin-mac";
 const BOOT_SCRIPT = 'A boot script or unit that writes the config would undo the new range.';
 const AFTER_REBOOT = /A reboot gives a node a new MAC.* bigip-1 then cannot reach .*watch.*apply/;
 

@@ -28,14 +28,17 @@ const NODES = '/api/v1/nodes';
 
 const START_FLANNELD =
   /^In a new cluster, start flanneld.* run `flannel-bigip apply.* again\. If etcd has lost its keys/;
-const PASTE = /paste .*tmsh.*: flannel-bigip diff --tmsh/i;
+const PASTE =
+  /and paste them into tmsh \(ssh is optional\): ssh \S+ "tmsh -q list .*" \| flannel-bigip diff --tmsh/;
 const SET_KUBECONFIG = /kubernetes\.kubeconfig in the site file.*: flannel-bigip apply/;
 const START_CIS = /^Start F5 .*--pool-member-type=cluster and --flannel-name=\/Common\/fl-tunnel\b/;
 const START_CIS_WITH_EXAMPLE = /^Start F5 .*cluster .*as in --flannel-name=\/Common\/fl-tunnel\b/;
-const PARTITION = /publish a Service.*replaces its whole partition/i;
+const CIS_NEEDS =
+  'It needs permission to list pods, AS3 for CIS 2, and a partition that no other cluster uses, because it replaces that whole partition.';
 const RESTART_CIS = /If CIS already publishes pods on a newly annotated Node, restart it\. Before/;
 const PING_MEMBER_IN_TMSH = /^Ping a pool member .*`tmsh run util ping -c 3 POD-IP`\.$/;
-const PIN = /: flannel-bigip node service install flannel-bigip node pin-mac$/;
+const PIN =
+  /each new node after it has joined, before it gets pods: flannel-bigip node service install flannel-bigip node pin-mac$/;
 const BOOT_SCRIPT = /^A boot script/;
 
 interface WizardPath {
@@ -43,6 +46,8 @@ interface WizardPath {
   readonly hasAccount?: boolean;
   readonly typesKubeconfig?: boolean;
   readonly isEtcdEmpty?: boolean;
+  /** Otherwise a variable has the endpoints, and the printed commands repeat them, which takes more rows. */
+  readonly typesEndpoints?: boolean;
   readonly env?: Readonly<Record<string, string>>;
 }
 
@@ -102,17 +107,18 @@ describe("the wizard's first apply", requirePrograms('kube-apiserver'), () => {
     (await cluster.nodes()).filter(({ metadata }) => metadata.annotations?.[BACKEND_DATA]).length;
 
   async function runWizard(wizardPath: WizardPath) {
-    const { hasAccount, typesKubeconfig, isEtcdEmpty } = wizardPath;
+    const { hasAccount, typesEndpoints, typesKubeconfig, isEtcdEmpty } = wizardPath;
     await client.fill(isEtcdEmpty ? {} : clusterKeys());
     const device = hasAccount ? await startBigip({ macDelay: 0 }) : null;
     const env = {
-      ETCDCTL_ENDPOINTS: etcd.endpoints.join(),
+      ...(!typesEndpoints && { ETCDCTL_ENDPOINTS: etcd.endpoints.join() }),
       ...(device && { BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password }),
       ...wizardPath.env,
     };
     const args = ['init', ...(device ? [`--bigip=${device.url},ca=${device.ca},mode=vxlan`] : [])];
     const cwd = temporaryFolder();
     const responses = listResponses(wizardPath, typesKubeconfig ? cluster.kubeconfig('admin') : '');
+    if (typesEndpoints) responses.unshift(['etcd endpoints:', etcd.endpoints.join() + ENTER]);
     const { code, screen } = await runWithPrompts(args, cwd, responses, { columns: 80, env });
 
     expect(code).toBe(0);
@@ -141,7 +147,7 @@ describe("the wizard's first apply", requirePrograms('kube-apiserver'), () => {
         BOOT_SCRIPT,
       ),
     );
-    expect(steps[2]).toMatch(PARTITION);
+    expect(steps[2]).toContain(CIS_NEEDS);
     expect(screen).toMatch(/CIS reaches no pod until the Nodes are annotated.*Path of the kubec/);
     expect(screen).toMatch(/warning: Node annotations.* CIS reaches no pod until the Nodes are/);
     expect(screen).not.toContain('kubectl uses');
@@ -165,7 +171,7 @@ describe("the wizard's first apply", requirePrograms('kube-apiserver'), () => {
     expect(steps).toEqual(
       matching(PASTE, START_CIS_WITH_EXAMPLE, PING_MEMBER_IN_TMSH, PIN, BOOT_SCRIPT),
     );
-    expect(steps[1]).toMatch(PARTITION);
+    expect(steps[1]).toContain(CIS_NEEDS);
     expect(steps[1]).toMatch(RESTART_CIS);
     expect(await countAnnotatedNodes()).toBe(2);
   });
@@ -181,6 +187,7 @@ describe("the wizard's first apply", requirePrograms('kube-apiserver'), () => {
     const { steps, apply } = await runWizard({
       hasCis: true,
       typesKubeconfig: true,
+      typesEndpoints: true,
       isEtcdEmpty: true,
     });
     expect(steps).toEqual(
@@ -203,9 +210,11 @@ describe("the wizard's first apply", requirePrograms('kube-apiserver'), () => {
   it('says to pin the MACs, and to pipe the configuration, without CIS and an account', async () => {
     const { steps } = await runWizard({ hasCis: false });
     const ping = /^Ping a pod .*`tmsh run util ping -c 3 POD-IP`\.$/;
-    const pin = /: flannel-bigip node service install --no-annotate flannel-bigip node pin-mac$/;
-    const pipe =
-      /^When a node joins, pin its MAC\..* ssh .*net arp.*" \| flannel-bigip diff --tmsh/;
-    expect(steps).toEqual(matching(PASTE, ping, pin, pipe, BOOT_SCRIPT));
+    const pin =
+      /on each node: flannel-bigip node service install --no-annotate flannel-bigip node pin-mac$/;
+    const repeat =
+      /^When a node joins, pin its MAC\..* again, as above, and paste them into tmsh\.$/;
+    expect(steps).toEqual(matching(PASTE, ping, pin, repeat, BOOT_SCRIPT));
+    expect(steps[0]).toContain('tmsh -q list net arp');
   });
 });

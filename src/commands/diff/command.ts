@@ -83,7 +83,7 @@ export const diffCommand = defineCommand({
     ],
     ['flannel-bigip diff --save plan.json', 'Save the plan for review, and for apply --plan'],
     [
-      'tmsh list net route | flannel-bigip diff --tmsh',
+      'tmsh -q list net route | flannel-bigip diff --tmsh',
       'Print tmsh commands for a BIG-IP that has no management URL',
     ],
     [

@@ -19,11 +19,14 @@ import {
 } from './nodes/cis-restart.ts';
 
 const PIN_INTRODUCTION =
-  "A node's next reboot changes its MAC. To pin it, run as root on each node:";
+  "A node's next reboot changes its MAC. To pin it, run as root on each node";
 
-export const PIN_MACS = advise`${PIN_INTRODUCTION}${citePinMacCommands()}`;
+/** A new node needs the units before its first pod, because CIS adds no ARP entry while a Node with a published pod is not annotated. */
+export const PIN_MACS = advise`${PIN_INTRODUCTION}, and on each new node after it has joined, before it gets pods:${citePinMacCommands()}`;
 
-export const PIN_MACS_WITHOUT_CIS = advise`${PIN_INTRODUCTION}${citePinMacCommands('--no-annotate')}`;
+export const PIN_MACS_OF_CURRENT_NODES = advise`${PIN_INTRODUCTION}:${citePinMacCommands()}`;
+
+export const PIN_MACS_WITHOUT_CIS = advise`${PIN_INTRODUCTION}:${citePinMacCommands('--no-annotate')}`;
 
 export const BOOT_SCRIPT_WARNING =
   'A boot script or unit that writes the config would undo the new range.';

@@ -23,7 +23,7 @@ const COMMAND_NAME = `(?:${Object.keys(COMMAND_LOADERS).join('|')})`;
 
 /** Matches a flannel-bigip command in backticks, or from the program's name to the end of the line. */
 const CITED_COMMAND = new RegExp(
-  `\`flannel-bigip (${COMMAND_NAME}\\b[^\`]*)\`|(?<=^ +|: )flannel-bigip (${COMMAND_NAME}\\b.*)`,
+  `\`flannel-bigip (${COMMAND_NAME}\\b[^\`]*)\`|(?<=^ +|: |\\| )flannel-bigip (${COMMAND_NAME}\\b.*)`,
   'gm',
 );
 

@@ -13,7 +13,11 @@ import {
   listNodesMadeUsable,
   warnsAboutStaleArpEntries,
 } from '../../../core/plan/nodes/cis-restart.ts';
-import { BOOT_SCRIPT_WARNING, PIN_MACS } from '../../../core/plan/precautions.ts';
+import {
+  BOOT_SCRIPT_WARNING,
+  PIN_MACS,
+  PIN_MACS_OF_CURRENT_NODES,
+} from '../../../core/plan/precautions.ts';
 import { PING_FROM_BIGIP, PING_IN_TMSH } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
@@ -62,7 +66,7 @@ export function listRemainingSteps(
     describeTunnelCheck(addedSite),
     cisStep.text,
     ...listTunnelTests(addedSite, plan),
-    ...(hasAnnotatedNodes ? [PIN_MACS] : []),
+    ...(hasAnnotatedNodes ? [choosePinStepAfterTests(plan)] : []),
     // The restart of CIS must stay on the last screen.
     ...(isRangeMoved && !warnsAboutStaleArpEntries(plan) ? [BOOT_SCRIPT_WARNING] : []),
   ];
@@ -97,13 +101,19 @@ function chooseCisStep(
 
 function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): RemainingSteps {
   const isLeaseChanged = plan.changes.some(({ kind }) => kind === 'lease');
+  const pinStep = isLeaseChanged ? choosePinStepAfterTests(plan) : PIN_MACS;
   const steps = [
     ...(isLeaseChanged ? [describeTunnelCheck(addedSite)] : []),
     ...(cisStep.isRestart ? [cisStep.text] : []),
     ...(isLeaseChanged ? listTunnelTests(addedSite, plan) : []),
-    ...(plan.changes.some(replacesNodeMac) ? [PIN_MACS] : []),
+    ...(plan.changes.some(replacesNodeMac) ? [pinStep] : []),
   ];
   return { steps, startsWithTunnelCheck: isLeaseChanged };
+}
+
+/** The restart of CIS must stay on the last screen. After the tunnel tests, that leaves no room for the advice about new nodes. */
+function choosePinStepAfterTests(plan: Plan): Advice {
+  return warnsAboutStaleArpEntries(plan) ? PIN_MACS_OF_CURRENT_NODES : PIN_MACS;
 }
 
 /** If one Node gets a new MAC, the first annotations of another belong to a node that has joined an existing setup. */

@@ -1,7 +1,6 @@
 // A first setup is an `apply` that creates a tunnel's lease in etcd. The lease alone carries no packet, so the run ends with the steps
 // that the new BIG-IPs still need. A run that replaces a lost lease looks the same, and gets the same steps.
 
-import { CIS_START_WARNING } from '../../../core/cis/advice.ts';
 import { adviseRestartIfPublishing } from '../../../core/cis/restart.ts';
 import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import {
@@ -41,12 +40,16 @@ import {
 } from '../../../core/site/site.ts';
 import { DOCTOR_PING_LINE, TMSH_PING_COMMAND } from '../../../core/traffic/tunnel-test.ts';
 import { docsPageUrl } from '../../../util/project.ts';
-import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 
 const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. Once they have leases, run ${citeCommand('apply')} again. ${RESTORE_EMPTY_ETCD}`;
 
 /** `--kubeconfig` would annotate today's Nodes too, but a later run without that flag would miss a new node. */
 const SET_KUBECONFIG = advise`To annotate the Nodes for CIS, set kubernetes.kubeconfig in the site file, and run:${onOwnLine(citeCommand('apply'))}`;
+
+/** F5's sample role does not permit listing pods. With that role, CIS 1.14 and 2.1.1 fill the pools, but write no ARP entry. */
+const CIS_REQUIREMENTS =
+  'It needs permission to list pods, AS3 for CIS 2, and a partition that no other cluster uses, because it replaces that whole partition.';
 
 const usesCis = ({ cis }: TunnelBigIp) => cis;
 const hasAccount = ({ management }: TunnelBigIp) => management !== null;
@@ -76,7 +79,7 @@ export function listFirstSetupSteps(run: FinishedRun, site: Site): Advice[] {
     describePing(managedBigips, manualBigips),
     needsPinning ? pinStep : null,
     describeWatchService(managedBigips.filter(hasPodRoutes)),
-    describeManualUpdates(manualBigips.filter(hasPodRoutes), site),
+    describeManualUpdates(manualBigips.filter(hasPodRoutes)),
     movesRangeOffBigip(changes, observed, site) ? BOOT_SCRIPT_WARNING : null,
   ];
   return steps.filter((step) => step !== null);
@@ -94,13 +97,12 @@ function doStepsCoverRun(
   return routedBigips(site).length === 0 && !warnsAboutStaleArpEntries(plan);
 }
 
+/** The tunnel already exists, because the user has read its MAC. Without input, `diff --tmsh` would create a second one. */
 function describeTmshSetup(bigips: readonly TunnelBigIp[], site: Site): Advice | null {
   if (bigips.length === 0) return null;
 
-  const names = bigips.map(({ name }) => name).join(',');
-  const selection = bigips.length < site.bigips.length ? [formatShellOption('only', names)] : [];
-  const command = onOwnLine(citeCommand('diff', '--tmsh', ...selection));
-  return advise`Print the commands for ${joinNames(bigips)}, and paste them into tmsh:${command}`;
+  const commands = citePipedTmshDiffs(bigips, site);
+  return advise`Print the commands for ${joinNames(bigips)}, and paste them into tmsh (ssh is optional):${commands}`;
 }
 
 function describeCisStart(bigips: readonly TunnelBigIp[], run: FinishedRun, site: Site): string {
@@ -112,7 +114,7 @@ function describeCisStart(bigips: readonly TunnelBigIp[], run: FinishedRun, site
   const isPathKnown = bigips.every(hasAccount) && new Set(paths).size === 1;
   const tunnelArgument = isPathKnown ? flag : `the tunnel's path, as in ${flag}`;
   const target = bigips.length > 1 ? `each of ${joinNames(bigips)}` : joinNames(bigips);
-  const start = `Start F5 Container Ingress Services (CIS) for ${target}, with --pool-member-type=cluster and ${tunnelArgument}. Publish a Service. ${CIS_START_WARNING}`;
+  const start = `Start F5 Container Ingress Services (CIS) for ${target}, with --pool-member-type=cluster and ${tunnelArgument}. Publish a Service. ${CIS_REQUIREMENTS}`;
   // If a later run annotates the Nodes, that run has the advice about a restart.
   if (adviseOnNewAnnotations(run, site) === null) return start;
 
@@ -145,9 +147,8 @@ function describeWatchService(bigips: readonly TunnelBigIp[]): string | null {
   return `To update ${joinNames(bigips)} when a node joins or reboots, run ${nameCommand('watch')} as a service. Follow this guide:\n  ${guide}`;
 }
 
-function describeManualUpdates(bigips: readonly TunnelBigIp[], site: Site): Advice | null {
+function describeManualUpdates(bigips: readonly TunnelBigIp[]): string | null {
   if (bigips.length === 0) return null;
 
-  const commands = citePipedTmshDiffs(bigips, site);
-  return advise`When a node joins, pin its MAC. Then pipe in the configuration of ${joinNames(bigips)} to print the new commands, and paste them into tmsh:${commands}`;
+  return `When a node joins, pin its MAC. Then print the commands for ${joinNames(bigips)} again, as above, and paste them into tmsh.`;
 }

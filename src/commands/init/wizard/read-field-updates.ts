@@ -220,7 +220,7 @@ async function readFromTmshFile(
   const createInputError = (cause: string) =>
     new CliError(`${tmshFile === '-' ? 'Standard input' : tmshFile} ${cause}`, {
       exit: EXIT.invalid,
-      fix: `Run these commands on the BIG-IP, and pass their complete output:\n  tmsh list net tunnels tunnel; tmsh list net self; tmsh show net tunnels tunnel ${quoteShellWord(names.tunnel)} all-properties`,
+      fix: `Run these commands on the BIG-IP, and pass their complete output:\n  tmsh -q list net tunnels tunnel; tmsh -q list net self; tmsh -q show net tunnels tunnel ${quoteShellWord(names.tunnel)} all-properties`,
     });
   try {
     const text = await readTextInput(tmshFile, runtime);

@@ -1,4 +1,5 @@
 // Without REST access, the user runs `tmsh list` on the BIG-IP, and passes in the output. This file builds that command.
+// Without `-q`, tmsh asks before it lists more than 100 objects, even in a pipe.
 
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { type Advice, advise, asCommandLine, citeCommand, joinAdvice } from '../../model/advice.ts';
@@ -52,7 +53,7 @@ export function buildTmshListCommand(bigip: BigIp, site: Site, hasListedPeer = f
 }
 
 export function buildListCommandForCommonPartition(kind: string): string {
-  return `tmsh list ${kind}`;
+  return `tmsh -q list ${kind}`;
 }
 
 /**
@@ -66,5 +67,5 @@ export function buildRecursiveListCommand(
 ): string {
   const commands = kinds.map((kind) => `list ${kind} recursive`);
   if (includePartitions) commands.push('list auth partition');
-  return `tmsh -c "cd /; ${commands.join('; ')}"`;
+  return `tmsh -q -c "cd /; ${commands.join('; ')}"`;
 }

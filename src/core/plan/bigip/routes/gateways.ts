@@ -129,7 +129,7 @@ export class GatewayFinder {
       : this.selectAddressesClosestToPublicIP(lease, family, preferred);
     if (candidates.length > 1 && !knowsConnectedNetworks) {
       const message = `Node ${object} has several IPs (${truncatedList(candidates.map(addressToString))}). The self IPs of ${this.bigip.name} are unknown, so the gateway cannot be chosen.`;
-      const fix = advise`Alternatively, run \`tmsh list net self\` and \`tmsh list net route\` on the BIG-IP, and pipe the output into ${citeCommand('diff', '--tmsh')}.`;
+      const fix = advise`Alternatively, run \`tmsh -q list net self\` and \`tmsh -q list net route\` on the BIG-IP, and pipe the output into ${citeCommand('diff', '--tmsh')}.`;
       // A BIG-IP rejects a route whose gateway is not directly connected (error 01070330).
       return { rule: 'gateway-unreachable', message, fix };
     }

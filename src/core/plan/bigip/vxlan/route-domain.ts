@@ -98,7 +98,7 @@ function checkRouteDomainExists(
   }
   const message = `Assuming that route domain ${id} is named ${assumedPath}, because the BIG-IP's route domains were not read.`;
   const fix =
-    'Check the name with `tmsh list net route-domain`. For `diff --tmsh`, include that output on standard input.';
+    'Check the name with `tmsh -q list net route-domain`. For `diff --tmsh`, include that output on standard input.';
   return [liveWarning('route-domain-vlans', assumedPath, message, fix)];
 }
 
