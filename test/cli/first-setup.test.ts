@@ -13,7 +13,7 @@ import {
 } from '../add/keys.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
-import { temporaryFolder } from '../support/cli/process.ts';
+import { QUOTED_CLI_COMMAND, runCli, temporaryFolder } from '../support/cli/process.ts';
 import { listSteps, unwrap } from '../support/cli/remaining-steps.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -58,7 +58,7 @@ async function startSite({
       steps: listSteps(result.stdout),
     };
   };
-  return { api, run };
+  return { api, run, options };
 }
 
 /** Returns the site file's line and the variables with which the last BIG-IP of a site has an account. */
@@ -88,6 +88,20 @@ describe('the steps of a first setup', () => {
     device.put('auth/partition', { name: 'k8s', defaultRouteDomain: 0 });
     const { steps } = await (await startSite({ site: DEFAULT_SITE_YAML + management, env })).run();
     expect(steps[0]).toContain('and --flannel-name=/k8s/fl-tunnel.');
+  });
+
+  it('lead to no second tunnel if the BIG-IP has one with another name', async () => {
+    const { run, options } = await startSite();
+    const [pipe = ''] = /ssh root.*/.exec((await run()).stdout) ?? [];
+    const listing = `net tunnels vxlan fl-vxlan { flooding-type none port 8472 }
+net tunnels tunnel flannel_vxlan { key 1 local-address 10.1.10.245 profile fl-vxlan }
+net self internal { address 10.1.10.245/24 vlan internal }`;
+    const stubs = `ssh() { echo '${listing}'; }; flannel-bigip() { ${QUOTED_CLI_COMMAND} "$@"; }`;
+
+    const result = await runCli([`${stubs}; ${pipe}`], { ...options, command: ['bash', '-c'] });
+
+    expect(result).toEndWith(2, { stdout: /^create net self .* vlan \S*flannel_vxlan/m });
+    expect(result.stdout).not.toMatch(/(create|delete) net tunnels/);
   });
 
   it('concern only the new BIG-IP, and do not restart CIS for annotated Nodes', async () => {

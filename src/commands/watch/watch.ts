@@ -275,6 +275,8 @@ async function followEtcd(session: WatchSession): Promise<void> {
 
 async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Promise<void> {
   for await (const result of etcd.follow(session.abortController.signal)) {
+    // A read can outlast its session, and must not change the conditions of the next one.
+    if (session.hasEnded) return;
     session.recordConnectionStatus('etcd', result.state === 'failed' ? result.why : null);
     // After a reconnect, the provider repeats its last result if nothing has changed.
     if (result.state !== 'read' || result === session.observed.etcd) continue;

@@ -20,7 +20,7 @@ export function trackSocket(socket: Socket): void {
   }
   openSockets.add(socket);
 
-  // grpc-js may still connect for an abandoned request. A socket is announced before its `connect`, which would undo `destroy`.
+  // grpc-js may still open a socket for an abandoned request. `destroy` must wait for that socket's `connect`, which would undo it.
   if (hasCommandEnded) queueMicrotask(() => socket.destroy());
 }
 

@@ -2,7 +2,7 @@ import { type Advice, advise } from '../../core/model/advice.ts';
 import { extractHostAndPort, isTlsFailure, TLS_FAILURE_KINDS } from '../../util/net/errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
-import { etcdTimeoutError, StoreError } from './errors.ts';
+import { etcdTimeoutError, NoHttp2Error, StoreError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
 
 /** The longest time to wait for one etcd member before failing over to the next. */
@@ -99,7 +99,8 @@ export class EndpointPool {
         this.#hasSucceeded = true;
         return { result };
       } catch (error) {
-        failures.push(await this.explainMemberFailure(error, endpoint, deadline));
+        if (!(error instanceof StoreError && allowsFailover(error, endpoint))) throw error;
+        failures.push(await this.refineFailure(error, endpoint, deadline));
       }
     }
     return { failures };
@@ -122,14 +123,12 @@ export class EndpointPool {
     return Math.max(Math.ceil(deadline - this.connection.clock.monotonicMs()), 1);
   }
 
-  /** Returns the cause of a failure if another endpoint may still succeed, and throws the error otherwise. */
-  private async explainMemberFailure(
-    error: unknown,
+  /** Replaces a closed connection with the TLS fault behind it, if a probe finds one. */
+  private async refineFailure(
+    error: StoreError,
     endpoint: string,
     deadline: number,
   ): Promise<StoreError> {
-    if (!(error instanceof StoreError)) throw error;
-    if (!error.transient && !isTlsFailure(error.failure)) throw error;
     // Do not probe for TLS problems if a proxy is configured, because the probe would bypass the proxy.
     if (error.failure !== 'closed' || this.connection.proxy) return error;
     const diagnosis = await diagnoseClosedConnection(
@@ -148,7 +147,13 @@ export class EndpointPool {
  */
 type Operation<T> = (endpoint: string, timeoutMs: number, mayHaveRun: boolean) => Promise<T>;
 
-/** Ends an attempt after a time limit or on the connection's signal, because client libraries can exceed their own timeout while connecting. */
+/** Returns whether another endpoint may still succeed. Each member can have its own certificate, and its own TLS proxy. */
+function allowsFailover(error: StoreError, endpoint: string): boolean {
+  const mayBeTlsProxy = error instanceof NoHttp2Error && endpoint.startsWith('https:');
+  return error.transient || isTlsFailure(error.failure) || mayBeTlsProxy;
+}
+
+/** Ends an attempt on the connection's signal, or after a time limit. Client libraries can exceed their own timeout while connecting. */
 async function withTimeout<T>(
   attempt: Promise<T>,
   timeoutMs: number,
@@ -203,9 +208,9 @@ function summarizeFailures(
   hasSucceededBefore: boolean,
 ): StoreError {
   const cause = chooseMainFailure(failures, hasSucceededBefore);
-  const haveAllSameTlsFault =
-    isTlsFailure(cause.failure) && failures.every(({ failure }) => failure === cause.failure);
-  if (endpoints.length === 1 || haveAllSameTlsFault) return cause;
+  const haveAllSameFault =
+    !cause.transient && failures.every(({ failure }) => failure === cause.failure);
+  if (endpoints.length === 1 || haveAllSameFault) return cause;
 
   const hosts = endpoints.map(extractHostAndPort).join(', ');
   const reasons = [...new Set(failures.map((failure) => failure.message))];
@@ -215,15 +220,16 @@ function summarizeFailures(
 }
 
 /**
- * Chooses the failure that determines the fix, and how callers react. Until an operation has succeeded, a TLS fault outranks a member that
- * is down, because `init` prompts for what that fault needs. Afterwards, a transient failure outranks it, because a write without a
- * response may have taken effect.
+ * Chooses the failure that determines the fix, and how callers react. Until an operation has succeeded, a member that is down ranks last:
+ * `auto` must recognize etcd 2, and `init` must prompt for a missing TLS file. Afterwards, that member ranks first, because only a transient
+ * failure tells the caller that a write may have taken effect.
  */
 function chooseMainFailure(
   failures: readonly StoreError[],
   hasSucceededBefore: boolean,
 ): StoreError {
-  const rankedKinds = ['no-leader', ...(hasSucceededBefore ? [] : TLS_FAILURE_KINDS)];
+  const setupFaults = hasSucceededBefore ? [] : ['api-off', ...TLS_FAILURE_KINDS];
+  const rankedKinds = ['no-leader', ...setupFaults];
   const [highestRanked] = rankedKinds.flatMap((kind) =>
     failures.filter(({ failure }) => failure === kind),
   );

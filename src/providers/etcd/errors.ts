@@ -58,6 +58,13 @@ export class V2UnavailableError extends StoreError {
   }
 }
 
+/** The server has no HTTP/2, which the v3 API requires. It may be etcd 2, or a proxy in front of one member. */
+export class NoHttp2Error extends StoreError {
+  constructor(message: string, options: CliErrorOptions) {
+    super('api-off', message, options);
+  }
+}
+
 function toStoreError(reason: ConnectionFailure, url: string, cause: unknown): StoreError {
   const etcd = {
     name: 'etcd',

@@ -3,7 +3,7 @@
 import { escapeUnprintable } from '../printable.ts';
 import { describeCertificateNames, isNameMismatch } from './certificate-names.ts';
 
-/** The faults of a TLS connection. The two that a TLS file of the client can fix come first. */
+/** The faults of a TLS connection. Of the faults of several etcd members, the first in this list is reported. A TLS file fixes the first two. */
 export const TLS_FAILURE_KINDS = [
   'tls-client-certificate',
   'tls-untrusted',
@@ -194,8 +194,8 @@ export function extractHostAndPort(url: string): string {
 }
 
 /**
- * Gives an error's text one spelling for both TLS libraries, apart from its case. OpenSSL, in Node.js, writes `sslv3 alert bad certificate`. BoringSSL, in the
- * standalone executable, writes `SSLV3_ALERT_BAD_CERTIFICATE`.
+ * Replaces underscores with spaces, so that one case-insensitive pattern matches both TLS libraries. OpenSSL, in Node.js, writes
+ * `sslv3 alert bad certificate`. BoringSSL, in the standalone executable, writes `SSLV3_ALERT_BAD_CERTIFICATE`.
  */
 export function normalizeErrorText(text: string): string {
   return text.replaceAll('_', ' ');

@@ -111,7 +111,7 @@ function listRepairSteps(addedSite: AddedSite, plan: Plan, cisStep: CisStep): Re
   return { steps, startsWithTunnelCheck: isLeaseChanged };
 }
 
-/** The restart of CIS must stay on the last screen. After the tunnel tests, that leaves no room for the advice about new nodes. */
+/** Stale ARP entries need a restart of CIS, which must stay on the last screen. With the tunnel tests, no row is left for new nodes. */
 function choosePinStepAfterTests(plan: Plan): Advice {
   return warnsAboutStaleArpEntries(plan) ? PIN_MACS_OF_CURRENT_NODES : PIN_MACS;
 }

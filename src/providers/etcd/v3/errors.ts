@@ -12,6 +12,7 @@ import {
   etcdSlowError,
   explainEtcdConnectionError,
   MAX_ETCD_REPLY_BYTES,
+  NoHttp2Error,
   noLeaderError,
   notEtcdError,
   StoreError,
@@ -103,5 +104,5 @@ function noHttp2Error(endpoint: string, cause: unknown): StoreError {
   const message = `The server at ${extractHostAndPort(endpoint)} does not support HTTP/2, which etcd's v3 API requires.`;
   const fix =
     'Check the endpoint address and any proxies in between. For etcd 2, which has only the v2 API, pass --etcd-api v2.';
-  return new StoreError('api-off', message, { cause, fix });
+  return new NoHttp2Error(message, { cause, fix });
 }

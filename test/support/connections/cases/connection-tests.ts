@@ -28,6 +28,7 @@ export function defineConnectionTests(form: Form): void {
   describe('connections', requireOldEtcd(), () => {
     const hosts = useServers();
     describe.each(['v2', 'v3'])('list by the %s API', (api) => defineListTests(form, hosts, api));
+    describe('list without --etcd-api', () => defineStoreChoiceTests(form, hosts));
     describe('other commands', () => defineOtherCommandTests(form, hosts));
     describe('other servers', () => defineOtherServerTests(form));
     defineWizardTests(form, hosts);
@@ -61,6 +62,21 @@ function defineListTests(form: Form, hosts: Hosts, api: string): void {
     const { commandPrefix } = await startHost();
     const result = await runCli(list(address ?? ''), { command: [...commandPrefix, ...command] });
     expect(result).toEndWith(1, { stderr: [`${address}:2379: ${cause}. Check`] });
+  });
+}
+
+/** Only the v3 stores have flannel's keys. A proxy with only HTTP/1.1 looks like etcd 2, which has no such store. */
+function defineStoreChoiceTests({ command }: Form, hosts: Hosts): void {
+  it.each([
+    ['v3', 'https://withoutAlpn'],
+    ['v3', 'https://http1Only,https://tls13'],
+    ['v2', 'https://http1Only'],
+    ['v2', 'https://http1Only,https://closed'],
+    ['v2', 'https://http1Only,https://expired'],
+  ])('takes the %s store at %s', async (api, endpoints) => {
+    const flags = ['--endpoints', resolveEndpoints(endpoints, hosts)];
+    const args = ['list', ...flags, ...formatTlsFlags('an EC certificate')];
+    expect(await runCli(args, { command })).toEndWith(0, { stdout: [`etcd ${api} at`] });
   });
 }
 

@@ -84,6 +84,7 @@ const FAILOVER = [
   row('https://tls12,https://withoutClientAuth', 'only the CA', CONNECTS),
   row('https://tls13,https://withoutClientAuth', 'only the CA', CONNECTS),
   row('https://expired,https://tls13', 'an EC certificate', CONNECTS),
+  row('https://http1Only,https://tls13', 'an EC certificate', CONNECTS),
   row('https://tls12,https://tls13', 'only the CA', /^error: Cannot [^.]+(\.\d+){3}:\d+: [^:]*$/),
   row('https://tls13,https://closed', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
   row('https://closed,https://tls13', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
