@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { isAnnotatedForCis } from '../../core/cis/node-annotations.ts';
-import type { Advice } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
 import { ANNOTATE_TIMEOUT } from '../../core/plan/host/systemd-units.ts';
@@ -12,6 +11,7 @@ import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/provid
 import type { Runtime } from '../../io/output/runtime.ts';
 import { StoreError } from '../../providers/etcd/errors.ts';
 import { EtcdProvider } from '../../providers/etcd/provider.ts';
+import { KEY_USAGE_FIX } from '../../util/net/errors.ts';
 import { openLocalNode } from './annotate.ts';
 import { readLocalVtep } from './jobs/local-vtep.ts';
 import type { UnitProblem } from './output/units.ts';
@@ -148,20 +148,18 @@ async function tryAnnotationPlan(observed: ObservedState, { env }: Runtime): Pro
   }
 }
 
-function chooseEtcdFix(error: unknown, { etcdFlags }: ResolvedUnitSettings): Advice {
-  // No flag of `node service install` fixes the key usage of etcd's certificate.
-  if (error instanceof StoreError && error.failure === 'tls-key-usage' && error.fix)
-    return error.fix;
+function chooseEtcdFix(error: unknown, { etcdFlags }: ResolvedUnitSettings): string {
   if (error instanceof StoreError) return FIX_BY_STORE_FAILURE[error.failure] ?? ENDPOINTS_FIX;
   // Any error but a `StoreError` occurred before connecting to etcd, for example because the password is missing.
   return etcdFlags.user === undefined ? GENERAL_ETCD_FIX : CREDENTIALS_FIX;
 }
 
 /** Converts an error from the trial run of `node annotate` into a warning. Interrupts and unexpected errors are rethrown. */
-function convertErrorToUnitProblem(error: unknown, fix: Advice): UnitProblem {
+function convertErrorToUnitProblem(error: unknown, fix: string): UnitProblem {
   if (!(error instanceof CliError) || error.exit === EXIT.interrupted) throw error;
   return {
     message: `A trial run of the systemd unit that annotates the Node failed. ${error.message}`,
-    fix,
+    // No flag of `node service install` fixes the key usage of a server's certificate.
+    fix: error.fix === KEY_USAGE_FIX ? KEY_USAGE_FIX : fix,
   };
 }

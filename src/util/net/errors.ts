@@ -87,6 +87,9 @@ export const REFUSED_FAILURE: KnownFailure = {
     `Check ${addressSetting}, and make sure that ${name} is running.`,
 };
 
+export const KEY_USAGE_FIX =
+  'Give the server a new certificate with digitalSignature, or install the npm build, which does not require it.';
+
 /** The text of a server or library is truncated to this length in messages. */
 const MAX_QUOTE_LENGTH = 200;
 
@@ -144,8 +147,7 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
     kind: 'tls-key-usage',
     explanation:
       'the key usage of its certificate does not include digitalSignature, which this build of flannel-bigip requires',
-    fix: () =>
-      'Give the server a new certificate with digitalSignature, or install the npm build, which does not require it.',
+    fix: () => KEY_USAGE_FIX,
   },
   {
     pattern: /alert certificate expired|expired certificate/i,

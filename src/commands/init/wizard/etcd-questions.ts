@@ -15,6 +15,7 @@ import type { FlanneldFile } from '../../../io/files/flanneld-environment.ts';
 import { expandHome } from '../../../io/files/home-folder.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
+import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { StoreError } from '../../../providers/etcd/errors.ts';
 import { type OpenStore, openAvailableStores } from '../../../providers/etcd/open-store.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
@@ -200,7 +201,7 @@ export class EtcdQuestions {
     if (offline) return { resolved, stores: [], error: null };
 
     try {
-      return await readStores(resolved);
+      return await showWhileWaiting(this.runtime, 'Waiting for etcd', readStores(resolved));
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       // If the endpoints have no scheme and the server speaks TLS, retry with HTTPS.

@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type Advice, advise, nameCommand } from '../../../core/model/advice.ts';
+import { advise, nameCommand } from '../../../core/model/advice.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { SystemdUnit, SystemdUnitSettings } from '../../../core/plan/host/systemd-units.ts';
 import { isFailedResult } from '../../../core/plan/host/unit-results.ts';
@@ -73,7 +73,7 @@ function describeConnections({ flanneldFile, etcd, kubeconfig }: SystemdUnitSett
 /** A reason why a systemd unit would fail at boot. `fix` usually names the flags of `node service install` that correct it. */
 export interface UnitProblem {
   readonly message: string;
-  readonly fix: Advice;
+  readonly fix: string;
 }
 
 /** Warns about each reason why a systemd unit would fail at boot. */

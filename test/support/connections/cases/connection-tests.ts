@@ -36,6 +36,15 @@ export function defineConnectionTests(form: Form): void {
   });
 }
 
+/** Runs `node service install` as on a host with systemd. Without `--yes` and a terminal, it stops after its trial. */
+function runUnitTrial(command: Form['command'], flags: readonly string[], cwd = temporaryFolder()) {
+  const script = `mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"`;
+  return runCli(['node', 'service', 'install', '--unit-dir', cwd, ...flags], {
+    command: ['unshare', '-m', 'sh', '-c', script, 'sh', ...command],
+    cwd,
+  });
+}
+
 function chooseResult(row: ConnectionCase, { isExecutable }: Form, api: string) {
   const exception = (isExecutable && row.inExecutable) || (api === 'v3' && row.withV3);
   return exception || row.result;
@@ -116,13 +125,7 @@ function defineOtherCommandTests({ command, isExecutable }: Form, hosts: Hosts):
     });
 
     it('in the trial of node service install', async () => {
-      const folder = temporaryFolder();
-      const script = `mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/system && exec "$@"`;
-      const onSystemd = ['unshare', '-m', 'sh', '-c', script, 'sh', ...command] as const;
-      const args = ['node', 'service', 'install', '--unit-dir', folder, ...buildFlags()];
-      const kubeconfig = ['--kubeconfig', `${folder}/missing.conf`];
-      // Without --yes and a terminal, the command stops after the trial.
-      const result = await runCli([...args, ...kubeconfig], { command: onSystemd });
+      const result = await runUnitTrial(command, [...buildFlags(), '--kubeconfig', 'missing']);
       const trialError = error === KEY_USAGE ? error : /requires a client certificate.*--cert/;
       expect(result).toEndWith(64, { stderr: trialError });
     });
@@ -146,6 +149,22 @@ function defineOtherServerTests({ command, isExecutable }: Form): void {
       else expect(result).toEndWith(target.successCode);
     },
   );
+
+  if (isExecutable) {
+    const trial = useKubernetesTarget(
+      (_, { cwd }) =>
+        runUnitTrial(
+          command,
+          ['--kubeconfig', 'kubeconfig', '--endpoints', 'file:store.json'],
+          cwd,
+        ),
+      nonSigningServer,
+    );
+
+    it("names the key usage of the API server's certificate in the trial of node service install", async () => {
+      expect(await trial.connect({ ca })).toEndWith(64, { stderr: KEY_USAGE });
+    });
+  }
 
   it("blames a kubeconfig's certificate-authority in DER", async () => {
     expect(await apiServer.connect({ ca: derCa })).toEndWith(1, {
