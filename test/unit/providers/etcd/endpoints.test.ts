@@ -10,9 +10,8 @@ it.each<[StoreFailure, StoreFailure, number]>([
   ['tls-key-usage', 'timeout', 2],
   ['tls-untrusted', 'no-leader', 2],
 ])('if members fail with %s and %s, each is tried %i times', async (first, second, rounds) => {
-  const failureByEndpoint = { 'https://a': first, 'https://b': second };
   const clock = { ...systemClock, sleep: async () => undefined };
-  const endpoints = Object.keys(failureByEndpoint);
+  const endpoints = ['https://a', 'https://b'];
   const pool = new EndpointPool(
     createEtcdTestConnection(endpoints, { clock, timeout: 60_000 }),
     null,
@@ -21,7 +20,7 @@ it.each<[StoreFailure, StoreFailure, number]>([
   const attempts: string[] = [];
   const result = pool.run(async (endpoint) => {
     attempts.push(endpoint);
-    throw new StoreError(failureByEndpoint[endpoint], 'Failed.');
+    throw new StoreError(endpoint === endpoints[0] ? first : second, 'Failed.');
   });
 
   await expect(result).rejects.toThrow('All 2 etcd endpoints');
