@@ -59,7 +59,8 @@ interface Handshake {
 
 /** A failed handshake can prove TLS too. With TLS 1.2, for example, etcd rejects a client without a certificate before the handshake ends. */
 function provesTls({ isEstablished, error }: Handshake): boolean {
-  if (isEstablished || error === null) return isEstablished;
+  if (isEstablished) return true;
+  if (error === null) return false;
   const failure = classifyConnectionError(`${error.code ?? ''} ${error.message}`, error);
   return failure !== undefined && isTlsFailure(failure.kind) && failure.kind !== 'tls-mismatch';
 }

@@ -88,12 +88,12 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
    */
   #writtenConfigRevision: string | null | undefined;
   #connection: EtcdConnection;
-  readonly #requests = new AbortController();
+  readonly #abortController = new AbortController();
 
   constructor(readonly access: EtcdProviderOptions) {
-    // Each of the parallel requests listens to the signal.
-    setMaxListeners(0, this.#requests.signal);
-    this.#connection = { ...access.connection, signal: this.#requests.signal };
+    // Each parallel request listens to the signal, and Node.js would warn about more than ten listeners.
+    setMaxListeners(0, this.#abortController.signal);
+    this.#connection = { ...access.connection, signal: this.#abortController.signal };
   }
 
   get address(): string {
@@ -141,7 +141,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     } catch (error) {
       if (!retryLogin || !(error instanceof StoreError) || error.failure !== 'auth-failed')
         throw error;
-      this.#connection = { ...(await retryLogin(error)), signal: this.#requests.signal };
+      this.#connection = { ...(await retryLogin(error)), signal: this.#abortController.signal };
       return this.open();
     }
   }
@@ -313,7 +313,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 
   /** Fails the requests in progress, which would otherwise last until their timeout, and all later requests. */
   abortRequests(): void {
-    this.#requests.abort(new CliError('The request to etcd was aborted.'));
+    this.#abortController.abort(new CliError('The request to etcd was aborted.'));
   }
 
   close(): Promise<void> {

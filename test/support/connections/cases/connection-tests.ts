@@ -111,7 +111,9 @@ function defineOtherCommandTests({ command, isExecutable }: Form, hosts: Hosts):
 
     it('in doctor', async () => {
       const args = ['doctor', '--only', 'etcd', ...buildFlags()];
-      const { stdout, stderr } = await runCli(args, { command, cwd: createSiteFolder() });
+      // In its own PID namespace, doctor cannot see the flanneld of another test.
+      const isolated = ['unshare', '--pid', '--fork', '--mount-proc', ...command] as const;
+      const { stdout, stderr } = await runCli(args, { command: isolated, cwd: createSiteFolder() });
       expect(unwrap(stdout + stderr)).toMatch(error);
     });
 
