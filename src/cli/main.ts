@@ -4,10 +4,8 @@ import { COMMAND_LOADERS, loadCommandsToParse } from '../commands/index.ts';
 import { CliError, EXIT, type ExitCode } from '../core/model/errors.ts';
 import { expandHomeInFlags } from '../io/files/home-folder.ts';
 import { type Runtime, writeLine } from '../io/output/runtime.ts';
-import { writeWrapped } from '../io/output/terminal/write-wrapped.ts';
-import { PROGRAM } from '../util/project.ts';
+import { upgradeInstalledCommandLine } from './installed-command-lines.ts';
 import { createKubectlSelection } from './kubectl-selection.ts';
-import { formatLegacyCompletions, translateLegacyCompletionRequest } from './legacy/completion.ts';
 import { createArgumentParser, type MatchedCommand } from './parser.ts';
 import { reportError, reportWarning } from './report-error.ts';
 import { buildCommandArguments, createAdviceFormatter } from './suggested-command.ts';
@@ -45,22 +43,18 @@ async function runCommandLine(
     return argv.length === 0 ? EXIT.usage : EXIT.done;
   }
 
-  const { command, flags, warnings, notice, next } = invocation;
+  const { command, flags, warnings } = invocation;
   for (const warning of warnings) await reportWarning(warning, argv, runtime);
-  // The notice about outdated syntax is shown only at a terminal. In a script, cron would mail it,
-  // or it would be mistaken for an error.
-  if (notice && runtime.stderr.isTTY) writeWrapped(runtime.stderr, notice, runtime.env);
 
   const kubectl = createKubectlSelection(command, flags, runtime);
   const formatAdvice = createAdviceFormatter(command, flags, runtime.cwd, kubectl);
   const commandRuntime = { ...runtime, formatAdvice, kubectl };
   try {
-    const exitCode = await command.run(flags as never, {
+    return await command.run(flags as never, {
       runtime: commandRuntime,
       runCommand: (name, overrides) =>
         runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime, report),
     });
-    return next && exitCode === EXIT.done ? runCommandLine(next, runtime, report) : exitCode;
   } catch (error) {
     return report(error, commandRuntime);
   }
@@ -71,10 +65,6 @@ interface Invocation extends Pick<MatchedCommand, 'command' | 'words'> {
   /** The values of the options and positional arguments, keyed by their camelCase names. */
   readonly flags: Readonly<Record<string, unknown>>;
   readonly warnings: readonly string[];
-  /** For a command line of release 0.1, a notice that shows the current equivalent. */
-  readonly notice?: string;
-  /** The arguments of a second command, which runs if the first one succeeds. */
-  readonly next?: readonly string[];
 }
 
 /** Text that yargs generated instead of selecting a command: help, the version, or completions. */
@@ -83,7 +73,7 @@ interface GeneratedText {
 }
 
 /**
- * Resolves a command line, in current or legacy syntax, to a command or to text to print.
+ * Resolves a command line to a command or to text to print.
  *
  * @throws CliError (exit 64) if the command line is invalid
  */
@@ -98,36 +88,11 @@ export async function parseCommandLine(
     return parseCommandLine([...remainingWords, '--help'], runtime);
   }
 
-  const completionArgv = translateLegacyCompletionRequest(argv);
-  if (completionArgv !== null) {
-    const completions = await parseCommandLine(completionArgv, runtime);
-    const isZsh = runtime.env['SHELL']?.includes('zsh') ?? false;
-    return {
-      printed:
-        'printed' in completions ? formatLegacyCompletions(completions.printed, argv, isZsh) : '',
-    };
-  }
-
   rejectMistypedDryRun(argv);
-  try {
-    return await parseCurrentSyntax(argv, runtime);
-  } catch (error) {
-    // The legacy aliases apply only to command lines that are invalid in the current syntax.
-    if (!(error instanceof CliError) || error.exit !== EXIT.usage) throw error;
-    const { formatTranslationNotice, translateLegacyCommandLine } = await import(
-      './legacy/translate.ts'
-    );
-    const translated = await translateLegacyCommandLine(argv, runtime);
-    if (translated === null) throw error;
-
-    const invocation = await parseCurrentSyntax(translated.argv, runtime);
-    const { next, warnings } = translated;
-    const notice = formatTranslationNotice(translated, PROGRAM);
-    return { ...invocation, warnings, notice, ...(next && { next }) };
-  }
+  return resolveCommand(upgradeInstalledCommandLine(argv), runtime);
 }
 
-async function parseCurrentSyntax(
+async function resolveCommand(
   argv: readonly string[],
   runtime: Runtime,
 ): Promise<Invocation | GeneratedText> {
@@ -145,7 +110,7 @@ async function parseCurrentSyntax(
   const [match] = matches;
   const { argv: normalizedArgv, warnings } = normalizeSwitches(argv, match?.command.options);
   if (normalizedArgv.some((word, index) => word !== argv[index])) {
-    const invocation = await parseCurrentSyntax(normalizedArgv, runtime);
+    const invocation = await resolveCommand(normalizedArgv, runtime);
     return 'printed' in invocation ? invocation : { ...invocation, warnings };
   }
 

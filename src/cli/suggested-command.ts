@@ -99,7 +99,7 @@ function listRepeatedFlags(words: string, flags: Readonly<Record<string, unknown
 /**
  * Removes any password from a flag's value, because suggested commands end up in reports and logs.
  */
-export function stripPasswordFromFlag(flag: string, value: string): string {
+function stripPasswordFromFlag(flag: string, value: string): string {
   if (flag === 'user') return value.replace(/:.*/s, '');
   const stripped = value.replace(/\/\/[^/,]*@/g, '//');
   // An endpoint may have no scheme, and its password may contain a slash or a comma.

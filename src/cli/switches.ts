@@ -1,5 +1,5 @@
 // A switch is an option that is on or off, such as `--yes`. yargs reads every value but `true` as off, so `--dry-run=client` would
-// write. This module rewrites each value to `true` or `false` for yargs, in the current syntax and in that of release 0.1.
+// write. This module rewrites each value to `true` or `false` for yargs.
 
 import { Parser } from 'yargs/helpers';
 import { usageError } from '../core/model/errors.ts';

@@ -162,7 +162,7 @@ const EMPTY_LIST = /^[\s,:]*$/;
  *
  * @throws CliError (exit 64) if the value is empty or consists only of separators
  */
-export function requireOptionValue(flag: string, value: unknown, helpHint: string): void {
+function requireOptionValue(flag: string, value: unknown, helpHint: string): void {
   const emptyValue = [value]
     .flat()
     .find((item) => typeof item === 'string' && EMPTY_LIST.test(item));

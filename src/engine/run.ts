@@ -65,8 +65,6 @@ const SHORT_PLAN_CHANGES = 3;
 export interface RunOptions extends ApprovalFlags {
   readonly output: 'table' | 'json' | 'yaml';
   readonly backupDir?: string | undefined;
-  /** For compatibility with release 0.1: if true, the JSON field `outcome` is `unchanged` instead of `in-sync`. */
-  readonly unchanged?: boolean | undefined;
 }
 
 /**
@@ -79,7 +77,7 @@ export interface RunOptions extends ApprovalFlags {
 export async function showPlan(
   job: Job,
   providers: ProviderSet,
-  { output, unchanged }: Pick<RunOptions, 'output' | 'unchanged'>,
+  { output }: Pick<RunOptions, 'output'>,
   freshState?: ObservedState,
 ): Promise<{ readonly code: ExitCode; readonly plan: Plan; readonly observed: ObservedState }> {
   const { runtime } = providers;
@@ -93,7 +91,7 @@ export async function showPlan(
     await writeDocument(
       runtime.stdout,
       output,
-      renderAdviceIn(runReportToJson(report, unchanged), runtime.formatAdvice),
+      renderAdviceIn(runReportToJson(report), runtime.formatAdvice),
     );
   } else if (hasSuccessfulRead(observed)) {
     const style = detectAdviceStyle(runtime.stdout, runtime);
@@ -161,7 +159,7 @@ export async function executeJob(
       await writeDocument(
         runtime.stdout,
         'json',
-        renderAdviceIn(runReportToJson(report, options.unchanged), runtime.formatAdvice),
+        renderAdviceIn(runReportToJson(report), runtime.formatAdvice),
       );
     }
   }

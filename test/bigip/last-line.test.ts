@@ -201,11 +201,3 @@ it("diff --save saves no plan without the tunnel's MAC, and its advice leads to 
   expect(await run('apply --plan plan.json')).toEndWith(0);
   expect(readFileSync(locate('store.json'), 'utf8')).toContain(MAC);
 });
-
-it('bigip fdb sync does not claim to have compared the tunnel', async () => {
-  const { run } = await createSite();
-  expect(await run('apply --yes')).toEndWith(0);
-  expect(await run('bigip fdb sync --yes')).toEndWith(0, {
-    stdout: ['Only FDB records, ARP entries and routes were compared.'],
-  });
-});

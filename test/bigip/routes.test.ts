@@ -514,7 +514,7 @@ describe('a BIG-IP with static routes', () => {
   it('is advised by init, doctor and diff to protect its routes from Declarative Onboarding with a folder', async () => {
     const bigip = await device({ hasOnboarding: true });
     const site = createSite([bigip]);
-    const trust = ['--bigip', bigip.url, '--bigip-fingerprint', bigip.fingerprint];
+    const trust = ['--bigip', `${bigip.url},fingerprint=${bigip.fingerprint},mode=vxlan`];
     const init = ['init', '--yes', '-f', 'new.yaml', '--endpoints', 'file:store.json', ...trust];
     expect(await site.run(init)).toEndWith(0, { stderr: ['Declarative Onboarding is installed'] });
     await site.run(['apply', '--yes']);

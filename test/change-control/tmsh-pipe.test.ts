@@ -111,8 +111,7 @@ describe('diff --tmsh without input', () => {
     expect(runPipe(pipe).args).toEqual(['diff', '--tmsh', '--file', 'flannel-bigip.yaml']);
   });
 
-  it('says nothing with --from-nothing, or if the site file occupies standard input', async () => {
-    expect(await diff(DEFAULT_SITE_YAML, ['--from-nothing'])).toEndWith(0, { stderr: '' });
+  it('says nothing if the site file occupies standard input', async () => {
     expect(await diff('', ['--file', '-'], DEFAULT_SITE_YAML)).toEndWith(2, { stderr: '' });
   });
 });

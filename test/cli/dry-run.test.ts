@@ -86,7 +86,7 @@ describe('a dry run changes neither etcd nor a file', skipWithoutV2Store(), () =
     expect(await run('remove 10.244.100.0/24 --yes')).toEndWith(0);
   });
 
-  it.each([...Object.values(ETCD_AND_FILE_LINES), 'apply --scope etcd -f site.yaml --yes'])(
+  it.each([...Object.values(ETCD_AND_FILE_LINES), 'apply --only etcd -f site.yaml --yes'])(
     '%s',
     (line) => expectWriteOnlyWithoutDryRun((flag) => run(`${line} ${flag}`), readState),
   );

@@ -14,9 +14,8 @@ it.each([
   'remove bigip-1 dry-run --only bigip-1',
   'remove bigip-1 dry-run --only bigip',
   'remove bigip-1 dry-run --endpoints file:missing/store.json',
-  'bigip remove bigip-1 dry-run',
-  'bigip remove bigip-1 -- dry-run',
-  'bigip remove –dryrun',
+  'remove bigip-1 --only bigip-1 -- dry-run',
+  'remove bigip-1 --only bigip-1 –dryrun',
 ])('%s does not change the BIG-IP', async (line) => {
   const bigip = await device();
   configureVxlanManually(bigip, {});
@@ -30,8 +29,8 @@ it.each([
 // The switch does not apply to the names of Nodes, so any unknown name already stops the command.
 it.each([
   ['remove --only nodes node-151 dry-run', 1],
-  ['annotate --remove node-151 –dryrun', 1],
-  ['annotate --remove -- dry-run', 1],
+  ['remove --only nodes node-151 –dryrun', 1],
+  ['remove --only nodes -- dry-run', 1],
   ['remove --only nodes node-151 node-9', 1],
 ])('%s exits with %i, and does not change the Nodes', async (line, status) => {
   const cluster = await startApiServer([nodeObject(151), nodeObject(152)]);

@@ -471,21 +471,24 @@ it.each(listReleasesWith('site-plan.json'))(
   },
 );
 
-it.each(RELEASES)('the completion script of version %s still completes', (release) => {
-  const bin = temporaryFolder();
-  symlinkSync(EXECUTABLE, path.join(bin, 'flannel-bigip'));
-  const script = `source "$1"
+it.each(listReleasesWith('completion.bash'))(
+  'the completion script of version %s still completes',
+  (release) => {
+    const bin = temporaryFolder();
+    symlinkSync(EXECUTABLE, path.join(bin, 'flannel-bigip'));
+    const script = `source "$1"
 COMP_LINE='flannel-bigip vali' COMP_POINT=18 COMP_WORDS=(flannel-bigip vali) COMP_CWORD=1
 _flannel_bigip
 echo "\${COMPREPLY[@]}"`;
-  const file = path.join(copyReleasedFiles(release), 'completion.bash');
-  const { stdout, stderr } = spawnSync('bash', ['--norc', '-c', script, 'bash', file], {
-    env: { ...cleanEnvironment(), PATH: `${bin}:${process.env['PATH']}` },
-    encoding: 'utf8',
-  });
+    const file = path.join(copyReleasedFiles(release), 'completion.bash');
+    const { stdout, stderr } = spawnSync('bash', ['--norc', '-c', script, 'bash', file], {
+      env: { ...cleanEnvironment(), PATH: `${bin}:${process.env['PATH']}` },
+      encoding: 'utf8',
+    });
 
-  expect({ stdout: stdout.trim(), stderr }).toEqual({ stdout: 'validate', stderr: '' });
-});
+    expect({ stdout: stdout.trim(), stderr }).toEqual({ stdout: 'validate', stderr: '' });
+  },
+);
 
 describe('the record of a migration', skipWithoutV2Store(), () => {
   const etcd = useEtcd({ v2: true });

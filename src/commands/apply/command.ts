@@ -29,8 +29,6 @@ import {
   CONNECTION_OPTIONS,
   defineOnlyOption,
   defineOutputOption,
-  LEGACY_UNCHANGED_OPTION,
-  LEGACY_WITHOUT_CIS_OPTION,
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
 } from '../../io/command-line/options.ts';
@@ -81,12 +79,6 @@ const OPTIONS = {
   },
   ...defineOutputOption('table', 'json'),
   ...CONNECTION_OPTIONS,
-  ...LEGACY_WITHOUT_CIS_OPTION,
-  ...LEGACY_UNCHANGED_OPTION,
-  // These flags implement `bigip fdb sync` of release 0.1. `--entries` writes only FDB records, ARP
-  // entries and routes. `--force` writes them even if Container Ingress Services (CIS) seems to manage them too.
-  entries: { type: 'boolean' },
-  force: { type: 'boolean' },
 } as const;
 
 export const applyCommand = defineCommand({
@@ -127,9 +119,8 @@ export const applyCommand = defineCommand({
     requireConnectableTarget(site, only);
 
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
-    const { entries = false, force = false } = flags;
     const isWholeSite = flags.only === undefined;
-    const request = { site, only, isWholeSite, planOptions, entries, force };
+    const request = { site, only, isWholeSite, planOptions };
     return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
   },
 });
@@ -143,7 +134,6 @@ function buildApplyOptions(flags: ParsedFlags<typeof OPTIONS>): ApplyOptions {
     disableConfigsync: flags.disableConfigsync ?? false,
     save: flags.save ?? false,
     adopt: flags.adopt ?? null,
-    ignoreCisEntries: (flags.entries && flags.force) ?? false,
   };
 }
 
@@ -221,14 +211,6 @@ async function runSitePlan(
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
   const access = await openSiteProviders(planFlags, loaded, only, runtime);
-  const request = {
-    site,
-    only,
-    isWholeSite: false,
-    planOptions,
-    entries: false,
-    force: false,
-    restrictToSavedPlan,
-  };
+  const request = { site, only, isWholeSite: false, planOptions, restrictToSavedPlan };
   return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
 }

@@ -2,7 +2,6 @@ import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
-import { restrictPlanToPerNodeObjects } from '../../core/plan/bigip/vxlan/entries-only.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
@@ -33,10 +32,6 @@ interface ApplyRequest {
   /** False with `--only` or `--plan`, which may apply just one part of a larger procedure. */
   readonly isWholeSite: boolean;
   readonly planOptions: ApplyOptions;
-  /** If true, only FDB records, ARP entries and routes are written. */
-  readonly entries: boolean;
-  /** If true, FDB records, ARP entries and routes are written even if another program, such as CIS, also manages them. */
-  readonly force: boolean;
   /** For `apply --plan`, restricts the job to the changes of the saved plan. */
   readonly restrictToSavedPlan?: (job: Job) => Job;
 }
@@ -54,7 +49,7 @@ export async function applySite(
 }
 
 function createApplyJob(
-  { site, only, isWholeSite, planOptions, entries, force, restrictToSavedPlan }: ApplyRequest,
+  { site, only, isWholeSite, planOptions, restrictToSavedPlan }: ApplyRequest,
   access: ProviderAccess,
   { runtime, options, formatRollback }: JobContext,
 ): Job {
@@ -77,17 +72,14 @@ function createApplyJob(
     getDesiredState: () => site,
     siteName: site.name,
     summaryVerb: 'Applied',
-    ...(entries
-      ? { noChangesMessage: 'Only FDB records, ARP entries and routes were compared.' }
-      : { coverage: assessCoverage(listSiteTargets(site, access), access) }),
+    coverage: assessCoverage(listSiteTargets(site, access), access),
     formatRollback,
     plan(observed) {
       bigipsWithStaleMac = findBigipsWithStaleLeaseMac(observed, site);
       if (finishesDeletions) {
         unfinishedDeletions = findUnfinishedDeletions(observed, options.backupDir, runtime);
       }
-      const fullPlan = planApply(site, observed, only, { ...planOptions, unfinishedDeletions });
-      const plan = entries ? restrictPlanToPerNodeObjects(fullPlan, force) : fullPlan;
+      const plan = planApply(site, observed, only, { ...planOptions, unfinishedDeletions });
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),

@@ -18,7 +18,6 @@ import {
   defineOutputOption,
   ETCD_OPTIONS,
   KUBERNETES_OPTIONS,
-  LEGACY_UNCHANGED_OPTION,
   NODE_LIST_OPTION,
   SITE_FILE_OPTION,
 } from '../../io/command-line/options.ts';
@@ -51,8 +50,6 @@ const SITE_OPTIONS = {
   },
   ...NODE_LIST_OPTION,
   ...BIGIP_OPTIONS,
-  // `--from-nothing` prints the tmsh commands for an empty BIG-IP, as `bigip apply --tmsh` did in release 0.1.
-  'from-nothing': { type: 'boolean' },
 } as const;
 
 const OPTIONS = {
@@ -61,7 +58,6 @@ const OPTIONS = {
   ...defineOutputOption('table', 'json', 'yaml'),
   ...ETCD_OPTIONS,
   ...assignHelpGroup(LEASE_OPTIONS, 'Without a site file, as for add:'),
-  ...LEGACY_UNCHANGED_OPTION,
 } as const;
 
 const LEASE_DIFF = citeCommand('diff', 'SUBNET --public-ip IP --vtep-mac MAC');
@@ -116,7 +112,7 @@ export const diffCommand = defineCommand({
     const { prune = false, disableConfigsync = false, adopt = null } = flags;
     const planOptions = { ...DEFAULT_APPLY_OPTIONS, prune, disableConfigsync, adopt };
 
-    if (flags.tmsh || flags.fromNothing) {
+    if (flags.tmsh) {
       const { runTmshDiff } = await import('./tmsh.ts');
       return runTmshDiff(flags, loaded, only, planOptions, runtime);
     }
@@ -149,7 +145,7 @@ function rejectSiteOptions(flags: Readonly<Record<string, unknown>>): void {
  *   plan
  */
 async function validateSaveFlag(
-  { save, tmsh, fromNothing }: ParsedFlags<typeof OPTIONS>,
+  { save, tmsh }: ParsedFlags<typeof OPTIONS>,
   runtime: Runtime,
 ): Promise<void> {
   if (save === undefined) return;
@@ -159,7 +155,7 @@ async function validateSaveFlag(
       'Pass a file name, such as --save plan.json.',
     );
   }
-  if (tmsh || fromNothing) {
+  if (tmsh) {
     throw usageError(
       '--save cannot be used with --tmsh.',
       'To save the tmsh commands, redirect the output with `> FILE`.',

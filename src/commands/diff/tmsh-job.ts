@@ -52,7 +52,6 @@ interface TmshDiffRequest {
   readonly only: ProviderFilter;
   readonly planOptions: ApplyOptions;
   readonly output: 'table' | 'json' | 'yaml';
-  readonly fromNothing: boolean;
 }
 
 /**
@@ -95,7 +94,7 @@ export async function parseBigipsFromTmshOutput(
 /** Plans the changes to BIG-IPs, and prints them as tmsh commands or as a report. */
 export async function showTmshDiff(
   { site, offlineBigips, devices, listing, listCommand }: ListedBigips,
-  { only, planOptions, output, fromNothing }: TmshDiffRequest,
+  { only, planOptions, output }: TmshDiffRequest,
   providers: ProviderSet,
   runtime: Runtime,
 ): Promise<ExitCode> {
@@ -147,8 +146,7 @@ export async function showTmshDiff(
 
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
-  const exitCode = writeTmshScript(observed, { ...plan, findings: tmshFindings }, notes, runtime);
-  return fromNothing ? EXIT.done : exitCode;
+  return writeTmshScript(observed, { ...plan, findings: tmshFindings }, notes, runtime);
 }
 
 function useObjectNamesFromTmsh(site: Site, devices: ReadonlyMap<string, ListedBigip>): Site {

@@ -2,7 +2,7 @@ import { type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { type ConnectionFlags, openSiteProviders } from '../../engine/connect/providers.ts';
 import type { LoadedSite } from '../../engine/connect/site-file.ts';
-import { addClusterChecks, NO_PROVIDERS, withProviders } from '../../engine/providers.ts';
+import { addClusterChecks, withProviders } from '../../engine/providers.ts';
 import { parseDuration } from '../../io/command-line/duration.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -19,7 +19,6 @@ import { parseBigipsFromTmshOutput, showTmshDiff } from './tmsh-job.ts';
 export async function runTmshDiff(
   flags: ConnectionFlags & {
     readonly file: string | undefined;
-    readonly fromNothing: boolean | undefined;
     readonly output: 'table' | 'json' | 'yaml';
   },
   loaded: LoadedSite,
@@ -28,32 +27,20 @@ export async function runTmshDiff(
   runtime: Runtime,
 ): Promise<ExitCode> {
   const bigips = loaded.site.bigips;
-  const { fromNothing = false } = flags;
-  const offlineBigips = bigips.filter(
-    ({ name, management }) => (fromNothing || management === null) && only(name),
-  );
+  const offlineBigips = bigips.filter(({ name, management }) => management === null && only(name));
 
   const isStdinInUse = flags.file === '-' || loaded.site.kubernetes.nodeList === '-';
-  const acceptsListing = offlineBigips.length > 0 && !fromNothing && !isStdinInUse;
+  const acceptsListing = offlineBigips.length > 0 && !isStdinInUse;
   const readsStdin = acceptsListing && !runtime.stdin.isTTY;
   const listingText = readsStdin ? await readListingFromStdin(runtime, flags.timeout) : '';
   const listed = await parseBigipsFromTmshOutput(listingText, offlineBigips, loaded.site);
 
   const isSelectedBigip: ProviderFilter = (providerName) =>
     bigips.some(({ name }) => name === providerName) && only(providerName);
-  const access = fromNothing
-    ? NO_PROVIDERS
-    : addClusterChecks(
-        await openSiteProviders(flags, loaded, isSelectedBigip, runtime),
-        loaded.site,
-      );
+  const siteAccess = await openSiteProviders(flags, loaded, isSelectedBigip, runtime);
+  const access = addClusterChecks(siteAccess, loaded.site);
 
-  const request = {
-    only: isSelectedBigip,
-    planOptions,
-    output: flags.output,
-    fromNothing,
-  };
+  const request = { only: isSelectedBigip, planOptions, output: flags.output };
   const exitCode = await withProviders(access, runtime, (providers) =>
     showTmshDiff(listed, request, providers, runtime),
   );

@@ -32,8 +32,6 @@ export const doctorCommand = defineCommand({
       type: 'boolean',
       describe: 'List every check in a terminal, including those that passed',
     },
-    // `--strict ID` makes the warnings of one check count as failures. It implements `bigip check` of release 0.1.
-    strict: { type: 'string' },
   },
   examples: [
     ['flannel-bigip doctor', 'Run all checks (the host checks require root on a node)'],
@@ -60,11 +58,6 @@ export const doctorCommand = defineCommand({
     const limit = flags.wait === undefined ? 0 : parseDuration(flags.wait, 'wait');
     const diagnosis = await runDiagnosis(flags, context, limit);
     await writeDiagnosis(diagnosis, flags.output, context.runtime, flags.verbose);
-
-    const { checks } = diagnosis;
-    const hasStrictWarning = checks.some(
-      ({ id, status }) => id === flags.strict && status === 'warn',
-    );
-    return isHealthy(checks) && !hasStrictWarning ? EXIT.done : EXIT.found;
+    return isHealthy(diagnosis.checks) ? EXIT.done : EXIT.found;
   },
 });

@@ -69,8 +69,6 @@ export const DIAGNOSIS_OPTIONS = {
       "Path of flanneld's --subnet-file (default: from the running flanneld, or /run/flannel/subnet.env)",
   },
   ...DOCTOR_CONNECTION_OPTIONS,
-  // `--on-node` runs the host checks even if this host does not look like a node. It implements `doctor --host` of release 0.1.
-  'on-node': { type: 'boolean' },
 } as const;
 
 /** `doctor trace` and `doctor ping` have only some of the options. */

@@ -107,6 +107,4 @@ export const INIT_OPTIONS = {
       'Kubeconfig file (default: same as kubectl). If leases are in etcd, it is used to annotate Nodes for CIS',
   },
   ...NODE_LIST_OPTION,
-  // This flag supports command lines of release 0.1, in which `--offline` still read the BIG-IPs.
-  'ask-bigips': { type: 'boolean' },
 } as const satisfies OptionTable;

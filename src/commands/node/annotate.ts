@@ -9,7 +9,6 @@ import {
   defineOutputOption,
   ETCD_OPTIONS,
   KUBERNETES_OPTIONS,
-  LEGACY_UNCHANGED_OPTION,
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
   YES_OPTION,
@@ -47,9 +46,6 @@ export const nodeAnnotateCommand = defineCommand({
       ...KUBERNETES_OPTIONS.kubeconfig,
       describe: `Kubeconfig file (default ${KUBELET_KUBECONFIG})`,
     },
-    // This flag implements `annotate --check` of release 0.1, which exits with status 2 on drift.
-    check: { type: 'boolean' },
-    ...LEGACY_UNCHANGED_OPTION,
   },
   examples: [
     ['flannel-bigip node annotate', "Annotate this host's Node (requires root)"],

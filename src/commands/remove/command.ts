@@ -18,7 +18,6 @@ import {
   CONNECTION_OPTIONS,
   defineOnlyOption,
   defineOutputOption,
-  LEGACY_UNCHANGED_OPTION,
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
 } from '../../io/command-line/options.ts';
@@ -56,7 +55,6 @@ export const removeCommand = defineCommand({
     'ignore-not-found': { type: 'boolean', describe: 'Do not fail if a lease does not exist' },
     ...defineOutputOption('table', 'json'),
     ...CONNECTION_OPTIONS,
-    ...LEGACY_UNCHANGED_OPTION,
   },
   examples: [
     [

@@ -11,7 +11,6 @@ import { parseAge, parseDuration } from '../../io/command-line/duration.ts';
 import {
   CONNECTION_OPTIONS,
   defineOnlyOption,
-  LEGACY_WITHOUT_CIS_OPTION,
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
 } from '../../io/command-line/options.ts';
@@ -75,7 +74,6 @@ export const watchCommand = defineCommand({
     },
     'backup-dir': WRITE_OPTIONS['backup-dir'],
     ...SERVICE_CONNECTION_OPTIONS,
-    ...LEGACY_WITHOUT_CIS_OPTION,
   },
   examples: [
     [

@@ -39,8 +39,6 @@ export interface ApplyOptions {
   readonly reclaimLease: boolean;
   /** Checks that flannel does not keep its leases in Kubernetes. Only `add` turns this off, because it has its own check. */
   readonly checksLeaseStore: boolean;
-  /** With `cis: false`, writes FDB records even if the tunnel has FDB records or ARP entries that CIS may have written. */
-  readonly ignoreCisEntries: boolean;
   /** Adds the numbers of reachable nodes to the plan. Counting evaluates every pool, and no change or risk depends on the result. */
   readonly countsReachableNodes: boolean;
   /** Plans a tunnel even if its port or VNI is rejected. Only `doctor` sets this, because it reports the changes as drift. */
@@ -90,7 +88,6 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   adopt: null,
   reclaimLease: false,
   checksLeaseStore: true,
-  ignoreCisEntries: false,
   countsReachableNodes: true,
   includesRejectedBackend: false,
 };

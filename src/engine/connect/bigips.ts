@@ -97,8 +97,7 @@ function hasBigipPassword(flags: BigipFlags, { env }: Runtime): boolean {
 
 /**
  * Lists the BIG-IPs that a non-interactive run may skip if no credentials are set: those in VXLAN mode with a
- * lease in etcd. This keeps scripts for release 0.1 working, which wrote such leases without logging in to the
- * BIG-IP.
+ * lease in etcd. Such a lease can be written without logging in to the BIG-IP.
  */
 function listBigipsSkippedWithoutCredentials(site: Site): readonly BigIp[] {
   return storesSubnetsInKubernetes(site)
@@ -237,7 +236,7 @@ function formatBigipNamesHint(names: readonly string[]): string {
 }
 
 /** Completes the sentence "Alternatively, ..." in the error for a BIG-IP that has no management URL. */
-export const USE_TMSH_DIFF = advise`run ${citeCommand('diff', '--tmsh')}, which does not connect to the BIG-IP.`;
+const USE_TMSH_DIFF = advise`run ${citeCommand('diff', '--tmsh')}, which does not connect to the BIG-IP.`;
 
 /**
  * Throws if `--only` names only BIG-IPs in VXLAN mode that have no management URL, because the command would then have

@@ -23,7 +23,6 @@ export type SiteFlags = EtcdFlags & {
   readonly file?: string | undefined;
   readonly nodeList?: string | undefined;
   readonly kubeconfig?: string | undefined;
-  readonly withoutCisOn?: string | undefined;
 };
 
 export interface LoadedSite {
@@ -46,13 +45,7 @@ export async function loadSite(
   runtime: Runtime,
   alternatives: readonly Advice[] = [],
 ): Promise<LoadedSite> {
-  const loaded =
-    (await loadOptionalSite(flags, runtime)) ?? throwMissingSiteFile(runtime, alternatives);
-  const namesWithoutCis = flags.withoutCisOn?.split(',') ?? [];
-  const bigips = loaded.site.bigips.map((bigip) =>
-    namesWithoutCis.includes(bigip.name) ? { ...bigip, cis: false } : bigip,
-  );
-  return { ...loaded, site: { ...loaded.site, bigips } };
+  return (await loadOptionalSite(flags, runtime)) ?? throwMissingSiteFile(runtime, alternatives);
 }
 
 /**

@@ -1,6 +1,4 @@
-// The options that several commands share. Options without a description exist only for the command
-// lines of earlier releases. Help, completion and the manual omit them. Do not add more options
-// without a description.
+// The options that several commands share.
 
 import type { OptionTable } from './define-command.ts';
 
@@ -193,16 +191,6 @@ export const WRITE_OPTIONS = {
     type: 'string',
     describe: 'Directory for backups (default $XDG_STATE_HOME/flannel-bigip/backups)',
   },
-} as const satisfies OptionTable;
-
-/** Makes JSON output report the outcome `in-sync` as `unchanged`, as release 0.1 did. */
-export const LEGACY_UNCHANGED_OPTION = {
-  unchanged: { type: 'boolean' },
-} as const satisfies OptionTable;
-
-/** Names BIG-IPs to treat as if the site file set `cis: false`. Command lines of release 0.1 need this, because that release had no `cis` key. */
-export const LEGACY_WITHOUT_CIS_OPTION = {
-  'without-cis-on': { type: 'string' },
 } as const satisfies OptionTable;
 
 export const GLOBAL_OPTIONS = {

@@ -26,10 +26,9 @@ it.each(['apply --help', 'apply -h', 'help apply', 'apply help'])(
   },
 );
 
-it('--show-hidden lists advanced options, but not the compatibility flags for release 0.1', async () => {
+it('--show-hidden lists advanced options', async () => {
   const help = await printedBy('apply --help --show-hidden');
   expect(help).toContain('--replace');
-  expect(help).not.toContain('--entries');
 });
 
 it('rejects help for an unknown command', async () => {

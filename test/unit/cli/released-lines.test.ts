@@ -25,11 +25,10 @@ async function describeParsedCommand(line: string): Promise<string> {
   try {
     const parsed = await parseCommandLine(line.split(' '), world as Runtime);
     if ('printed' in parsed) return 'prints a text';
-    const next = parsed.next ? [`then ${parsed.next.join(' ')}`] : [];
     // `restore` takes more than one file in later releases.
     const { more, ...given } = parsed.flags;
     const later = [more ?? []].flat().length > 0 ? { more } : {};
-    return [parsed.words, JSON.stringify({ ...given, ...later }), ...next].join(' ');
+    return [parsed.words, JSON.stringify({ ...given, ...later })].join(' ');
   } catch (error) {
     if (error instanceof CliError) return `refused with exit code ${error.exit}`;
     throw error;
@@ -82,14 +81,35 @@ describe('the command lines of earlier releases', { timeout: LONG }, () => {
   );
 });
 
-it('the notice about outdated syntax omits passwords', async () => {
-  const line =
-    'apply --scope etcd --user root:hidden --endpoints http://root:hidden@10.1.10.151:2379';
-  const parsed = await parseCommandLine(line.split(' '), world as Runtime);
-  expect(parsed).toHaveProperty(
-    'notice',
-    'This syntax is from an earlier release. The current equivalent is: flannel-bigip apply --user root --endpoints http://10.1.10.151:2379 --only etcd',
-  );
+it.each([
+  [
+    'pin-mac --state-dir /var/lib/flannel-bigip --wait 30s',
+    'node pin-mac --state-dir /var/lib/flannel-bigip --wait 30s',
+  ],
+  [
+    'annotate --self --yes --wait 20s --kubeconfig kubelet.conf --etcd-api v2',
+    'node annotate --yes --wait 20s --kubeconfig kubelet.conf --etcd-api v2',
+  ],
+  ['watch --keep=annotations --listen=:9100', 'watch --only=nodes --listen=:9100'],
+])('the installed command line %s means %s', async (line, currentLine) => {
+  expect(await describeParsedCommand(line)).toMatch(/^(node|watch) /);
+  expect(await describeParsedCommand(line)).toBe(await describeParsedCommand(currentLine));
+});
+
+it.each([
+  'bigip apply --yes',
+  'service install --yes',
+  'annotate --yes',
+  'annotate --self --remove',
+  'annotate --self --node node-2',
+  'annotate --self node-2',
+  'watch --keep=leases',
+  'watch --keep=annotations --only etcd',
+  'apply --scope etcd',
+  'apply --entries --force',
+  'backup --keep 1',
+])('the removed command line %s is a usage error', async (line) => {
+  expect(await describeParsedCommand(line)).toBe('refused with exit code 64');
 });
 
 /** Returns the command lines in the systemd units and the Deployment of a release. */

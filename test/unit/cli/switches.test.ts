@@ -17,24 +17,6 @@ const REQUIRED_ARGUMENTS: Record<string, string> = {
   completion: ' bash',
 };
 
-/** Command lines of release 0.1, by the command that they run today. */
-const LEGACY_LINES: Record<string, string[]> = {
-  init: ['init --then nothing'],
-  'init fill': ['bigip import'],
-  diff: ['diff --scope etcd', 'bigip diff'],
-  apply: ['apply --scope etcd', 'bigip apply'],
-  watch: ['watch --keep leases'],
-  doctor: ['doctor --scope etcd', 'bigip check'],
-  list: ['bigip show'],
-  remove: ['bigip remove lb'],
-  backup: ['backup --keep 1'],
-  'backup prune': ['backup prune --keep 1 --file site.yaml'],
-  'node annotate': ['annotate --self', 'annotate node-1'],
-  'node pin-mac': ['pin-mac'],
-  'node repair': ['node repair -o text'],
-  'node service install': ['service install'],
-};
-
 const runtime = { cwd: '/nonexistent', env: {}, stdout: process.stdout } as unknown as Runtime;
 
 async function parse(line: string, ...lastWords: string[]) {
@@ -50,10 +32,9 @@ async function readSwitch(line: string, name: string, value: string) {
 }
 
 describe('every switch', () => {
-  const cases = SWITCHES.flatMap(({ words, name }) => {
-    const lines = [`${words}${REQUIRED_ARGUMENTS[words] ?? ''}`, ...(LEGACY_LINES[words] ?? [])];
-    return lines.map((line) => [line, name] as const);
-  });
+  const cases = SWITCHES.map(
+    ({ words, name }) => [`${words}${REQUIRED_ARGUMENTS[words] ?? ''}`, name] as const,
+  );
 
   it.each(cases)('follows the rule: %s --%s', async (line, name) => {
     expect(await readSwitch(line, name, 'Yes')).toEqual(['on']);
@@ -65,7 +46,9 @@ describe('every switch', () => {
   });
 });
 
-describe.each(['apply', 'apply --scope etcd'])('%s', (line) => {
+describe('apply', () => {
+  const line = 'apply';
+
   it.each([...ON.map((value) => [value, 'on']), ...OFF.map((value) => [value, 'off'])])(
     'reads %j as %s',
     async (value, state) => {
@@ -93,12 +76,7 @@ describe.each(['apply', 'apply --scope etcd'])('%s', (line) => {
 });
 
 it.each([
-  ['annotate --check=1', 'annotate --check'],
-  ['annotate --self=yes --remove=0', 'annotate --self'],
-  ['bigip apply --tmsh=1', 'bigip apply --tmsh'],
-  ['bigip fdb sync --save=1', 'bigip fdb sync --save'],
-  ['bigip remove --ignore-not-found lb', 'bigip remove lb --ignore-not-found'],
-  ['init --then apply --yes=1', 'init --then apply --yes'],
+  ['remove --ignore-not-found lb', 'remove lb --ignore-not-found'],
   ['--verbose=1 remove --yes=1 false', '--verbose remove false --yes'],
   ['remove lb --yes --help=1', 'remove --help'],
   ['apply --help --show-hidden=1', 'apply --help --show-hidden'],
@@ -112,11 +90,8 @@ it.each([
 it.each([
   ['apply --dry-run false', { dryRun: false }],
   ['diff --save=1', { save: '1' }],
-  ['diff --scope etcd --save=1', { save: '1' }],
   ['diff --file apply --save=Yes', { save: 'Yes' }],
-  ['annotate --check --save=1', { save: '1' }],
   ['apply --adopt=on', { adopt: 'on' }],
-  ['doctor --strict=1', { strict: '1' }],
   ['validate -- --fix=1', { files: ['--fix=1'] }],
   ['validate dry-run ./-dry-run', { files: ['dry-run', './-dry-run'] }],
   ['validate -- -dry-run.yaml', { files: ['-dry-run.yaml'] }],
@@ -127,30 +102,22 @@ it.each([
   expect(parsed.warnings ?? []).toEqual([]);
 });
 
-describe.each(['remove lb --ignore-not-found', 'bigip remove lb', 'apply --adopt'])(
-  '%s',
-  (line) => {
-    it.each([
-      '–dry-run',
-      '—dry-run=client',
-      '−−dry-run',
-      '‑‑dry‑run',
-      '–-Dry-Run',
-      '-dry-run',
-      '\u00a0--dry-run',
-      '-- --dry-run',
-    ])('rejects %j', async (words) => {
-      await expect(parse(`${line} ${words}`)).rejects.toMatchObject({
-        exit: 64,
-        fix: expect.stringContaining('--dry-run'),
-      });
+describe.each(['remove lb --ignore-not-found', 'apply --adopt'])('%s', (line) => {
+  it.each([
+    '–dry-run',
+    '—dry-run=client',
+    '−−dry-run',
+    '‑‑dry‑run',
+    '–-Dry-Run',
+    '-dry-run',
+    '\u00a0--dry-run',
+    '-- --dry-run',
+  ])('rejects %j', async (words) => {
+    await expect(parse(`${line} ${words}`)).rejects.toMatchObject({
+      exit: 64,
+      fix: expect.stringContaining('--dry-run'),
     });
-  },
-);
-
-it('annotate --remove becomes a dry run with --check', async () => {
-  expect(await parse('annotate --remove --check')).toMatchObject({ flags: { dryRun: true } });
-  expect((await parse('annotate --remove')).flags).not.toHaveProperty('dryRun');
+  });
 });
 
 describe('an unknown value', () => {

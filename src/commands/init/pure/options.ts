@@ -25,7 +25,6 @@ export interface InitOptions {
   readonly bigipPasswordFile?: string | undefined;
   readonly withoutCis?: boolean | undefined;
   readonly withoutBigip?: boolean | undefined;
-  readonly askBigips?: boolean | undefined;
   readonly insecure?: boolean | undefined;
 
   readonly endpoints?: string | undefined;

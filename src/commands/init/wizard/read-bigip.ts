@@ -101,7 +101,7 @@ export class BigipDiscovery {
   }
 
   private listBigipsToRead(answers: Answers) {
-    if (this.flags.offline && !this.flags.askBigips) return [];
+    if (this.flags.offline) return [];
     // A non-interactive run trusts only fingerprints from flags, never the one that the server presented.
     const confirmedAnswers = this.isInteractive ? answers : this.flagAnswers;
 

@@ -9,7 +9,7 @@ import {
   openForWriting,
   withProviders,
 } from '../../../engine/providers.ts';
-import { executeJob, type RunOptions, showPlan } from '../../../engine/run.ts';
+import { executeJob, type RunOptions } from '../../../engine/run.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { StoreError, type StoreFailure } from '../../../providers/etcd/errors.ts';
@@ -20,8 +20,6 @@ import { readLocalDeviceMac, readLocalVtep } from './local-vtep.ts';
 interface AnnotateOptions extends RunOptions {
   /** How long to wait for flanneld: the value of `--wait` as text and in milliseconds. Null to not wait. */
   readonly waitLimit: { readonly text: string; readonly ms: number } | null;
-  /** If true, nothing is written, and drift results in exit code 2. */
-  readonly check: boolean | undefined;
   /** The values of `--node`. These Nodes need not be this host's. */
   readonly node: readonly string[] | undefined;
 }
@@ -50,9 +48,6 @@ export function annotateLocalNode(
 
     const isLocalNode = options.node === undefined;
     const localVtep = isLocalNode ? vtep : null;
-    if (options.check)
-      return (await showPlan(buildJob(site, localVtep, null), providers, options)).code;
-
     const observed = await providers.read();
     // Waiting has already compared the device with its lease.
     const deviceMac = isLocalNode && waitLimit === null ? await readLocalDeviceMac(observed) : null;

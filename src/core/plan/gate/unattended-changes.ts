@@ -10,7 +10,7 @@ import { type Change, isDeviceChange } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { findRouteSite } from '../../traffic/site-objects.ts';
-import { findArpAndFdbDeletionsOfRoutes } from '../bigip/vxlan/entries-only.ts';
+import { findArpAndFdbDeletionsOfRoutes } from '../bigip/vxlan/route-entry-deletions.ts';
 import type { UnattendedApproval } from './approval.ts';
 
 /** Returns the changes that `watch` is responsible for, in their original order. */

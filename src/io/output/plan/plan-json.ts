@@ -34,16 +34,20 @@ export interface RunReport {
 
 /**
  * Builds the JSON output shared by all commands that plan or apply changes. Secrets are masked.
- *
- * @param reportsUnchanged true to report the outcome `in-sync` as `unchanged`, as some commands did in release 0.1
  */
-export function runReportToJson(
-  { outcome, site, observed, plan, written, backups, run = null, complete }: Readonly<RunReport>,
-  reportsUnchanged = false,
-) {
+export function runReportToJson({
+  outcome,
+  site,
+  observed,
+  plan,
+  written,
+  backups,
+  run = null,
+  complete,
+}: Readonly<RunReport>) {
   const writeResults = new Map(written.map((result) => [result.change, result]));
   return {
-    outcome: reportsUnchanged && outcome === 'in-sync' ? 'unchanged' : outcome,
+    outcome,
     site,
     places: listActiveReadResults(observed).map(([name, result]) => ({
       name,

@@ -56,7 +56,6 @@ const EVERYTHING = {
   adopt: '',
   reclaimLease: true,
   checksLeaseStore: true,
-  ignoreCisEntries: true,
   countsReachableNodes: true,
   includesRejectedBackend: false,
   unfinishedDeletions: [],

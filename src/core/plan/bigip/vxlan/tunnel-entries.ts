@@ -57,14 +57,7 @@ import {
 
 type TunnelTask = Pick<
   DevicePlanTask<TunnelBigIp>,
-  | 'bigip'
-  | 'site'
-  | 'device'
-  | 'leases'
-  | 'leftovers'
-  | 'canMoveRoutes'
-  | 'adopt'
-  | 'ignoreCisEntries'
+  'bigip' | 'site' | 'device' | 'leases' | 'leftovers' | 'canMoveRoutes' | 'adopt'
 >;
 
 /** The steps for FDB records, ARP entries or routes. Upserts run before deletions, so that traffic always has a path. */
@@ -105,10 +98,9 @@ export function planTunnelEntries(
   // A node whose lease cannot be parsed may still be running. A route, ARP entry or FDB record that looks stale may belong to that
   // node, so none is deleted unless every lease was parsed.
   const knowsAllNodes = vteps.length === nodes.length;
-  const cisErrors =
-    cis || task.ignoreCisEntries
-      ? []
-      : checkForCisFdbAndArpEntries(device, tunnel.path, vteps, site, knowsAllNodes);
+  const cisErrors = cis
+    ? []
+    : checkForCisFdbAndArpEntries(device, tunnel.path, vteps, site, knowsAllNodes);
   const isFdbLeftToCis = cis || cisErrors.length > 0;
   const { arpEntries, routes, findings, nextHopByNetwork } = planNextHopsAndRoutes(
     { ...task, bigip: { ...bigip, cis: isFdbLeftToCis } },

@@ -231,18 +231,14 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
   });
 });
 
-it('adds missing records next to those of CIS only with ignoreCisEntries', () => {
+it('adds no records next to those of CIS', () => {
   const state = {
     ...IN_SYNC_DEVICE,
     fdb: [{ mac: macOf(1), endpoint: '10.1.10.20', description: null }],
   };
   const nodes = { 20: 1, 21: 2 };
 
-  const forced = plan(state, nodes, BIGIP, { ignoreCisEntries: true });
-
   expect(stateAfter(state, plan(state, nodes).steps).fdb).toEqual(state.fdb);
-  expect(mapRoutesToEndpoints(stateAfter(state, forced.steps))).toEqual(wanted(nodes));
-  expect(forced.findings).toEqual([]);
 });
 
 it('does not mention etcd when a site with leases in Kubernetes has no nodes', () => {

@@ -15,7 +15,7 @@ import {
 } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { RISK_TRAITS } from '../../../../../core/model/risk-traits.ts';
-import { findArpAndFdbDeletionsOfRoutes } from '../../../../../core/plan/bigip/vxlan/entries-only.ts';
+import { findArpAndFdbDeletionsOfRoutes } from '../../../../../core/plan/bigip/vxlan/route-entry-deletions.ts';
 import { includesTunnelCreation } from '../../../../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { isInMaintenance, isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';

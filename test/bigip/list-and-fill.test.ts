@@ -9,7 +9,7 @@ import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 const device = useBigipSimulators();
 const NODE_MAC = '5a:7d:2e:91:0c:44';
 
-it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async () => {
+it('list bigip lists what a BIG-IP holds', async () => {
   const bigip = await device();
   configureVxlanManually(bigip, {
     records: { [NODE_MAC]: '10.1.10.151' },
@@ -19,7 +19,7 @@ it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async ()
   bigip.put('net/route', { partition: 'Common', ...route });
   const site = new BigIpSite([bigip]);
 
-  const result = await site.run(['bigip', 'show', '-o', 'json']);
+  const result = await site.run(['list', 'bigip', '-o', 'json']);
   const table = await site.run(['list', 'bigip-1']);
 
   expect(result).toEndWith(0, { stderr: '' });
@@ -74,11 +74,11 @@ it('bigip show lists what a BIG-IP holds, with the JSON fields of 0.1', async ()
   expect(table.stdout).toMatch(/^\/Common\/pods +10\.244\.23\.0\/24 +10\.1\.10\.151 +-$/m);
 });
 
-it('bigip show says why it cannot read a MAC, and shows the rest', async () => {
+it('list bigip says why it cannot read a MAC, and shows the rest', async () => {
   const bigip = await device({ role: 'manager' });
   configureVxlanManually(bigip);
 
-  const result = await new BigIpSite([bigip]).run(['bigip', 'show', '-o', 'json']);
+  const result = await new BigIpSite([bigip]).run(['list', 'bigip', '-o', 'json']);
 
   expect(result).toEndWith(0);
   expect(JSON.parse(result.stdout).units[0].tunnel).toEqual(
@@ -89,7 +89,7 @@ it('bigip show says why it cannot read a MAC, and shows the rest', async () => {
   );
 });
 
-describe('bigip import', () => {
+describe('init fill', () => {
   const COMMENT = '# reserved for it';
   const withoutValues = (text: string) =>
     text
@@ -115,7 +115,7 @@ describe('bigip import', () => {
       'flannel-bigip.yaml': withoutValues(bigipSiteYaml([bigip])),
     });
 
-    const result = await site.run(['bigip', 'import', '-o', 'json']);
+    const result = await site.run(['init', 'fill', '-o', 'json']);
 
     expect(result).toEndWith(0);
     expect(JSON.parse(result.stdout)).toEqual({
@@ -148,7 +148,7 @@ Net::Tunnel: fl-tunnel
 MAC Address             00:0c:29:2e:db:2e
 `,
     });
-    expect(await site.run(['bigip', 'import', '--tmsh-output', 'tmsh.txt'])).toEndWith(0, {
+    expect(await site.run(['init', 'fill', '--tmsh-output', 'tmsh.txt'])).toEndWith(0, {
       stderr: '',
     });
     expect(readSiteFile(site)).toContain(filled);
@@ -159,9 +159,9 @@ MAC Address             00:0c:29:2e:db:2e
     configureVxlanManually(bigip);
     const text = bigipSiteYaml([bigip], { publicIP: '10.1.10.9' });
     const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
-    expect(await site.run(['bigip', 'import'])).toEndWith(64);
+    expect(await site.run(['init', 'fill'])).toEndWith(64);
     const before = readSiteFile(site);
-    expect(await site.run(['bigip', 'import', '--yes'])).toEndWith(0);
+    expect(await site.run(['init', 'fill', '--yes'])).toEndWith(0);
     expect(before).toEqual(text);
     expect(readSiteFile(site)).toEqual(bigipSiteYaml([bigip]));
   });
@@ -172,7 +172,7 @@ describe('init', () => {
   const written = ({ folder }: BigIpSite) =>
     parse(readFileSync(path.join(folder, 'new.yaml'), 'utf8')).bigips;
 
-  it('writes down a BIG-IP with its tunnel, and --then apply makes its lease', async () => {
+  it('writes down a BIG-IP with its tunnel, and apply then writes its lease', async () => {
     const bigip = await device();
     const partition = 'Common';
     const [profile, vlan] = ['/Common/vx', '/Common/flannel_vxlan'];
@@ -184,9 +184,11 @@ describe('init', () => {
       'ca.pem': readFileSync(bigip.ca, 'utf8'),
       pw: bigip.password,
     });
-    const options = ['--bigip-ca', 'ca.pem', '--bigip-password-file', 'pw', '--then', 'apply'];
+    const password = ['--bigip-password-file', 'pw'];
     const env = { BIGIP_PASSWORD: '' };
-    expect(await site.run([...INIT, '--bigip', bigip.url, ...options], { env })).toEndWith(0, {
+    const init = [...INIT, '--bigip', `${bigip.url},ca=ca.pem,mode=vxlan`, ...password];
+    expect(await site.run(init, { env })).toEndWith(0);
+    expect(await site.run(['apply', ...INIT.slice(1), ...password], { env })).toEndWith(0, {
       stdout: ['+ subnets/10.244.100.0-24'],
     });
     expect(written(site)).toEqual([
@@ -204,15 +206,17 @@ describe('init', () => {
   it('takes the IPv6 addresses of the only BIG-IP', async () => {
     const site = new BigIpSite([]);
     const values = {
-      'bigip-name': 'b',
-      'bigip-public-ip': '10.1.10.245',
-      'bigip-vtep-mac': '00:0c:29:2e:db:2e',
-      'bigip-ipv6-subnet': 'fd00:10:244:64::/64',
-      'bigip-public-ipv6': '2001:db8::5',
-      'bigip-vtep-mac-v6': '00:0c:29:2e:db:2f',
-      'bigip-self-ipv6': 'fd00:10:244:64::a',
+      name: 'b',
+      mode: 'vxlan',
+      publicIP: '10.1.10.245',
+      vtepMAC: '00:0c:29:2e:db:2e',
+      ipv6Subnet: 'fd00:10:244:64::/64',
+      publicIPv6: '2001:db8::5',
+      vtepMACv6: '00:0c:29:2e:db:2f',
+      selfIPv6: 'fd00:10:244:64::a',
     };
-    const options = Object.entries(values).flatMap(([name, value]) => [`--${name}`, value]);
+    const pairs = Object.entries(values).map(([key, value]) => `${key}=${value}`);
+    const options = ['--bigip', pairs.join(',')];
     expect(await site.run([...INIT, '--ipv6-network', 'fd00:10:244::/48', ...options])).toEndWith(
       0,
     );

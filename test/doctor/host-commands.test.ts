@@ -1,13 +1,11 @@
-import { copyFileSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
-import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
+import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
-import { expectedNodeAnnotations, startCluster } from '../support/kubernetes/cluster.ts';
-import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { startHost } from '../support/network/host.ts';
 import { HA_PAIR_SITE_YAML, storeWith } from '../support/sites.ts';
 
@@ -18,71 +16,11 @@ const STORE = storeWith({
   'subnets/10.244.11.0-24': LEASE,
 });
 
-it("backup, backup list and backup prune accept each other's options, as in 0.1", async () => {
-  const cwd = temporaryFolder({ 'site.yaml': HA_PAIR_SITE_YAML, 'store.json': STORE });
-  const runInFolder = (line: string) => runCliFast(line.split(' '), { cwd });
-  const listBackups = () => readdirSync(path.join(cwd, 'kept'));
-  const backup = 'backup --endpoints file:store.json --backup-dir kept -o json';
-
-  const dry = await runInFolder(`${backup} --dry-run`);
-  expect(dry).toEndWith(0);
-  expect(JSON.parse(dry.stdout)).toMatchObject({ config: true, reservations: 1 });
-  expect(listBackups).toThrow('ENOENT');
-
-  await runInFolder(backup);
-  symlinkSync('nowhere', path.join(cwd, 'kept/2020-01-01T00-00-00.000Z-1.json'));
-  const list = await runInFolder('backup list -f site.yaml --backup-dir kept -o json');
-  expect(list).toEndWith(0, { stderr: '' });
-  expect(JSON.parse(list.stdout)).toMatchObject([{}, { reservations: 1 }]);
-  expect(await runInFolder('backup prune --force --keep 0 --backup-dir kept')).toEndWith(0);
-  // What cannot be read may be anything.
-  expect(listBackups()).toEqual(['2020-01-01T00-00-00.000Z-1.json']);
-});
-
-it('shows the current equivalent of an old command line at a terminal', async () => {
-  const { screen } = await runWithPromptsInProcess(
-    ['backup', 'list', '--force'],
-    temporaryFolder(),
-  );
-
-  expect(screen).toContain('The current equivalent is: flannel-bigip backup list');
-});
-
-it('migrate --etcd-api is rejected, as in 0.1', async () => {
-  expect(await runCliFast(['migrate', '--from', 'v2', '--to', 'v3', '--etcd-api', 'v3'])).toEndWith(
-    64,
-    { stderr: ['--etcd-api cannot be used with migrate'] },
-  );
-});
-
-it('annotate needs no site file, and finds the cluster as kubectl does', async () => {
-  const { api, folder, annotations } = await startCluster(
-    [nodeObject(21), nodeObject(22)],
-    [21, 22],
-  );
-  const home = temporaryFolder();
-  mkdirSync(path.join(home, '.kube'));
-  copyFileSync(api.kubeconfig('annotator'), path.join(home, '.kube/config'));
-  const env = { HOME: home, FLANNELD_ETCD_ENDPOINTS: `file:${folder}/etcd.json` };
-  const annotate = (...words: string[]) => runCliFast(['annotate', ...words], { cwd: home, env });
-  try {
-    expect(await annotate('--check')).toEndWith(2);
-    expect(await annotate('--yes')).toEndWith(0);
-    expect(await annotate('--check')).toEndWith(0);
-    expect(annotations()).toEqual({
-      'node-21': expectedNodeAnnotations(21),
-      'node-22': expectedNodeAnnotations(22),
-    });
-  } finally {
-    await api.stop();
-  }
-});
-
-it("doctor --subnet-env reads flanneld's file elsewhere", async () => {
+it("doctor --subnet-file reads flanneld's file elsewhere", async () => {
   const host = await startHost({ 'site.yaml': HA_PAIR_SITE_YAML, 'store.json': STORE });
   writeFileSync(path.join(host.folder, 'own.env'), 'FLANNEL_SUBNET=10.244.100.1/24\n');
   host.addFlannelInterface('5a:7d:2e:91:0c:0b');
-  const line = 'doctor --endpoints file:store.json -f site.yaml --subnet-env own.env -o json';
+  const line = 'doctor --endpoints file:store.json -f site.yaml --subnet-file own.env -o json';
   const result = await host.run(...line.split(' '));
 
   const { checks } = JSON.parse(result.stdout) as { checks: { id: string; message: string }[] };
@@ -94,7 +32,7 @@ it("doctor --subnet-env reads flanneld's file elsewhere", async () => {
 describe('doctor ping', () => {
   const device = useBigipSimulators();
 
-  it('sends packets to a BIG-IP from this node, with the result of 0.1', async () => {
+  it('sends packets to a BIG-IP from this node', async () => {
     const host = await startHost({ 'site.yaml': HA_PAIR_SITE_YAML, 'store.json': STORE });
     const line = 'doctor ping bigip-1 --count 2 --endpoints file:store.json -f site.yaml -o json';
     host.addFlannelInterface('5a:7d:2e:91:0c:0b');
