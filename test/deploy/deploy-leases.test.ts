@@ -160,6 +160,11 @@ describe('watch in the cluster', () => {
     expect(container?.image).toMatch(new RegExp(`/flannel-bigip:${version}$`));
   });
 
+  it('names the password file only in the variable, which watch and kubectl exec both read', () => {
+    expect(env.map(({ name }) => name)).toContain('BIGIP_PASSWORD_FILE');
+    expect(args.join(' ')).not.toContain('password');
+  });
+
   it('reconciles the routes of the BIG-IP, and writes only to its state volume', async () => {
     const bigip = await device();
     // `watch` warns if a Ready Node waits long for its route, which depends on the speed of this machine.

@@ -357,14 +357,24 @@ function defineCredentialTests(): void {
     ]);
   });
 
-  it("omits the password flag and the Secret with the README's values for Vault", async () => {
+  it('names the password file only in the variable, which watch and kubectl exec both read', async () => {
+    const { containers } = (await render())('Deployment').spec.template.spec;
+    const { args = [], env }: V1Container = containers[0];
+    expect(env).toContainEqual({
+      name: 'BIGIP_PASSWORD_FILE',
+      value: '/etc/flannel-bigip/login/password',
+    });
+    expect(args.join(' ')).not.toContain('password');
+  });
+
+  it("omits the Secret with the README's values for Vault", async () => {
     const values = readExample('extraEnv');
     const find = await render({ ...values, existingSecret: undefined });
 
     const { metadata, spec } = find('Deployment').spec.template;
     expect(metadata.annotations).toMatchObject(values.podAnnotations);
     expect(spec.containers[0].env).toEqual(expect.arrayContaining(values.extraEnv));
-    expect(JSON.stringify(spec)).not.toMatch(/--bigip-password-file|login|secretKeyRef/);
+    expect(JSON.stringify(spec)).not.toMatch(/login|secretKeyRef/);
     expect(JSON.stringify(find('Job'))).not.toMatch(/vault/);
   });
 }

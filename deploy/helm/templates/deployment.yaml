@@ -38,10 +38,6 @@ spec:
           {{- include "flannel-bigip.containerSettings" . | nindent 10 }}
           args:
             - watch
-            {{- if .Values.existingSecret }}
-            # Images before 0.10 do not read BIGIP_PASSWORD_FILE.
-            - --bigip-password-file={{ $passwordFile }}
-            {{- end }}
             - --listen=:9756
             - --log-format=json
             {{- if not (include "flannel-bigip.hasCustomPauseFile" .) }}
@@ -64,7 +60,7 @@ spec:
             - name: BIGIP_USERNAME
               valueFrom:
                 secretKeyRef: { name: {{ quote .Values.existingSecret }}, key: username }
-            # Commands that are run with `kubectl exec` find the password through this variable.
+            # Unlike a flag, this variable also gives the password to commands that are run with `kubectl exec`.
             - { name: BIGIP_PASSWORD_FILE, value: {{ $passwordFile }} }
             {{- end }}
             - { name: XDG_STATE_HOME, value: /var/lib/state }

@@ -32,8 +32,6 @@ spec:
           args:
             - watch
             - --file=/etc/flannel-bigip/site/flannel-bigip.yaml
-            # Images before 0.10 do not read BIGIP_PASSWORD_FILE.
-            - --bigip-password-file=/etc/flannel-bigip/login/password
             - --listen=:9100
             - --log-format=json
             # To pause all writes for a rollback, create this file with `kubectl exec`.
@@ -42,7 +40,7 @@ spec:
             - name: BIGIP_USERNAME
               valueFrom:
                 secretKeyRef: { name: bigip-login, key: username }
-            # Commands that are run with `kubectl exec` find the password through this variable.
+            # Unlike a flag, this variable also gives the password to commands that are run with `kubectl exec`.
             - { name: BIGIP_PASSWORD_FILE, value: /etc/flannel-bigip/login/password }
             - { name: XDG_STATE_HOME, value: /var/lib/state }
           ports:
