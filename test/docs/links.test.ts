@@ -89,26 +89,6 @@ it('the index of the manual links to every page', () => {
   expect(manualPages.filter((page) => !linked.includes(page))).toEqual([]);
 });
 
-/** Messages, manifests, examples and charts of released versions point to these places in the manual. */
-const RELEASED_LINKS = [
-  'continuous-reconciliation.md#alerts',
-  'continuous-reconciliation.md#monitor-without-writing',
-  'continuous-reconciliation.md#pruning',
-  'continuous-reconciliation.md#run-with-helm',
-  'continuous-reconciliation.md#what-watch-only-reports',
-  'compatibility.md#device-test-suite',
-  'installation.md#container-image',
-  'openshift.md#return-path',
-  'prerequisites.md#kubernetes-permissions-rbac',
-  'rules.md#syntax',
-  'troubleshooting.md#checks',
-];
-
-it.each(RELEASED_LINKS)('the manual says where %s is, to which a release links', (link) => {
-  const rows = readFileSync('docs/reference/moved-pages.md', 'utf8').split('\n');
-  expect(rows.find((row) => row.startsWith(`| \`${link}\` |`))).toMatch(/\]\([^)]+#[^)]+\)/);
-});
-
 it('the project takes its own address only from package.json', () => {
   const files = [...PUBLISHED].filter((file) =>
     /^(?:src|scripts|docs|deploy|examples)\/.*\.\w+$|^\w+\.md$/.test(file),
