@@ -35,8 +35,7 @@ export async function rejectUnsupportedCluster(
   if (verdict === null) return observed;
 
   if (verdict.isCertain) {
-    const address = cluster.isFile ? undefined : cluster.address;
-    return { ...observed, nodes: { state: 'failed', at: cluster.at, address, why: verdict.error } };
+    return { ...observed, nodes: { state: 'failed', at: cluster.at, why: verdict.error } };
   }
 
   const { nodes } = observed;

@@ -215,7 +215,7 @@ export class ProviderSet {
         return { state: 'skipped', why: EXCLUDED_PROVIDER.skipped, hasFailed: true };
       // A usage error ends the whole command instead of failing one provider.
       if (error.exit === EXIT.usage && !slot.isOnlyForAdvice) throw error;
-      return { state: 'failed', at: provider.at, address: provider.address, why: error };
+      return { state: 'failed', at: provider.at, why: error };
     }
   }
 

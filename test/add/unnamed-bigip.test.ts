@@ -35,7 +35,7 @@ it('prints a name as it was given', async () => {
 it('keeps the placeholder name in JSON', async () => {
   await store.fill(KEYS);
   const { stdout } = await previewAdd(NEW_MAC, '-o', 'json');
-  expect(JSON.parse(stdout).changes).toMatchObject([{ about: 'BIG-IP', name: 'BIG-IP' }]);
+  expect(JSON.parse(stdout).changes).toMatchObject([{ about: 'BIG-IP' }]);
 });
 
 it.each([

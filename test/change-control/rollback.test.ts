@@ -231,7 +231,7 @@ it('does not report one unit of an HA pair as in sync if its rollback is held ba
   await site.run(oneUnit);
 
   const json = await site.run([...oneUnit, '-o', 'json']);
-  expect(JSON.parse(json.stdout)).toMatchObject({ outcome: 'differs', inSync: false, changes: [] });
+  expect(JSON.parse(json.stdout)).toMatchObject({ outcome: 'differs', changes: [] });
   const { stdout } = await site.run(oneUnit);
   expect(stdout.trimEnd().split('\n').at(-1)).toContain('The rollback is incomplete');
 });

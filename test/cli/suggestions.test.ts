@@ -185,7 +185,8 @@ describe("restore with the start of a run's ID", () => {
     const cwd = temporaryFolder();
     await store.fill(KEYS);
     const removal = await runOnEtcd('remove 10.244.100.0/24 --yes --backup-dir kept -o json', cwd);
-    const { run: id, backup: file } = JSON.parse(removal.stdout);
+    const { run: id, backups } = JSON.parse(removal.stdout);
+    const [file] = backups;
     const text = readFileSync(file, 'utf8');
     rmSync(file);
     for (const [index, newId] of ids.entries())

@@ -75,7 +75,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       changes: [{ action: 'delete', object: LEASE_KEY, after: null, status: 'done' }],
       problems: [
         { rule: 'bigip-lease-removed' },
-        { rule: 'still-declared', place: 'etcd', object: LEASE_KEY, key: LEASE_KEY },
+        { rule: 'still-declared', place: 'etcd', object: LEASE_KEY },
       ],
       backups: [expect.stringContaining('backups')],
     });
@@ -256,7 +256,6 @@ describe.each([
           message: `1 running node has its lease in etcd's ${otherApi} store. Such nodes run ${readers}, which cannot read a network config in the ${api} store.`,
           place: 'etcd',
           object: null,
-          key: null,
           fix: `To configure these nodes, pass --etcd-api ${otherApi}, or set etcd.api: ${otherApi} in the site file.`,
         },
       ],

@@ -58,6 +58,22 @@ afterEach(() => api.stop());
 const startWatch = useWatch();
 
 describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
+  it('reports the podCIDR of the Node in JSON, when the Node is created and deleted', async () => {
+    const site = createSite();
+    const listNodeChanges = async (line: string) => {
+      const { stdout } = await site.run([...line.split(' '), '-o', 'json']);
+      const changes: { place: string }[] = JSON.parse(stdout).changes;
+      return changes.filter(({ place }) => place === 'nodes');
+    };
+    const podCIDR = '10.244.99.0/24';
+
+    expect(await listNodeChanges('diff')).toMatchObject([{ action: 'create', podCIDR: null }]);
+    expect(await listNodeChanges('apply --yes')).toMatchObject([{ action: 'create', podCIDR }]);
+    expect(await listNodeChanges('remove bigip-1 --dry-run')).toMatchObject([
+      { action: 'delete', podCIDR },
+    ]);
+  });
+
   it('gets a Node with a subnet from Kubernetes, and a matching self IP and routes', async () => {
     const site = createSite('    cis: false\n');
     expect(await site.run(['apply', '--yes'])).toEndWith(0);

@@ -122,8 +122,8 @@ describe('node pin-mac on a host without the saved address', () => {
     const result = await pinAfterWait('--dry-run', '-o', 'json');
 
     expect(result).toEndWith(0, { stderr: [`--force --mac ${MAC}`] });
-    expect(JSON.parse(result.stdout).devices).toMatchObject([
-      { action: 'create', movedFrom: '10.1.10.151', macBefore: MAC },
+    expect(JSON.parse(result.stdout).changes).toMatchObject([
+      { action: 'create', movedFrom: '10.1.10.151', replacedMac: MAC },
     ]);
     expect(readPinnedDevices().ipv4).toEqual(DEVICE);
   });
@@ -373,6 +373,17 @@ describe('node pin-mac', () => {
       backups: [],
     });
     expect(host.ip('link')).not.toContain('flannel.1');
+  });
+
+  it('reports in JSON why it cannot create the device, and the fix', async () => {
+    const result = await pin('-o', 'json');
+
+    expect(result).toEndWith(1);
+    expect(JSON.parse(result.stdout)).toMatchObject({
+      outcome: 'refused',
+      places: [{ error: expect.stringMatching(/^Cannot create flannel\.1.*pass --mac/) }],
+      changes: [],
+    });
   });
 
   it('works after an earlier run was killed', async () => {

@@ -6,15 +6,16 @@ import { diffLeaseListings } from '../../src/commands/list/pure/list-changes.ts'
 import { cutoverToJson } from '../../src/commands/migrate/output/cutover.ts';
 import { pinResultsToJson } from '../../src/commands/node/output/pin.ts';
 import { createWatchMetrics } from '../../src/commands/watch/status/metrics.ts';
+import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
 import { type BigIpSimulator, startBigIp } from '../support/bigip/device.ts';
 import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { buildSnapshot, listEtcdLeases, node, PREFIX } from '../unit/snapshots.ts';
 
-/** What each document of release 0.1 had: names of fields by where they are, as that release wrote them. */
+/** The fields that programs read from the last release. For each document, it maps the path of an object to the names of its fields. */
 const RELEASED: Record<string, Record<string, string>> = JSON.parse(
-  readFileSync('test/data/released/0.1/json-fields.json', 'utf8'),
+  readFileSync('test/released/json-fields.json', 'utf8'),
 );
 
 let device: BigIpSimulator;
@@ -38,7 +39,7 @@ async function written(line: string) {
   return JSON.parse(stdout);
 }
 
-/** Every field of a document, as `changes[] kind`. */
+/** Every field of a document, as `changes[] action`. */
 function listFields(value: unknown, parentPath = ''): string[] {
   if (Array.isArray(value)) return value.flatMap((item) => listFields(item, `${parentPath}[]`));
   if (typeof value !== 'object' || value === null) return [];
@@ -69,7 +70,7 @@ it.each([
   ['validate', 'validate bad.json -o json'],
   ['sarif', 'validate bad.json -o sarif'],
   ['service status', 'node service status -o json'],
-])('keeps the JSON fields that %s had in release 0.1: %s', async (name, line) => {
+])('keeps the JSON fields that %s has in the last release: %s', async (name, line) => {
   expectReleased(name, await written(line));
 });
 
@@ -80,7 +81,6 @@ const DEVICE = {
 const PINNED = [
   { do: 'create', device: DEVICE, movedFrom: null },
   { do: 'set-mac', device: DEVICE, from: '5a:7d:2e:91:0c:45' },
-  { do: 'refuse', why: 'no MAC is kept', fix: 'pass --mac' },
 ] as const;
 
 const NODE = {
@@ -114,7 +114,7 @@ it.each([
     'metrics',
     Object.fromEntries(createWatchMetrics().registry.getMetricsAsArray().map(formatMetric)),
   ],
-])('keeps the fields that %s had in release 0.1', (name, document) => {
+])('keeps the fields that %s has in the last release', (name, document) => {
   expectReleased(name, document);
 });
 
@@ -123,60 +123,44 @@ function formatMetric(metric: { readonly name: string; readonly labelNames?: rea
   return [`${metric.name}{${metric.labelNames?.join(',')}}`, null];
 }
 
-it('keeps the values of the JSON fields from release 0.1', async () => {
-  const mac = '00:0c:29:2e:db:2e';
-  const backup = expect.stringContaining(path.join(site.folder, 'state'));
-
+it('reports what apply has written to each system, and the backups', async () => {
   const applied = await written('apply --yes -o json');
 
+  const done = { status: 'done', error: null };
   expect(applied).toMatchObject({
-    inSync: false,
-    store: `file ${site.folder}/store.json`,
-    prefix: PREFIX,
-    backup,
-    changes: expect.arrayContaining([
-      expect.objectContaining({
-        kind: 'lease',
-        key: `${PREFIX}/subnets/10.244.100.0-24`,
-        name: 'bigip-1',
-        fields: [{ field: 'BackendData.VtepMAC', before: '00:0c:29:2e:db:99', after: mac }],
-      }),
-    ]),
-    bigips: [
-      {
-        name: 'bigip-1',
-        url: device.url,
-        steps: [
-          { target: 'profile', path: '/Common/fl-vxlan', name: 'fl-vxlan', status: 'done' },
-          { target: 'tunnel', fields: [{ field: 'key', before: null, after: 1 }, {}, {}] },
-          { target: 'self-ip', action: 'create' },
-        ],
-        problems: [],
-        recreate: null,
-        unsavedSince: null,
-        saved: true,
-        backup: null,
-      },
+    outcome: 'applied',
+    places: [
+      { name: 'etcd', at: `file ${site.folder}/store.json, prefix ${PREFIX}` },
+      { name: 'bigip-1', at: device.url },
+      { name: 'nodes', at: `Kubernetes at ${cluster.url}` },
     ],
-    nodes: {
-      server: cluster.url,
-      backup: null,
-      nodes: [
-        {
-          name: 'node-151',
-          publicIP: '10.1.10.151',
-          lease: '10.244.23.0-24',
-          macNow: null,
-          macWanted: '5a:7d:2e:91:0c:44',
-          status: 'done',
-        },
-        { name: 'node-152' },
-      ],
-      problems: [{ rule: 'node-without-lease', node: 'node-153', key: null }],
-    },
+    changes: [
+      { ...done, place: 'bigip-1', target: 'profile', object: '/Common/fl-vxlan' },
+      { ...done, place: 'bigip-1', target: 'tunnel', before: null, after: { key: 1 } },
+      { ...done, place: 'bigip-1', target: 'self-ip', action: 'create' },
+      { ...done, place: 'bigip-1', target: 'saved-config' },
+      {
+        ...done,
+        place: 'etcd',
+        object: `${PREFIX}/subnets/10.244.100.0-24`,
+        about: 'bigip-1',
+        before: { BackendData: { VtepMAC: '00:0c:29:2e:db:99' } },
+        after: { BackendData: { VtepMAC: '00:0c:29:2e:db:2e' } },
+      },
+      {
+        ...done,
+        place: 'nodes',
+        object: 'node-151',
+        before: null,
+        after: { [BACKEND_DATA]: '{"VtepMAC":"5a:7d:2e:91:0c:44"}', [PUBLIC_IP]: '10.1.10.151' },
+      },
+      { ...done, place: 'nodes', object: 'node-152' },
+    ],
+    problems: [{ rule: 'node-without-lease', place: 'nodes', object: 'node-153' }],
+    backups: [/Z-bigip-1\.json$/, /Z-\d+\.json$/, /Z-nodes\.json$/].map((name) =>
+      expect.stringMatching(name),
+    ),
   });
-  expect((await written('diff -o json')).nodes.nodes).toMatchObject([
-    { name: 'node-151', macNow: '5a:7d:2e:91:0c:44', changes: [], status: 'right' },
-    { name: 'node-152', status: 'right' },
-  ]);
+  for (const file of applied.backups) expect(file).toContain(path.join(site.folder, 'state'));
+  expect((await written('diff -o json')).changes).toEqual([]);
 });

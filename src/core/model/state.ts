@@ -37,12 +37,7 @@ export type ReadResult<T> =
       readonly isFromEvent?: true;
     }
   /** The system was unreachable, denied access, or requires credentials. */
-  | {
-      readonly state: 'failed';
-      readonly at: string;
-      readonly address?: string | undefined;
-      readonly why: CliError;
-    }
+  | { readonly state: 'failed'; readonly at: string; readonly why: CliError }
   /** `watch` has started its first read, which has neither succeeded nor failed yet. */
   | { readonly state: 'pending'; readonly why: string }
   /** The site file does not configure access to the system, or the user excluded it. */
@@ -305,7 +300,7 @@ export interface Provider<T = unknown> {
    * Backups store this text and `restore` compares it, so its format must not change.
    */
   readonly at: string;
-  /** The system's address without details such as the etcd prefix, as the JSON output of release 0.1 had it. The default is `at`. */
+  /** The URL of the Kubernetes API server, which saved plans store to identify the cluster. Absent for other systems. */
   readonly address?: string;
   /** Names the system in progress messages. The default is `at`. */
   readonly label?: string;

@@ -50,7 +50,7 @@ function formatPingLine(ping: SentPing, style: Style): string {
   );
 }
 
-/** Builds the output of `doctor ping -o json`. For compatibility with release 0.1, pods are also listed under `bigips`. */
+/** Builds the output of `doctor ping -o json`. `bigips` lists all destinations, including pods. */
 export function pingReportToJson(
   destinations: readonly PingedAddress[],
   checks: readonly Check[],
@@ -62,7 +62,6 @@ export function pingReportToJson(
       ...ping,
       mean: ping.mean ?? null,
       lost: locateLoss(ping, pings),
-      moved: ping.moved && { ...ping.moved, sendFailures: ping.moved.unsent },
     })),
   }));
   return {

@@ -3,7 +3,6 @@ import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import type { FamilyName, PinStep, VxlanDevice } from '../../../core/plan/host/pinned-device.ts';
 import { DEFAULT_STATE_FOLDER } from '../../../core/plan/host/systemd-units.ts';
-import { buildLegacyPinFields } from '../../../io/output/plan/legacy-json.ts';
 import { escapeUnprintable } from '../../../io/output/terminal/style.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 
@@ -98,14 +97,17 @@ export function pinResultsToJson(
   stateFile: string,
   isDryRun: boolean,
 ): unknown {
-  const rejection = results.map(({ step }) => step).find((step) => step.do === 'refuse');
-  const changes = rejection
+  const errors = results.flatMap(({ step }) =>
+    step.do === 'refuse' ? `${step.why} ${step.fix}` : [],
+  );
+  const isRejected = errors.length > 0;
+  const changes = isRejected
     ? []
     : results.flatMap((result) => pinResultToJsonChanges(result, stateFile));
   return {
-    outcome: rejection ? 'refused' : getJsonOutcome(changes.length, isDryRun),
+    outcome: isRejected ? 'refused' : getJsonOutcome(changes.length, isDryRun),
     site: null,
-    places: [{ name: 'host', at: 'this host', error: rejection?.why ?? null }],
+    places: [{ name: 'host', at: 'this host', error: isRejected ? errors.join('\n') : null }],
     changes: changes.map((change) => ({
       place: 'host',
       about: null,
@@ -116,8 +118,9 @@ export function pinResultsToJson(
     })),
     problems: listPinWarnings(results).map((warning) => ({ place: 'host', fix: null, ...warning })),
     dangers: [],
+    reach: [],
     backups: [],
-    ...buildLegacyPinFields(results, stateFile, isDryRun),
+    run: null,
   };
 }
 
@@ -130,8 +133,12 @@ function pinResultToJsonChanges({ name, step }: PinResult, stateFile: string): o
   switch (step.do) {
     case 'remember':
       return [{ action: 'update', object: stateFile, before: null, after: step.device }];
-    case 'create':
-      return [{ action: 'create', object: name, before: null, after: step.device }];
+    case 'create': {
+      const { device, movedFrom, replacedMac = null } = step;
+      return [
+        { action: 'create', object: name, before: null, after: device, movedFrom, replacedMac },
+      ];
+    }
     case 'set-mac': {
       const before = { ...step.device, mac: step.from };
       return [{ action: 'update', object: name, before, after: step.device }];

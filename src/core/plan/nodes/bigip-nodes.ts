@@ -226,6 +226,9 @@ function hasDesiredSubnet({ ipv4 }: TunnelBigIp, node: KubeNode): boolean {
   return subnet !== null && sameSubnet(subnet, ipv4.subnet);
 }
 
+/** What a plan shows as the podCIDR of a Node that has none. */
+const NO_POD_CIDR = 'none';
+
 /**
  * Builds the change that deletes a BIG-IP's placeholder Node. The annotations are not removed first, because flanneld needs them
  * to delete its route to the BIG-IP.
@@ -240,9 +243,15 @@ export function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange
     action: 'delete',
     about: bigipName,
     before: Object.fromEntries(flannelAnnotations),
-    fields: [{ field: 'podCIDR', before: podCIDR ?? 'none', after: undefined }],
+    fields: [{ field: 'podCIDR', before: podCIDR ?? NO_POD_CIDR, after: undefined }],
     object: name,
   };
+}
+
+/** Returns the podCIDR of the Node that a change deletes, or null if the Node has none. */
+export function getDeletedPodCidr({ fields }: NodeChange): string | null {
+  const podCIDR = fields.find(({ field }) => field === 'podCIDR')?.before;
+  return typeof podCIDR === 'string' && podCIDR !== NO_POD_CIDR ? podCIDR : null;
 }
 
 function buildNodeCreation(bigip: TunnelBigIp, mac: string, config: NetworkConfig): NodeChange {

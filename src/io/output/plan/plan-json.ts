@@ -1,4 +1,4 @@
-import { maskConfigSecrets } from '../../../core/flannel/compare-config.ts';
+import { isSecretConfigKey, maskConfigSecrets } from '../../../core/flannel/compare-config.ts';
 import type { BackupFileRef } from '../../../core/model/backup.ts';
 import type { Change, Plan, ReachabilityCount } from '../../../core/model/change.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
@@ -8,11 +8,8 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../../../core/model/state.ts';
-import {
-  buildLegacyChangeFields,
-  buildLegacyFindingFields,
-  buildLegacyReportFields,
-} from './legacy-json.ts';
+import { TTL_REMOVED_FIELD } from '../../../core/plan/etcd/key-changes.ts';
+import { getDeletedPodCidr } from '../../../core/plan/nodes/bigip-nodes.ts';
 
 type Outcome =
   'in-sync' | 'differs' | 'applied' | 'dry-run' | 'declined' | 'refused' | 'partial' | 'failed';
@@ -62,14 +59,12 @@ export function runReportToJson({
       object: object ?? null,
       message,
       fix: fix ?? null,
-      ...buildLegacyFindingFields(object),
     })),
     dangers: listRiskMessages(plan.risks),
     reach: (plan.reach ?? []).map(reachabilityToJson),
     backups: backups.map(({ file }) => file),
     run,
     ...(complete !== undefined && { complete }),
-    ...buildLegacyReportFields({ outcome, observed, plan, writeResults, backups }),
   };
 }
 
@@ -96,6 +91,23 @@ function changeToJson(change: Change, result: WriteResult | undefined) {
     ttl,
     status: result?.status ?? 'pending',
     error: result?.error === undefined ? null : formatErrorWithFix(result.error),
-    ...buildLegacyChangeFields(change, result),
+    ...buildKindSpecificFields(change, result),
   };
+}
+
+/** Builds the JSON fields for the facts about a change that `before` and `after` do not show. */
+function buildKindSpecificFields(change: Change, result: WriteResult | undefined): object {
+  switch (change.kind) {
+    case 'config':
+      return { changesSecret: change.fields.some(({ field }) => isSecretConfigKey(field)) };
+    case 'lease':
+      return { removesTtl: change.fields.some(({ field }) => field === TTL_REMOVED_FIELD.field) };
+    case 'device':
+      return { target: change.target };
+    case 'node':
+      if (change.action === 'create') return { podCIDR: result?.podCIDR ?? change.podCIDR ?? null };
+      return change.action === 'delete' ? { podCIDR: getDeletedPodCidr(change) } : {};
+    case 'host':
+      return {};
+  }
 }

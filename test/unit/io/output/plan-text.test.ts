@@ -282,6 +282,28 @@ describe('secrets', () => {
 });
 
 describe('the JSON of a plan', () => {
+  it.each([true, false])('says whether a lease loses its TTL: %s', (expires) => {
+    const value = RESERVATION.replace('db:2e', 'db:99');
+    const lease = { ...bigipReservation, value, expires, ttl: expires ? 9 : null };
+    const plan = planSite(site, buildSnapshot({ leases: [lease] }));
+
+    expect(jsonOf(plan).changes).toMatchObject([{ ttl: null, removesTtl: expires }]);
+  });
+
+  it.each([
+    ['new', true],
+    ['old', false],
+  ])('says whether a masked secret changes: from old to %s', (key, changesSecret) => {
+    const withKey = (psk: string) => ({
+      ...NETWORK,
+      Backend: { Type: 'ipsec', PSK: psk.repeat(32) },
+    });
+    const snapshot = buildSnapshot({ config: { ...withKey('old'), SubnetMin: '10.244.11.0' } });
+    const plan = planSite(buildSite({ network: withKey(key), bigips: [] }), snapshot);
+
+    expect(jsonOf(plan).changes).toMatchObject([{ action: 'update', changesSecret }]);
+  });
+
   it('has every field of a change and of a problem, null where there is none', () => {
     const lease = {
       ...bigipReservation,
