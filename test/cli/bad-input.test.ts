@@ -56,8 +56,8 @@ const HUGE: Readonly<Record<string, readonly [text: string, finding: string]>> =
     `1:40: error: flannel rejects this config. SubnetLen must be a 64-bit integer, not ${'1'.repeat(37)}...`,
   ],
   'nul.yaml': [
-    '\0'.repeat(100_000),
-    '1:1: error: YAML does not allow the control character U+0000',
+    `a: ${'\0'.repeat(100_000)}`,
+    '1:4: error: YAML does not allow the control character U+0000',
   ],
 };
 

@@ -1,13 +1,13 @@
 /**
- * Reads text that users supply. It may come from a file, a pipe or standard input, in UTF-8 or UTF-16, with any
- * line endings.
+ * Reads text that users supply. It may come from a file, a pipe or standard input, with any line endings. It is UTF-8,
+ * unless its byte order mark (BOM) says UTF-16, as in the files that Windows PowerShell writes.
  */
 
-import { isUtf8 } from 'node:buffer';
 import { constants, createReadStream, openSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { Socket } from 'node:net';
 import path from 'node:path';
 import type { Readable } from 'node:stream';
+import { getBOMEncoding, legacyHookDecode, TextDecoder } from '@exodus/bytes/encoding-lite.js';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { MAX_CONFIG_MIB } from '../../util/syntax/ast.ts';
 import { BUN_VERSION } from './runtime.ts';
@@ -17,10 +17,7 @@ interface FileExpectations {
   /** The kind of file as it appears in error messages, e.g. `a config file`. */
   readonly what: string;
   readonly maxBytes: number;
-  /**
-   * True to keep CRLF line endings and the byte order mark (BOM), so that validation can report a BOM, which flannel rejects. Text
-   * that is decoded from UTF-16 then always starts with a BOM.
-   */
+  /** True to keep CRLF line endings and the BOM, so that validation can report a BOM, which flannel rejects. */
   readonly isVerbatim?: boolean;
 }
 
@@ -127,21 +124,21 @@ export function readFileText(file: string, cwd: string, expected = CONFIG_FILE):
   return decodeFileText(bytes, file, expected);
 }
 
-/** Thrown for a file that is neither UTF-8 nor UTF-16. */
+/** Thrown for a file that is neither UTF-8 nor UTF-16 with a BOM. */
 export class NotTextError extends CliError {
   /** A best-effort decoding of the file, with invalid bytes replaced. */
   readonly legible: string;
 
   constructor(name: string, bytes: Buffer) {
-    // The file may be damaged UTF-16, which has a zero byte next to each ASCII character. Remove those bytes to make it readable.
-    const legible = bytes.toString('utf8').replaceAll('\0', '');
-    const line = legible.slice(0, legible.indexOf('\ufffd')).split('\n').length;
+    const text = legacyHookDecode(bytes);
+    const line = text.slice(0, text.search(/[\0\ufffd]/)).split('\n').length;
     const detail = `line ${line} contains an invalid byte`;
     super(`${name} is not UTF-8 text: ${detail}.`, {
       exit: EXIT.invalid,
       fix: 'Save the file as UTF-8.',
     });
-    this.legible = legible;
+    // UTF-16 without a BOM has a zero byte next to each ASCII character.
+    this.legible = text.replaceAll('\0', '');
   }
 }
 
@@ -166,27 +163,23 @@ export function decodeFileText(
   { isVerbatim = false }: Pick<FileExpectations, 'isVerbatim'> = {},
 ): string {
   const text = decodeUnicode(bytes);
-  if (text === null) throw new NotTextError(name, bytes);
+  // UTF-32, and UTF-16 without a BOM, can decode without an error. A zero then appears among the first two characters.
+  if (text === null || text.slice(0, 2).includes('\0')) throw new NotTextError(name, bytes);
 
   // Convert CR-only line endings even in verbatim mode. Replacing one character with another preserves all offsets.
   const withLineFeeds = text.includes('\n') ? text : text.replaceAll('\r', '\n');
   return isVerbatim ? withLineFeeds : withLineFeeds.replace(/^\ufeff/, '').replaceAll('\r\n', '\n');
 }
 
-/** Decodes UTF-8 or UTF-16. Returns null for any other encoding, since those cannot be identified reliably. */
+/** Returns the text with its BOM, or null if a byte is invalid. `legacyHookDecode` would silently replace such a byte. */
 function decodeUnicode(bytes: Buffer): string | null {
-  const [firstByte, secondByte] = bytes;
-  // Detect UTF-16 by its byte order mark. Without one, rely on the first character being Latin, so that one of its two bytes is
-  // zero.
-  const isLittleEndian =
-    (firstByte === 0xff && secondByte === 0xfe) || (firstByte !== 0 && secondByte === 0);
-  const isBigEndian =
-    (firstByte === 0xfe && secondByte === 0xff) || (firstByte === 0 && secondByte !== 0);
-  if (bytes.length % 2 === 0 && (isLittleEndian || isBigEndian)) {
-    const littleEndianBytes = isBigEndian ? Buffer.from(bytes).swap16() : bytes;
-    return littleEndianBytes.toString('utf16le').replace(/^\ufeff?/, '\ufeff');
+  const encoding = getBOMEncoding(bytes) ?? 'utf-8';
+  try {
+    return new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch (error) {
+    if (error instanceof TypeError) return null;
+    throw error;
   }
-  return isUtf8(bytes) ? bytes.toString('utf8') : null;
 }
 
 const REASON_BY_ERROR_CODE: Readonly<Record<string, string>> = {

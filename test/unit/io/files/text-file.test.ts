@@ -25,8 +25,6 @@ it.each([
   ['UTF-8 with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
   ['UTF-16, little endian', little(`\ufeff${TEXT}`)],
   ['UTF-16, big endian', big(`\ufeff${TEXT}`)],
-  ['UTF-16, little endian, without a mark', little(TEXT)],
-  ['UTF-16, big endian, without a mark', big(TEXT)],
   ['lines that end with CR LF', Buffer.from(TEXT.replaceAll('\n', '\r\n'))],
   ['lines that end with CR', Buffer.from(TEXT.replaceAll('\n', '\r'))],
 ])('a file is read as the text that was saved: %s', async (_, bytes) => {
@@ -37,9 +35,22 @@ it.each([
 
 it.each([
   ['UTF-8', Buffer.from('a\r\n'), 'a\r\n'],
-  ['UTF-16 without a mark', little('a\r\n'), '\ufeffa\r\n'],
+  ['UTF-8 with a mark', Buffer.from('\ufeffa\r\n'), '\ufeffa\r\n'],
+  ['UTF-16', little('\ufeffa\r\n'), '\ufeffa\r\n'],
 ])('a verbatim config retains its line endings and byte-order mark: %s', (_, bytes, text) => {
   expect(readFileText('file', folderWith(bytes), VERBATIM_CONFIG_FILE)).toBe(text);
+});
+
+it.each([
+  ['UTF-8', Buffer.from('# Z\ufffdrich\n')],
+  ['UTF-16', little('\ufeff# Z\ufffdrich\n')],
+])('a file may contain the replacement character: %s', (_, bytes) => {
+  expect(readFileText('file', folderWith(bytes))).toBe('# Z\ufffdrich\n');
+});
+
+it('a certificate file may end with a zero byte', () => {
+  const text = '-----END CERTIFICATE-----\n\0';
+  expect(readFileText('file', folderWith(text))).toBe(text);
 });
 
 it.each([
@@ -48,7 +59,10 @@ it.each([
     Buffer.from('a: 1\nb: Zürich\n', 'latin1'),
     'line 2 contains an invalid byte',
   ],
-  ['half a character', little('\ufeffab').subarray(0, 5), 'line 1 contains an invalid byte'],
+  ['half a character', little('\ufeffa\nb').subarray(0, 7), 'line 2 contains an invalid byte'],
+  ['UTF-16, little endian, without a mark', little('a\nb\n'), 'line 1 contains an invalid byte'],
+  ['UTF-16, big endian, without a mark', big('a\nb\n'), 'line 1 contains an invalid byte'],
+  ['UTF-32', Buffer.from('fffe000061000000', 'hex'), 'line 1 contains an invalid byte'],
 ])('a file in another encoding is rejected with the line number: %s', (_, bytes, reason) => {
   expect(() => readFileText('file', folderWith(bytes))).toThrow(
     `file is not UTF-8 text: ${reason}`,
