@@ -25,10 +25,10 @@ export function runScenario(scenario, build, location) {
 }
 
 async function recordCommand(step, build, site, normalize) {
-  const filesBefore = readStoredFiles(site.folder);
+  const filesBefore = await readStoredFiles(site.folder);
   const { status, stdout, stderr, missedLine } = await runCommand(step, build, site);
   const writes = await site.takeWrites();
-  const changedFiles = describeChangedFiles(filesBefore, readStoredFiles(site.folder));
+  const changedFiles = describeChangedFiles(filesBefore, await readStoredFiles(site.folder));
 
   const aspects = {
     'exit status': `${status}\n`,

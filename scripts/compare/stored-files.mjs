@@ -2,24 +2,25 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { parseTar } from 'nanotar';
+import { unpackTar } from 'modern-tar';
 
 /** Maps the relative path of each file below a folder to its permissions and contents. */
-export function readStoredFiles(folder) {
+export async function readStoredFiles(folder) {
   const files = new Map();
   for (const name of readdirSync(folder, { recursive: true }).toSorted()) {
     const file = path.join(folder, name);
     const stats = statSync(file);
     if (!stats.isFile()) continue;
-    files.set(name, `mode ${(stats.mode & 0o777).toString(8)}\n${readAsText(file)}`);
+    files.set(name, `mode ${(stats.mode & 0o777).toString(8)}\n${await readAsText(file)}`);
   }
   return files;
 }
 
-function readAsText(file) {
+async function readAsText(file) {
   if (!file.endsWith('.tar.gz')) return readFileSync(file, 'utf8');
-  return parseTar(gunzipSync(readFileSync(file)))
-    .map(({ name, text }) => `--> ${name}\n${text}\n`)
+  const entries = await unpackTar(gunzipSync(readFileSync(file)));
+  return entries
+    .map(({ header, data }) => `--> ${header.name}\n${new TextDecoder().decode(data)}\n`)
     .join('');
 }
 

@@ -1,7 +1,8 @@
-import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { packTar } from 'modern-tar';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { readSupportBundle } from '../../../src/commands/doctor/files/support-bundle.ts';
 import { describeConfigLimit } from '../../../src/core/flannel/exceeded-limits.ts';
@@ -22,7 +23,11 @@ it('an oversized support bundle is reported with the size limit', async () => {
   const file = path.join(folder, 'big.tar.gz');
   const limit = 'big.tar.gz is larger than 512 MiB, which is the size limit for a support bundle.';
 
-  writeFileSync(file, Buffer.concat(Array(513).fill(gzipSync(Buffer.alloc(MIB)))));
+  const emptyTar = await packTar([{ header: { name: 'report.txt', size: 0 } }]);
+  const header = Buffer.from(emptyTar.subarray(0, 512));
+  header.write((513 * MIB).toString(8).padStart(11, '0'), 124);
+  writeFileSync(file, gzipSync(header));
+  appendFileSync(file, Buffer.concat(Array(513).fill(gzipSync(Buffer.alloc(MIB)))));
   await expect(readSupportBundle('big.tar.gz', folder)).rejects.toThrow(
     `The unpacked content of ${limit}`,
   );

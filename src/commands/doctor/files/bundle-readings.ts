@@ -7,14 +7,15 @@ import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import path from 'node:path';
 import { pipeline, Readable } from 'node:stream';
+import { ReadableStream, WritableStream } from 'node:stream/web';
 import { createGunzip } from 'node:zlib';
+import { createTarDecoder } from 'modern-tar';
 import { nameCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { oversizedJsonError, rejectOversizedJson } from '../../../io/files/stored-json.ts';
 import { decodeFileText, FileTooLargeError, NotTextError } from '../../../io/files/text-file.ts';
 import { MIB } from '../../../util/input-limits.ts';
 import { JsonStreamCheck } from '../../../util/json-stream-limits.ts';
-import { extractTarFile, MissingTarEntryError } from './tar-stream.ts';
 
 /** The file in a support bundle that holds the observed state. `doctor --from` reruns its checks on this file. */
 export const READINGS_FILE = 'readings.json';
@@ -24,6 +25,9 @@ const BUNDLE_FILE = { what: 'a support bundle', maxBytes: 512 * MIB };
 
 /** A pipe cannot be read twice, so its content is held in memory. */
 const PIPED_BUNDLE = { what: 'a support bundle from a pipe', maxBytes: 128 * MIB };
+
+/** The size limit for everything in an archive but its files. Parsed tar headers take far more memory than their size. */
+const MAX_TAR_OVERHEAD_MIB = 4;
 
 /** A gzip file starts with these two bytes (RFC 1952). */
 const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
@@ -88,17 +92,51 @@ async function openBundle(file: string, cwd: string): Promise<BundleSource> {
   return { isArchive: startsLikeGzip(firstBytes), open: () => createReadStream(absolutePath) };
 }
 
-function startsLikeGzip(chunks: readonly Buffer[]): boolean {
+function startsLikeGzip(chunks: readonly Uint8Array[]): boolean {
   return Buffer.concat(chunks, GZIP_MAGIC.length).equals(GZIP_MAGIC);
 }
 
-function streamReadings(source: BundleSource, file: string): AsyncIterable<Buffer> {
+function streamReadings(source: BundleSource, file: string): AsyncIterable<Uint8Array> {
   if (!source.isArchive) return limitSize(source.open(), file, BUNDLE_FILE);
   // `pipeline` passes every error on to its last stream, whose reader then gets it.
   const gunzip = createGunzip({ chunkSize: UNPACKED_CHUNK_SIZE });
   const tar = pipeline(source.open(), gunzip, () => undefined);
   const limitedTar = limitSize(tar, `The unpacked content of ${file}`, BUNDLE_FILE);
-  return extractTarFile(limitedTar, READINGS_FILE);
+  return extractReadings(limitedTar, file);
+}
+
+/** Yields the first `readings.json` in any folder. It reads the whole archive, so that damage after that file is reported too. */
+async function* extractReadings(
+  tar: AsyncIterable<Buffer>,
+  file: string,
+): AsyncGenerator<Uint8Array> {
+  let overheadBytes = 0;
+  async function* limitOverhead(): AsyncGenerator<Buffer> {
+    for await (const chunk of tar) {
+      overheadBytes += chunk.length;
+      if (overheadBytes > MAX_TAR_OVERHEAD_MIB * MIB)
+        throw invalidBundleError(
+          file,
+          `it has more than ${MAX_TAR_OVERHEAD_MIB} MiB of tar headers and padding`,
+        );
+      yield chunk;
+    }
+  }
+
+  let isFound = false;
+  const entries = ReadableStream.from(limitOverhead()).pipeThrough(createTarDecoder());
+  for await (const { header, body } of entries) {
+    overheadBytes -= header.size;
+    const isReadings = header.type === 'file' && path.posix.basename(header.name) === READINGS_FILE;
+    if (isReadings && !isFound) {
+      isFound = true;
+      yield* body;
+    } else {
+      // In modern-tar 0.8.7, `body.cancel()` can detach the body of a later entry, which then never ends.
+      await body.pipeTo(new WritableStream());
+    }
+  }
+  if (!isFound) throw invalidBundleError(file, `it does not contain ${READINGS_FILE}`);
 }
 
 async function* limitSize(
@@ -114,8 +152,8 @@ async function* limitSize(
   }
 }
 
-async function collectChunks(chunks: AsyncIterable<Buffer>): Promise<Buffer[]> {
-  const collected: Buffer[] = [];
+async function collectChunks(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
+  const collected: Uint8Array[] = [];
   for await (const chunk of chunks) collected.push(chunk);
   return collected;
 }
@@ -123,8 +161,6 @@ async function collectChunks(chunks: AsyncIterable<Buffer>): Promise<Buffer[]> {
 function explainReadError(file: string, cause: unknown): CliError {
   if (cause instanceof NotTextError) return invalidBundleError(file, 'it is not text', cause);
   if (cause instanceof CliError) return cause;
-  if (cause instanceof MissingTarEntryError)
-    return invalidBundleError(file, `it does not contain ${READINGS_FILE}`);
   // V8 limits strings to just under 512 MiB.
   if ((cause as NodeJS.ErrnoException).code === 'ERR_STRING_TOO_LONG')
     return new FileTooLargeError(`The unpacked content of ${file}`, BUNDLE_FILE);

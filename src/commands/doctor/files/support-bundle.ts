@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import { createTar } from 'nanotar';
+import { packTar } from 'modern-tar';
 import { CliError, fileAccessError } from '../../../core/model/errors.ts';
 import { writeNewFile } from '../../../io/files/new-file.ts';
 import type { SupportBundleRecord } from '../pure/bundle/bundle.ts';
@@ -19,12 +19,12 @@ export async function writeBundleArchive(
   files: Readonly<Record<string, string>>,
 ): Promise<void> {
   const textByName = { ...files, [READINGS_FILE]: `${JSON.stringify(record, null, 2)}\n` };
-  const mtime = Date.parse(record.takenAt);
-  const entries = Object.entries(textByName).map(([name, data]) => ({
-    name: `doctor/${name}`,
-    data,
+  const mtime = new Date(record.takenAt);
+  const entries = Object.entries(textByName).map(([name, text]) => ({
+    header: { name: `doctor/${name}`, size: Buffer.byteLength(text), mode: 0o600, mtime },
+    body: text,
   }));
-  const tar = createTar(entries, { attrs: { mtime, mode: '600', uid: 0, gid: 0 } });
+  const tar = await packTar(entries);
   try {
     writeNewFile(file, gzipSync(tar), 0o600);
   } catch (cause) {
