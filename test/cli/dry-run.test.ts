@@ -103,7 +103,7 @@ describe('a dry run changes neither etcd nor a file', skipWithoutV2Store(), () =
   });
 });
 
-it.each(['node annotate', 'annotate --self', 'annotate node-21'])(
+it.each(['node annotate', 'annotate --self', 'node annotate --node node-21'])(
   'a dry run of %s does not change the Node',
   async (line) => {
     const cluster = await startCluster([nodeObject(21)], [21]);
