@@ -1,7 +1,5 @@
 // Builds a commit from the Git history, so that a script can run it beside the working tree.
-import { mkdirSync, symlinkSync } from 'node:fs';
-import path from 'node:path';
-import { root } from './root.mjs';
+import { mkdirSync } from 'node:fs';
 import { runProgram } from './run-program.mjs';
 
 /** Returns the full ID of the commit that a hash, tag or branch names, or null if the history has no such commit. */
@@ -13,10 +11,7 @@ export function resolveCommit(revision) {
   );
 }
 
-/**
- * Builds a commit in the new folder `checkout`. The build uses the working tree's libraries, so that a comparison shows only the
- * changes to flannel-bigip.
- */
+/** Builds a commit in the new folder `checkout`, with the libraries of its own lock file, which the working tree may have dropped. */
 export async function buildCommit(commit, checkout) {
   const archive = `${checkout}.tar`;
   await runProgram('git', ['archive', '--output', archive, commit]).catch((cause) => {
@@ -26,6 +21,7 @@ export async function buildCommit(commit, checkout) {
   mkdirSync(checkout);
   await runProgram('tar', ['-xf', archive, '-C', checkout]);
 
-  symlinkSync(path.join(root, 'node_modules'), path.join(checkout, 'node_modules'));
+  const installFlags = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
+  await runProgram('npm', ['ci', '--prefix', checkout, ...installFlags]);
   await runProgram('npm', ['run', '--prefix', checkout, 'build']);
 }
