@@ -7,7 +7,7 @@ import type { OptionTable } from '../io/command-line/define-command.ts';
 import { GLOBAL_OPTIONS } from '../io/command-line/options.ts';
 
 const ON_VALUES = ['true', 't', '1', 'yes', 'y', 'on'];
-const OFF_VALUES = ['false', 'f', '0', 'no', 'n', 'off', 'none', 'never', 'null', ''];
+const OFF_VALUES = ['false', 'f', '0', 'no', 'n', 'off', 'none', 'never', 'null'];
 const KUBECTL_DRY_RUN_VALUES = ['client', 'server'];
 
 const YARGS_SWITCHES: OptionTable = {
@@ -19,7 +19,7 @@ const YARGS_SWITCHES: OptionTable = {
 /**
  * Rewrites the value of each `--switch=VALUE` to `true` or `false`, and returns a warning for each unknown value.
  *
- * @throws CliError (exit 64) if the value of `--dry-run` is unknown
+ * @throws CliError (exit 64) if the value of `--dry-run` is empty or unknown
  */
 export function normalizeSwitches(
   argv: readonly string[],
@@ -60,12 +60,12 @@ function parseSwitchValue(name: string, value: string): boolean | null {
   const word = unquoted.toLowerCase();
   if (ON_VALUES.includes(word)) return true;
   if (OFF_VALUES.includes(word)) return false;
-  if (name !== 'dry-run') return null;
+  if (name !== 'dry-run') return word === '' ? false : null;
 
   if (KUBECTL_DRY_RUN_VALUES.includes(word)) return true;
   throw usageError(
-    `--dry-run has the unknown value "${value}".`,
-    'For a dry run, pass --dry-run without a value.',
+    word === '' ? '--dry-run has an empty value.' : `--dry-run has the unknown value "${value}".`,
+    'For a dry run, pass --dry-run without a value. To make the changes, omit the flag or pass --dry-run=false.',
   );
 }
 

@@ -51,6 +51,7 @@ async function expectWriteOnlyWithoutDryRun(
   const before = structuredClone(await readState());
   expect((await run('--dry-run=client')).code).toBeOneOf([0, 2, 3]);
   expect(await run('--dry-run=clinet')).toEndWith(64);
+  expect(await run('--dry-run=')).toEndWith(64);
   expect(await readState()).toEqual(before);
 
   expect(await run('--dry-run=none')).toEndWith(0);

@@ -6,7 +6,8 @@ import { runInProcess } from '../../support/cli/in-process.ts';
 import { SWITCHES } from '../../support/cli/switches.ts';
 
 const ON = ['true', 't', '1', 'yes', 'y', 'on', 'True', ' ON\r\n', '"true"', "'1'"];
-const OFF = ['false', 'f', '0', 'no', 'n', 'off', 'none', 'never', 'null', '', ' None ', '""'];
+const OFF = ['false', 'f', '0', 'no', 'n', 'off', 'none', 'never', 'null', ' None '];
+const EMPTY = ['', ' ', '""', "''"];
 
 const REQUIRED_ARGUMENTS: Record<string, string> = {
   'doctor trace': ' shop.example.com',
@@ -38,7 +39,10 @@ describe('every switch', () => {
 
   it.each(cases)('follows the rule: %s --%s', async (line, name) => {
     expect(await readSwitch(line, name, 'Yes')).toEqual(['on']);
-    expect(await readSwitch(line, name, '')).toEqual(['off']);
+
+    const empty = readSwitch(line, name, '');
+    if (name === 'dry-run') await expect(empty).rejects.toMatchObject({ exit: 64 });
+    else expect(await empty).toEqual(['off']);
 
     const unknown = readSwitch(line, name, '2');
     if (name === 'dry-run') await expect(unknown).rejects.toMatchObject({ exit: 64 });
@@ -56,6 +60,14 @@ describe('apply', () => {
       expect(await readSwitch(line, 'dry-run', value)).toEqual([state]);
     },
   );
+
+  it.each(EMPTY)('rejects the empty value %j only for --dry-run', async (value) => {
+    expect(await readSwitch(line, 'prune', value)).toEqual(['off']);
+    await expect(readSwitch(line, 'dry-run', value)).rejects.toMatchObject({
+      exit: 64,
+      fix: expect.stringContaining('--dry-run=false'),
+    });
+  });
 
   it.each(['client', 'Server'])('reads %s as on only for --dry-run', async (value) => {
     expect(await readSwitch(line, 'dry-run', value)).toEqual(['on']);
