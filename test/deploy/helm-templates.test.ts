@@ -195,6 +195,12 @@ function defineTemplateTests(): void {
     expect(args.filter((arg) => arg.startsWith('--pause'))).toEqual(['--pause']);
   });
 
+  it('leaves the listen address to extraArgs if they name one', async () => {
+    const find = await render({ extraArgs: ['--listen=0.0.0.0:9756'] });
+    const args: string[] = find('Deployment').spec.template.spec.containers[0].args;
+    expect(args.filter((arg) => arg.startsWith('--listen'))).toEqual(['--listen=0.0.0.0:9756']);
+  });
+
   const FLANNEL_RULES = ['configmaps get', 'daemonsets list'];
   it.each([
     ['pod-cidr', siteWithCni('pod-cidr'), []],

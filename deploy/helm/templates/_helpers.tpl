@@ -89,6 +89,11 @@ app.kubernetes.io/component: watch
 {{- end -}}
 {{- end }}
 
+{{/* Returns an empty string unless extraArgs names a listen address, which then replaces the chart's. */}}
+{{- define "flannel-bigip.hasCustomListenAddress" -}}
+{{- range .Values.extraArgs }}{{ if regexMatch "^--listen(=|$)" . }}true{{ end }}{{ end -}}
+{{- end }}
+
 {{/* Returns an empty string unless extraArgs names a pause file, which then replaces the chart's. */}}
 {{- define "flannel-bigip.hasCustomPauseFile" -}}
 {{- range .Values.extraArgs }}{{ if regexMatch "^--pause(=|$)" . }}true{{ end }}{{ end -}}

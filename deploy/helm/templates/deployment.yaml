@@ -38,7 +38,9 @@ spec:
           {{- include "flannel-bigip.containerSettings" . | nindent 10 }}
           args:
             - watch
+            {{- if not (include "flannel-bigip.hasCustomListenAddress" .) }}
             - --listen=:9756
+            {{- end }}
             - --log-format=json
             {{- if not (include "flannel-bigip.hasCustomPauseFile" .) }}
             - --pause=/etc/flannel-bigip/site/paused-by-helm

@@ -1,6 +1,6 @@
 /** The HTTP server of `watch --listen`. */
 import http from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { renderMetrics, type WatchMetrics } from './metrics.ts';
@@ -13,10 +13,16 @@ interface Readiness {
 
 type HttpResponse = readonly [status: number, body: string, contentType?: string];
 
+/** A socket that listens on all addresses reports an IPv4 address in its IPv4-mapped form. */
+const LOOPBACK_ADDRESS = /^(127\.|::ffff:127\.|::1$)/;
+
+const PAGE_FORBIDDEN =
+  'The status page is served only on loopback. To see it, use kubectl port-forward, or start watch with a host in --listen, such as 0.0.0.0:PORT.\n';
+
 /**
  * Serves the status page at `/`, and `/healthz`, `/readyz` and `/metrics`, until the signal is aborted.
  *
- * @param address `HOST:PORT`, or `:PORT` to listen on every address of this host
+ * @param address `HOST:PORT`, or `:PORT` to listen on every address of this host and serve the status page only on loopback
  * @param renderPage returns the HTML of the status page; `autoReload` is false for `/?paused`
  * @returns the address and port on which the server listens, such as `[::]:9100`
  * @throws CliError with exit status 64 if the address is invalid, or 1 if it cannot be bound
@@ -30,9 +36,13 @@ export async function serveStatusEndpoints(
 ): Promise<string> {
   const { host, port } = parseListenAddress(address);
 
-  const route = async (url: string): Promise<HttpResponse> => {
+  const servePage = (socket: Socket, autoReload: boolean): HttpResponse => {
+    if (host === undefined && !isLoopbackConnection(socket)) return [403, PAGE_FORBIDDEN];
+    return [200, renderPage(autoReload), 'text/html; charset=utf-8'];
+  };
+  const route = async (url: string, socket: Socket): Promise<HttpResponse> => {
     const [path, query] = url.split('?');
-    if (path === '/') return [200, renderPage(query !== 'paused'), 'text/html; charset=utf-8'];
+    if (path === '/') return servePage(socket, query !== 'paused');
     if (path === '/metrics') {
       // Readiness is evaluated for each request, so that the gauge cannot differ from `/readyz`.
       const readiness = getReadiness();
@@ -44,10 +54,12 @@ export async function serveStatusEndpoints(
     if (path === '/readyz') return formatReadiness(getReadiness(), query === 'paused=ok');
     return [404, 'not found\n'];
   };
-  const server = http.createServer(async ({ url = '' }, response) => {
+  const server = http.createServer(async ({ url = '', socket }, response) => {
     // A bug in rendering a response must not stop the service.
-    const [status, body, contentType = 'text/plain; charset=utf-8'] =
-      await route(url).catch(formatInternalError);
+    const [status, body, contentType = 'text/plain; charset=utf-8'] = await route(
+      url,
+      socket,
+    ).catch(formatInternalError);
     response.writeHead(status, { 'content-type': contentType }).end(body);
   });
 
@@ -65,6 +77,11 @@ export async function serveStatusEndpoints(
     server.closeAllConnections();
   });
   return formatBoundAddress(server.address() as AddressInfo);
+}
+
+/** Checks both ends, because a sidecar proxy can forward another pod's request from a loopback address to the pod's IP. */
+function isLoopbackConnection({ localAddress = '', remoteAddress = '' }: Socket): boolean {
+  return LOOPBACK_ADDRESS.test(localAddress) && LOOPBACK_ADDRESS.test(remoteAddress);
 }
 
 function formatBoundAddress({ address, port }: AddressInfo): string {
