@@ -45,7 +45,7 @@ const PROGRAMS = [
   ['iptables', 'iptables', 'lab', 'linux'],
   ['nft', 'nftables', 'lab', 'linux/ping-counters'],
   ['sysctl', 'procps', 'lab'],
-  ['haproxy', 'haproxy', 'lab/probe'],
+  ['haproxy', 'haproxy', 'lab/probe', 'connections', 'release/connection'],
   ['jq', 'jq', 'lab', 'docs/etcdctl-recipes'],
   ['openssl', 'openssl', 'connections'],
   ['man', 'man-db', 'release/'],

@@ -170,7 +170,8 @@ describe('a file endpoint', () => {
 });
 
 describe('auto, where the server supports only HTTP/1.1', () => {
-  it('opens v2, as etcd 2 and some proxies offer nothing else', async () => {
+  it("opens v2 if it has a node's lease", async () => {
+    await createEtcdTestClient(both, 'v2').put('/http-1/subnets/10.244.1.0-24', '{}', 3600);
     await createEtcdTestClient(both, 'v2').put('/http-1/config', CONFIG);
     const proxy = await startProxy(both.endpoints[0] ?? '', {
       pass: ({ data }) =>
@@ -183,14 +184,16 @@ describe('auto, where the server supports only HTTP/1.1', () => {
     expect({ api: store.api, value: snapshot.config?.value }).toEqual({ api: 'v2', value: CONFIG });
   });
 
-  it('opens v2 behind TLS too, where the server refuses HTTP/2', async () => {
+  it('opens v2 of etcd 2 behind TLS, where the server refuses HTTP/2', async () => {
     const certificates = getTestCertificates();
     const { key, cert } = certificates.server;
     const pem = { key: readFileSync(key), cert: readFileSync(cert) };
     const old = https.createServer(pem, ({ url = '' }, response) => {
       const node = { key: '/old/config', value: CONFIG, modifiedIndex: 7, createdIndex: 7 };
       const folder = { action: 'get', node: { key: '/old', dir: true, nodes: [node] } };
-      response.end(url.startsWith('/v2/keys/old?') ? JSON.stringify(folder) : '{}');
+      const version = { etcdserver: '2.3.8', etcdcluster: '2.3.0' };
+      const otherReply = url === '/version' ? version : {};
+      response.end(JSON.stringify(url.startsWith('/v2/keys/old?') ? folder : otherReply));
     });
     const port = await listenOnFreePort(old);
     onTestFinished(() => void old.close());

@@ -87,6 +87,8 @@ export interface KeyStore {
    * @throws StoreError
    */
   removeFolders?(): Promise<void>;
+  /** Returns whether the server of a v2 store reports etcd 2, which has no v3 store. Never throws. */
+  isEtcd2?(): Promise<boolean>;
   /**
    * Calls `onChange` whenever flannel's keys may have changed, until the signal is aborted. Changes can be missed
    * while the connection is down. Never throws.

@@ -23,6 +23,8 @@ export interface EtcdConnection {
    * follows another too closely.
    */
   readonly settle: number;
+  /** True if the command only looks for a v3 store. Once an endpoint lacks the v3 API, each of the others gets one short attempt. */
+  readonly isV3Optional?: boolean;
   readonly tls: TlsFiles;
   readonly credentials: { readonly user: string; readonly password: string } | null;
   /** The absolute path of the file that contains the password, if a file provides it. */

@@ -1,8 +1,13 @@
 import { type Advice, advise } from '../../core/model/advice.ts';
-import { extractHostAndPort, isTlsFailure, TLS_FAILURE_KINDS } from '../../util/net/errors.ts';
+import {
+  extractHostAndPort,
+  isNetworkFailure,
+  isTlsFailure,
+  TLS_FAILURE_KINDS,
+} from '../../util/net/errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
-import { etcdTimeoutError, NoHttp2Error, StoreError } from './errors.ts';
+import { etcdTimeoutError, isTlsFault, StoreError, V3UnavailableError } from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
 
 /** The longest time to wait for one etcd member before failing over to the next. */
@@ -16,11 +21,14 @@ const TIMEOUT_GRACE_MS = 100;
 
 /**
  * Provides failover between the endpoints of one etcd cluster. Each operation starts at the endpoint that responded
- * last, and moves to the next one after a transient failure or a TLS fault. One timeout covers all attempts.
+ * last, and moves to the next one after a transient failure, a TLS fault, or a response that shows no v3 API. One
+ * timeout covers all attempts.
  */
 export class EndpointPool {
   #preferredIndex = 0;
   #hasSucceeded = false;
+  /** The `https://` endpoints that have had a TLS fault or lacked the v3 API, and have not succeeded since. */
+  readonly #faultyHttpsEndpoints = new Set<string>();
 
   constructor(
     readonly connection: EtcdConnection,
@@ -56,22 +64,41 @@ export class EndpointPool {
     const { endpoints, timeout, clock, signal } = this.connection;
     const deadline = clock.monotonicMs() + timeout;
     const allFailures: StoreError[] = [];
+    const triedEndpoints = new Set<string>();
+    const recordAttempt: Operation<T> = (endpoint, ...settings) => {
+      triedEndpoints.add(endpoint);
+      return operation(endpoint, ...settings);
+    };
     for (let isRetry = false; ; isRetry = true) {
-      const round = await this.tryEachEndpoint(operation, deadline, isRetry);
+      const round = await this.tryEachEndpoint(recordAttempt, deadline, isRetry);
       if ('result' in round) return round.result;
 
       allFailures.push(...round.failures);
-      const failureKinds = round.failures
-        .filter(({ transient }) => transient)
-        .map(({ failure }) => failure);
-      const mayRecover = isRetry
-        ? failureKinds.includes('busy')
-        : failureKinds.some((kind) => kind !== 'unreachable');
-      if (!mayRecover || clock.monotonicMs() + RETRY_DELAY_MS >= deadline) {
-        throw summarizeFailures(allFailures, endpoints, this.#hasSucceeded);
+      const isTimeLeft = clock.monotonicMs() + RETRY_DELAY_MS < deadline;
+      if (!this.mayRecover(round.failures, isRetry) || !isTimeLeft) {
+        const tried = endpoints.filter((endpoint) => triedEndpoints.has(endpoint));
+        const skipped = endpoints.filter((endpoint) => !triedEndpoints.has(endpoint));
+        throw addSkippedEndpoints(
+          summarizeFailures(allFailures, tried, this.#hasSucceeded),
+          skipped,
+        );
       }
       await clock.sleep(RETRY_DELAY_MS, signal);
     }
+  }
+
+  /** Returns whether the failures of one round justify another round. */
+  private mayRecover(failures: readonly StoreError[], isRetry: boolean): boolean {
+    const kinds = failures.filter(({ transient }) => transient).map(({ failure }) => failure);
+    if (isRetry) return kinds.includes('busy');
+    if (this.mayBeEtcd2(failures)) return kinds.some((kind) => !isNetworkFailure(kind));
+    return kinds.some((kind) => kind !== 'unreachable');
+  }
+
+  /** Returns whether the cluster may have no v3 store. One silent member of etcd 2 must not delay each command by the whole timeout. */
+  private mayBeEtcd2(failures: readonly StoreError[]): boolean {
+    if (!this.connection.isV3Optional || this.#hasSucceeded) return false;
+    return failures.some((failure) => failure instanceof V3UnavailableError);
   }
 
   private async tryEachEndpoint<T>(
@@ -82,11 +109,15 @@ export class EndpointPool {
     const { endpoints, signal } = this.connection;
     const start = this.#preferredIndex;
     const failures: StoreError[] = [];
-    for (let tried = 0; tried < endpoints.length; tried++) {
+    let untried = [...endpoints.slice(start), ...endpoints.slice(0, start)];
+    while (untried.length > 0) {
       signal?.throwIfAborted();
-      const index = (start + tried) % endpoints.length;
-      const endpoint = endpoints[index] ?? '';
-      const timeoutMs = this.chooseAttemptTimeout(deadline, endpoints.length - tried - 1, isRetry);
+      const [endpoint = '', ...others] = untried;
+      const limitMs = this.mayBeEtcd2(failures) ? FAILOVER_AFTER_MS : Number.POSITIVE_INFINITY;
+      const timeoutMs = Math.min(
+        this.chooseAttemptTimeout(deadline, others.length, isRetry),
+        limitMs,
+      );
       try {
         const attempt = operation(endpoint, timeoutMs, isRetry || failures.length > 0);
         const result = await withTimeout(
@@ -95,15 +126,32 @@ export class EndpointPool {
           endpoint,
           this.connection,
         );
-        this.#preferredIndex = index;
+        this.#preferredIndex = endpoints.indexOf(endpoint);
         this.#hasSucceeded = true;
+        this.#faultyHttpsEndpoints.delete(endpoint);
         return { result };
       } catch (error) {
-        if (!(error instanceof StoreError && allowsFailover(error, endpoint))) throw error;
-        failures.push(await this.refineFailure(error, endpoint, deadline));
+        if (!(error instanceof StoreError && allowsFailover(error))) throw error;
+        const failure = await this.refineFailure(error, endpoint, deadline);
+        failures.push(failure);
+        if (this.isFaultyHttpsEndpoint(endpoint, failure)) this.#faultyHttpsEndpoints.add(endpoint);
       }
+      untried = others.filter((other) => !this.wouldExposePassword(other));
     }
     return { failures };
+  }
+
+  private isFaultyHttpsEndpoint(endpoint: string, error: StoreError): boolean {
+    if (!endpoint.startsWith('https:')) return false;
+    // With a proxy, no probe shows whether a closed connection was a rejected client certificate.
+    const mayHideTlsFault = error.failure === 'closed' && this.connection.proxy !== null;
+    return isTlsFault(error) || mayHideTlsFault || error instanceof V3UnavailableError;
+  }
+
+  /** An `http://` endpoint may replace an `https://` one that is down. A fault in the setup must not cause an unencrypted login. */
+  private wouldExposePassword(endpoint: string): boolean {
+    const hasPassword = this.connection.credentials !== null;
+    return hasPassword && endpoint.startsWith('http:') && this.#faultyHttpsEndpoints.size > 0;
   }
 
   /** Returns the time limit in milliseconds for one attempt. The final attempt may use all of the remaining time. */
@@ -147,10 +195,9 @@ export class EndpointPool {
  */
 type Operation<T> = (endpoint: string, timeoutMs: number, mayHaveRun: boolean) => Promise<T>;
 
-/** Returns whether another endpoint may still succeed. Each member can have its own certificate, and its own TLS proxy. */
-function allowsFailover(error: StoreError, endpoint: string): boolean {
-  const mayBeTlsProxy = error instanceof NoHttp2Error && endpoint.startsWith('https:');
-  return error.transient || isTlsFailure(error.failure) || mayBeTlsProxy;
+/** Returns whether another endpoint may still succeed. Each member can have its own certificate, and its own proxy. */
+function allowsFailover(error: StoreError): boolean {
+  return error.transient || isTlsFailure(error.failure) || error instanceof V3UnavailableError;
 }
 
 /** Ends an attempt on the connection's signal, or after a time limit. Client libraries can exceed their own timeout while connecting. */
@@ -199,6 +246,15 @@ function addDefaultEndpointHint(error: StoreError, defaultEndpointHint: Advice):
 
 function addProxyToMessage(proxy: HttpProxy, error: StoreError): StoreError {
   const message = `${error.message} The connection uses the proxy at ${new URL(proxy.url).host}.`;
+  return new StoreError(error.failure, message, { cause: error, fix: error.fix });
+}
+
+function addSkippedEndpoints(error: StoreError, skippedEndpoints: readonly string[]): StoreError {
+  if (skippedEndpoints.length === 0) return error;
+  const notes = skippedEndpoints.map(
+    (endpoint) => `${endpoint} was not tried, because the password would be sent unencrypted.`,
+  );
+  const message = [error.message, ...notes].join(' ');
   return new StoreError(error.failure, message, { cause: error, fix: error.fix });
 }
 

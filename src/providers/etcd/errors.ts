@@ -5,6 +5,7 @@ import {
   classifyConnectionError,
   describeConnectionFailure,
   extractHostAndPort,
+  isTlsFailure,
   type NetworkFailureKind,
   quoteUnknownFailure,
   TIMEOUT_FAILURE,
@@ -58,11 +59,16 @@ export class V2UnavailableError extends StoreError {
   }
 }
 
-/** The server has no HTTP/2, which the v3 API requires. It may be etcd 2, or a proxy in front of one member. */
-export class NoHttp2Error extends StoreError {
+/** An endpoint does not serve the v3 API. It may be etcd 2, or a proxy that cannot carry gRPC to an etcd whose v3 store is in use. */
+export class V3UnavailableError extends StoreError {
   constructor(message: string, options: CliErrorOptions) {
     super('api-off', message, options);
   }
+}
+
+/** Returns whether TLS caused an error. A rare fault, such as a handshake failure, has no kind of its own, so its text is checked too. */
+export function isTlsFault({ failure, cause }: StoreError): boolean {
+  return isTlsFailure(failure) || /SSL routines|alert|certificate/i.test(String(cause));
 }
 
 function toStoreError(reason: ConnectionFailure, url: string, cause: unknown): StoreError {

@@ -115,9 +115,11 @@ export async function openOtherStore(
 ): Promise<OpenStore | null> {
   if (api === 'file' || connection.transport) return null;
   try {
-    return await readStore(
-      api === 'v2' ? await createV3Store(connection) : await createV2Store(connection),
-    );
+    const pendingStore =
+      api === 'v2'
+        ? createV3Store({ ...connection, isV3Optional: !isRequired })
+        : createV2Store(connection);
+    return await readStore(await pendingStore);
   } catch (error) {
     if (error instanceof CliError && !isRequired) return null;
     throw error;
@@ -192,7 +194,10 @@ function explainOnlyV3Responded(v2Error: StoreError, { endpoints }: EtcdConnecti
 }
 
 async function openBothStores(connection: EtcdConnection): Promise<readonly OpenStore[]> {
-  const pendingStores = [createV2Store(connection), createV3Store(connection)];
+  const pendingStores = [
+    createV2Store(connection),
+    createV3Store({ ...connection, isV3Optional: true }),
+  ];
   const attempts = await Promise.allSettled(
     pendingStores.map(async (store) => readStore(await store)),
   );
@@ -203,18 +208,32 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
     .filter((attempt) => attempt.status === 'rejected')
     .map(({ reason }) => reason as Error);
 
-  // A disabled store can be ignored because it holds no keys. A store that fails for another reason might hold some.
+  // A disabled v2 store can be ignored because it holds no keys. A store that fails for another reason might hold some.
   const failure = errors.findLast(
     (error) => !(error instanceof StoreError && error.failure === 'api-off'),
   );
-  if (failure === undefined && openStores.length > 0) return openStores;
+  const v2Store = openStores.find(({ store }) => store.api === 'v2');
+  const v3Store = openStores.find(({ store }) => store.api === 'v3');
+  if (failure === undefined && (v3Store || (v2Store && (await isKnownToUseV2(v2Store))))) {
+    return openStores;
+  }
 
   for (const { store } of openStores) store.close();
-  if (failure instanceof StoreError && openStores[0]?.store.api === 'v3') {
-    throw explainOnlyV3Responded(failure, connection);
-  }
+  if (failure instanceof StoreError && v3Store) throw explainOnlyV3Responded(failure, connection);
+  if (failure === undefined && v2Store) throw explainUnreadV3Store(errors[0], connection);
   const message = `${errors[0]?.message} The v3 API is not available either, so the server may not be etcd.`;
   throw failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' });
+}
+
+/** Every etcd 3 has a v3 store, which a proxy can hide. Only a node's lease, which has a TTL, shows that flanneld uses v2 instead. */
+async function isKnownToUseV2({ store, snapshot }: OpenStore): Promise<boolean> {
+  return snapshot.leases.some(({ expires }) => expires) || (await store.isEtcd2?.()) === true;
+}
+
+function explainUnreadV3Store(v3Error: Error | undefined, { prefix }: EtcdConnection): StoreError {
+  const message = `Cannot tell which of etcd's stores flannel uses. The v2 store has no node leases under ${formatEtcdPrefix(prefix)}, and the v3 store cannot be read. ${v3Error?.message}`;
+  const fix = advise`For flannel v0.18 or later, use the address of an etcd member, or of a proxy that can carry gRPC, in --endpoints. For flannel up to v0.17, pass --etcd-api v2${ifAvailable('--file', ', or set etcd.api to v2 in the site file')}.`;
+  return new StoreError('api-off', message, { cause: v3Error, fix });
 }
 
 const SELECT_STORE_FIX = advise`Select a store with --etcd-api v2 or --etcd-api v3${ifAvailable('--file', ', or set etcd.api in the site file')}.`;

@@ -14,6 +14,9 @@ export const KEY_NOT_FOUND = 100;
 /** How long a request may be pending before the client checks whether etcd has a leader. */
 const LEADER_CHECK_DELAY_MS = 500;
 
+/** Matches the replies to `/version`. etcd 2.0 sends plain text or `releaseVersion`, and later releases send `etcdserver`. */
+const ETCD_2_VERSION = /^etcd 2\.|"(etcdserver|releaseVersion)":\s*"2\./;
+
 /** An HTTP client for etcd's v2 API. */
 export class V2Client {
   readonly endpoints: EndpointPool;
@@ -87,6 +90,23 @@ export class V2Client {
           statusCode === 200 && (await readBoundedReply(body, MAX_ETCD_REPLY_BYTES)) !== '',
       )
       .catch(() => false);
+  }
+
+  /** Returns whether the endpoint that responded last reports etcd 2. Returns false if the request fails. */
+  async isEtcd2(): Promise<boolean> {
+    const endpoint = this.endpoints.preferred;
+    const { clock, timeout, signal } = this.connection;
+    const options = {
+      dispatcher: this.selectDispatcher(endpoint),
+      headers: this.#headers,
+      signal: AbortSignal.any([clock.timeoutSignal(timeout), ...(signal ? [signal] : [])]),
+    };
+    try {
+      const { body } = await request(`${endpoint}/version`, options);
+      return ETCD_2_VERSION.test(await readBoundedReply(body, MAX_ETCD_REPLY_BYTES));
+    } catch {
+      return false;
+    }
   }
 
   /**

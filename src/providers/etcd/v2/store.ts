@@ -121,6 +121,10 @@ export class V2Store implements KeyStore {
     }
   }
 
+  isEtcd2(): Promise<boolean> {
+    return this.#client.isEtcd2();
+  }
+
   close(): void {
     this.#client.close();
   }

@@ -12,12 +12,12 @@ import {
   etcdSlowError,
   explainEtcdConnectionError,
   MAX_ETCD_REPLY_BYTES,
-  NoHttp2Error,
   noLeaderError,
   notEtcdError,
   StoreError,
   type StoreFailure,
   unknownEtcdConnectionError,
+  V3UnavailableError,
 } from '../errors.ts';
 import { UnexpectedResponseError } from './keys.ts';
 
@@ -44,12 +44,12 @@ const KNOWN_REJECTIONS: readonly [RegExp, StoreFailure, message: string, fix?: s
     'is out of space and rejects writes (NOSPACE alarm).',
     'Compact and defragment etcd, then run `etcdctl alarm disarm`.',
   ],
-  [
-    /UNIMPLEMENTED|unknown service|HTTP status code 40\d|content-type/i,
-    'api-off',
-    'does not serve the v3 API.',
-  ],
 ];
+
+const NO_GRPC_PATTERN = /UNIMPLEMENTED|unknown service|HTTP status code 40\d|content-type/i;
+
+const V3_UNAVAILABLE_FIX =
+  'Check the endpoint address and any proxies in between. For etcd 2, which has only the v2 API, pass --etcd-api v2.';
 
 const NO_LEADER_PATTERN =
   /no leader|leader changed|raft.*(dropped|stopped)|etcdserver: (server stopped|not healthy)/;
@@ -76,6 +76,10 @@ export function explainV3Error(endpoint: string, error: unknown): StoreError {
   const etcdAtHost = `etcd at ${extractHostAndPort(endpoint)}`;
   const [, failure, message, fix] = KNOWN_REJECTIONS.find(([pattern]) => pattern.test(text)) ?? [];
   if (failure) return new StoreError(failure, `${etcdAtHost} ${message}`, { cause: error, fix });
+  if (NO_GRPC_PATTERN.test(text)) {
+    const options = { cause: error, fix: V3_UNAVAILABLE_FIX };
+    return new V3UnavailableError(`${etcdAtHost} does not serve the v3 API.`, options);
+  }
   const isHttp2Rejected =
     /Protocol error/.test(text) || /no application protocol/i.test(normalizeErrorText(text));
   if (isHttp2Rejected) return noHttp2Error(endpoint, error);
@@ -102,7 +106,5 @@ function explainOtherError(endpoint: string, text: string, error: unknown): Stor
 /** Builds the error for a server without HTTP/2: etcd 2, an HTTP/1.1-only proxy, or something other than etcd. */
 function noHttp2Error(endpoint: string, cause: unknown): StoreError {
   const message = `The server at ${extractHostAndPort(endpoint)} does not support HTTP/2, which etcd's v3 API requires.`;
-  const fix =
-    'Check the endpoint address and any proxies in between. For etcd 2, which has only the v2 API, pass --etcd-api v2.';
-  return new NoHttp2Error(message, { cause, fix });
+  return new V3UnavailableError(message, { cause, fix: V3_UNAVAILABLE_FIX });
 }

@@ -5,11 +5,14 @@ import { startBigIp } from '../../bigip/device.ts';
 import { captureStdoutLines, runCli, startCli, temporaryFolder } from '../../cli/process.ts';
 import { unwrap } from '../../cli/remaining-steps.ts';
 import { requireNamespaces, startHost } from '../../network/host.ts';
+import { startProxy, startTunnelProxy } from '../../network/proxy.ts';
 import { DEFAULT_SITE_YAML } from '../../sites.ts';
 import { requireOldEtcd } from '../../vitest/required-programs.ts';
 import { waitUntil } from '../../wait.ts';
 import { type CliRunner, useBigipTarget, useKubernetesTarget } from '../servers.ts';
 import { defineExitTests } from './exit-tests.ts';
+import { defineHttpProxyTests } from './http-proxy-tests.ts';
+import { defineStatusPageTests } from './status-page-tests.ts';
 import {
   CONNECTION_CASES,
   CONNECTS,
@@ -17,23 +20,30 @@ import {
   formatTlsFlags,
   KEY_USAGE,
   NEEDS_CLIENT_CERTIFICATE,
+  PASSWORD_CASES,
   UNTRUSTED,
 } from './table.ts';
 import { defineWizardTests } from './wizard-tests.ts';
 import { certificates, type Form, type Hosts, resolveEndpoints, useServers } from './world.ts';
 
 const ADD = ['add', '--public-ip', '10.1.10.245', '--vtep-mac', '00:0c:29:2e:db:2e', '--yes'];
+const NOT_TRIED = 'was not tried, because the password would be sent unencrypted';
 
 export function defineConnectionTests(form: Form): void {
   describe('connections', requireOldEtcd(), () => {
     const hosts = useServers();
     describe.each(['v2', 'v3'])('list by the %s API', (api) => defineListTests(form, hosts, api));
+    describe.each(['v2', 'v3', 'auto'])('a password with --etcd-api %s', (api) =>
+      definePasswordTests(form, hosts, api),
+    );
     describe('list without --etcd-api', () => defineStoreChoiceTests(form, hosts));
     describe('other commands', () => defineOtherCommandTests(form, hosts));
     describe('other servers', () => defineOtherServerTests(form));
     defineWizardTests(form, hosts);
     defineExitTests(form, hosts);
   });
+  defineHttpProxyTests(form);
+  defineStatusPageTests(form);
 }
 
 /** Runs `node service install` as on a host with systemd. Without `--yes` and a terminal, it stops after its trial. */
@@ -74,18 +84,83 @@ function defineListTests(form: Form, hosts: Hosts, api: string): void {
   });
 }
 
-/** Only the v3 stores have flannel's keys. A proxy with only HTTP/1.1 looks like etcd 2, which has no such store. */
-function defineStoreChoiceTests({ command }: Form, hosts: Hosts): void {
+function definePasswordTests(form: Form, hosts: Hosts, api: string): void {
+  /** Runs `list`, and counts the chunks of data that `http://plain` receives. */
+  async function listWithPassword(
+    endpoints: string,
+    files: ConnectionCase['files'],
+    proxyUrl = '',
+  ) {
+    const counter = { server: 0, client: 0 };
+    const plain = await startProxy(`http://${hosts.plain}`, { counter });
+    onTestFinished(plain.stop);
+    const urls = resolveEndpoints(endpoints, { ...hosts, plain: plain.host });
+    const args = ['list', '--etcd-api', api, '--endpoints', urls, '--user', 'root'];
+    if (proxyUrl) args.push('--use-env-proxy');
+    const env = { ETCDCTL_PASSWORD: 'secret', https_proxy: proxyUrl, HTTPS_PROXY: proxyUrl };
+    const options = { command: form.command, env };
+    const result = await runCli([...args, ...formatTlsFlags(files)], options);
+    return { result, unencryptedChunks: counter.server };
+  }
+
+  for (const row of PASSWORD_CASES) {
+    it(`is not sent unencrypted at ${row.endpoints} with ${row.files}`, async () => {
+      const { result, unencryptedChunks } = await listWithPassword(row.endpoints, row.files);
+      expect(unencryptedChunks).toBe(0);
+
+      const error = chooseResult(row, form, api === 'auto' ? 'v3' : api);
+      if (error === CONNECTS) expect(result).toEndWith(0);
+      else expect(result).toEndWith(1, { stderr: [expect.stringMatching(error), NOT_TRIED] });
+    });
+  }
+
+  it('is not sent unencrypted after etcd rejects the client behind a CONNECT proxy', async () => {
+    const proxy = await startTunnelProxy();
+    onTestFinished(proxy.stop);
+    const endpoints = 'https://tls13,http://plain';
+    const { result, unencryptedChunks } = await listWithPassword(
+      endpoints,
+      'only the CA',
+      proxy.url,
+    );
+    expect(unencryptedChunks).toBe(0);
+    expect(proxy.tunnels).toContain(hosts.tls13);
+    expect(result).toEndWith(1, { stderr: [NOT_TRIED] });
+  });
+
   it.each([
-    ['v3', 'https://withoutAlpn'],
-    ['v3', 'https://http1Only,https://tls13'],
-    ['v2', 'https://http1Only'],
-    ['v2', 'https://http1Only,https://closed'],
-    ['v2', 'https://http1Only,https://expired'],
-  ])('takes the %s store at %s', async (api, endpoints) => {
+    'https://closed,http://plain',
+    'http://plain,https://expired',
+    'http://tls13,http://plain',
+  ])('is sent to the http:// endpoint of %s', async (endpoints) => {
+    expect((await listWithPassword(endpoints, 'only the CA')).result).toEndWith(0);
+  });
+}
+
+/** Only the v3 stores have flannel's keys. */
+function defineStoreChoiceTests({ command }: Form, hosts: Hosts): void {
+  const list = (endpoints: string) => {
     const flags = ['--endpoints', resolveEndpoints(endpoints, hosts)];
-    const args = ['list', ...flags, ...formatTlsFlags('an EC certificate')];
-    expect(await runCli(args, { command })).toEndWith(0, { stdout: [`etcd ${api} at`] });
+    return runCli(['list', ...flags, ...formatTlsFlags('an EC certificate')], { command });
+  };
+
+  it.each([
+    'https://withoutAlpn',
+    'https://http1Only,https://tls13',
+    'https://haproxy,https://closed,https://tls13',
+    'http://plainHaproxy,http://plain',
+  ])('takes the v3 store at %s', async (endpoints) => {
+    expect(await list(endpoints)).toEndWith(0, { stdout: ['etcd v3 at'] });
+  });
+
+  it.each([
+    'https://haproxy',
+    'http://plainHaproxy',
+    'https://http1Only',
+    'https://http1Only,https://closed',
+    'https://http1Only,https://expired',
+  ])('does not take the empty v2 store at %s', async (endpoints) => {
+    expect(await list(endpoints)).toEndWith(1, { stderr: /Cannot tell which.*--etcd-api v2/s });
   });
 }
 

@@ -10,6 +10,7 @@ export const KEY_USAGE = /digitalSignature.*new certificate.*npm build/;
 const REJECTED_CLIENT = /requires a client certificate.*etcd rejected \S+strange-client\.pem/;
 const NEEDS_TLS = /the server requires TLS\..* Use https:/;
 const NO_HTTP2 = /does not support HTTP\/2/;
+const NO_GRPC = /does not serve the v3 API.*prox(y|ies)/;
 
 /** The error that a command prints, or `CONNECTS`. */
 type Result = RegExp | typeof CONNECTS;
@@ -70,6 +71,7 @@ const PROXIES = [
   row('https://withoutAlpn', 'only the CA', CONNECTS),
   row('https://http1WithoutAlpn', 'only the CA', /is not etcd/, { withV3: NO_HTTP2 }),
   row('https://http1Only', 'only the CA', CONNECTS, { withV3: NO_HTTP2 }),
+  row('https://haproxy', 'only the CA', CONNECTS, { withV3: NO_GRPC }),
   row('https://openSsl13', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
   // This alert has other causes than a missing client certificate too.
   row('https://openSsl12', 'only the CA', /failed with ".*handshake.failure/i),
@@ -85,6 +87,9 @@ const FAILOVER = [
   row('https://tls13,https://withoutClientAuth', 'only the CA', CONNECTS),
   row('https://expired,https://tls13', 'an EC certificate', CONNECTS),
   row('https://http1Only,https://tls13', 'an EC certificate', CONNECTS),
+  row('https://haproxy,https://tls13', 'an EC certificate', CONNECTS),
+  row('http://plainHaproxy,http://plain', 'no files', CONNECTS),
+  row('https://tls13,http://plain', 'the wrong CA', CONNECTS),
   row('https://tls12,https://tls13', 'only the CA', /^error: Cannot [^.]+(\.\d+){3}:\d+: [^:]*$/),
   row('https://tls13,https://closed', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
   row('https://closed,https://tls13', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
@@ -99,6 +104,20 @@ export const CONNECTION_CASES = [
   ...SERVER_CERTIFICATES,
   ...PROXIES,
   ...FAILOVER,
+];
+
+/** In these cases, `list` has a password, and must send nothing to the `http://` endpoint. */
+export const PASSWORD_CASES = [
+  row('https://tls13,http://plain', 'the wrong CA', UNTRUSTED),
+  row('https://tls13,http://plain', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
+  row('https://tls12,http://plain', 'only the CA', NEEDS_CLIENT_CERTIFICATE),
+  row('https://expired,http://plain', 'only the CA', /its certificate has expired/),
+  row('https://misnamed,http://plain', 'only the CA', /not valid for 127\.0\.0\.1/),
+  row('https://tls11,http://plain', 'only the CA', /supports neither TLS 1\.2 nor TLS 1\.3/),
+  row('https://openSsl12,http://plain', 'only the CA', /handshake.failure/i),
+  row('https://expired,https://closed,http://plain', 'only the CA', /its certificate has expired/),
+  row('https://haproxy,http://plain', 'only the CA', CONNECTS, { withV3: NO_GRPC }),
+  row('https://expired,http://plain,https://withoutClientAuth', 'only the CA', CONNECTS),
 ];
 
 export function formatTlsFlags(files: ConnectionCase['files']): string[] {

@@ -10,6 +10,7 @@ import { temporaryFolder } from '../../cli/process.ts';
 import { type EtcdOptions, startEtcd } from '../../etcd/server.ts';
 import { getTestCertificates, LOOPBACK_HOSTS } from '../../network/certificates.ts';
 import { startDroppingPort } from '../../network/dropping-port.ts';
+import { startHaproxy } from '../../network/haproxy.ts';
 import {
   type CertificateOptions,
   issueCertificate,
@@ -81,7 +82,8 @@ async function startServers(stops: Stop[]) {
   const webServer = http.createServer((_, response) => response.end());
   const web = `127.0.0.1:${await listenOnFreePort(webServer)}`;
   const dropping = await startDroppingPort();
-  stops.push(() => webServer.close(), dropping.stop);
+  const haproxy = await startHaproxy(plain, certificates.server);
+  stops.push(() => webServer.close(), dropping.stop, haproxy.stop);
 
   type ProxySettings = NonNullable<Parameters<typeof startProxy>[1]>['tls'];
   const startTlsProxy = async (settings: Partial<ProxySettings>, upstream = plain) => {
@@ -97,6 +99,8 @@ async function startServers(stops: Stop[]) {
     tls12,
     nonSigning,
     dropping: dropping.host,
+    haproxy: haproxy.tlsHost,
+    plainHaproxy: haproxy.host,
     closed: `127.0.0.1:${await reservePort()}`,
     withoutClientAuth: await startTlsProxy({}),
     signing: await startTlsProxy(certificates.signingServer),
@@ -113,7 +117,7 @@ async function startServers(stops: Stop[]) {
 
 /**
  * The `HOST:PORT` of each server. `plain`, `tls13`, `tls12` and `nonSigning` are real etcd servers, and the last three require a client
- * certificate. The other servers with TLS are proxies.
+ * certificate. The other servers with TLS are proxies. `haproxy` and `plainHaproxy` are a real HAProxy in front of `plain`.
  */
 export type Hosts = Awaited<ReturnType<typeof startServers>>;
 
