@@ -15,12 +15,14 @@ export interface ApprovalFlags {
 export interface ApprovalRequest {
   /** The plan's risks. If there are any, `--yes` is not enough, and the user must confirm with the site's name. */
   readonly risks: readonly Risk[];
-  /** The plan's warnings that the prompt repeats. They do not make `--yes` insufficient. */
+  /** The plan's warnings that the prompt repeats. A warning that is also a risk is repeated only once. */
   readonly warnings: readonly string[];
   /** The first line of the plan, which the prompt repeats. Null if that would add nothing. */
   readonly heading: string | null;
   /** The text that the user must type or pass to `--confirm`: the site's name, or the etcd prefix without a site file. */
   readonly confirmation: string;
+  /** True if there is neither a site's name nor an etcd prefix with which `--confirm` could be compared. */
+  readonly acceptsAnyConfirmation: boolean;
   /** True if the user sees the plan directly above an error, which then need not repeat the risks. */
   readonly isPlanVisible: boolean;
 }
@@ -38,18 +40,26 @@ export function skipsPrompt({ yes, confirm, dryRun }: ApprovalFlags): boolean {
  * @throws CliError (exit 64) if the flags are insufficient or wrong, or prompting is impossible
  */
 export async function obtainApproval(
-  { risks, warnings, heading, confirmation, isPlanVisible }: ApprovalRequest,
+  {
+    risks,
+    warnings,
+    heading,
+    confirmation,
+    acceptsAnyConfirmation,
+    isPlanVisible,
+  }: ApprovalRequest,
   { yes, confirm, dryRun }: ApprovalFlags,
   runtime: Runtime,
 ): Promise<Approval | null> {
-  // Without a site file and without etcd, there is no name to compare.
-  if (confirm !== undefined && confirmation !== '' && confirm !== confirmation) {
+  if (confirm !== undefined && !acceptsAnyConfirmation && confirm !== confirmation) {
     const message = `--confirm ${confirm} does not match this site. The expected value is ${confirmation}.`;
     throw new CliError(message, { exit: EXIT.usage });
   }
   if (confirm !== undefined) return { level: 'confirm' };
 
-  const introduction = [heading ?? [], warnings]
+  const riskMessages = listRiskMessages(risks);
+  const otherWarnings = warnings.filter((warning) => !riskMessages.includes(warning));
+  const introduction = [heading ?? [], otherWarnings]
     .flat()
     .map((line) => `${line}\n`)
     .join('');
@@ -61,7 +71,7 @@ export async function obtainApproval(
   }
 
   const confirmHint = `Pass ${formatShellOption('confirm', confirmation)} to proceed.`;
-  const impact = listRiskMessages(risks).map(formatRiskSentence).join(' ');
+  const impact = riskMessages.map(formatRiskSentence).join(' ');
   if (yes) {
     const refusal = 'The plan contains a disruptive change, so --yes is not sufficient.';
     const message = isPlanVisible ? refusal : `${refusal} ${impact}`;

@@ -1,5 +1,5 @@
 import type { Advice } from '../core/model/advice.ts';
-import type { Plan } from '../core/model/change.ts';
+import type { Change, Plan } from '../core/model/change.ts';
 import type { Coverage } from '../core/model/coverage.ts';
 import type { ExitCode } from '../core/model/errors.ts';
 import type { Finding } from '../core/model/finding.ts';
@@ -16,6 +16,8 @@ export interface Rollback {
   readonly access: ProviderAccess;
   /** True if flags cannot replace the site file, because the rollback connects to a BIG-IP. */
   readonly needsSiteFile: boolean;
+  /** The `--confirm` flag, if the rollback is expected to need it. */
+  readonly confirmationFlags?: readonly string[];
 }
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */
@@ -29,6 +31,8 @@ export interface Job {
   getDesiredState?(): Site | null;
   /** Returns true if no flanneld reads the etcd store that the job writes to, so that no write can cut off traffic. */
   isStoreUnused?(observed: ObservedState): boolean;
+  /** Returns whether a change deletes an object that the user has named, so that losing this object's traffic needs no `--confirm`. */
+  isDeletedByName?(change: Change, observed: ObservedState): boolean;
   /** Plans the changes. It is called again to verify the writes, and must then not return any change that was written. */
   plan(observed: ObservedState): Plan;
   /** If set, it is called instead of `plan` between two writes, to check that the next change is still needed and safe. */

@@ -17,7 +17,11 @@ import {
 import { adviseOnRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
-import { addCutOffWarnings, listPromptWarnings } from '../core/plan/lease-warnings.ts';
+import {
+  assessCutOffs,
+  listConfirmationFlags,
+  listPromptWarnings,
+} from '../core/plan/lease-warnings.ts';
 import { listKnownNodeLeases } from '../core/plan/nodes/node-reservations.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
@@ -61,6 +65,9 @@ import { type RecordedWriteOutcome, writeChanges } from './write.ts';
 
 /** The heading of a plan with at most this many changes is still on the screen at the prompt. */
 const SHORT_PLAN_CHANGES = 3;
+
+/** What the user confirms with if there is neither a site's name nor an etcd prefix. */
+const UNNAMED_CONFIRMATION = 'yes';
 
 export interface RunOptions extends ApprovalFlags {
   readonly output: 'table' | 'json' | 'yaml';
@@ -106,11 +113,12 @@ export async function showPlan(
 }
 
 /** Plans a job, and decides what a confirmed run would write. The plan says whom those writes may cut off. */
-function planJob(job: Job, observed: ObservedState): WriteDecision {
-  const decision = previewWrites(job.plan(observed), observed);
+function planJob(job: Job, observed: ObservedState, plan = job.plan(observed)): WriteDecision {
+  const decision = previewWrites(plan, observed);
   if (job.isStoreUnused?.(observed)) return decision;
   const site = job.getDesiredState?.() ?? null;
-  return { ...decision, plan: addCutOffWarnings(decision, observed, site) };
+  const isDeletedByName = (change: Change) => job.isDeletedByName?.(change, observed) ?? false;
+  return { ...decision, plan: assessCutOffs(decision, observed, site, isDeletedByName) };
 }
 
 /** Chooses the `outcome` in the JSON or YAML report of a run that only compares. */
@@ -267,6 +275,7 @@ class JobRun {
           ? null
           : formatPlanHeading(observed, textOptions),
       confirmation: textOptions.confirmation,
+      acceptsAnyConfirmation: findConfirmationValue(this.job, observed) === null,
       isPlanVisible: this.isPlanVisibleWithErrors(),
     };
   }
@@ -347,7 +356,7 @@ class JobRun {
     const { plan: approvedPlan, observed: plannedState } = this.report;
     const decideAgain = (observed: ObservedState) => {
       try {
-        const newPlan = this.job.planWhileWriting?.(observed) ?? this.job.plan(observed);
+        const newPlan = planJob(this.job, observed, this.job.planWhileWriting?.(observed)).plan;
         const { plan, changes } = this.decideAllowedWrites(newPlan, observed, approval);
         return plan.risks.every((risk) => isRiskCoveredBy(risk, approvedPlan.risks)) ? changes : [];
       } catch (error) {
@@ -442,7 +451,11 @@ class JobRun {
     if (options.output === 'json') return;
 
     const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
-    const lines = await describe(job, result, report.observed, providers, options.backupDir);
+    // Going back to the old values looks as much like a mistake as the change did.
+    const { confirmation } = buildPlanTextOptions(job, report.observed, report.plan);
+    const confirmationFlags = listConfirmationFlags(report.plan, confirmation);
+    const rollbackOptions = { backupDir: options.backupDir, confirmationFlags };
+    const lines = await describe(job, result, report.observed, providers, rollbackOptions);
     this.#printer.printRollback(lines);
   }
 }
@@ -459,17 +472,19 @@ function finishRun(error: CliError | null): ExitCode {
   return EXIT.done;
 }
 
+function findConfirmationValue({ siteName }: Job, { etcd }: ObservedState): string | null {
+  if (etcd.state !== 'read') return siteName;
+  return getConfirmationValue(siteName, etcd.value.keys.snapshot.prefix);
+}
+
 function buildPlanTextOptions(job: Job, observed: ObservedState, plan: Plan): PlanTextOptions {
-  const { etcd } = observed;
   const { siteName: site } = job;
   const inSyncMessage = job.isIncomplete?.(plan)
     ? 'The remaining differences from the backup cannot be rolled back automatically.'
     : (job.describeNoChanges?.(observed, plan) ?? job.noChangesMessage);
-  const confirmation =
-    etcd.state === 'read' ? getConfirmationValue(site, etcd.value.keys.snapshot.prefix) : site;
   return {
     site,
-    confirmation: confirmation ?? '',
+    confirmation: findConfirmationValue(job, observed) ?? UNNAMED_CONFIRMATION,
     commandName: job.commandName,
     coverage: job.coverage,
     notes: job.listPlanNotes?.() ?? [],

@@ -38,9 +38,13 @@ async function createSite({ leaseMac = MAC, hasRestAccess = true } = {}) {
 const readStore = ({ folder }: BigIpSite) => readFileSync(path.join(folder, 'store.json'), 'utf8');
 
 /** Declines a command's prompt, and returns the text between the plan's summary and the question. */
-async function readPrompt(args: readonly string[], { folder }: BigIpSite): Promise<string> {
-  const { screen } = await runWithPromptsInProcess(args, folder, [['Apply these changes?', 'n\r']]);
-  return screen.slice(screen.indexOf('Plan: '), screen.indexOf('Apply these changes?'));
+async function readPrompt(
+  args: readonly string[],
+  { folder }: BigIpSite,
+  question = 'Apply these changes?',
+): Promise<string> {
+  const { screen } = await runWithPromptsInProcess(args, folder, [[question, 'n\r']]);
+  return screen.slice(screen.indexOf('Plan: '), screen.indexOf(question));
 }
 
 describe("removing a BIG-IP's lease", () => {
@@ -73,10 +77,11 @@ describe("removing a BIG-IP's lease", () => {
 });
 
 describe('changing vtepMAC', () => {
-  it('warns in the plan and at the prompt without REST access, and needs only --yes', async () => {
+  it('warns in the plan and at the prompt without REST access, and needs --confirm', async () => {
     const site = await createSite({ leaseMac: OTHER_MAC, hasRestAccess: false });
-    expect(await readPrompt(['apply'], site)).toContain(MAY_LOSE_PODS);
-    expect(await site.run(['apply', '--yes'])).toEndWith(0, {
+    expect(await readPrompt(['apply'], site, 'Type site-a')).toContain(MAY_LOSE_PODS);
+    expect(await site.run(['apply', '--yes'])).toEndWith(64);
+    expect(await site.run(['apply', '--confirm', 'site-a'])).toEndWith(0, {
       stdout: [MAY_LOSE_PODS, `from the MAC ${OTHER_MAC} to ${MAC}`],
     });
     expect(readStore(site)).toContain(MAC);
@@ -116,9 +121,13 @@ it("gives each warning for a BIG-IP's Node", async () => {
   expect(await run(MAC, 'apply')).toEndWith(0, {
     stdout: [expect.not.stringContaining('vtep-mac-unverified')],
   });
-  expect(await run(OTHER_MAC, 'apply')).toEndWith(0, { stdout: [MAY_LOSE_PODS] });
+  expect(await run(OTHER_MAC, 'apply')).toEndWith(64, { stdout: [MAY_LOSE_PODS] });
+  expect(await run(OTHER_MAC, 'apply', '--confirm', 'site-b')).toEndWith(0);
   publicIP = '10.1.10.254';
-  const moved = JSON.parse((await run(OTHER_MAC, 'apply', '-o', 'json')).stdout);
+  expect(await run(OTHER_MAC, 'apply')).toEndWith(64);
+  const moved = JSON.parse(
+    (await run(OTHER_MAC, 'apply', '--confirm', 'site-b', '-o', 'json')).stdout,
+  );
   expect(moved.problems).toContainEqual(
     expect.objectContaining({ rule: 'lease-redirected', place: 'nodes', object: 'bigip-1' }),
   );

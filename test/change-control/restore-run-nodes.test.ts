@@ -71,7 +71,10 @@ it.each(['run', 'file'])(
       file.endsWith('nodes.json'),
     );
 
-    const args = source === 'run' ? rollbackArgs : ['restore', ...files, ...connectionFlags];
+    const args =
+      source === 'run'
+        ? rollbackArgs
+        : ['restore', ...files, ...connectionFlags, '--confirm', 'yes'];
     expect(await run(args)).toEndWith(0, {
       stdout: ['Annotations on node-21 were modified', 'The rollback is incomplete.'],
     });
@@ -103,17 +106,20 @@ describe("the rollback of the repair of a rebooted node's annotation", () => {
   async function repairAndRollBack(
     command: readonly string[],
     oldAnnotations: Record<string, string>,
+    ...flags: string[]
   ) {
     cluster.api.store.update(nodeObject(21, { annotations: oldAnnotations }));
     const repair = await run([...command, ...connectionFlags, '-o', 'json']);
-    return run(['restore', JSON.parse(repair.stdout).run, ...connectionFlags]);
+    return run(['restore', JSON.parse(repair.stdout).run, ...connectionFlags, ...flags]);
   }
 
   it.each([[ADD], [['apply', '--only', 'nodes']]])(
-    'warns after %j, and writes the old MAC',
+    'warns after %j, and writes the old MAC only with --confirm',
     async (command) => {
       const oldAnnotations = expectedNodeAnnotations(21, DEAD_MAC);
-      expect(await repairAndRollBack(command, oldAnnotations)).toEndWith(0, {
+      expect(await repairAndRollBack(command, oldAnnotations)).toEndWith(64);
+      const confirmation = ['--confirm', '/coreos.com/network'];
+      expect(await repairAndRollBack(command, oldAnnotations, ...confirmation)).toEndWith(0, {
         stdout: [
           /MAC of node-21 differs from the node's lease.*become unreachable.*\[rollback-mac-differs\]/,
           /The rollback is complete, but pods may now be unreachable.*\n$/,

@@ -62,6 +62,13 @@ async function report(status: number, ...args: string[]) {
 const selectLosses = ({ problems }: { problems: { message: string }[] }) =>
   problems.filter(({ message }) => message.includes(LOSS));
 const write = async (...args: string[]) => selectLosses(await report(0, ...args, '--yes'));
+
+async function writeConfirmed(...args: string[]) {
+  await report(64, ...args, '--yes');
+  return report(0, ...args, '--confirm', 'site-a');
+}
+
+const confirm = async (...args: string[]) => selectLosses(await writeConfirmed(...args));
 const lossOfCurrentLease = (rule: string) => [
   {
     rule,
@@ -82,7 +89,7 @@ describe.each(['v2', 'v3'] as const)('a working BIG-IP on etcd %s', (api) => {
   ] as const)('is named once by diff and apply for %s', async (_, edits, rule) => {
     editSiteFile(edits);
     expect(selectLosses(await report(2, 'diff'))).toMatchObject(lossOfCurrentLease(rule));
-    const losses = await write('apply');
+    const losses = await confirm('apply');
     expect(losses).toMatchObject(lossOfCurrentLease(rule));
     expect(JSON.stringify(losses)).not.toContain('bigip-2');
   });
@@ -104,7 +111,7 @@ describe.each(['v2', 'v3'] as const)('a working BIG-IP on etcd %s', (api) => {
   it('gets no warning for a second subnet, but for pruning the first', async () => {
     editSiteFile([OTHER_SUBNET]);
     expect(await write('apply')).toEqual([]);
-    expect(await write('apply', '--prune')).toMatchObject(
+    expect(await confirm('apply', '--prune')).toMatchObject(
       lossOfCurrentLease('bigip-lease-removed'),
     );
   });
@@ -116,8 +123,8 @@ describe.each(['v2', 'v3'] as const)('a working BIG-IP on etcd %s', (api) => {
     'is named as a condition by the restore of a %s with an earlier value',
     async (source, edit, rule) => {
       await client.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...edit));
-      const applied = await report(0, 'apply', '--yes');
-      const losses = await write('restore', source === 'file' ? applied.backups[0] : applied.run);
+      const applied = await writeConfirmed('apply');
+      const losses = await confirm('restore', source === 'file' ? applied.backups[0] : applied.run);
       expect(losses).toMatchObject(lossOfCurrentLease(rule));
       expect(losses[0]?.message).toContain(`bigip-1 ${LOSS} if`);
     },
@@ -137,7 +144,7 @@ describe('the warning about a lease', () => {
   it('is repeated by the prompt', async () => {
     editSiteFile([OTHER_IP]);
     const { screen } = await runWithPromptsInProcess(withEndpoints(['apply']), cwd, [
-      ['Apply these changes?', 'n\r'],
+      ['Type site-a', 'n\r'],
     ]);
     expect(screen.slice(screen.indexOf('Plan: '))).toContain(LOSS);
   });
@@ -148,8 +155,8 @@ describe('the warning about a lease', () => {
     const file = path.join(cwd, 'plan.json');
     const saved = JSON.parse(readFileSync(file, 'utf8'));
     expect(selectLosses(saved)).toHaveLength(1);
-    if (!isStored) writeFileSync(file, JSON.stringify({ ...saved, problems: [] }));
-    expect(await write('apply', '--plan', file)).toMatchObject(
+    if (!isStored) writeFileSync(file, JSON.stringify({ ...saved, problems: [], dangers: [] }));
+    expect(await confirm('apply', '--plan', file)).toMatchObject(
       lossOfCurrentLease('lease-redirected'),
     );
   });
@@ -184,7 +191,7 @@ describe('the warning about a lease', () => {
     await client.put(formatLeaseKey(101), LEASE_VALUE.replace(...OTHER_IP));
     editSiteFile([['10.244.99.0', '10.244.98.0']]);
     expect(await write('apply')).toEqual([]);
-    expect(await write('apply', '--rewrite')).toMatchObject([{ object: formatLeaseKey(101) }]);
+    expect(await confirm('apply', '--rewrite')).toMatchObject([{ object: formatLeaseKey(101) }]);
   });
 
   it.each(['10.244.100.128/25', '10.244.100.0/23'])(
@@ -197,15 +204,15 @@ describe('the warning about a lease', () => {
         ['10.244.100.0/24', subnet],
         ['100.10', '100.130'],
       ]);
-      expect(await write('apply')).toMatchObject(lossOfCurrentLease('lease-redirected'));
+      expect(await confirm('apply')).toMatchObject(lossOfCurrentLease('lease-redirected'));
     },
   );
 
   it('is followed by the cure for the first unit when a copied MAC is corrected', async () => {
     editSiteFile([OTHER_NAME, OTHER_IP, OTHER_SUBNET]);
-    await write('apply');
+    await confirm('apply');
     editSiteFile([OTHER_MAC]);
-    expect(await run('apply', '--yes')).toEndWith(0, {
+    expect(await run('apply', '--confirm', 'site-a')).toEndWith(0, {
       stdout: [
         'packets for the lease 10.244.100.0-24',
         'apply --rewrite',
@@ -222,7 +229,7 @@ describe('the warning about a lease', () => {
     terminal.sendKeys('y\r');
 
     const warning = await terminal.waitForText('[lease-redirected]', firstPrompt);
-    await terminal.waitForText('Apply these changes?', warning);
+    await terminal.waitForText('Type site-a', warning);
     terminal.sendKeys('n\r');
     expect(await terminal.ended).toMatchObject({ code: 1 });
     expect(Object.keys(await client.all())).not.toContain(BIGIP_LEASE_KEY);
@@ -322,7 +329,7 @@ describe('a BIG-IP that was read', () => {
 });
 
 describe('migrate', () => {
-  const migrate = () => write('migrate', '--from', 'v2', '--to', 'v3');
+  const migrate = (approve = write) => approve('migrate', '--from', 'v2', '--to', 'v3');
   beforeEach(async () => {
     await clients.v2.fill(WORKING_KEYS);
     expect(await migrate()).toEqual([]);
@@ -335,7 +342,9 @@ describe('migrate', () => {
       if (isUsed)
         await clients.v3.put(nodeKey, (await clients.v3.all())[nodeKey]?.value ?? '', 3600);
       await clients.v2.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...OTHER_IP));
-      expect(await migrate()).toMatchObject(isUsed ? lossOfCurrentLease('lease-redirected') : []);
+      expect(await migrate(isUsed ? confirm : write)).toMatchObject(
+        isUsed ? lossOfCurrentLease('lease-redirected') : [],
+      );
     },
   );
 
@@ -354,8 +363,8 @@ describe('a change of GBP', () => {
 
   it('says that a restart gives the device a new MAC, and so does its rollback', async () => {
     editSiteFile([WITH_GBP]);
-    const applied = await report(0, 'apply', '--yes');
-    const restored = await report(0, 'restore', applied.run, '--yes');
+    const applied = await writeConfirmed('apply');
+    const restored = await writeConfirmed('restore', applied.run);
     for (const { problems } of [applied, restored]) {
       expect(JSON.stringify(problems)).toMatch(/with a new MAC.*until the BIG-IP has/);
       expect(JSON.stringify(problems)).not.toContain('interrupts no traffic');

@@ -107,7 +107,7 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
     await client.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
     const before = await client.all();
 
-    const { stdout } = await command('apply', '--yes', '-o', 'json');
+    const { stdout } = await command('apply', '--confirm', 'site-a', '-o', 'json');
     const [backup] = JSON.parse(stdout).backups;
 
     expect(statSync(backup).mode & 0o777).toBe(0o600);
@@ -118,14 +118,16 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       config: { value: '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan"}}' },
       leases: [{ key: LEASE_KEY, value: LEASE_VALUE.replace('2e"}}', '99"}}') }],
     });
-    expect(await command('restore', backup, '--yes')).toEndWith(0);
+    expect(await command('restore', backup, '--confirm', 'site-a')).toEndWith(0);
     expect(await client.all()).toEqual(before);
   });
 
   it('writes nothing if the backup cannot be written', async () => {
     await client.put(LEASE_KEY, LEASE_VALUE.replace('2e"}}', '99"}}'));
     const before = await client.all();
-    expect(await command('apply', '--yes', '--backup-dir', '/proc/none/such')).toEndWith(1, {
+    expect(
+      await command('apply', '--confirm', 'site-a', '--backup-dir', '/proc/none/such'),
+    ).toEndWith(1, {
       stderr:
         /^error: Cannot write a backup to \/proc\/none\/such \(ENOENT\)\. Nothing was changed\./,
     });

@@ -108,7 +108,8 @@ Plan: 0 to add, 2 to change, 0 to remove.
 
   it.each(['run', 'file'])('are removed with a warning by the restore of a %s', async (source) => {
     const { run, backups } = JSON.parse((await apply('-o', 'json')).stdout);
-    const args = ['restore', source === 'run' ? run : backups[0], '--yes'];
+    const args =
+      source === 'run' ? ['restore', run, '--yes'] : ['restore', backups[0], '--confirm', 'site-a'];
     expect(await cluster.runAs('annotator', args)).toEndWith(0, {
       stdout: ['may no longer reach the pods on node-21, node-22'],
     });

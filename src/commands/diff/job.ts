@@ -46,7 +46,7 @@ export function diffSite(
       await savePlan(plan, { site, observed, flags: savedFlags }, save, runtime);
     }
     if (shouldShowNextStep(runtime, options.output)) {
-      printApplySuggestion(plan, flags, runtime);
+      printApplySuggestion(plan, flags, site.name, runtime);
     }
     return code;
   });

@@ -3,7 +3,9 @@ import type { AdvisedCommand } from '../../core/model/advice.ts';
 import { EMPTY_PLAN } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { isBlocking, type RuleId } from '../../core/model/finding.ts';
-import type { ObservedState } from '../../core/model/state.ts';
+import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
+import { getConfirmationValue } from '../../core/plan/gate/approval.ts';
+import { listConfirmationFlags } from '../../core/plan/lease-warnings.ts';
 import type { Job } from '../../engine/job.ts';
 import type { ProviderSet } from '../../engine/providers.ts';
 import { type RunOptions, showPlan } from '../../engine/run.ts';
@@ -53,7 +55,12 @@ export async function diffLease(
   if (refusals.length > 0) return EXIT.found;
   if (plan.changes.length === 0) return EXIT.done;
 
-  printNextStep(providers.runtime, options.output, addCommand);
+  const { prefix } = unwrapReadResult(freshState.etcd).keys.snapshot;
+  const args = [
+    ...addCommand.args,
+    ...listConfirmationFlags(plan, getConfirmationValue(null, prefix)),
+  ];
+  printNextStep(providers.runtime, options.output, { ...addCommand, args });
   return EXIT.found;
 }
 

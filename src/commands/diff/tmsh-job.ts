@@ -8,7 +8,7 @@ import { planApply } from '../../core/plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../core/plan/bigip/tmsh-advice.ts';
 import { buildTmshListCommand } from '../../core/plan/bigip/tmsh-list-command.ts';
 import { previewWrites } from '../../core/plan/gate/gate.ts';
-import { addCutOffWarnings } from '../../core/plan/lease-warnings.ts';
+import { assessCutOffs } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import { type BigIp, routedBigips, type Site } from '../../core/site/site.ts';
@@ -109,7 +109,7 @@ export async function showTmshDiff(
   // The user pastes all commands for one BIG-IP before the next, so the changes cannot alternate between the units of an HA pair.
   const options = { ...planOptions, writesPeersTogether: false };
   const applyPlan = planApply(site, observed, isPlanned, options);
-  const plan = addCutOffWarnings(previewWrites(applyPlan, observed), observed, site);
+  const plan = assessCutOffs(previewWrites(applyPlan, observed), observed, site);
   if (planOptions.adopt !== null) warnThatTmshCannotAdoptOnHaPairs(observed, runtime);
 
   // Without the output of `tmsh list`, the self IPs of an offline BIG-IP are unknown rather than missing.
@@ -146,7 +146,7 @@ export async function showTmshDiff(
 
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
-  return writeTmshScript(observed, { ...plan, findings: tmshFindings }, notes, runtime);
+  return writeTmshScript(observed, { ...plan, findings: tmshFindings }, site.name, notes, runtime);
 }
 
 function useObjectNamesFromTmsh(site: Site, devices: ReadonlyMap<string, ListedBigip>): Site {

@@ -1,5 +1,6 @@
 import type { ExitCode } from '../../core/model/errors.ts';
 import type { Finding } from '../../core/model/finding.ts';
+import { isRemoval } from '../../core/plan/cut-off/named-deletions.ts';
 import { planAnnotationsRemovalByNodeName } from '../../core/plan/nodes/remove-annotations.ts';
 import { checkForKubeSubnetManager } from '../../core/plan/nodes/subnet-manager.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -34,6 +35,7 @@ export async function removeAnnotations(
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',
+    isDeletedByName: isRemoval,
     noChangesMessage:
       names.length === 0
         ? 'No Node has flannel annotations.'

@@ -12,6 +12,7 @@ import {
 import type { Change } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
+import { deletesLeaseOfOtherHost, isRemoval } from '../../core/plan/cut-off/named-deletions.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import { findUnknownRemovalTargets, planRemoval } from '../../core/plan/remove.ts';
@@ -69,6 +70,8 @@ export async function removeBigipsAndLeases(
     noChangesMessage: explainNothingToRemove(namedBigips, only, site),
     coverage: assessCoverage(listRemovalProviders(namedBigips, site), access),
     formatRollback,
+    isDeletedByName: (change, observed) =>
+      isRemoval(change) && !deletesLeaseOfOtherHost(change, namedBigips, observed),
     onChangeWritten: ({ change }) => removals.push(change),
     plan: (observed) => {
       latestState = observed;

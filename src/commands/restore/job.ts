@@ -1,6 +1,7 @@
 import type { Plan } from '../../core/model/change.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
+import { isRemoval } from '../../core/plan/cut-off/named-deletions.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
 import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
 import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
@@ -100,6 +101,7 @@ function createRunJob(
       keptKeys = describeKeptKeys(kept);
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
+    isDeletedByName: isRemoval,
     listUndoneRuns: () => undoneRuns,
     isIncomplete: isRunRollbackIncomplete,
     isKnownComplete: (plan) => !isRunRollbackIncomplete(plan) && !isEmptyAndUnverified(plan),

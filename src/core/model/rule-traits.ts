@@ -33,6 +33,8 @@ interface RuleTraits {
   readonly isHandledByAdd: boolean;
   /** True if the confirmation prompt repeats the warning. */
   readonly isRepeatedInPrompt: boolean;
+  /** Whether the warning predicts lost traffic, and so needs `--confirm`. The user may have asked for the loss by naming a deletion. */
+  readonly isRisk: 'never' | 'always' | 'unless-deleted-by-name';
   /** True if each unit of an HA pair gets a finding, although the pair has only one problem. */
   readonly concernsHaPair: boolean;
   /** True if a finding during a rollback means that an object stays different from its original state. */
@@ -48,6 +50,7 @@ const ORDINARY: RuleTraits = {
   isMandatory: false,
   isHandledByAdd: false,
   isRepeatedInPrompt: false,
+  isRisk: 'never',
   concernsHaPair: false,
   leavesRollbackIncomplete: false,
 };
@@ -62,6 +65,8 @@ const TUNNEL_DRIFT: RuleTraits = { ...ORDINARY, topic: 'tunnel-drift' };
 const ROUTE_OBSTACLE: RuleTraits = { ...ORDINARY, topic: 'route-obstacle' };
 const OMITTED_ROUTE: RuleTraits = { ...ROUTE_OBSTACLE, blocks: 'one-change' };
 const EXTRA_ROUTE: RuleTraits = { ...ORDINARY, topic: 'extra-route' };
+const LOSS: RuleTraits = { ...ORDINARY, isRepeatedInPrompt: true, isRisk: 'always' };
+const LOSS_OR_DELETION: RuleTraits = { ...LOSS, isRisk: 'unless-deleted-by-name' };
 const FDB: RuleTraits = { ...ORDINARY, bigipCheck: 'bigip-fdb' };
 
 const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
@@ -142,11 +147,12 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'prefix-among-leases': ORDINARY,
   'config-missing': ORDINARY,
   'other-store-in-use': SIDE_EFFECT,
-  'vtep-mac-unverified': { ...ORDINARY, isRepeatedInPrompt: true },
-  'bigip-lease-removed': { ...ORDINARY, isRepeatedInPrompt: true },
-  'lease-redirected': { ...ORDINARY, isRepeatedInPrompt: true },
-  'gbp-changed': { ...ORDINARY, isRepeatedInPrompt: true },
-  'annotations-removed': { ...ORDINARY, isRepeatedInPrompt: true },
+  'vtep-mac-unverified': LOSS,
+  'bigip-lease-removed': LOSS_OR_DELETION,
+  'lease-redirected': LOSS_OR_DELETION,
+  'self-ip-without-lease': LOSS,
+  'gbp-changed': LOSS,
+  'annotations-removed': LOSS_OR_DELETION,
   'lease-maybe-stale': { ...ORDINARY, isRepeatedInPrompt: true },
   'still-declared': ORDINARY,
   'not-in-backup': ORDINARY,
@@ -223,7 +229,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'routes-stay': { ...ORDINARY, leavesRollbackIncomplete: true },
   'rollback-maybe-unsaved': ORDINARY,
   'rollback-unverified': { ...ORDINARY, isRepeatedInPrompt: true },
-  'rollback-mac-differs': { ...ORDINARY, isRepeatedInPrompt: true },
+  'rollback-mac-differs': LOSS,
   'rollback-incomplete': { ...ORDINARY, leavesRollbackIncomplete: true },
 };
 

@@ -1,10 +1,11 @@
 // Nodes send their replies to a BIG-IP according to its lease. These warnings say whom a finished plan may cut off, whichever command
-// made the plan. They are not risks, because a real move looks like a typo, and scripts make such changes with `--yes`.
+// made the plan. A real move looks like a typo, so each warning that predicts a loss is also a risk, which the user must confirm.
 
 import { groupBy } from '../../util/group-by.ts';
 import { addressToString } from '../../util/net/address.ts';
+import { formatShellOption } from '../../util/shell-quote.ts';
 import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
-import { hasBigipPublicIP, isBigipLease } from '../leases/bigip-lease.ts';
+import { filterPodLeases, hasBigipPublicIP, isBigipLease } from '../leases/bigip-lease.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type Change, filterDeviceChanges, type Plan } from '../model/change.ts';
 import type { Finding } from '../model/finding.ts';
@@ -17,6 +18,7 @@ import { isTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { describeLosses } from './cut-off/describe-loss.ts';
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { findLosses, type Loss } from './cut-off/lost-packets.ts';
+import { checkSelfIpMoves } from './cut-off/self-ip-moves.ts';
 import { checkTunnelInterruptions } from './cut-off/tunnel-interruptions.ts';
 import { checkGbpChange } from './etcd/restart.ts';
 import type { WriteDecision } from './gate/gate.ts';
@@ -28,17 +30,38 @@ export function listPromptWarnings(findings: readonly Finding[]): string[] {
     .map(({ message }) => message);
 }
 
-/** Returns the plan of a decision, with the warnings about its approved changes. */
-export function addCutOffWarnings(
+/**
+ * Returns the plan of a decision, with the warnings about its approved changes, and a risk for each warning that predicts a loss.
+ *
+ * @param isDeletedByName selects the changes that delete what the user has named. Only the loss of those objects is no risk.
+ */
+export function assessCutOffs(
   decision: WriteDecision,
   observed: ObservedState,
   site: Site | null,
+  isDeletedByName: (change: Change) => boolean = () => false,
 ): Plan {
-  const { plan } = decision;
-  return { ...plan, findings: [...listCutOffWarnings(decision, observed, site), ...plan.findings] };
+  const { plan, changes } = decision;
+  if (changes.length === 0) return plan;
+
+  const findings = [...listCutOffWarnings(decision, observed, site), ...plan.findings];
+  const namedObjects = new Set(changes.filter(isDeletedByName).map(({ object }) => object));
+  const lossRisks = findings.flatMap(({ rule, place = '', object = '', message }): Risk[] => {
+    const { isRisk } = getRuleTraits(rule);
+    const isRequested = isRisk === 'unless-deleted-by-name' && namedObjects.has(object);
+    if (isRisk === 'never' || isRequested) return [];
+    return [{ id: 'loss-predicted', place, objects: [object], message }];
+  });
+  return { ...plan, findings, risks: [...plan.risks, ...lossRisks] };
 }
 
-/** Warns about each lease without TTL that would lose its packets, an interrupted tunnel, and a change of `GBP`, unless the plan already does. */
+/** Returns the `--confirm` flag for advice that leads to a plan, if the plan predicts a loss. */
+export function listConfirmationFlags({ risks }: Plan, confirmation: string): string[] {
+  const predictsLoss = risks.some(({ id }) => id === 'loss-predicted');
+  return predictsLoss ? [formatShellOption('confirm', confirmation)] : [];
+}
+
+/** Warns about each lease that would lose its packets, an interrupted tunnel, and a change of `GBP`, unless the plan already does. */
 export function listCutOffWarnings(
   { plan, changes }: WriteDecision,
   observed: ObservedState,
@@ -46,10 +69,15 @@ export function listCutOffWarnings(
 ): Finding[] {
   if (!changes.some(mayNeedWarning)) return [];
 
+  const writtenObjects = new Set(changes.map(({ object }) => object));
+  // The planners assess a write to a node's own lease, but not what a write to another lease does to the node.
+  const isJudged = (lease: Lease) =>
+    isReservedOrBigipLease(lease, site) || !writtenObjects.has(lease.object);
   const warnings = [
-    ...checkLostPackets({ ...plan, changes }, observed, site),
+    ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map(mentionWatch),
+    ...checkSelfIpMoves(changes, observed, site),
     ...checkTunnelInterruptions(changes, observed),
-    ...checkGbpChange(changes, observed),
+    ...(hasPodLeases(observed, site) ? checkGbpChange(changes, observed) : []),
   ];
   // A saved plan has the warnings of the run that saved it.
   const isStored = ({ rule, object }: Finding) =>
@@ -58,32 +86,63 @@ export function listCutOffWarnings(
 }
 
 function mayNeedWarning(change: Change): boolean {
-  if (change.kind === 'device') return change.target === 'tunnel' || change.target === 'profile';
+  if (change.kind === 'device') return ['tunnel', 'profile', 'self-ip'].includes(change.target);
   return change.kind !== 'host';
+}
+
+function hasPodLeases({ etcd }: ObservedState, site: Site | null): boolean {
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  return filterPodLeases(leases, site ?? { bigips: [] }).length > 0;
+}
+
+function isReservedOrBigipLease(lease: Lease, site: Site | null): boolean {
+  return !isNodeLease(lease) || (site?.bigips ?? []).some((bigip) => isBigipLease(lease, bigip));
+}
+
+interface LostLease {
+  readonly warning: Finding;
+  readonly losses: readonly Loss[];
+}
+
+function mentionWatch({ warning, losses }: LostLease): Finding {
+  const getsNewValues = losses.some(
+    ({ before, after }) => after?.lease.object === before.lease.object,
+  );
+  if (!getsNewValues) return warning;
+  const message = `${warning.message} A running \`watch\` whose site file has the old values can undo the change.`;
+  return { ...warning, message };
 }
 
 /** Warns about each lease without TTL that would lose its packets through changes that the gate has approved, unless a risk names the loss. */
 export function checkLostPackets(
-  { changes, risks }: Pick<Plan, 'changes' | 'risks'>,
+  plan: Pick<Plan, 'changes' | 'risks'>,
   observed: ObservedState,
   site: Site | null,
 ): Finding[] {
+  const isJudged = (lease: Lease) => isReservedOrBigipLease(lease, site);
+  return listLostLeases(plan, observed, site, isJudged).map(({ warning }) => warning);
+}
+
+function listLostLeases(
+  { changes, risks }: Pick<Plan, 'changes' | 'risks'>,
+  observed: ObservedState,
+  site: Site | null,
+  isJudged: (lease: Lease) => boolean,
+): LostLease[] {
   const leaseWrites = listLeaseWrites(changes, observed, site);
   if (leaseWrites === null || leaseWrites.writes.length === 0) return [];
 
   const bigips = site?.bigips ?? [];
-  const isJudged = (lease: Lease) =>
-    !isNodeLease(lease) || bigips.some((bigip) => isBigipLease(lease, bigip));
-  const losses = findLosses(leaseWrites, isJudged).filter(
+  const allLosses = findLosses(leaseWrites, isJudged).filter(
     (loss) => !bigips.some(({ name }) => agreesWithBigip(loss, name, changes, observed)),
   );
 
-  return [...groupBy(losses, ({ before }) => before.lease)].flatMap(([lease, leaseLosses]) => {
-    const warning = describeLosses(lease, leaseLosses, bigips);
+  return [...groupBy(allLosses, ({ before }) => before.lease)].flatMap(([lease, losses]) => {
+    const warning = describeLosses(lease, losses, bigips);
     // No risk says that a new MAC needs checking.
     const isNamed =
       warning.rule !== 'vtep-mac-unverified' && risks.some((risk) => namesLoss(risk, lease, site));
-    return isNamed ? [] : [{ ...warning, place: leaseWrites.place }];
+    return isNamed ? [] : [{ warning: { ...warning, place: leaseWrites.place }, losses }];
   });
 }
 

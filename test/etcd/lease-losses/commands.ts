@@ -175,7 +175,7 @@ export const COMMANDS: readonly CommandUnderTest[] = [
       await network.run(formatMigration(network));
       await network.startFlanneld();
       await network.putKeysWithoutTtl(editedBigips, network.otherStore);
-      return formatMigration(network);
+      return [...formatMigration(network), `--confirm=${network.prefix}`];
     },
   },
   {

@@ -2,6 +2,7 @@
 // refuses the whole plan, and proposes a subnet that works.
 
 import { MOVE_SUBNET_IMPACT } from '../../../core/allocation/range-findings.ts';
+import { listLeaseDestinations } from '../../../core/flannel/destinations.ts';
 import { isNodeLease, isReadableLeaseValue, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
@@ -90,7 +91,10 @@ function suggestReusingLease(lease: StoredLease): Advice {
   return advise` If that lease is this BIG-IP's, pass its subnet instead. To move the BIG-IP to another subnet, run ${remove} first. ${MOVE_SUBNET_IMPACT}`;
 }
 
-/** Describes the risk of replacing a lease. Without a site file, nothing shows that the lease belongs to this BIG-IP. */
+/**
+ * Describes the risk of replacing a lease that has a TTL, or that flanneld cannot use. Without a site file, nothing shows that the lease
+ * belongs to this BIG-IP. The engine assesses the replacement of any other lease.
+ */
 export function assessLeaseReplacement(
   changes: readonly Change[],
   leases: readonly StoredLease[],
@@ -98,6 +102,9 @@ export function assessLeaseReplacement(
   return changes.flatMap(({ kind, object }): Risk[] => {
     const lease = kind === 'lease' && leases.find((candidate) => candidate.object === object);
     if (!lease) return [];
+    const isUsable = listLeaseDestinations(lease, (type) => type === 'vxlan').length > 0;
+    if (isUsable && !lease.stored.expires) return [];
+
     const message = lease.stored.expires
       ? `The lease ${lease.name} has a TTL, as the leases of nodes do. If it belongs to a node, that node loses its subnet when flanneld restarts.`
       : `This plan replaces ${describeLease(lease)}. If that lease belongs to another BIG-IP or to a node, traffic to its subnet is lost.`;

@@ -1,6 +1,7 @@
 import { citeCommand } from '../../../core/model/advice.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { isBlocking } from '../../../core/model/finding.ts';
+import { listConfirmationFlags } from '../../../core/plan/lease-warnings.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
@@ -16,7 +17,12 @@ export interface DiffFlags {
 }
 
 /** Prints the `apply` command for a plan, if there is something to apply. */
-export function printApplySuggestion(plan: Plan, flags: DiffFlags, runtime: Runtime): void {
+export function printApplySuggestion(
+  plan: Plan,
+  flags: DiffFlags,
+  siteName: string,
+  runtime: Runtime,
+): void {
   const args = buildApplyArguments(plan, flags);
   // A site file that came from standard input is not available to the next command.
   if (args === null || flags.file === '-') return;
@@ -26,7 +32,8 @@ export function printApplySuggestion(plan: Plan, flags: DiffFlags, runtime: Runt
   const caution = isNewNetwork
     ? 'check --prefix first: etcd has no keys there, so this creates a new network'
     : '';
-  printNextStep(runtime, 'table', citeCommand('apply', ...args), caution);
+  const command = citeCommand('apply', ...args, ...listConfirmationFlags(plan, siteName));
+  printNextStep(runtime, 'table', command, caution);
 }
 
 /** Builds the arguments of the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */

@@ -20,6 +20,7 @@ import { computeNetChanges } from '../../../io/output/plan/net-changes.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
 
 /**
  * Prints a plan as tmsh commands that the user can paste into each BIG-IP. Findings, risks and
@@ -32,11 +33,16 @@ import { escapeUnprintable } from '../../../util/printable.ts';
 export function writeTmshScript(
   observed: ObservedState,
   plan: Plan,
+  siteName: string,
   notesByBigip: ReadonlyMap<string, readonly string[]>,
   { stdout, formatAdvice }: Runtime,
 ): ExitCode {
+  const riskMessages = listRiskMessages(plan.risks);
+  const requirement = `With \`apply\`, this change requires ${formatShellOption('confirm', siteName)}.`;
+  const markRisk = (message: string) =>
+    riskMessages.includes(message) ? `Disruptive change: ${message} ${requirement}` : message;
   const formatFindingWithFix = ({ message, fix }: Finding) =>
-    formatAdvice(formatErrorWithFix({ message, fix }));
+    formatAdvice(formatErrorWithFix({ message: markRisk(message), fix }));
   const bigipResults = [...observed.bigips].filter(([, { state }]) => state !== 'skipped');
   const nodeFindings = plan.findings.filter(({ place }) => place === 'nodes');
   const hasNodeErrors = nodeFindings.some(({ severity }) => severity === 'error');
@@ -60,9 +66,15 @@ export function writeTmshScript(
     const rollback = commands.length === 0 ? [] : ['To roll back, run:', ...rollbackCommands];
     return [...toComments([title, ...notes]), ...commands, ...toComments(rollback)];
   });
+  const otherRisks = riskMessages.filter(
+    (risk) => !plan.findings.some(({ message }) => message === risk),
+  );
+  const etcdLosses = plan.findings.filter(
+    ({ place, message }) => place === 'etcd' && riskMessages.includes(message),
+  );
   const warnings = toComments([
-    ...listRiskMessages(plan.risks).map((risk) => `Disruptive change: ${risk}`),
-    ...nodeFindings.map(formatFindingWithFix),
+    ...otherRisks.map((risk) => `Disruptive change: ${risk}`),
+    ...[...etcdLosses, ...nodeFindings].map(formatFindingWithFix),
   ]);
   for (const line of [...warnings, ...bigipLines]) writeLine(stdout, escapeUnprintable(line));
 

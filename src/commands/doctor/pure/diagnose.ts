@@ -21,7 +21,7 @@ import { findFlanneldUnitName } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { warnAboutLeftoverUnit } from './fixes/leftover-unit.ts';
 import { withholdApply } from './fixes/paused-fixes.ts';
-import { describeCutOffs } from './fixes/remediation.ts';
+import { NO_CUT_OFFS, predictCutOffs } from './fixes/remediation.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
 import { accountForUnreadParts } from './restricted-access.ts';
 
@@ -59,7 +59,7 @@ export function diagnose(input: Observations, options: DiagnosisOptions = {}): D
 
   // `watch` retains its last diagnosis, which must not keep the plan in memory.
   const { comparison, leases: _, extent: __, ...diagnosed } = basis;
-  const applyImpact = comparison ? describeCutOffs(comparison.plan, basis) : 'nothing';
+  const applyImpact = comparison ? predictCutOffs(comparison.plan, basis) : NO_CUT_OFFS;
   return concludeDiagnosis(
     diagnosed,
     accountForUnusedLeases(reported, basis),
@@ -73,7 +73,7 @@ export function concludeDiagnosis(
   basis: Omit<Diagnosis, 'checks' | 'verdict'>,
   findings: readonly CheckFinding[],
   { isSelected = () => true }: DiagnosisOptions,
-  applyImpact = 'nothing',
+  applyImpact = NO_CUT_OFFS,
 ): Diagnosis<Advice> {
   const { localNode, isWatchPaused, observed } = basis;
   const unitName = (localNode && findFlanneldUnitName(localNode.host, basis.site)) ?? 'flanneld';

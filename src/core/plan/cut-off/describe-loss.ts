@@ -1,6 +1,6 @@
 import { addressToString, formatSubnet, subnetsOverlap } from '../../../util/net/address.ts';
 import type { Destination } from '../../flannel/destinations.ts';
-import { type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { type Finding, liveWarning, type RuleId } from '../../model/finding.ts';
 import { type BigIp, MAC_FROM_DEVICE } from '../../site/site.ts';
@@ -15,7 +15,8 @@ export function describeLosses(
 ): Finding {
   // The subnet and the MAC do not identify the holder, because a site file may have copied them from another BIG-IP.
   const name = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]))?.name;
-  const subject = name ? formatBigipName(name, 'The') : 'A BIG-IP or node';
+  const unnamedHolder = isNodeLease(lease) ? 'A node' : 'A BIG-IP or node';
+  const subject = name ? formatBigipName(name, 'The') : unnamedHolder;
   const subnets = lease.subnets.map(formatSubnet).join(' and ');
   const publicIPs = leasePublicIPs(lease).map(addressToString).join(' and ');
   const family =
@@ -45,6 +46,12 @@ function explainLoss(
   bigipName: string | undefined,
 ): { readonly cause: string; readonly check: string } {
   const subnet = formatSubnet(before.subnet);
+  if (after === null && isNodeLease(before.lease) && bigipName === undefined) {
+    return {
+      cause: `Other nodes would have no path to ${subnet}, because the plan removes a lease with the same MAC or an overlapping subnet.`,
+      check: `Right after this change, restart flanneld on the node at ${before.publicIP}, so that the other nodes recreate the path.`,
+    };
+  }
   if (after === null) {
     return {
       cause: `Nodes would have no path to ${subnet}.`,

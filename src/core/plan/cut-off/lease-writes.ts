@@ -70,7 +70,13 @@ function listNodeWrites(changes: readonly Change[], nodes: readonly KubeNode[]):
       });
       return { object, after: keepPendingMac(after, change) };
     });
-  return { place: 'nodes', leases: bigipNodes.map(convertToReservation), writes };
+  const leases = nodes.map(
+    (node): Lease => ({
+      ...convertToReservation(node),
+      holder: isMachineNode(node) ? 'node' : 'reservation',
+    }),
+  );
+  return { place: 'nodes', leases, writes };
 }
 
 function convertToReservation(node: Pick<KubeNode, 'name' | 'podCIDR' | 'annotations'>): Lease {

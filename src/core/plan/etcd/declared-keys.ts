@@ -1,5 +1,6 @@
 /** Plans the etcd keys that a site file describes: flannel's network config, and a reservation for each VXLAN BIG-IP. */
 
+import { formatShellOption } from '../../../util/shell-quote.ts';
 import { isNewlyInRange, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
@@ -251,7 +252,9 @@ function checkEtcdAfterChanges(
     ...checkFreeSubnetCount(store.leases, site.network.config),
     ...(findNestedNetwork(store) === null ? undeclared : [])
       .filter(({ stored }) => !changedKeys.has(stored.key))
-      .map((lease) => reportReservationNotInSiteFile(lease, podLeases, bigipsNeedingOldLease)),
+      .map((lease) =>
+        reportReservationNotInSiteFile(lease, site, podLeases, bigipsNeedingOldLease),
+      ),
     ...checkStaleFdbEntries(site, store),
     ...checkReservationVnis(site, store, changedKeys),
   ];
@@ -337,11 +340,17 @@ function checkConfigReadable(store: DecodedSnapshot, changedKeys: ReadonlySet<st
 
 function reportReservationNotInSiteFile(
   lease: StoredLease,
+  site: Site,
   podLeases: readonly StoredLease[],
   bigipsNeedingOldLease: readonly BigIp[],
 ): Finding {
   const message = `Reservation ${lease.name} exists in etcd, but is not declared in the site file.`;
-  const prune = citeCommand('apply', '--prune');
+  // Without an account, nothing shows that a BIG-IP has left its former subnet.
+  const unreadBigips = site.bigips.filter(({ management }) => !management);
+  const flags = hasBigipPublicIP(lease, unreadBigips)
+    ? [formatShellOption('confirm', site.name)]
+    : [];
+  const prune = citeCommand('apply', '--prune', ...flags);
   const pruneImpact =
     'If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.';
   // Only a BIG-IP in VXLAN mode needs an extra step. In static-routes mode, `apply --prune` itself deletes the old tunnel and

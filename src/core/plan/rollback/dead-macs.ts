@@ -1,33 +1,78 @@
 import { truncatedList } from '../../../util/wording.ts';
-import { BACKEND_DATA, parseVtepMacAsJson } from '../../flannel/annotations.ts';
-import type { Plan } from '../../model/change.ts';
-import { liveWarning } from '../../model/finding.ts';
+import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import type { NodeChange, Plan } from '../../model/change.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { matchManagedNodesToLeases } from '../nodes/annotations.ts';
 
-/** Warns if a rollback gives a Node another MAC than its lease has, as when it undoes the repair after a node's reboot. */
+interface Endpoint {
+  readonly mac: string | undefined;
+  readonly publicIP: string | undefined;
+}
+
+/**
+ * Warns if a rollback gives a machine's Node another MAC or public IP than its lease has, as when it undoes the repair after a reboot.
+ * If the lease is unknown, the Node's current annotations take its place.
+ */
 export function warnIfMacsDifferFromLeases(
   plan: Plan,
   site: Site | null,
   { etcd, nodes }: ObservedState,
 ): Plan {
-  if (etcd.state !== 'read') return plan;
-
+  const knownNodes = getKnownNodes(nodes);
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const { matched } = matchManagedNodesToLeases(knownNodes, leases, site);
+  const leaseByNode = new Map(matched.map(({ node, lease }) => [node.name, lease]));
   const changesByObject = new Map(plan.changes.map((change) => [change.object, change]));
-  const { matched } = matchManagedNodesToLeases(getKnownNodes(nodes), etcd.value.keys.leases, site);
-  const names = matched
-    .filter(({ node, lease }) => {
-      const change = changesByObject.get(node.name);
-      if (change?.kind !== 'node' || changesByObject.has(lease.key)) return false;
-      const restoredMac = parseVtepMacAsJson(change.after?.[BACKEND_DATA] ?? '');
-      return restoredMac !== null && restoredMac.toLowerCase() !== lease.mac;
-    })
-    .map(({ node }) => node.name);
-  if (names.length === 0) return plan;
 
-  const message = `The restored MAC of ${truncatedList(names)} differs from the node's lease. If flanneld uses that lease, the pods there become unreachable from the BIG-IP.`;
+  const differingFromLease: string[] = [];
+  const unverified: string[] = [];
+  for (const node of knownNodes) {
+    const change = changesByObject.get(node.name);
+    if (change?.kind !== 'node') continue;
+
+    const lease = leaseByNode.get(node.name);
+    if (lease !== undefined) {
+      if (!changesByObject.has(lease.key) && writesOtherEndpoint(change, lease))
+        differingFromLease.push(node.name);
+    } else if (isMachineNode(node) && writesOtherEndpoint(change, readEndpoint(node.annotations))) {
+      unverified.push(node.name);
+    }
+  }
+
+  const warnings = [
+    ...reportNodes(
+      differingFromLease,
+      "differs from the node's lease. If flanneld uses that lease",
+    ),
+    ...reportNodes(
+      unverified,
+      "differs from the current annotation, and the node's lease is unknown. If that annotation is correct",
+    ),
+  ];
+  return { ...plan, findings: [...plan.findings, ...warnings] };
+}
+
+function readEndpoint(annotations: NodeChange['after']): Endpoint {
+  return {
+    mac: parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase(),
+    publicIP: annotations[PUBLIC_IP] ?? undefined,
+  };
+}
+
+/** A removed annotation does not count, because it has a warning of its own. */
+function writesOtherEndpoint({ after }: NodeChange, { mac, publicIP }: Endpoint): boolean {
+  const restored = readEndpoint(after);
+  const replacesMac = typeof after[BACKEND_DATA] === 'string' && restored.mac !== mac;
+  const replacesIP = restored.publicIP !== undefined && restored.publicIP !== publicIP;
+  return replacesMac || replacesIP;
+}
+
+function reportNodes(names: readonly string[], difference: string): Finding[] {
+  if (names.length === 0) return [];
+  const message = `The restored IP or MAC of ${truncatedList(names)} ${difference}, the pods there become unreachable from the BIG-IP.`;
   const fix = 'After a reboot, a node no longer has its old MAC. In that case, do not roll back.';
-  const warning = liveWarning('rollback-mac-differs', names[0], message, fix);
-  return { ...plan, findings: [...plan.findings, { ...warning, place: 'nodes' }] };
+  return [{ ...liveWarning('rollback-mac-differs', names[0], message, fix), place: 'nodes' }];
 }

@@ -5,6 +5,7 @@ import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
+import { warnIfMacsDifferFromLeases } from './dead-macs.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
 import { planEtcdRestore } from './etcd/file-restore.ts';
 import { reportBigipNodes } from './node-rollback.ts';
@@ -40,7 +41,8 @@ export function planFileRestore(
     planEtcdBackup(request, observed),
     reportBigipNodes(objects, observed),
   ]);
-  return warnOfRemovedAnnotations(alignLeasesWithRestoredTunnels(plan, objects, site, observed));
+  const alignedPlan = alignLeasesWithRestoredTunnels(plan, objects, site, observed);
+  return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(alignedPlan), site, observed);
 }
 
 function planEtcdBackup(

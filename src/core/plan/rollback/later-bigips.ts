@@ -15,7 +15,7 @@ import { reportOtherEndpoints } from './origin.ts';
 import type { SelectedBackups } from './request.ts';
 
 const RESTORE_FILE_FIX =
-  "To roll them back anyway, pass the run's backup file of the Nodes instead of its ID.";
+  "To roll them back anyway, pass the run's backup file of the Nodes instead of its ID, and confirm with --confirm.";
 
 /** Omits the changes that remove or replace annotations, if a BIG-IP was added after the runs. */
 export function keepAnnotationsForLaterBigips(

@@ -88,8 +88,7 @@ export function formatPlan(
   ];
   const notes = [
     ...explanations.map((sentence) => wrapLine(`  ${sentence}`, style, 2)),
-    ...formatFindingLines(plan.findings, style, bigipsToName),
-    ...listRiskMessages(plan.risks).map((risk) => formatRisk(risk, options, style)),
+    ...formatFindingsAndRisks(plan, options, style, bigipsToName),
   ];
 
   const totals = summarizePlan({ ...plan, changes }, observed, options);
@@ -278,17 +277,28 @@ function formatFinding(
   return wrapLine(`  ${marker} ${escapeUnprintable(text)} ${colour.dim(`[${rule}]`)}`, style, 4);
 }
 
-function formatRisk(
-  risk: string,
+/** A warning that is also a risk is printed once, as a warning that requires confirmation. */
+function formatFindingsAndRisks(
+  { findings, risks }: Plan,
   { confirmation, passedConfirmation }: PlanTextOptions,
   style: AdviceStyle,
-): string {
+  bigipsToName: ReadonlySet<string> | undefined,
+): string[] {
   const requirement =
     passedConfirmation === confirmation
       ? ''
       : ` Requires ${formatShellOption('confirm', confirmation)}.`;
-  const text = escapeUnprintable(`${formatRiskSentence(risk)}${requirement}`);
-  return wrapLine(`  ${style.colour.red('x disruptive change:')} ${text}`, style, 4);
+  const riskMessages = listRiskMessages(risks);
+  const markedFindings = findings.map((finding) =>
+    riskMessages.includes(finding.message)
+      ? { ...finding, message: `${finding.message}${requirement}` }
+      : finding,
+  );
+  const riskLines = riskMessages
+    .filter((risk) => !findings.some(({ message }) => message === risk))
+    .map((risk) => escapeUnprintable(`${formatRiskSentence(risk)}${requirement}`))
+    .map((text) => wrapLine(`  ${style.colour.red('x disruptive change:')} ${text}`, style, 4));
+  return [...formatFindingLines(markedFindings, style, bigipsToName), ...riskLines];
 }
 
 /** Returns a risk as a complete sentence. In plans that earlier releases saved, risks are lower-case phrases. */

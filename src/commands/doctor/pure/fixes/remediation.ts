@@ -17,7 +17,11 @@ import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backe
 import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
 import { previewWrites } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
-import { listCutOffWarnings } from '../../../../core/plan/lease-warnings.ts';
+import {
+  assessCutOffs,
+  listConfirmationFlags,
+  listCutOffWarnings,
+} from '../../../../core/plan/lease-warnings.ts';
 import { listKnownNodeLeases } from '../../../../core/plan/nodes/node-reservations.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
@@ -67,8 +71,39 @@ export function suggestApply(
     : { remediation, advice: joinAdvice(siteEdits, '\n') };
 }
 
-/** Says whom `apply` may cut off with this plan, in the format of `Remediation.interrupts`. */
-export function describeCutOffs(plan: Plan, observations: Observations): string {
+/** Whom `apply` may cut off with a plan. */
+export interface CutOffs {
+  /** The impact, in the format of `Remediation.interrupts`. */
+  readonly interrupts: string;
+  /** The `--confirm` flag, if `apply` needs it because of that impact. */
+  readonly confirmationFlags: readonly string[];
+}
+
+export const NO_CUT_OFFS: CutOffs = { interrupts: 'nothing', confirmationFlags: [] };
+
+export function predictCutOffs(plan: Plan, observations: Observations): CutOffs {
+  const { observed, site } = observations;
+  const assessedPlan = assessCutOffs(previewWrites(plan, observed), observed, site);
+  return {
+    interrupts: describeCutOffs(plan, observations),
+    confirmationFlags: listConfirmationFlags(assessedPlan, site.name),
+  };
+}
+
+/** Adds the impact of `apply` to a fix that runs it, and the confirmation to each such command. */
+export function addCutOffs(
+  fix: Remediation,
+  { interrupts, confirmationFlags }: CutOffs,
+): Remediation {
+  const commands = fix.commands.map((command) =>
+    typeof command === 'object' && 'name' in command && command.name === 'apply'
+      ? { ...command, args: [...command.args, ...confirmationFlags] }
+      : command,
+  );
+  return addImpact({ ...fix, commands }, interrupts);
+}
+
+function describeCutOffs(plan: Plan, observations: Observations): string {
   const { observed, site } = observations;
   const decision = previewWrites(plan, observed);
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.

@@ -24,7 +24,7 @@ import {
   type Observations,
   type Remediation,
 } from '../check.ts';
-import { addImpact, listOwnCommands } from './remediation.ts';
+import { addCutOffs, addImpact, type CutOffs, listOwnCommands } from './remediation.ts';
 
 export type FixRenderer = (
   id: CheckId,
@@ -36,7 +36,7 @@ export type FixRenderer = (
 export function createFixRenderer(
   localNode: HostNode | null,
   { site, observed }: Observations,
-  applyImpact: string,
+  applyImpact: CutOffs,
   unitName: string,
 ): FixRenderer {
   const nodeName = storesSubnetsInKubernetes(site) ? localNode?.lease?.name : undefined;
@@ -52,15 +52,14 @@ export function createFixRenderer(
     if (nodeName !== undefined && isHostCheck && remediation.isFixedByFlanneldRestart)
       return { remediation: suggestFlannelRestart(nodeName, observed) };
 
-    const commands = remediation.commands.flatMap((command): Advice | readonly Advice[] => {
+    const fix = runsApply(remediation)
+      ? addCutOffs(remediation, applyImpact)
+      : addImpact(remediation, describeMovedFdbEntries(remediation, localNode, observed));
+    const commands = fix.commands.flatMap((command): Advice | readonly Advice[] => {
       if (typeof command === 'string') return command;
       return 'verb' in command ? render(command) : asCommandLine(command);
     });
     const subnetLoss = describeSubnetLoss(remediation, localNode, { site, observed });
-    const cutOffs = runsApply(remediation)
-      ? applyImpact
-      : describeMovedFdbEntries(remediation, localNode, observed);
-    const fix = addImpact(remediation, cutOffs);
     if (observed.leftoverUnit && fix.commands.some(isFlanneldAction))
       return { advice: describeManualFix(addImpact(fix, subnetLoss), advice) };
 

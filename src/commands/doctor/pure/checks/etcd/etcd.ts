@@ -58,10 +58,10 @@ import {
   type ProblemDetails,
 } from '../../findings.ts';
 import {
-  addImpact,
+  addCutOffs,
   appendFlanneldRestart,
-  describeCutOffs,
   formatExpectedAndFound,
+  predictCutOffs,
   selectNodesForRestart,
   suggestApply,
 } from '../../fixes/remediation.ts';
@@ -364,7 +364,7 @@ function suggestPrune(
   const interrupts = pausesTraffic
     ? 'Traffic from the nodes to the BIG-IP stops for one or two seconds.'
     : remediation.interrupts;
-  return addImpact({ ...remediation, interrupts }, describeCutOffs(plan, context));
+  return addCutOffs({ ...remediation, interrupts }, predictCutOffs(plan, context));
 }
 
 /** With etcd v3, flanneld drops all its routes when a malformed lease key is created, and again when the key is deleted. */
