@@ -188,6 +188,47 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     });
   });
 
+  it('is restored to an etcd with the same ID but other nodes only with --other-cluster', async () => {
+    await command('backup', 'b.json');
+    const otherKeys = {
+      [CONFIG]: { value: CONFIG_VALUE, expires: false },
+      [LEASE]: { value: OTHER_VALUE, expires: false },
+      [NODE]: { value: nodeLease('10.9.10.151', '5a:7d:2e:91:0c:46'), expires: true },
+    };
+    await client.fill(otherKeys);
+
+    expect(await command('restore', 'b.json', '--confirm', 'site-a')).toEndWith(1, {
+      stderr: ['none of the same nodes', '--other-cluster'],
+    });
+    expect(await client.all()).toEqual(otherKeys);
+
+    const forced = await command('restore', 'b.json', '--confirm', 'site-a', '--other-cluster');
+    expect(forced).toEndWith(0);
+    expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
+  });
+
+  it.each([
+    ['is empty', {}],
+    ['has the same node with a new MAC', { [NODE]: { value: NEWER_NODE_VALUE, expires: true } }],
+  ])('needs no --other-cluster if etcd %s', async (_, keys) => {
+    await command('backup', 'b.json');
+    await client.fill(keys);
+    expect(await command('restore', 'b.json', '--yes')).toEndWith(0);
+    expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
+  });
+
+  it('is restored without a key that has host bits', async () => {
+    const keysBefore = await client.all();
+    await client.put(`${ETCD_PREFIX}/subnets/10.244.103.7-24`, LEASE_VALUE);
+    await command('backup', 'b.json');
+    await client.fill({ ...FOREIGN, [NODE]: { value: NODE_VALUE, expires: true } });
+
+    expect(await command('restore', 'b.json', '--yes')).toEndWith(0, {
+      stdout: ['10.244.103.7-24 is skipped', '[lease-host-bits]'],
+    });
+    expect(await client.all()).toEqual(keysBefore);
+  });
+
   it('is restored under another prefix with --other-cluster', async () => {
     await command('backup', 'b.json');
     const before = await client.all();

@@ -16,9 +16,10 @@ import {
   useWatchedSites,
 } from '../support/kubernetes/watched-site.ts';
 import { nodeLease } from '../support/sites.ts';
+import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 
 const own = useEtcd();
-const other = useEtcd();
+const other = useEtcd({ v2: true });
 const ownClient = createEtcdTestClient(own, 'v3');
 const otherClient = createEtcdTestClient(other, 'v3');
 const createSite = useEtcdSites();
@@ -35,7 +36,9 @@ const readOtherLease = async () => (await otherClient.all())[BIGIP_LEASE_KEY]?.v
 beforeEach(() => ownClient.fill(buildFlannelKeys(SIX_NODES)));
 
 /** Sets a site up in its own etcd, and then points its site file at the other one. */
-async function createMisdirectedSite(settings: { mode?: 'static-routes'; cis?: false } = {}) {
+async function createMisdirectedSite(
+  settings: { mode?: 'static-routes'; cis?: false; nodes?: number[] } = {},
+) {
   const created = await createSite({ etcd: own, clusterId: readClusterId(own), ...settings });
   expect(await created.run('apply', '--yes')).toEndWith(0);
   created.editSiteFile({ etcd: other });
@@ -81,6 +84,115 @@ describe("another site's lease for the same BIG-IP subnet", () => {
     const { run } = await createSite({ etcd: other, clusterId: readClusterId(other) });
     expect(await run('apply', '--yes')).toEndWith(0);
     expect(await readOtherLease()).toContain('10.1.10.245');
+  });
+});
+
+describe('a write to an etcd with another ID', () => {
+  beforeEach(() => otherClient.fill(buildFlannelKeys({ 11: 201, 12: 202 })));
+
+  async function expectGated(run: Awaited<ReturnType<typeof createSite>>['run'], line: string) {
+    const keysBefore = await otherClient.all();
+    const refused = await run(...line.split(' '), '--yes');
+    expect(refused).toEndWith(64);
+    expect(refused.stderr).toMatch(matchEdit());
+    expect(await otherClient.all()).toEqual(keysBefore);
+
+    expect(await run(...line.split(' '), '--confirm', 'site-a')).toEndWith(0);
+    expect(await otherClient.all()).not.toEqual(keysBefore);
+  }
+
+  it('needs --confirm for apply and remove', async () => {
+    const { run } = await createMisdirectedSite();
+    await expectGated(run, 'apply');
+    await expectGated(run, 'remove bigip-1 --only etcd');
+  });
+
+  it('needs --confirm for migrate', skipWithoutV2Store(), async () => {
+    const { run, editSiteFile } = await createMisdirectedSite();
+    editSiteFile({ etcd: other, api: 'auto' });
+    await otherClient.fill(buildFlannelKeys({}));
+    await otherClient.put(BIGIP_LEASE_KEY, FOREIGN_LEASE);
+    expect(await run('migrate', '--from', 'v3', '--to', 'v2', '--yes')).toEndWith(64);
+    expect(await run('migrate', '--from', 'v3', '--to', 'v2', '--confirm', 'site-a')).toEndWith(0);
+    expect(await run('migrate', '--retire', 'v2', '--yes')).toEndWith(64);
+    expect(await run('migrate', '--retire', 'v2', '--confirm', 'site-a')).toEndWith(0);
+  });
+
+  it('needs --confirm for restore, unless --other-cluster accepts that etcd', async () => {
+    const { run } = await createMisdirectedSite();
+    const applied = await run('apply', '--confirm', 'site-a', '-o', 'json');
+    expect(await run('backup', 'keys.json')).toEndWith(0);
+    await expectGated(run, `restore ${JSON.parse(applied.stdout).run}`);
+    await expectGated(run, 'restore keys.json');
+
+    await otherClient.fill({});
+    expect(await run('restore', 'keys.json', '--other-cluster', '--yes')).toEndWith(0);
+  });
+
+  it('is made by watch to put back a deleted lease, but not to replace a MAC', async () => {
+    const { site } = await createMisdirectedSite();
+    const watch = await startWatch(site);
+    await watch.until('the lease', readOtherLease);
+
+    const leaseOfOtherTunnel = FOREIGN_LEASE.replace('10.9.10.245', '10.1.10.245');
+    await otherClient.put(BIGIP_LEASE_KEY, leaseOfOtherTunnel);
+    const record = await watch.untilLogged('Failed to reconcile the lease of bigip-1');
+    expect(record['reason']).toMatch(matchEdit());
+    expect(await readOtherLease()).toBe(leaseOfOtherTunnel);
+  });
+});
+
+describe('Node annotations from an etcd with another ID', () => {
+  const nodes = [151, 152, 153];
+  const countDrift = async (run: Awaited<ReturnType<typeof createSite>>['run']) =>
+    JSON.parse((await run('diff', '--only', 'nodes', '-o', 'json')).stdout).changes.length;
+
+  it('need --confirm, and are withheld by watch, if no Node has annotations yet', async () => {
+    await otherClient.fill(buildFlannelKeys(SIX_NODES));
+    const { site, run } = await createSite({ etcd: other, clusterId: readClusterId(own), nodes });
+    expect(await run('apply', '--only', 'nodes', '--yes')).toEndWith(64);
+
+    const watch = await startWatch(site);
+    const record = await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(record['reason']).toMatch(matchEdit());
+    await watch.stop();
+    expect(await countDrift(run)).toBe(3);
+
+    expect(await run('apply', '--only', 'nodes', '--confirm', 'site-a')).toEndWith(0);
+    expect(await countDrift(run)).toBe(0);
+  });
+
+  it('are withheld by watch if the leases share only one address with the Nodes', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 151, 12: 202 }, '01'));
+    const { site, run } = await createMisdirectedSite({ nodes });
+    const watch = await startWatch(site);
+    await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(await countDrift(run)).toBe(1);
+  });
+
+  it('are updated by watch after a restore and a reboot of all nodes', async () => {
+    await otherClient.fill(buildFlannelKeys(SIX_NODES, '01'));
+    const { site, run } = await createMisdirectedSite({ nodes });
+    expect(await countDrift(run)).toBe(3);
+    const watch = await startWatch(site);
+    await watch.until('the annotations', async () => (await countDrift(run)) === 0);
+  });
+});
+
+describe('a BIG-IP without routes, in a cluster with another ID', () => {
+  it('gets routes from neither watch nor apply --yes, until the ID is accepted', async () => {
+    await otherClient.fill(buildFlannelKeys({ 11: 201 }));
+    const settings = { etcd: other, clusterId: readClusterId(own), mode: 'static-routes' } as const;
+    const { site, device, run, editSiteFile } = await createSite(settings);
+    expect(await run('apply', '--yes')).toEndWith(64);
+
+    const watch = await startWatch(site);
+    const record = await watch.untilLogged('"risk":"cluster-id-differs"');
+    expect(record['reason']).toMatch(matchEdit());
+    expect(listWriteRequests(device)).toEqual([]);
+
+    editSiteFile({ clusterId: readClusterId(other) });
+    await watch.until('the route', () => findGateway(device, 11));
   });
 });
 

@@ -155,7 +155,14 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
       await putNetwork('v3', ETCD_PREFIX);
     });
 
-    function expectWriteWithWarning(result: Awaited<ReturnType<typeof run>>) {
+    async function expectGatedWrite(runWith: (...approval: string[]) => ReturnType<typeof run>) {
+      const keysBefore = await stores.v3.all();
+      expect(await runWith('--yes')).toEndWith(64);
+      expect(await stores.v3.all()).toEqual(keysBefore);
+
+      const dryRun = await runWith('--dry-run');
+      const confirmation = /--confirm (\S+?)\.?(?: |$)/.exec(joinLines(dryRun))?.[1] ?? '';
+      const result = await runWith('--confirm', confirmation);
       expect(result).toEndWith(0, { stdout: [RULE, 'and verified'] });
       expect(joinLines(result).match(RESTART)).toHaveLength(1);
     }
@@ -164,24 +171,28 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
       ['add', '10.244.50.0/24', ...PEER_FLAGS],
       ['apply', ...SITE, '--rewrite'],
       ['remove', '10.244.100.0/24'],
-    ])('is changed by %s, which names the restart', async (...args) => {
-      expectWriteWithWarning(await run(...args, ...TARGET, '--yes'));
+    ])('is changed by %s only with --confirm, which names the restart', async (...args) => {
+      await expectGatedWrite((...approval) => run(...args, ...TARGET, ...approval));
     });
 
-    it('is changed by a rollback, which names the restart', async () => {
-      expectWriteWithWarning(await runCliFast([...rollback, '--yes'], { cwd: folder }));
+    it('is changed by a rollback only with --confirm, which names the restart', async () => {
+      await expectGatedWrite((...approval) =>
+        runCliFast([...rollback, ...approval], { cwd: folder }),
+      );
     });
 
     it('gets the warning of a saved plan once', async () => {
       await stores.v3.remove(`${PREFIX}/subnets/10.244.100.0-24`);
       expect(await run('diff', ...SITE, ...TARGET, '--save', 'plan.json')).toEndWith(2);
-      expectWriteWithWarning(await run('apply', '--plan', 'plan.json', ...TARGET, '--yes'));
+      await expectGatedWrite((...approval) =>
+        run('apply', '--plan', 'plan.json', ...TARGET, ...approval),
+      );
     });
 
-    it('can be migrated to the v2 store, and retired with a warning', async () => {
-      const migrate = ['migrate', '--prefix', PREFIX, '--yes'];
-      await expectUnremarkedWrite(...migrate, '--from', 'v3', '--to', 'v2');
-      expectWriteWithWarning(await run(...migrate, '--retire', 'v3'));
+    it('can be migrated to the v2 store, and retired with --confirm', async () => {
+      const migrate = ['migrate', '--prefix', PREFIX];
+      await expectUnremarkedWrite(...migrate, '--from', 'v3', '--to', 'v2', '--yes');
+      await expectGatedWrite((...approval) => run(...migrate, '--retire', 'v3', ...approval));
     });
 
     it("has the loss in the impact of doctor's fix", async () => {
@@ -205,7 +216,7 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
     });
   });
 
-  it('does not keep watch from restoring a lease', async () => {
+  it('makes watch withhold a lease, and name the other network', async () => {
     const site = await createSite({ etcd, api: 'v3', cis: false });
     expect(await site.run('apply', '--prefix', PREFIX, '--yes')).toEndWith(0);
     await putNetwork('v3', ETCD_PREFIX);
@@ -214,8 +225,10 @@ describe('a prefix that starts like the subnets folder of a network', skipWithou
 
     const leaseKey = `${PREFIX}/subnets/10.244.100.0-24`;
     await stores.v3.remove(leaseKey);
-    await watch.untilLogged('Restored');
-    expect(await stores.v3.all()).toHaveProperty([leaseKey]);
+    const record = await watch.untilLogged('Failed to reconcile the lease of bigip-1');
+    expect(record['reason']).toContain(`network under ${ETCD_PREFIX}`);
+    expect(record['fix']).toContain('flannel-bigip apply');
+    expect(await stores.v3.all()).not.toHaveProperty([leaseKey]);
   });
 
   describe('for an account that cannot read the other network', () => {
@@ -251,18 +264,26 @@ describe.each(['v2', 'v3'] as const)(
       ['list', 0, ['list']],
       ['list as JSON', 0, ['list', '-o', 'json']],
       ['diff', 2, ['diff', ...SITE]],
-      ['apply', 0, ['apply', ...SITE, '--yes']],
+      ['apply', 1, ['apply', ...SITE, '--yes']],
       ['add', 1, [...ADD_LEASE, '--yes']],
-      ['add --network', 0, [...ADD, '--yes']],
+      ['apply --confirm', 1, ['apply', ...SITE, '--confirm', 'site-a']],
+      ['add --network', 1, [...ADD, '--yes']],
       ['doctor', 2, ['doctor', ...SITE]],
       ['doctor without a site file', 2, ['doctor', '--only', 'etcd']],
       ['init --from-live', 1, ['init', '--from-live', '--file', 'new.yaml', '--yes']],
       ['migrate', 0, ['migrate', '--from', api, '--to', api === 'v2' ? 'v3' : 'v2', '--yes']],
     ])('makes %s name the right prefix, and advise no deletion', async (_, status, args) => {
+      const keysBefore = await stores[api].all();
       const result = await run(...args, ...TARGET);
+      expect(await stores[api].all()).toEqual(keysBefore);
       expect(result).toEndWith(status);
       expect(joinLines(result)).not.toMatch(DELETION_ADVICE);
       expect(joinLines(result)).toContain('--prefix /kube/subnets');
+    });
+
+    it('does not keep apply from writing under the right prefix', async () => {
+      expect(await run('apply', ...SITE, '--prefix', '/kube/subnets', '--yes')).toEndWith(0);
+      expect(await stores[api].all()).toHaveProperty(['/kube/subnets/subnets/10.244.100.0-24']);
     });
 
     it("is also recognized beside another program's config", async () => {
@@ -270,8 +291,8 @@ describe.each(['v2', 'v3'] as const)(
       expect(joinLines(await run('list', ...TARGET))).not.toMatch(DELETION_ADVICE);
     });
 
-    it('gets only conditional advice to delete the config once apply has created a network there', async () => {
-      expect(await run('apply', ...SITE, ...TARGET, '--yes')).toEndWith(0);
+    it('gets only conditional advice to delete the config if /kube has a config too', async () => {
+      await stores[api].put('/kube/config', WIDE_CONFIG);
       expect(joinLines(await run('list', ...TARGET))).toContain(
         'Unless a flanneld uses the prefix /kube/subnets, run `flannel-bigip remove config',
       );
@@ -288,12 +309,11 @@ describe.each(['v2', 'v3'] as const)(
       expect(diagnosis.stdout).toContain('Unless a flanneld uses the prefix /kube/subnets, run');
     });
 
-    it("advises no prune of that network's BIG-IP, and names the loss of a prune", async () => {
+    it("advises no prune of that network's BIG-IP, and refuses a prune", async () => {
       await stores[api].put('/kube/subnets/subnets/10.244.100.0-24', LEASE_VALUE);
       expect(joinLines(await run('diff', ...SITE, ...TARGET))).not.toMatch(/--prune|reach any pod/);
-      expect(joinLines(await run('diff', ...SITE, ...TARGET, '--prune'))).toContain(
-        'bigip-1 may no longer reach any pod',
-      );
+      expect(await run('apply', ...SITE, ...TARGET, '--prune', '--confirm', 'site-a')).toEndWith(1);
+      expect(await stores[api].all()).toHaveProperty(['/kube/subnets/subnets/10.244.100.0-24']);
     });
 
     it('does not fail a run that only checks the range', async () => {
@@ -303,9 +323,8 @@ describe.each(['v2', 'v3'] as const)(
     });
 
     it('lets remove delete the config, and say what that breaks', async () => {
-      const approval = api === 'v3' ? ['--confirm', '/kube'] : ['--yes'];
-      if (api === 'v3') expect(await run(...REMOVE_CONFIG, '--yes')).toEndWith(64);
-      const result = await run(...REMOVE_CONFIG, ...approval);
+      expect(await run(...REMOVE_CONFIG, '--yes')).toEndWith(64);
+      const result = await run(...REMOVE_CONFIG, '--confirm', '/kube');
       expect(result).toEndWith(0, { stdout: ['--prefix /kube/subnets'] });
       expect(joinLines(result)).toContain('flanneld cannot start');
       expect(joinLines(result)).not.toMatch(/restart flanneld|deletes all its routes/);

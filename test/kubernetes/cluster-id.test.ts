@@ -199,7 +199,7 @@ network: { Network: 10.244.0.0/16 }
 bigips: [${JSON.stringify(bigip)}]
 `;
       const site = new BigIpSite([device], { 'flannel-bigip.yaml': siteFile });
-      const applied = await site.run(['apply', '--yes', '-o', 'json']);
+      const applied = await site.run(['apply', '--confirm', 'site-b', '-o', 'json']);
       expect(applied).toEndWith(0);
       return { site, device, runId: JSON.parse(applied.stdout).run };
     }

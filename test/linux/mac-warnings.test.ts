@@ -9,7 +9,7 @@ import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
-import { nodeLease } from '../support/sites.ts';
+import { DEFAULT_SITE_YAML, nodeLease } from '../support/sites.ts';
 
 const [IP, MAC] = ['10.1.10.151', '5a:7d:2e:91:00:97'];
 const [PEER_IP, PEER_MAC] = ['10.1.10.152', '5a:7d:2e:91:00:98'];
@@ -79,43 +79,67 @@ describe('node pin-mac --mac', () => {
 });
 
 describe('node annotate', () => {
-  const LOSS = "may no longer reach this node's pods";
+  const PEER_OLD_MAC = '5a:7d:2e:91:ff:02';
 
-  /** Runs the command, which must copy the lease's MAC to the Node, and returns its output. */
+  /** Runs the command with the given MACs in this host's lease and Node, and returns the result and the Nodes' annotations. */
   async function annotate(leaseMac: string, nodeMac: string, ...args: string[]) {
     await client.put(formatLeaseKey(20), nodeLease(IP, leaseMac), 3600);
     const api = await startApiServer([
       nodeObject(151, { annotations: buildFlannelAnnotations(IP, nodeMac) }),
+      nodeObject(152, { annotations: buildFlannelAnnotations(PEER_IP, PEER_OLD_MAC) }),
     ]);
     onTestFinished(() => api.stop());
-    const result = await run(
-      'annotate',
-      '--kubeconfig',
-      api.kubeconfig('system:node:node-151'),
-      ...args,
-    );
-    expect(result).toEndWith(0);
-    expect(api.store.get('node-151').metadata.annotations).toEqual(
-      buildFlannelAnnotations(IP, leaseMac),
-    );
-    return result.stdout;
+    const user = args.includes('--node') ? 'admin' : 'system:node:node-151';
+    const result = await run('annotate', '--kubeconfig', api.kubeconfig(user), ...args);
+    const read = (name: string) => api.store.get(name).metadata.annotations;
+    return { result, local: read('node-151'), peer: read('node-152') };
   }
 
-  it('warns if the local device has another MAC than the lease', async () => {
-    expect(await annotate(OLD_MAC, MAC)).toContain(LOSS);
+  it.each([
+    ['', MAC, []],
+    [', also if --node names this host', MAC, ['--node', 'node-151']],
+    [', also if the Node has that MAC already', OLD_MAC, []],
+  ])('fails if the lease has another MAC than the local device%s', async (_, nodeMac, args) => {
+    const { result, local } = await annotate(OLD_MAC, nodeMac, ...args);
+    expect(result).toEndWith(1, { stdout: ['[lease-maybe-stale]', 'restart flanneld'] });
+    expect(local).toEqual(buildFlannelAnnotations(IP, nodeMac));
   });
 
-  it('does not warn after a reboot, when only the Node is outdated', async () => {
-    expect(await annotate(MAC, OLD_MAC)).not.toContain(LOSS);
+  it.each([[[]], [['--wait', '5s']]])(
+    'annotates after a reboot, when only the Node is outdated, with %j',
+    async (args) => {
+      const { result, local } = await annotate(MAC, OLD_MAC, ...args);
+      expect(result).toEndWith(0);
+      expect(local).toEqual(buildFlannelAnnotations(IP, MAC));
+    },
+  );
+
+  it("does not compare the device with another host's Node", async () => {
+    const { result, peer } = await annotate(OLD_MAC, MAC, '--node', 'node-152');
+    expect(result).toEndWith(0);
+    expect(peer).toEqual(buildFlannelAnnotations(PEER_IP, PEER_MAC));
   });
 
-  it('does not compare the device with a Node that --node names', async () => {
-    expect(await annotate(OLD_MAC, MAC, '--node', 'node-151')).not.toContain(LOSS);
+  it.each([
+    ['unreadable', () => replaceProgram('ip', 'exit 1')],
+    ['missing', () => host.ip('link', 'del', 'flannel.1')],
+  ])('annotates if the device is %s', async (_, prepare) => {
+    prepare();
+    const { result, local } = await annotate(OLD_MAC, MAC);
+    expect(result).toEndWith(0);
+    expect(local).toEqual(buildFlannelAnnotations(IP, OLD_MAC));
   });
 
-  it('does not warn or fail if the device is unreadable', async () => {
-    replaceProgram('ip', 'exit 1');
-    expect(await annotate(OLD_MAC, MAC)).not.toContain(LOSS);
+  it('copies only a lease that the device confirms, if etcd has another ID than the site file', async () => {
+    writeFileSync(
+      path.join(host.folder, 'flannel-bigip.yaml'),
+      `${DEFAULT_SITE_YAML}clusterId: abc123\n`,
+    );
+    expect((await annotate(MAC, OLD_MAC)).local).toEqual(buildFlannelAnnotations(IP, MAC));
+
+    const { result, peer } = await annotate(MAC, MAC, '--node', 'node-152');
+    expect(result).toEndWith(1, { stdout: ['[cluster-id-differs]'] });
+    expect(peer).toEqual(buildFlannelAnnotations(PEER_IP, PEER_OLD_MAC));
   });
 });
 

@@ -6,7 +6,7 @@ import { configOf, createWorkspace, HEALTHY, leaseOfNode, type Range } from './c
 
 const BIGIP = '--bigip-subnet 10.244.100.0/24';
 const IGNORE = '--ignore backend-differs';
-const WARNING = 'warning backend-differs';
+const ERROR = 'error backend-differs';
 
 const withBackend = (backend: object, range: Range = [1, 99]) =>
   JSON.stringify({ ...JSON.parse(configOf(range)), Backend: { Type: 'vxlan', ...backend } });
@@ -19,18 +19,18 @@ describe('another backend than the one in etcd', () => {
     [{ Port: 4789 }, {}, 'port is 8472 in this config, but 4789 in etcd'],
     [{ VNI: 7, Port: 4789 }, { Type: 'host-gw' }, 'is host-gw in this config, but vxlan in etcd'],
     [{ VNI: 2, Port: 4789 }, {}, 'port is 8472'],
-  ])('gets one warning for a change from %j to %j', async (inEtcd, inFile, message) => {
+  ])('gets one error for a change from %j to %j', async (inEtcd, inFile, message) => {
     const cluster = { ...HEALTHY, config: withBackend(inEtcd), file: withBackend(inFile) };
     const { code, problems } = await createWorkspace(cluster).validate();
-    expect(code).toBe(0);
+    expect(code).toBe(3);
     expect(problems.filter(({ rule }) => rule === 'backend-differs')).toMatchObject([
-      { severity: 'warning', path: '/Backend', message: expect.stringContaining(message) },
+      { severity: 'error', path: '/Backend', message: expect.stringContaining(message) },
     ]);
   });
 
-  it('fails --strict, and says whom it cuts off and how to accept it', async () => {
+  it('is not fixed by --fix, and says whom it cuts off and how to accept it', async () => {
     const workspace = createWorkspace(NEW_VNI);
-    const { code, text } = await workspace.validate(`${BIGIP} --strict --fix`);
+    const { code, text } = await workspace.validate(`${BIGIP} --fix`);
     expect(code).toBe(3);
     expect(text).toMatch(/cut off from the nodes and BIG-IPs.*--ignore backend-differs/);
     expect(workspace.isFileUnchanged()).toBe(true);
@@ -42,21 +42,21 @@ describe('another backend than the one in etcd', () => {
     expect((await validate(IGNORE)).report.live.at(-1)).toContain('Write this file');
   });
 
-  it('gets a warning if no lease has a TTL', async () => {
-    expect((await createWorkspace({ ...NEW_VNI, nodes: [] }).validate()).rules).toContain(WARNING);
+  it('gets an error if no lease has a TTL', async () => {
+    expect((await createWorkspace({ ...NEW_VNI, nodes: [] }).validate()).rules).toContain(ERROR);
   });
 
   it.each([
     ["already uses etcd's", leaseOfNode(5).replace('"VNI":1', '"VNI":2')],
     ['does not publish its', LEASE_VALUE],
-  ])('gets a warning for a return to the old VNI if a node %s VNI', async (_, lease) => {
+  ])('gets an error for a return to the old VNI if a node %s VNI', async (_, lease) => {
     const { validate } = createWorkspace({
       ...HEALTHY,
       config: NEW_VNI.file,
       file: HEALTHY.config,
       otherNodes: { 'subnets/10.244.5.0-24': lease },
     });
-    expect((await validate(BIGIP)).rules).toEqual([WARNING]);
+    expect((await validate(BIGIP)).rules).toEqual([ERROR]);
   });
 });
 
@@ -77,9 +77,9 @@ it.each([
     'it does not read the VNI',
     { config: withBackend({ Type: 'host-gw', VNI: 2 }), file: withBackend({ Type: 'host-gw' }) },
   ],
-])('the backend gets no warning if %s', async (_, cluster) => {
+])('the backend gets no error if %s', async (_, cluster) => {
   const { rules } = await createWorkspace({ ...HEALTHY, ...cluster }).validate();
-  expect(rules).not.toContain(WARNING);
+  expect(rules).not.toContain(ERROR);
 });
 
 describe(IGNORE, () => {

@@ -75,17 +75,12 @@ export const migrateCommand = defineCommand({
       );
     }
 
-    const siteName = loaded?.site.name ?? null;
+    const site = loaded?.site ?? null;
     if (flags.retire !== undefined) {
-      return retireEtcdStore(flags.retire, siteName, access, flags, runtime);
+      return retireEtcdStore(flags.retire, site, access, flags, runtime);
     }
     if (flags.cutover) return showCutover(direction, access, flags.output, context);
-    return copyKeysBetweenStores(
-      direction,
-      siteName,
-      access,
-      createJobContext(flags, context.runtime),
-    );
+    return copyKeysBetweenStores(direction, site, access, createJobContext(flags, context.runtime));
   },
 });
 

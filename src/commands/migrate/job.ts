@@ -13,6 +13,8 @@ import {
   planMigration,
   planStoreRetirement,
 } from '../../core/plan/etcd/migrate.ts';
+import { addOtherClusterRisks } from '../../core/plan/other-cluster.ts';
+import type { Site } from '../../core/site/site.ts';
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { executeJob, type RunOptions } from '../../engine/run.ts';
@@ -38,7 +40,7 @@ export interface MigrationDirection {
  */
 export async function copyKeysBetweenStores(
   direction: MigrationDirection,
-  siteName: string | null,
+  site: Site | null,
   access: EtcdProviderOptions,
   { options, runtime }: JobContext,
 ): Promise<ExitCode> {
@@ -46,7 +48,7 @@ export async function copyKeysBetweenStores(
   let record: MigrationRecord | undefined;
   let latestPlan = EMPTY_PLAN;
   const job: Job = {
-    siteName,
+    siteName: site?.name ?? null,
     summaryVerb: 'Copied',
     commandName: 'migrate',
     noChangesMessage: `etcd's ${to} store already has every flannel key that can be copied.`,
@@ -60,7 +62,7 @@ export async function copyKeysBetweenStores(
         targetTtls: ttls,
         written: record.read(),
       });
-      return latestPlan;
+      return addOtherClusterRisks(latestPlan, site, observed);
     },
     // A starting flanneld writes its lease again, so no node reads a store that has only untouched copies.
     isStoreUnused({ etcd }) {
@@ -101,20 +103,21 @@ function openMigrationRecord(
 /** Removes flannel's keys from an etcd store that no node uses any more. */
 export function retireEtcdStore(
   store: Store,
-  siteName: string | null,
+  site: Site | null,
   access: EtcdProviderOptions,
   options: RunOptions,
   runtime: Runtime,
 ): Promise<ExitCode> {
   const job: Job = {
-    siteName,
+    siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'migrate',
     noChangesMessage: `etcd's ${store} store has no flannel keys.`,
     isStoreUnused: () => true,
     plan(observed) {
       const { keys, other: otherStore } = unwrapReadResult(observed.etcd);
-      return planStoreRetirement(keys, assertBothEtcdStoresRead(otherStore));
+      const plan = planStoreRetirement(keys, assertBothEtcdStoresRead(otherStore));
+      return addOtherClusterRisks(plan, site, observed);
     },
   };
 

@@ -15,6 +15,7 @@ export type RiskId =
   | 'foreign-routes-adopted'
   | 'other-cluster'
   | 'cluster-id-differs'
+  | 'other-prefix'
   | 'wider-route-in-use'
   | 'wider-route-unmonitored'
   | 'dynamic-route-overridden'

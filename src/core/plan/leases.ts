@@ -18,6 +18,7 @@ import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
 import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.ts';
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
+import { addOtherClusterRisks } from './other-cluster.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes'> &
   Pick<ApplyOptions, 'checksLeaseStore'>;
@@ -35,12 +36,13 @@ export function planLeaseStores(
   only: ProviderFilter,
   options: LeaseOptions,
 ): Plan[] {
+  const addRisks = (plan: Plan) => addOtherClusterRisks(plan, site, observed);
   // The warning about a possibly unsupported cluster concerns every BIG-IP, so `--only` does not hide it.
   const { clusterWarning } = observed;
   const warningPlan = { ...EMPTY_PLAN, findings: clusterWarning ? [clusterWarning] : [] };
   if (storesSubnetsInKubernetes(site)) {
     const plans = only('nodes') ? planKubernetesLeases(site, observed, devicePlans, options) : [];
-    return [warningPlan, ...plans];
+    return [warningPlan, ...plans.map(addRisks)];
   }
 
   const { etcd } = observed;
@@ -62,7 +64,7 @@ export function planLeaseStores(
     only('nodes') ? planNodeAnnotations(site, observed, options) : EMPTY_PLAN,
     ...wrongStorePlans,
     warningPlan,
-  ];
+  ].map(addRisks);
 }
 
 function planKubernetesLeases(

@@ -39,6 +39,7 @@ import { assessForeignLeaseRisks } from './etcd/risks.ts';
 import { getConfirmationValue } from './gate/approval.ts';
 import { planBigipNodesRemoval } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
+import { addOtherClusterRisks } from './other-cluster.ts';
 
 /**
  * The risks that `remove` does not ask the user to confirm, because disconnecting a BIG-IP from all pods is the command's
@@ -102,7 +103,11 @@ export function planRemoval(
     findings.push(createExternalGatewayWarning(removedBigips));
   }
   const risks = site ? assessForeignLeaseRisks(leaseChanges, site, observed) : [];
-  return mergePlans([plan, { ...EMPTY_PLAN, findings, risks }]);
+  return addOtherClusterRisks(
+    mergePlans([plan, { ...EMPTY_PLAN, findings, risks }]),
+    site,
+    observed,
+  );
 }
 
 /** Returns the arguments of `remove` that match no BIG-IP, lease or unfinished deletion. If etcd was not read, no lease matches. */
@@ -225,10 +230,9 @@ function planLeaseRemoval(
   const invalidKeyRisks = leases
     .filter(({ subnets }) => subnets.length === 0)
     .flatMap(({ name, object }): Risk[] => {
-      const impact = describeKeyRemovalRisk(name, keys.snapshot.api);
-      if (impact === null) return [];
-      const message =
-        object === nested?.configKey ? `Deleting ${object} keeps flanneld from starting.` : impact;
+      const message = describeKeyRemovalRisk(name, keys.snapshot.api);
+      // The config of a nested network is no invalid key. The gate reports its deletion.
+      if (message === null || object === nested?.configKey) return [];
       return [{ id: 'invalid-key-deleted', place: 'etcd', objects: [object], message }];
     });
   const nodeRisks = nodeLeases.map(({ name, object }): Risk => {

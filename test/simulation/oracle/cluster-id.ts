@@ -17,9 +17,11 @@ interface Path {
   readonly address: string;
 }
 
-/** Returns whether the site's routes lead to machines, and the views have no more of those machines than any other cluster may have. */
+/** Returns whether the site's routes lead to no machine, or the views have no more of those machines than any other cluster may have. */
 export function leadsToOtherMachines(entries: Entries, views: readonly View[]): boolean {
   const paths = listPaths(entries);
+  if (paths.length === 0) return true;
+
   const knownPaths = paths.filter((path) => isShownBy(views, path));
   const sharedAddresses = new Set(knownPaths.map(({ address }) => address));
   return knownPaths.length < paths.length && sharedAddresses.size <= MAX_SHARED_ADDRESSES;

@@ -1,6 +1,10 @@
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import { adviseOnNewAnnotations } from '../../../core/plan/nodes/cis-restart.ts';
-import { type LocalVtep, planLocalNodeAnnotations } from '../../../core/plan/nodes/local-node.ts';
+import {
+  type LocalHost,
+  type LocalVtep,
+  planLocalNodeAnnotations,
+} from '../../../core/plan/nodes/local-node.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import {
@@ -15,7 +19,7 @@ import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { StoreError, type StoreFailure } from '../../../providers/etcd/errors.ts';
 import type { EtcdProvider } from '../../../providers/etcd/provider.ts';
 import type { KubernetesProvider } from '../../../providers/kubernetes/provider.ts';
-import { readLocalDeviceMac, readLocalVtep } from './local-vtep.ts';
+import { readLocalDevice, readLocalVtep } from './local-vtep.ts';
 
 interface AnnotateOptions extends RunOptions {
   /** How long to wait for flanneld: the value of `--wait` as text and in milliseconds. Null to not wait. */
@@ -46,23 +50,25 @@ export function annotateLocalNode(
       vtep = await showWhileWaiting(runtime, label, waiting);
     }
 
-    const isLocalNode = options.node === undefined;
-    const localVtep = isLocalNode ? vtep : null;
     const observed = await providers.read();
-    // Waiting has already compared the device with its lease.
-    const deviceMac = isLocalNode && waitLimit === null ? await readLocalDeviceMac(observed) : null;
-    return executeJob(buildJob(site, localVtep, deviceMac), providers, options, observed);
+    const ownsNode = options.node === undefined;
+    const host = {
+      ownsNode,
+      vtep: ownsNode ? vtep : null,
+      device: await readLocalDevice(observed),
+    };
+    return executeJob(buildJob(site, host), providers, options, observed);
   });
 }
 
-function buildJob(site: Site | null, vtep: LocalVtep | null, deviceMac: string | null): Job {
+function buildJob(site: Site | null, host: LocalHost): Job {
   return {
     siteName: site?.name ?? null,
     summaryVerb: 'Annotated',
     commandName: 'node annotate',
     describeNoChanges: (_, { findings }) =>
       findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
-    plan: (observed) => planLocalNodeAnnotations(observed, site, vtep, deviceMac),
+    plan: (observed) => planLocalNodeAnnotations(observed, site, host),
     adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
   };
 }

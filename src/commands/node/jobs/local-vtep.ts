@@ -5,7 +5,11 @@ import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.ts';
-import { type LocalVtep, listLeasesWithMac } from '../../../core/plan/nodes/local-node.ts';
+import {
+  type LocalDevice,
+  type LocalVtep,
+  listLeasesWithMac,
+} from '../../../core/plan/nodes/local-node.ts';
 import { findLocalFlanneld } from '../../../io/files/flanneld-environment.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { readFlanneldStart } from '../../../providers/host/processes.ts';
@@ -53,13 +57,12 @@ export async function readLocalVtep(
   return { vtep: null, pendingStep, hasDevice: true };
 }
 
-/** Returns the MAC of this host's VXLAN device, or null if the device or the network config is missing or unreadable. */
-export async function readLocalDeviceMac({ etcd }: ObservedState): Promise<string | null> {
+/** Returns this host's VXLAN device, or null if the device or the network config is missing or unreadable. */
+export async function readLocalDevice({ etcd }: ObservedState): Promise<LocalDevice | null> {
   const config = etcd.state === 'read' ? etcd.value.keys.config : null;
   if (config === null) return null;
   try {
-    const device = await readVxlanDevice(formatFlannelDeviceName('ipv4', config.vxlan.vni));
-    return device?.mac ?? null;
+    return await readVxlanDevice(formatFlannelDeviceName('ipv4', config.vxlan.vni));
   } catch (error) {
     if (error instanceof CliError) return null;
     throw error;

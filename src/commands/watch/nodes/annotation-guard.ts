@@ -135,17 +135,26 @@ function createPendingReadRisk(bigipName: string, changes: readonly VtepChange[]
   return { id: 'pools-unknown', place: 'nodes', objects, message };
 }
 
+const LIVE_TRAFFIC_CONDITION = {
+  message: 'Withholding Node annotations that would move live traffic',
+  fix: advise`If etcd was restored, restart flanneld on these nodes, so that it corrects their leases. Otherwise, run ${citeCommand('apply')} to review and confirm the change.`,
+  level: 'warn',
+  isHarmless: true,
+} as const;
+
+const OTHER_CLUSTER_CONDITION = {
+  message: 'Withholding Node annotations that may come from another cluster',
+  fix: 'Check that watch reads the right etcd and the right Kubernetes cluster.',
+} as const;
+
 /** Reports the annotations that the gate withholds. The wait for a BIG-IP's first read is omitted, because it ends within seconds. */
 export function describeWithheldAnnotations(withheld: readonly Withholding[]): Condition[] {
   return withheld
     .filter(({ risk }) => !isCausedByUnreadPools(risk))
     .map(({ risk: { id, place, message }, objects }) => ({
       about: 'the withheld Node annotations',
-      message: 'Withholding Node annotations that would move live traffic',
       reason: message,
-      fix: advise`If etcd was restored, restart flanneld on these nodes, so that it corrects their leases. Otherwise, run ${citeCommand('apply')} to review and confirm the change.`,
-      level: 'warn',
-      isHarmless: true,
+      ...(id === 'cluster-id-differs' ? OTHER_CLUSTER_CONDITION : LIVE_TRAFFIC_CONDITION),
       withheld: { risk: id, place, objects },
     }));
 }

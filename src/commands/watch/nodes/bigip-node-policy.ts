@@ -64,9 +64,12 @@ export function createBigipNodeTask(
   const requestedChanges = withheld
     ? omitAnnotations(change, withheld.annotations)
     : plannedChanges;
-  const { changes } = decideWrites({ ...plan, changes: requestedChanges }, observed, {
+  const decision = decideWrites({ ...plan, changes: requestedChanges }, observed, {
     level: 'unattended',
   });
+  const otherCluster = decision.withheld.find(({ risk }) => risk.id === 'cluster-id-differs');
+  if (otherCluster) return { ...EMPTY_NODE_TASK, objection: otherCluster.risk.message };
+  const { changes } = decision;
 
   // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
   if (changes.length < requestedChanges.length) {

@@ -29,7 +29,8 @@ type MachineAddresses = ReadonlySet<string>;
 
 /**
  * Reports every write to a BIG-IP while the cluster has another ID, unless all of the site's routes, or those to two machines, lead to
- * the node that has their subnet. One machine is not enough, because two clusters can share a node address.
+ * the node that has their subnet. One machine is not enough, because two clusters can share a node address. Without routes,
+ * nothing shows that the cluster is the site's own.
  *
  * @param input must have all of the BIG-IP's routes, including those that may belong to another site of the same name
  */
@@ -37,15 +38,27 @@ export function assessOtherClusterId(input: RiskInput, changes: readonly Change[
   const { bigip, site, otherClusterId = null } = input;
   if (otherClusterId === null || !changes.some(isNotConfigSave)) return [];
 
+  const doubt = describeDoubtAboutRoutes(input);
+  if (doubt === null) return [];
+
+  const message = `${doubt} Following the wrong cluster would cut off the pods of site ${site.name}. ${describeOtherClusterId(otherClusterId)}`;
+  return [{ id: 'cluster-id-differs', place: bigip.name, objects: [], message }];
+}
+
+/** Says why the site's routes do not show the cluster's machines. Returns null if they do. */
+function describeDoubtAboutRoutes(input: RiskInput): string | null {
+  const { name } = input.bigip;
   const routes = listRoutesToMachines(input);
+  if (routes.length === 0)
+    return `${name} has no routes to nodes that would show whether this is the right cluster.`;
+
   const machines = routes.map(createMachineLookup(input));
   const unfittingRoute = routes.find((_, index) => machines[index] === null);
-  if (unfittingRoute === undefined) return [];
-  if (includesTwoMachines(machines.filter((machine) => machine !== null))) return [];
+  if (unfittingRoute === undefined) return null;
+  if (includesTwoMachines(machines.filter((machine) => machine !== null))) return null;
 
   const { network, target } = unfittingRoute;
-  const message = `The routes on ${bigip.name} do not fit this cluster. For example, the route to ${network} leads to ${target}, which is not a node with that subnet. Following the wrong cluster would cut off the pods of site ${site.name}. ${describeOtherClusterId(otherClusterId)}`;
-  return [{ id: 'cluster-id-differs', place: bigip.name, objects: [], message }];
+  return `The routes on ${name} do not fit this cluster. For example, the route to ${network} leads to ${target}, which is not a node with that subnet.`;
 }
 
 /** Lists the site's routes that say something about the cluster. An address in `gateways` fits every cluster. */

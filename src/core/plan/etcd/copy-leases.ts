@@ -87,6 +87,11 @@ function planLeaseCopy(original: StoredLease, policy: LeaseCopyPolicy): KeyPlan 
   if (existing?.stored.value === copy.stored.value && isNodeLease(existing) === isNodeLease(copy)) {
     return mayReplace(existing, copy) ? planRenewal(copy, existing, ttl, policy) : EMPTY_KEY_PLAN;
   }
+  if (original.hasHostBits) {
+    // For such a key, flannel v0.12 and v0.20 delete the FDB entry of its MAC, and v0.28 redirects that entry.
+    const message = `Key ${name} is skipped, because its subnet has host bits set. Writing it could cut off the BIG-IP or node that has the same MAC.`;
+    return planSkippingKey(liveWarning('lease-host-bits', key, message));
+  }
   return planCopyUnlessConflicting(copy, existing, ttl, policy);
 }
 

@@ -7,7 +7,7 @@ import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts'
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
-import { describeOtherClusterId, findUnexpectedClusterId } from '../../leases/cluster-id.ts';
+import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { findReservationInUnconfirmedSubnet } from '../../leases/unconfirmed-subnet.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -93,15 +93,14 @@ export function assessNodeReservationOverwriteRisks(
 
 /**
  * Describes the risk of replacing or deleting a reservation with an unknown public IP, in an etcd whose ID differs from the site file.
- * Another site may use the same BIG-IP subnet. A node's lease does not count, so that a restored etcd can get the BIG-IP's lease back.
+ * Another site may use the same BIG-IP subnet. The risk `cluster-id-differs` accompanies this one, and says how to accept the ID.
  */
 export function assessForeignLeaseRisks(
   changes: readonly Change[],
   site: Site,
   observed: ObservedState,
 ): Risk[] {
-  const otherClusterId = findUnexpectedClusterId(site, observed);
-  if (otherClusterId === null || observed.etcd.state !== 'read') return [];
+  if (findUnexpectedClusterId(site, observed) === null || observed.etcd.state !== 'read') return [];
 
   const changedKeys = new Set(
     changes.filter(({ action }) => action !== 'rewrite').map(({ object }) => object),
@@ -111,7 +110,7 @@ export function assessForeignLeaseRisks(
     if (!changedKeys.has(lease.object) || isNodeLease(lease) || publicIP === undefined) return [];
     if (hasBigipPublicIP(lease, site.bigips)) return [];
 
-    const message = `Lease ${lease.name} has the public IP ${addressToString(publicIP)}, which belongs to no BIG-IP of site ${site.name}. If another site's BIG-IP holds the lease, that BIG-IP would no longer reach its pods. ${describeOtherClusterId(otherClusterId)}`;
+    const message = `Lease ${lease.name} has the public IP ${addressToString(publicIP)}, which belongs to no BIG-IP of site ${site.name}. If another site's BIG-IP holds the lease, that BIG-IP would no longer reach its pods.`;
     return [{ id: 'foreign-lease-changed', place: 'etcd', objects: [lease.object], message }];
   });
 }

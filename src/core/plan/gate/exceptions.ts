@@ -1,5 +1,5 @@
 // The risks that `watch` may take although `apply --yes` would not. Every other risk is withheld, including any new kind.
-// docs/reference/safety.md summarizes these exceptions for users.
+// `../other-cluster.ts` has the exceptions for a cluster with another ID. docs/reference/safety.md summarizes both lists for users.
 
 import type { Finding } from '../../model/finding.ts';
 import type { Risk, RiskId } from '../../model/risk.ts';

@@ -9,10 +9,15 @@ import { listFailedProviders, type ObservedState } from '../../model/state.ts';
 import { isMarkedUp } from '../../traffic/member-state.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 import { listObservedHaPeers, mayHaveUnreadStandby, orderStandbyFirst } from '../bigip/ha-pair.ts';
+import { createRestoredClusterRepairPredicate } from '../other-cluster.ts';
 import type { Approval, UnattendedApproval } from './approval.ts';
 import { mapChangesToSubnets, selectOverlappingSubnets } from './change-subnets.ts';
 import { createRiskExceptionPredicate, isErrorToleratedByWatch } from './exceptions.ts';
-import { refuseWritesAmongLeases, warnAboutOtherNetwork } from './misplaced-prefix.ts';
+import {
+  refuseWritesAboveNetwork,
+  refuseWritesAmongLeases,
+  warnAboutOtherNetwork,
+} from './misplaced-prefix.ts';
 import { selectUnattendedChanges } from './unattended-changes.ts';
 
 declare const passedTheGate: unique symbol;
@@ -50,9 +55,14 @@ export function decideWrites(
   approval: Approval,
   readOnlyProviders: readonly string[] = [],
 ): WriteDecision {
-  const checkedPlan = refuseWritesAmongLeases(proposedPlan, observed);
+  const checkedPlan = refuseWritesAboveNetwork(
+    refuseWritesAmongLeases(proposedPlan, observed),
+    observed,
+  );
+  const warnedPlan = warnAboutOtherNetwork(checkedPlan, observed);
+  // `watch` reports the risk with the change that it withholds, and needs no warning.
   const allowedPlan =
-    approval.level === 'unattended' ? checkedPlan : warnAboutOtherNetwork(checkedPlan, observed);
+    approval.level === 'unattended' ? { ...checkedPlan, risks: warnedPlan.risks } : warnedPlan;
   const blockingErrors = allowedPlan.findings
     .filter(isBlocking)
     .filter((error) => approval.level !== 'unattended' || !isErrorToleratedByWatch(error));
@@ -118,7 +128,7 @@ function withholdRiskyChanges(
   }
 }
 
-/** Withholds the changes to the objects and pod subnets that each risk names, unless `exceptions.ts` lets `watch` take the risk. */
+/** Withholds the changes to the objects and pod subnets that each risk names, unless `exceptions.ts` or `other-cluster.ts` lets `watch` take it. */
 function withholdChangesToObjectsAtRisk(
   changes: readonly Change[],
   plan: Plan,
@@ -151,9 +161,12 @@ function withholdChangesToObjectsAtRisk(
     const isOnProvider = (change: Change) =>
       change.place === risk.place || (peers.includes(change.place) && passesToPeer(change));
 
+    const isAllowed =
+      risk.id === 'cluster-id-differs'
+        ? createRestoredClusterRepairPredicate(observed)
+        : (change: Change) => isExcepted(risk, listSubnets(change));
     const withheld = changes.filter(
-      (change) =>
-        isOnProvider(change) && isAtRisk(change) && !isExcepted(risk, listSubnets(change)),
+      (change) => isOnProvider(change) && isAtRisk(change) && !isAllowed(change),
     );
     if (withheld.length === 0) return [];
     const names = withheld.flatMap((change) =>

@@ -1,10 +1,11 @@
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { formatPrefixArgument, hasFlannelKeys } from '../../flannel/snapshot.ts';
 import { adviseDeletingMisplacedKeys } from '../../leases/enclosing-network.ts';
-import { findNestedNetwork } from '../../leases/nested-network.ts';
+import { findNestedNetwork, type NestedNetwork } from '../../leases/nested-network.ts';
 import { advise, ifSiteFile, joinAdvice } from '../../model/advice.ts';
-import { EMPTY_PLAN, isEtcdChange, type Plan } from '../../model/change.ts';
+import { EMPTY_PLAN, isEtcdChange, isNotConfigSave, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
 import type { ObservedEtcd, ObservedState } from '../../model/state.ts';
 
 const RULE = 'prefix-among-leases';
@@ -33,6 +34,25 @@ export function refuseWritesAmongLeases(plan: Plan, { etcd }: ObservedState): Pl
     return { ...plan, changes };
   const warning = { ...error, ...(hasDeletion && { fix: RESTART_AFTER_DELETION }) };
   return { ...plan, changes, findings: [...plan.findings, { ...warning, severity: 'warning' }] };
+}
+
+/**
+ * Replaces a plan with an error if the nodes use a prefix in the selected prefix's `subnets` folder, so that the changes were derived
+ * from the wrong keys. A plan that only deletes keys is allowed, because those keys may be misplaced after all.
+ */
+export function refuseWritesAboveNetwork(plan: Plan, { etcd }: ObservedState): Plan {
+  const network = etcd.state === 'read' ? findNetworkBelowPrefix(etcd.value) : null;
+  if (network === null) return plan;
+
+  const changes = plan.changes.filter(isNotConfigSave);
+  if (changes.every((change) => isEtcdChange(change) && change.value === null)) return plan;
+  const error = liveError(RULE, undefined, network.message, network.fix);
+  return { ...EMPTY_PLAN, findings: [{ ...error, place: 'etcd' }] };
+}
+
+/** The selected store of a migration is its target, which may be empty. */
+function findNetworkBelowPrefix({ keys, other }: ObservedEtcd): NestedNetwork | null {
+  return findNestedNetwork(hasFlannelKeys(keys.snapshot) ? keys : (other ?? keys));
 }
 
 /** Returns an error if no key may be written under the selected prefix, because another network would read it as a lease. */
@@ -71,19 +91,30 @@ function checkNeighbor({ keys: { snapshot }, neighborPrefix }: ObservedEtcd): Fi
   return { ...finding, place: 'etcd' };
 }
 
-/** Adds a warning to a plan that is allowed, but concerns the network of another prefix. */
+/** Adds a warning to a plan that is allowed, but concerns the network of another prefix. A change in etcd is then a risk. */
 export function warnAboutOtherNetwork(plan: Plan, { etcd }: ObservedState): Plan {
   if (etcd.state !== 'read') return plan;
-  const neighborWarning = plan.changes.some(isEtcdChange) ? checkNeighbor(etcd.value) : null;
+  const changesEtcd = plan.changes.some(isEtcdChange);
+  const neighborWarning = changesEtcd ? checkNeighbor(etcd.value) : null;
   const warning = neighborWarning ?? checkNestedNetwork(plan, etcd.value);
-  if (warning === null || plan.findings.some(({ message }) => message === warning.message))
-    return plan;
-  return { ...plan, findings: [...plan.findings, warning] };
+  if (warning === null) return plan;
+
+  // The plan may have the message already, from the planner or from an earlier pass through the gate.
+  const { message } = warning;
+  const isWarned = plan.findings.some((finding) => finding.message === message);
+  const isRiskKnown = plan.risks.some(
+    (risk) => risk.id === 'other-prefix' && risk.message === message,
+  );
+  const risk: Risk = { id: 'other-prefix', place: 'etcd', objects: [], message };
+  return {
+    ...plan,
+    findings: isWarned ? plan.findings : [...plan.findings, warning],
+    risks: changesEtcd && !isRiskKnown ? [...plan.risks, risk] : plan.risks,
+  };
 }
 
-function checkNestedNetwork({ changes }: Plan, { keys, other }: ObservedEtcd): Finding | null {
-  // The selected store of a migration is its target, which may be empty.
-  const network = findNestedNetwork(hasFlannelKeys(keys.snapshot) ? keys : (other ?? keys));
+function checkNestedNetwork({ changes }: Plan, etcd: ObservedEtcd): Finding | null {
+  const network = findNetworkBelowPrefix(etcd);
   if (network === null) return null;
   const deletesConfig = changes.some(({ object }) => object === network.configKey);
   const message = deletesConfig

@@ -3,10 +3,11 @@
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
+import { checkClusterId } from '../../leases/cluster-id.ts';
 import { CHECK_FLANNELD_STORE } from '../../leases/other-store.ts';
-import { mergePlans, type Plan } from '../../model/change.ts';
+import type { Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
-import { liveWarning } from '../../model/finding.ts';
+import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
@@ -33,6 +34,23 @@ export interface LocalVtep {
   readonly hostAddresses: readonly string[] | null;
 }
 
+/** This host's VXLAN device. */
+export interface LocalDevice {
+  readonly mac: string;
+  /** The device's underlay address. */
+  readonly local: string;
+}
+
+/** What `node annotate` knows about the host on which it runs. */
+export interface LocalHost {
+  /** True if the only Node in the observed state is this host's. Nodes that `--node` names may belong to any host. */
+  readonly ownsNode: boolean;
+  /** If set, the Node gets the values of no other lease than this host's. */
+  readonly vtep: LocalVtep | null;
+  /** Null if the device is missing or unreadable. */
+  readonly device: LocalDevice | null;
+}
+
 export function listLeasesWithMac(leases: readonly Lease[], mac: string): ValidVxlanLease[] {
   return leases
     .filter((lease) => getLeaseVtepMac(lease) === mac)
@@ -40,33 +58,39 @@ export function listLeasesWithMac(leases: readonly Lease[], mac: string): ValidV
 }
 
 /**
- * Plans the annotations of this host's Node, which must be the only Node in the observed state.
+ * Plans the annotations of this host's Node, or of the Nodes that `--node` names. The command has no `--confirm`, so a doubtful lease is
+ * an error.
  *
- * @param vtep if set, the Node gets the values of no other lease than this host's
- * @param deviceMac if set, the plan warns unless the Node's lease has this MAC of the local VXLAN device
  * @throws CliError if etcd or the Node could not be read, if the Node has no lease, or if it still shows another address
  */
 export function planLocalNodeAnnotations(
   observed: ObservedState,
   site: Site | null,
-  vtep: LocalVtep | null,
-  deviceMac: string | null = null,
+  { ownsNode, vtep, device }: LocalHost,
 ): Plan {
   const { leases } = unwrapReadResult(observed.etcd).keys;
   const nodes = unwrapReadResult(observed.nodes);
 
-  const [match] = matchManagedNodesToLeases(nodes, leases, site, true).matched;
+  const { matched } = matchManagedNodesToLeases(nodes, leases, site, true);
+  const [match] = matched;
   if (match && vtep && match.lease.publicIP !== vtep.lease.publicIP) {
     return planNodeWithOtherLease(match.node, match.lease, vtep);
   }
 
+  const localMatch = matched.find(
+    ({ node, lease }) =>
+      device !== null && (ownsNode || [lease.publicIP, ...node.internalIPs].includes(device.local)),
+  );
+  if (device && localMatch && localMatch.lease.mac !== device.mac)
+    return buildNodesPlan([], [createStaleLeaseError(localMatch.node, localMatch.lease, device)]);
+
   const plan = planAnnotations(observed, site, true);
-  if (match && deviceMac !== null && deviceMac !== match.lease.mac) {
-    const message = `The BIG-IP may no longer reach this node's pods. The annotation comes from the lease ${match.lease.name}, which has the MAC ${match.lease.mac}, but this host's VXLAN device has ${deviceMac}.`;
-    const fix = `${CHECK_FLANNELD_STORE} If the store is right, restart flanneld first, so that it updates its lease.`;
-    const warning = liveWarning('lease-maybe-stale', match.node.name, message, fix);
-    return mergePlans([buildNodesPlan([], [warning]), plan]);
-  }
+  // The device's MAC shows that a lease is right, even in an etcd whose ID has changed with a restore.
+  const copiesUnconfirmedLease = plan.changes.some(
+    ({ object }) => object !== localMatch?.node.name,
+  );
+  const [otherClusterId] = site && copiesUnconfirmedLease ? checkClusterId(site, observed) : [];
+  if (otherClusterId) return buildNodesPlan([], [{ ...otherClusterId, severity: 'error' }]);
 
   const missingLease = plan.findings.find(({ rule }) => rule === 'node-without-lease');
   if (missingLease === undefined) return plan;
@@ -80,6 +104,16 @@ export function planLocalNodeAnnotations(
     }
   }
   throw new CliError(missingLease.message, { fix: missingLease.fix });
+}
+
+function createStaleLeaseError(
+  { name }: KubeNode,
+  lease: ValidVxlanLease,
+  device: LocalDevice,
+): Finding {
+  const message = `The lease ${lease.name} has the MAC ${lease.mac}, but this host's VXLAN device has ${device.mac}. With the lease's MAC in the annotation of Node ${name}, the BIG-IP would not reach this node's pods.`;
+  const fix = `${CHECK_FLANNELD_STORE} If the store is right, restart flanneld first, so that it updates its lease.`;
+  return liveError('lease-maybe-stale', name, message, fix);
 }
 
 /** Returns whether the Node has InternalIPs, and all are known to be on this host. flanneld may use another interface than the kubelet. */

@@ -4,13 +4,14 @@ import { EMPTY_PLAN, mergePlans, type Plan } from '../../model/change.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
+import { addOtherClusterRisks } from '../other-cluster.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
 import { warnIfMacsDifferFromLeases } from './dead-macs.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
 import { planEtcdRestore } from './etcd/file-restore.ts';
 import { reportBigipNodes } from './node-rollback.ts';
 import { alignLeasesWithRestoredTunnels, planObjectRollback } from './objects.ts';
-import { assertSameOrigin } from './origin.ts';
+import { assertSameNodes, assertSameOrigin } from './origin.ts';
 import type { SelectedBackups } from './request.ts';
 import { warnIfStillDeclared } from './still-declared.ts';
 
@@ -42,14 +43,20 @@ export function planFileRestore(
     reportBigipNodes(objects, observed),
   ]);
   const alignedPlan = alignLeasesWithRestoredTunnels(plan, objects, site, observed);
-  return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(alignedPlan), site, observed);
+  const checkedPlan = request.otherCluster
+    ? alignedPlan
+    : addOtherClusterRisks(alignedPlan, site, observed);
+  return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(checkedPlan), site, observed);
 }
 
 function planEtcdBackup(
-  { etcdBackups: [backup], includeNodes }: FileRestoreRequest,
+  { etcdBackups: [backup], includeNodes, otherCluster }: FileRestoreRequest,
   observed: ObservedState,
 ): Plan {
   if (backup === undefined) return EMPTY_PLAN;
   const { keys } = unwrapReadResult(observed.etcd);
-  return planEtcdRestore(decodeEtcdBackup(backup, keys.snapshot.prefix), keys, includeNodes);
+  const plan = planEtcdRestore(decodeEtcdBackup(backup, keys.snapshot.prefix), keys, includeNodes);
+  // Nodes may take new subnets as soon as the config is back, which must not fail the verification of a finished restore.
+  if (plan.changes.length > 0 && !otherCluster) assertSameNodes(backup, keys);
+  return plan;
 }

@@ -37,6 +37,21 @@ export function assertSameOrigin(
 }
 
 /**
+ * Two etcd clusters can have the same ID, and one endpoint can lead to either, as through a tunnel.
+ *
+ * @throws CliError (exit 1) if both the backup and etcd have nodes, but none in common
+ */
+export function assertSameNodes(backup: BackupDocument, keys: DecodedSnapshot): void {
+  if (compareNodes(backup, keys) !== 'different') return;
+  throw new CliError(
+    'The backup may be from another flannel network, because etcd has none of the same nodes. Nothing was changed.',
+    {
+      fix: `Check --endpoints: the backup is from ${backup.store}. If this is the right etcd, and its nodes have new subnets or IPs, pass --other-cluster.`,
+    },
+  );
+}
+
+/**
  * Warns if a run reached etcd at other endpoints, and the cluster ID does not show that it is the same etcd.
  *
  * @throws CliError (exit 1) if the nodes' leases show that it is another etcd

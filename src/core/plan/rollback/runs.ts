@@ -13,6 +13,7 @@ import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
 import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
+import { addOtherClusterRisks } from '../other-cluster.ts';
 import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
@@ -39,6 +40,7 @@ const SKIPPED_LEASE_RULES: readonly RuleId[] = [
   'newer-lease',
   'subnet-held-by-node',
   'key-unreadable',
+  'lease-host-bits',
   'value-unreadable',
 ];
 
@@ -82,8 +84,9 @@ export function planRunRollback(
     ...reportReturnedValues(fullPlan.changes, plan.changes, request, observed),
     ...allBackups.objects.flatMap(({ place }) => requireReadProvider(place, observed)),
   ];
+  const checkedPlan = request.otherCluster ? plan : addOtherClusterRisks(plan, site, observed);
   return {
-    plan: warnIfStillDeclared({ ...plan, findings }, site, observed),
+    plan: warnIfStillDeclared({ ...checkedPlan, findings }, site, observed),
     undoes: listRunIds(remainingBackups),
     kept,
   };

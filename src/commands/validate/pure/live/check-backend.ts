@@ -1,12 +1,12 @@
 import { listTunnelChanges } from '../../../../core/flannel/compare-config.ts';
 import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { doAllNodesPublishVni } from '../../../../core/flannel/windows-vni.ts';
-import { type FileFinding, fileWarning } from '../../../../core/model/finding.ts';
+import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
 import type { Cluster } from './cluster.ts';
 
 const FIX = 'Check which value the nodes run. If the file is right, pass --ignore backend-differs.';
 
-/** Warns if a config has another backend type, VNI or VXLAN port than the config in etcd. */
+/** Reports a config that has another backend type, VNI or VXLAN port than the config in etcd. */
 export function checkBackend(config: NetworkConfig, path: string, cluster: Cluster): FileFinding[] {
   const { etcdConfig, leases } = cluster;
   if (etcdConfig === null || leases.length === 0) return [];
@@ -23,6 +23,6 @@ export function checkBackend(config: NetworkConfig, path: string, cluster: Clust
 
   return changes.map(({ name, before, after }) => {
     const message = `The ${name} is ${after} in this config, but ${before} in etcd. Once a node uses the new value, its pods can be cut off from the nodes and BIG-IPs that still use the value from etcd.`;
-    return fileWarning('backend-differs', path, message, FIX);
+    return fileError('backend-differs', path, message, FIX);
   });
 }

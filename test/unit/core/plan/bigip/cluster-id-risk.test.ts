@@ -113,7 +113,11 @@ describe('a write in a cluster with another ID', () => {
     const blackhole = { ...siteRoute(31), gateway: null, blackhole: true as const };
     const outside = { ...siteRoute(32), network: '10.245.32.0/24' };
     expect(isJoinWithheld([siteRoute(11), blackhole, outside], [nodeOf(11)])).toBe(false);
-    expect(isJoinWithheld([], [nodeOf(11)])).toBe(false);
+  });
+
+  it('needs confirmation if no route leads to a machine', () => {
+    expect(isJoinWithheld([], [nodeOf(11)])).toBe(true);
+    expect(isJoinWithheld([], [nodeOf(11)], { kubernetesClusterId: 'c1' })).toBe(false);
   });
 
   it('counts a route to an address in gateways neither way', () => {
