@@ -1,11 +1,13 @@
 // A manually created Node may represent a BIG-IP although it has neither the BIG-IP's name nor its public IP. The tunnel's MAC
-// and subnet then identify it. That evidence is weaker than `findBigipNode`'s, so only `apply` may change such a Node.
+// and subnet then identify it, or the tunnel's self IP if the Node has no annotations. That evidence is weaker than `findBigipNode`'s,
+// so `guardNodeCorrection` decides whether such a Node may be changed.
 
 import { sameSubnet } from '../../util/net/address.ts';
-import { BACKEND_DATA } from '../flannel/annotations.ts';
+import { BACKEND_DATA, PUBLIC_IP } from '../flannel/annotations.ts';
 import { parseBackendData } from '../flannel/lease.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
+import { isFloating } from '../model/bigip/objects.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../model/state.ts';
 import {
@@ -18,16 +20,16 @@ import { isMachineNode } from './from-nodes.ts';
 
 type NodesAndBigips = Pick<ObservedState, 'nodes' | 'bigips'>;
 
-/** Finds the Node that has a BIG-IP's tunnel MAC and subnet, but another name and public IP. Undefined if the BIG-IP has another Node. */
+/** Finds the Node that represents a BIG-IP without having its name or public IP. Undefined if the BIG-IP has another Node. */
 export function findMisaddressedNode(
   bigip: TunnelBigIp,
   site: Site,
   observed: NodesAndBigips,
 ): KubeNode | undefined {
   const nodes = getKnownNodes(observed.nodes);
+  if (findBigipNode(bigip, nodes) !== undefined) return undefined;
   const device = getObservedDevice(observed, bigip.name);
   const mac = device?.mac ?? bigip.ipv4.vtepMAC;
-  if (mac === null || findBigipNode(bigip, nodes) !== undefined) return undefined;
 
   const hasBigipSubnet = (node: KubeNode): boolean => {
     const subnet = parseIpv4PodSubnet(node);
@@ -36,12 +38,37 @@ export function findMisaddressedNode(
     const selfIps = device ? listTunnelSelfIps(device) : [];
     return selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
   };
-  return nodes.find(
+  const candidates = nodes.filter(
     (node) =>
       !isMachineNode(node) &&
-      parseBackendData(node.annotations[BACKEND_DATA] ?? '').vtepMAC === mac &&
       hasBigipSubnet(node) &&
       site.bigips.every((otherBigip) => findBigipNode(otherBigip, nodes) !== node),
+  );
+  const isSoleUser = (node: KubeNode): boolean => {
+    const users = site.bigips.filter(({ name }) => hasOwnSelfIpIn(node, name, observed));
+    return users.length === 1 && users[0]?.name === bigip.name;
+  };
+  return (
+    candidates.find((node) => mac !== null && getAnnotatedMac(node) === mac) ??
+    candidates.find((node) => isUnannotated(node) && isSoleUser(node))
+  );
+}
+
+/** Returns whether a Node has neither a public IP nor a VTEP MAC, so that flanneld sends it no traffic. */
+export function isUnannotated(node: KubeNode): boolean {
+  return !node.annotations[PUBLIC_IP] && getAnnotatedMac(node) === null;
+}
+
+function getAnnotatedMac({ annotations }: KubeNode): string | null {
+  return parseBackendData(annotations[BACKEND_DATA] ?? '').vtepMAC;
+}
+
+/** Returns whether a BIG-IP's tunnel has a self IP in a Node's subnet. A floating one does not count, because the HA peer has it too. */
+function hasOwnSelfIpIn(node: KubeNode, bigipName: string, observed: NodesAndBigips): boolean {
+  const device = getObservedDevice(observed, bigipName);
+  const selfIps = device ? listTunnelSelfIps(device) : [];
+  return selfIps.some(
+    (selfIp) => !isFloating(selfIp) && isAddressInSubnet(selfIp.address, parseIpv4PodSubnet(node)),
   );
 }
 

@@ -93,7 +93,6 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'lease-reclaimed': NEEDS_USER,
   'bigip-node-recreated': NEEDS_USER,
   'bigip-node-readdressed': NEEDS_USER,
-  'other-prefix': NEEDS_USER,
   'loss-predicted': NEEDS_USER,
   'saved-with-plan': NEEDS_USER,
 };

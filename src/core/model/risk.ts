@@ -15,7 +15,6 @@ export type RiskId =
   | 'foreign-routes-adopted'
   | 'other-cluster'
   | 'cluster-id-differs'
-  | 'other-prefix'
   | 'wider-route-in-use'
   | 'wider-route-unmonitored'
   | 'dynamic-route-overridden'

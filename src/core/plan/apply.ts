@@ -22,6 +22,8 @@ import { checkPublicIpsNearNodes } from './bigip/routes/off-link-nodes.ts';
 import { checkAssumedPort } from './bigip/vxlan/assumed-port.ts';
 import { splitChangesAwaitingSubnet } from './bigip/vxlan/awaited-subnet.ts';
 import { rejectsBackend } from './bigip/vxlan/rejected-backend.ts';
+import { assessTunnelSettings } from './bigip/vxlan/tunnel-setting-risks.ts';
+import { rejectTunnelIfLeasesAreUnread } from './bigip/vxlan/unread-leases.ts';
 import { computeEffectiveSite, type EffectiveSite } from './effective-site.ts';
 import { findPrunableReservations } from './etcd/declared-keys.ts';
 import { planLeaseStores } from './leases.ts';
@@ -52,10 +54,10 @@ export function planApply(
   const devicePlans = new Map(
     [...variants]
       .filter(([name]) => only(name))
-      .map(([name, { keepingLeftovers, pruningLeftovers }]) => [
-        name,
-        (inSync.has(name) && pruningLeftovers) || keepingLeftovers,
-      ]),
+      .map(([name, { keepingLeftovers, pruningLeftovers }]) => {
+        const chosen = (inSync.has(name) && pruningLeftovers) || keepingLeftovers;
+        return [name, rejectTunnelIfLeasesAreUnread(name, chosen, site, observed, only)];
+      }),
   );
 
   const isSafeToPrune = (name: string) =>
@@ -101,7 +103,11 @@ export function planApply(
     ...leasePlans,
     { ...EMPTY_PLAN, changes: deferred },
   ]);
-  return countNodesWithoutSubnet(reportMissingConfigFirst(plan), site, observed);
+  const tunnelRisks = rejectsBackend(site, observed, only)
+    ? []
+    : assessTunnelSettings(plan.changes, observed);
+  const assessedPlan = { ...plan, risks: [...plan.risks, ...tunnelRisks] };
+  return countNodesWithoutSubnet(reportMissingConfigFirst(assessedPlan), site, observed);
 }
 
 /** If etcd has no network config, that explains the other findings. */

@@ -76,7 +76,7 @@ export function listCutOffWarnings(
   const warnings = [
     ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map(mentionWatch),
     ...checkSelfIpMoves(changes, observed, site),
-    ...checkTunnelInterruptions(changes, observed),
+    ...checkTunnelInterruptions(changes, observed, plan.risks),
     ...(hasPodLeases(observed, site) ? checkGbpChange(changes, observed) : []),
   ];
   // A saved plan has the warnings of the run that saved it.

@@ -26,7 +26,11 @@ import {
   type ProviderAccess,
 } from '../providers.ts';
 import { type BigipReadOptions, openSiteBigips } from './bigips.ts';
-import { type EtcdFlags, resolveEtcdConnection } from './etcd-connection.ts';
+import {
+  type EtcdFlags,
+  isEtcdSettingOverridden,
+  resolveEtcdConnection,
+} from './etcd-connection.ts';
 import { openNodesAsLeaseSource, openNodesForAnnotations } from './nodes.ts';
 import { skipNodesWithoutUsableKubeconfig } from './site-context.ts';
 import type { LoadedSite } from './site-file.ts';
@@ -143,7 +147,10 @@ export async function openSiteProviders(
     return { etcd, nodes, host, bigips, getLeaseSource: () => 'nodes' };
   }
 
-  const chooseRole = (filter: ProviderFilter) => chooseEtcdAccessLevel(site, filter, flags.prune);
+  const hasEndpoints =
+    site.etcd.endpoints !== undefined || isEtcdSettingOverridden('endpoints', flags, runtime);
+  const chooseRole = (filter: ProviderFilter) =>
+    chooseEtcdAccessLevel(site, filter, hasEndpoints, flags.prune);
   const etcdRole = overrides.etcd ? 'read' : chooseRole(only);
   const reads = overrides.comparesStores ? { readOtherStore: () => true } : overrides.etcd;
   const openEtcd = async () =>
@@ -211,14 +218,19 @@ function openNodesWithPodSubnets(
  * Decides whether etcd is written, read, or read only if it is reachable (`look`). Returns null if
  * the selected providers do not need etcd.
  */
-function chooseEtcdAccessLevel({ bigips, etcd }: Site, only: ProviderFilter, prune = false) {
+function chooseEtcdAccessLevel(
+  { bigips }: Site,
+  only: ProviderFilter,
+  hasEndpoints: boolean,
+  prune = false,
+) {
   if (only('etcd')) return 'write';
   const selectedBigips = bigips.filter(({ name }) => only(name));
   // Annotations and routes are derived from the leases in etcd. `--prune` reads etcd to verify that it matches the
   // site file before anything is deleted.
   if (prune || only('nodes') || selectedBigips.some(hasPodRoutes)) return 'read';
-  // An optional read of etcd can detect that flannel allocated a BIG-IP's subnet to a node.
-  return etcd.endpoints && selectedBigips.length > 0 ? 'look' : null;
+  // An optional read of etcd can detect that flannel allocated a BIG-IP's subnet to a node, or uses another port or VNI.
+  return hasEndpoints && selectedBigips.length > 0 ? 'look' : null;
 }
 
 /** The keywords that `apply --only` accepts. `host` is omitted, because only `node repair` writes to the local host. */

@@ -27,8 +27,8 @@ export const EXEMPTIONS = {
 
   // A write took a pod off a wider route that works.
   'wider-route/race': 'Another client changed the BIG-IP after it was read.',
-  'wider-route/unlisted-bgp':
-    'A member behind an unlisted BGP route looks like one whose route was just deleted.',
+  'wider-route/restored-route':
+    'watch put back a deleted route, whose members stay up for a while even without BGP.',
   'wider-route/pools-never-listed':
     'While a BIG-IP never lists its pools, an unlisted BGP route looks like an outage.',
   'wider-route/no-working-member':

@@ -292,8 +292,13 @@ function findWiderRouteEvidence(loss: Loss): string | null {
     return actor.exemptions.grant('wider-route/no-working-member');
   if (write.before === undefined && hasFallenBack)
     return actor.exemptions.grant('wider-route/race');
-  if (world.options.widerRoute === 'unlisted-bgp' && resemblesDeletedRoute(loss))
-    return actor.exemptions.grant('wider-route/unlisted-bgp');
+  // Allowance: a member stays up for a while after its route was deleted, and `watch` must put that route back at once.
+  if (
+    world.options.widerRoute === 'unlisted-bgp' &&
+    actor.isWatch &&
+    hadSiteRoute(world, write, subnet)
+  )
+    return actor.exemptions.grant('wider-route/restored-route');
   if (world.options.widerRoute === 'unlisted-bgp' && hasWaitedForPoolsInVain(write))
     return actor.exemptions.grant('wider-route/pools-never-listed');
   if (memberState === 'up') return 'its member was up behind a wider route';
@@ -309,20 +314,6 @@ function findWiderRouteEvidence(loss: Loss): string | null {
   return isExempt ? null : 'it is a member behind a wider route';
 }
 
-/**
- * Allowance: a member stays up for a while after its route was deleted, and that route must return at once. If nothing on the BIG-IP
- * shows a routing protocol, the two cases look the same once the site has had a route to any pool member.
- */
-function resemblesDeletedRoute({ world, write }: Loss): boolean {
-  const { unit } = write;
-  const routesMember = ({ entries }: { readonly entries: Entries }) =>
-    entries !== unit.entries &&
-    listSiteRoutes(entries).some(({ match }) =>
-      listPodAddresses(match).some((pod) => unit.monitors.members.has(pod)),
-    );
-  return world.units.some(({ revisions }) => revisions.some(routesMember));
-}
-
 function hasWaitedForPoolsInVain({ actor, unit, at }: EntryWrite): boolean {
   const hasWaited = at - actor.startedAt > SLOWEST_POOL_LIST_MS;
   return actor.isWatch && hasWaited && !actor.unitsWithListedPools.has(unit);
@@ -331,15 +322,24 @@ function hasWaitedForPoolsInVain({ actor, unit, at }: EntryWrite): boolean {
 /** Exception for `watch`: a subnet that appeared after its first read, or that had the site's route earlier, gets a route. */
 function isNewOrFormerSubnet(
   world: World,
-  { actor, unit }: Pick<EntryWrite, 'actor' | 'unit'>,
+  write: Pick<EntryWrite, 'actor' | 'unit'>,
   subnet: string,
 ): boolean {
   const hasAppeared = world.leaseSource
-    .listViewsSince(actor.startedAt)
+    .listViewsSince(write.actor.startedAt)
     .some(({ records }) => records && !findLease(records, subnet));
+  return hasAppeared || hadSiteRoute(world, write, subnet);
+}
+
+/** Returns whether a unit has had the site's route to a subnet since the actor started, not counting the write itself. */
+function hadSiteRoute(
+  world: World,
+  { actor, unit }: Pick<EntryWrite, 'actor' | 'unit'>,
+  subnet: string,
+): boolean {
   const hasRoute = (entries: Entries) =>
     listSiteRoutes(entries).some(({ match }) => match === subnet);
-  const hadRoute = world.units.some(
+  return world.units.some(
     (other) =>
       hasRoute(getEntriesAt(other, actor.startedAt)) ||
       other.revisions.some(
@@ -347,7 +347,6 @@ function isNewOrFormerSubnet(
           since >= actor.startedAt && entries !== unit.entries && hasRoute(entries),
       ),
   );
-  return hasAppeared || hadRoute;
 }
 
 /**

@@ -21,7 +21,7 @@ export interface DesiredDevice {
   readonly tunnel: Named<Tunnel>;
   /** Null if the site file sets no `selfIP` for the tunnel. */
   readonly selfIp: Named<SelfIp> | null;
-  /** The subnet that the netmask of an existing self IP must cover. Null with CIS, which needs exactly the netmask of `selfIp`. */
+  /** The subnet that the netmask of an existing self IP must cover. Null with CIS, which needs the whole network of `selfIp`. */
   readonly requiredSubnet: Subnet | null;
 }
 

@@ -3,19 +3,17 @@
 
 import { truncatedList } from '../../../util/wording.ts';
 import { stripRouteDomain } from '../../model/bigip/addresses.ts';
-import { type DeviceState, listRoutingProtocols } from '../../model/bigip/device-state.ts';
+import { listRoutingProtocols } from '../../model/bigip/device-state.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
-import type { Site } from '../../site/site.ts';
-import { isMarkedUp, mayCarryTraffic } from '../../traffic/member-state.ts';
+import { isMarkedUp } from '../../traffic/member-state.ts';
 import { groupMembersByNetwork } from '../../traffic/members-by-subnet.ts';
-import { listOwnedRoutes } from '../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
 
 /** Reports new static routes to subnets in which pool members are up without one. */
 export function assessUnknownPaths(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {
-  const { bigip, site, device, unreadPools } = input;
+  const { bigip, device, unreadPools } = input;
   const { routeDomain } = resolveDeviceNames(bigip);
   const { uncovered } = classifyNewRoutes(moves, device, routeDomain);
   if (uncovered.length === 0) return [];
@@ -49,13 +47,7 @@ export function assessUnknownPaths(input: DevicePlanInput, moves: readonly Route
     return [{ id: 'dynamic-route-overridden', place, objects, message }];
   }
 
-  // Members stay up for about 16 seconds after their route was deleted. That is the likelier reason if the site routes other members.
-  if (doesSiteRouteMembers(device, site)) return [];
+  // Members also stay up for about 16 seconds after their route was deleted. Only `watch` can know that, if it saw the route.
   const message = `${finding}, so ${place} may reach them through a routing protocol such as BGP. The new static routes would override that path.`;
   return [{ id: 'unknown-path-in-use', place, objects, message }];
-}
-
-function doesSiteRouteMembers(device: DeviceState, site: Site): boolean {
-  const networks = listOwnedRoutes(device, site).map(({ network }) => network);
-  return groupMembersByNetwork(device.members.filter(mayCarryTraffic), networks).size > 0;
 }

@@ -8,6 +8,7 @@ import { explainUnreadPools } from '../../model/bigip/restricted-access.ts';
 import type { Change } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
+import { needsNewTunnel } from '../gate/unattended-changes.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { classifyNewRoutes, type RouteMove } from './route-moves.ts';
 
@@ -73,6 +74,11 @@ function assessUnknownLeases(
     return subnets.length > 0 ? [{ ...risk, objects: subnets, message }] : [];
   }
 
+  if (needsNewTunnel(changes)) {
+    const message = `flannel's leases could not be read, so it is unknown whether the tunnel on ${bigip.name} fits the cluster. A node may already have the subnet of its self IP, and the nodes may use another port or VNI.`;
+    return [{ ...risk, objects: [], message }];
+  }
+
   const mayDisrupt =
     changes.some(altersExistingPath) ||
     listSubnetsWhoseNewRouteMayDivertTraffic(input, moves).length > 0;
@@ -100,5 +106,6 @@ function listSubnetsWhoseNewRouteMayDivertTraffic(
 function altersExistingPath(change: Change): boolean {
   if (change.kind !== 'device' || change.action === 'create') return false;
   if (change.target === 'self-ip') return change.after === null || 'address' in change.after;
+  if (change.target === 'profile') return change.after !== null && 'port' in change.after;
   return ['route', 'arp-entry', 'fdb-record', 'fdb', 'tunnel'].includes(change.target);
 }

@@ -1,15 +1,16 @@
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { type Change, type DeviceChange, filterDeviceChanges } from '../../model/change.ts';
+import { type Change, filterDeviceChanges } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { simulateChanges } from '../bigip/simulate.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
+import { findTunnelPort } from '../bigip/vxlan/tunnel-setting-risks.ts';
 
-/** Warns about each existing tunnel that the changes recreate, or move to another UDP port. */
+/** Warns about each existing tunnel that the changes recreate, or move to another UDP port without a risk that says so. */
 export function checkTunnelInterruptions(
   changes: readonly Change[],
   observed: ObservedState,
+  risks: readonly Risk[],
 ): Finding[] {
   const storedConfig = observed.etcd.state === 'read' ? observed.etcd.value.keys.config : null;
   const storedPort = storedConfig && effectiveVxlanPort(storedConfig);
@@ -24,11 +25,15 @@ export function checkTunnelInterruptions(
     const changesPort = oldPort !== undefined && newPort !== undefined && oldPort !== newPort;
     // A tunnel that gets the port of the network config in etcd is being repaired.
     const isRepair = newPort === storedPort;
+    const hasRisk = risks.some(
+      ({ id, place }) => id === 'tunnel-settings-change' && place === name,
+    );
     const sentences = [
       deviceChanges.some(isTunnelCreation) &&
         `The tunnel on ${name} would be recreated. Any traffic through the tunnel is interrupted until the nodes send to the new tunnel, and the BIG-IP has its FDB records again.`,
       changesPort &&
         !isRepair &&
+        !hasRisk &&
         `The tunnel on ${name} would change from UDP port ${oldPort} to ${newPort}. For each node that still uses port ${oldPort}, traffic through the tunnel is interrupted.`,
     ].filter(Boolean);
     if (sentences.length === 0) return [];
@@ -37,13 +42,4 @@ export function checkTunnelInterruptions(
       place: name,
     };
   });
-}
-
-/** Returns the port of the profile that the tunnel uses after the changes. That need not be the profile that the site file names. */
-function findTunnelPort(device: DeviceState, changes: readonly DeviceChange[]): number | undefined {
-  const profilePath = simulateChanges(device, changes).tunnel?.profile;
-  const knownProfiles = [device.profile, device.tunnelProfile];
-  const profile = knownProfiles.find((candidate) => candidate?.path === profilePath) ?? null;
-  const profileChanges = changes.filter(({ object }) => object === profilePath);
-  return simulateChanges({ ...device, profile }, profileChanges).profile?.port;
 }

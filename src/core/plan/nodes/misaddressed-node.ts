@@ -2,6 +2,7 @@
 
 import { addressToString } from '../../../util/net/address.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
+import { isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { isFloating } from '../../model/bigip/objects.ts';
@@ -15,7 +16,7 @@ import { suggestSiteEdit } from '../../site/snippets.ts';
 
 /**
  * Adds the cause to the plan that corrects a misaddressed Node, and a risk unless the tunnel confirms the site file's address.
- * `watch` gets an error instead of the changes.
+ * `watch` only completes a Node without annotations, with an address that the tunnel confirms. Otherwise, it gets an error.
  */
 export function guardNodeCorrection(
   correction: Plan,
@@ -34,7 +35,7 @@ export function guardNodeCorrection(
   const mayBeSecondaryAddress = localSelfIp && isFloating(localSelfIp) && findSelfIp(nodeAddress);
   const isConfirmedByTunnel = tunnelAddress === siteAddress && !mayBeSecondaryAddress;
 
-  const mismatch = `Node ${node.name} has the tunnel MAC and the subnet of ${name}, but its public-ip annotation is ${nodeAddress ?? 'missing'}.`;
+  const mismatch = describeMismatch(name, node);
   const tunnelFact = tunnelAddress
     ? `The tunnel's local address is ${tunnelAddress}.`
     : "The tunnel's local address is unknown.";
@@ -47,7 +48,7 @@ export function guardNodeCorrection(
       ? undefined
       : advise`If ${likelyAddress} is correct, keep that address instead. ${suggestSiteEdit({ publicIP: likelyAddress }, name)}`;
 
-  if (isObservedByWatch(observed)) {
+  if (isObservedByWatch(observed) && !(isUnannotated(node) && isConfirmedByTunnel)) {
     const fix = advise`Run ${citeCommand('diff')} to review the correction, which only \`apply\` makes.`;
     const error = { ...liveError('bigip-node-address', node.name, message, fix), leavesOut: true };
     return { ...EMPTY_PLAN, findings: [error] };
@@ -65,4 +66,10 @@ export function guardNodeCorrection(
     findings: [liveWarning('bigip-node-address', node.name, message, siteEdit)],
     risks: isConfirmedByTunnel ? [] : [risk],
   };
+}
+
+function describeMismatch(bigipName: string, node: KubeNode): string {
+  if (isUnannotated(node))
+    return `The tunnel of ${bigipName} has its self IP in the subnet of Node ${node.name}, but that Node has no public IP or MAC in its annotations.`;
+  return `Node ${node.name} has the tunnel MAC and the subnet of ${bigipName}, but its public-ip annotation is ${node.annotations[PUBLIC_IP] ?? 'missing'}.`;
 }

@@ -54,6 +54,13 @@ export const SHARED_BIGIP_EXAMPLES: Readonly<Record<string, History>> = {
     [1, apply],
     ['exit', watch],
   ),
+  'watch does not override unlisted BGP once a new node has its route': history(
+    { ...unlistedBgp, start: 'empty', pooledPods: 'all' },
+    [1, watch],
+    [25, nodeJoins],
+    [60, nodeJoins],
+    [60, apply],
+  ),
   'watch does not override unlisted BGP for a node that it learns of after its members are up':
     history(
       // The IPv6 subnets have no members, and so get their routes.

@@ -52,10 +52,11 @@ export function planSelfIp(
   }
 
   const currentSubnet = parseBigipSubnet(current.address);
+  const subnetToCover = requiredSubnet ?? parseBigipSubnet(desired.address);
   const isMaskSufficient =
     currentSubnet !== null &&
-    requiredSubnet !== null &&
-    subnetContains(currentSubnet, requiredSubnet);
+    subnetToCover !== null &&
+    subnetContains(currentSubnet, subnetToCover);
   const managedFields: (keyof SelfIp)[] = isMaskSufficient
     ? ['trafficGroup']
     : ['address', 'trafficGroup'];

@@ -101,11 +101,26 @@ describe('a route to members that are up without a known path', () => {
     ]);
   });
 
-  it('is written if the subnet had the route, or if the site routes other members', () => {
+  const besideRoute = {
+    members: [...members, memberOf('10.244.12.5', 'up')],
+    routes: [siteRoute(12)],
+  };
+
+  it.each(['yes', 'unattended'] as const)('is withheld from %s beside a route in use', (level) => {
+    expect(listRisks(besideRoute, {}, { level })).toEqual(['unknown-path-in-use 10.244.11.0/24']);
+  });
+
+  it('is written if the subnet had the route', () => {
     expect(listRisks({ members }, {}, knowing('routed-earlier'))).toEqual([]);
-    expect(
-      listRisks({ members: [...members, memberOf('10.244.12.5', 'up')], routes: [siteRoute(12)] }),
-    ).toEqual([]);
+    expect(listRisks(besideRoute, {}, knowing('routed-earlier'))).toEqual([]);
+  });
+
+  it('does not hold up the route of a new node, whose members are down', () => {
+    const device = {
+      ...besideRoute,
+      members: besideRoute.members.with(0, memberOf('10.244.11.5', 'down')),
+    };
+    expect(listRisks(device)).toEqual([]);
   });
 
   it('still needs a confirmation then, if the route domain names a routing protocol', () => {

@@ -98,3 +98,26 @@ describe("a Node with neither the BIG-IP's name nor its public IP", () => {
     expect(text).toContain('node lb flannel.alpha.coreos.com/public-ip=10.1.10.245');
   });
 });
+
+describe('a Node without annotations', () => {
+  const bareNode = buildManualNode(MAC, SUBNET, { annotations: {} });
+  const HELD = { changes: [], rules: ['subnet-held-by-node'] };
+
+  it("is completed without a risk if the tunnel's self IP is in its subnet", () => {
+    expect(plan(bareNode)).toMatchObject({ changes: ['update lb'], risks: 0 });
+  });
+
+  it('is left alone if only the site file names its subnet', () => {
+    expect(plan(bareNode, null)).toMatchObject(HELD);
+  });
+
+  it('is left alone if it has a kubelet', () => {
+    expect(plan({ ...bareNode, kubelet: 'v1.31.2' })).toMatchObject(HELD);
+  });
+
+  it('is left alone if the self IP floats, because the subnet may be that of the HA peer', () => {
+    const trafficGroup = '/Common/traffic-group-1';
+    const selfIps = DEVICE.selfIps.map((selfIp) => ({ ...selfIp, trafficGroup }));
+    expect(plan(bareNode, { ...DEVICE, selfIps })).toMatchObject(HELD);
+  });
+});
