@@ -159,7 +159,7 @@ it("makes watch log an unverified MAC for a BIG-IP's Node", async () => {
   await watch.untilLogged(MAY_LOSE_PODS);
 });
 
-it("makes watch warn before it writes the leases of a pair that have each other's URL and IP", async () => {
+it("makes watch withhold the leases of a pair that have each other's URL and IP", async () => {
   const devices = [
     await startDevice(),
     await startDevice({ underlay: '10.1.10.246/24', macs: [OTHER_MAC] }),
@@ -172,13 +172,10 @@ it("makes watch warn before it writes the leases of a pair that have each other'
   writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), swapped);
 
   const watch = await startWatch(site);
-  await watch.untilLogged('Updated the lease of bigip-1');
-  await watch.untilLogged('Updated the lease of bigip-2');
-  for (const [index, subnet] of [SUBNET, '10.244.101.0/24'].entries()) {
-    const [logBeforeWrite] = watch.stderr().split(`Updated the lease of bigip-${index + 1}`);
-    expect(logBeforeWrite).toContain(`if its current lease ${subnet}`);
-    expect(watch.listRecords(`if its current lease ${subnet}`)).toHaveLength(1);
-  }
+  await watch.untilMetric('leases_left 2');
+  for (const subnet of [SUBNET, '10.244.101.0/24'])
+    await watch.untilLogged(`if its current lease ${subnet}`);
+  expect(watch.listRecords('Updated the lease')).toEqual([]);
 });
 
 it.each([

@@ -66,7 +66,7 @@ describe("another site's lease for the same BIG-IP subnet", () => {
     },
   );
 
-  it('is withheld by watch, which names the edit and raises its metric, until the ID is accepted', async () => {
+  it('is withheld by watch, which names the edit and raises its metric, and needs confirmation even once the ID is accepted', async () => {
     const { site, editSiteFile } = await createMisdirectedSite();
     const watch = await startWatch(site);
 
@@ -76,8 +76,9 @@ describe("another site's lease for the same BIG-IP subnet", () => {
     expect(await readOtherLease()).toBe(FOREIGN_LEASE);
 
     editSiteFile({ etcd: other, clusterId: readClusterId(other) });
-    await watch.until('the lease', async () => (await readOtherLease()) !== FOREIGN_LEASE);
+    await watch.untilLogged('"risk":"address-unconfirmed"');
     await watch.untilMetric('cluster_id_differs 0');
+    expect(await readOtherLease()).toBe(FOREIGN_LEASE);
   });
 
   it('needs no confirmation if the site file has the ID of that etcd', async () => {

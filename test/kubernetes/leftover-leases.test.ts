@@ -19,6 +19,7 @@ import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { expectedNodeAnnotations, startCluster } from '../support/kubernetes/cluster.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { createRealCluster } from '../support/kubernetes/real-cluster.ts';
+import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { DEFAULT_SITE_YAML } from '../support/sites.ts';
 import { requirePrograms } from '../support/vitest/required-programs.ts';
 import { waitUntil } from '../support/wait.ts';
@@ -40,12 +41,17 @@ interface DaemonSet {
 
 describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'), () => {
   const etcd = useEtcd();
+  const { startWatch } = useWatchedSites();
   let cluster: LabCluster;
 
   beforeAll(async () => {
     cluster = await createRealCluster(etcd);
     await cluster.serve();
-    const rule = { apiGroups: [''], resources: ['nodes'], verbs: ['get', 'list', 'patch'] };
+    const rule = {
+      apiGroups: [''],
+      resources: ['nodes'],
+      verbs: ['get', 'list', 'watch', 'patch'],
+    };
     await cluster.allow('annotator', [rule]);
     const isReadable = async (user: string, url: string) =>
       (await cluster.request(user, 'GET', url)).status === 200;
@@ -214,6 +220,45 @@ describe('leases that a move has left in etcd', requirePrograms('kube-apiserver'
     expect(await site.run(['doctor', '--from', 'bundle.tar.gz'])).toEndWith(2, {
       stdout: ['look like leftovers'],
     });
+  });
+
+  it('are not written to a Node or the BIG-IP by watch, which is not ready', async () => {
+    const { device, site, readState } = await moveCluster();
+    const entry = device.list('net/arp').find(({ macAddress }) => macAddress === OLD_MAC);
+    device.put('net/arp', { ...entry, macAddress: NEW_MAC });
+    const before = await readState();
+
+    const watch = await startWatch(site, '--kubeconfig', cluster.kubeconfig('admin'));
+    const { fix } = await watch.untilLogged('Not copying the leases in etcd');
+    expect(fix).toContain('subnetManager: kubernetes');
+    await watch.untilLogged('Connected to bigip-1');
+    expect((await watch.fetchReadiness()).status).toBe(503);
+
+    // While a node reboots, the DaemonSet has fewer ready pods.
+    const status = { numberReady: 1 };
+    await cluster.must('admin', 'PATCH', `${DAEMON_SETS}/flannel/status`, { status });
+    await cluster.must('admin', 'POST', NODES, nodeObject(153));
+    await watch.untilMetric('nodes 3');
+    await watch.stop();
+    expect(await readState()).toEqual(before);
+  });
+
+  it('stop being leftovers for watch once no MAC differs', async () => {
+    const { site } = await moveCluster();
+    const watch = await startWatch(site, '--kubeconfig', cluster.kubeconfig('admin'));
+    await watch.untilLogged('Not copying the leases in etcd');
+    await annotateAsFlanneld(151, OLD_MAC);
+    await watch.until('readiness', async () => (await watch.fetchReadiness()).ok);
+  });
+
+  it.each<[string, DaemonSet | null, string]>([
+    ['a node on etcd has rebooted', null, 'admin'],
+    ['the move is halfway', { readyPods: 1 }, 'admin'],
+    ['listing DaemonSets is forbidden', {}, 'annotator'],
+  ])('are copied by watch if %s', async (_, daemonSet, user) => {
+    const { site } = await moveCluster(daemonSet);
+    const watch = await startWatch(site, '--kubeconfig', cluster.kubeconfig(user));
+    await watch.until('the annotation', async () => (await readAnnotatedMac()) === OLD_MAC);
   });
 
   it('are still written by node annotate', async () => {

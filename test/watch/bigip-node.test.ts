@@ -147,7 +147,6 @@ bigips: ${JSON.stringify(bigips)}
         await untilReady();
         await watch.untilMetric('leases_left 0');
         expect(watch.listRecords(NODE_WRITE)).toEqual([]);
-        expect(watch.listRecords(MAY_LOSE_PODS)).toEqual([]);
       },
     );
 
@@ -215,6 +214,18 @@ bigips: ${JSON.stringify(bigips)}
       expect(watch.listRecords(WITHHELD)).toEqual([]);
     });
 
+    it("follows the tunnel's new MAC behind NAT", async () => {
+      await annotate({ [PUBLIC_IP]: NAT_IP });
+      writeSite([{ publicIP: NAT_IP }]);
+      await start();
+      await awaitRepair();
+      await applyToDeviceOnly([{ publicIP: NEW_IP }]);
+      poll();
+
+      await untilEndpoint(NAT_IP, NEW_MAC);
+      await untilReady();
+    });
+
     it('recreates a deleted Node, and logs both addresses', async () => {
       await cluster.deleteNode('bigip-1');
       writeSite([{ publicIP: NAT_IP }]);
@@ -250,7 +261,6 @@ bigips: ${JSON.stringify(bigips)}
       await untilReady();
       expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
       expect(watch.listRecords(NODE_WRITE)).toEqual([]);
-      expect(watch.listRecords(MAY_LOSE_PODS)).toEqual([]);
     });
 
     it('does not write the old vtepMAC if the account cannot read the new MAC', async () => {
@@ -295,7 +305,7 @@ bigips: ${JSON.stringify(bigips)}
       ]);
     });
 
-    it('follows a successor device once that device has a tunnel', async () => {
+    it('leaves a successor device with another IP to apply, even once it has a tunnel', async () => {
       const successor = await startDevice({ underlay: `${PEER_IP}/24`, macs: [OTHER_MAC] });
       const entries = [{ ...manage(successor), publicIP: PEER_IP, vtepMAC: OTHER_MAC }];
       await start();
@@ -308,7 +318,11 @@ bigips: ${JSON.stringify(bigips)}
 
       await applyToDeviceOnly(entries);
       poll();
-      await untilEndpoint(PEER_IP, OTHER_MAC);
+      await watch.untilLogged("must have the lease's current IP or MAC");
+      expect(await readEndpoint()).toEqual([IP, MAC]);
+
+      await applyCopy(entries);
+      await untilReady();
     });
 
     it('keeps the MAC that apply wrote while watch could not read the BIG-IP', async () => {
@@ -320,7 +334,7 @@ bigips: ${JSON.stringify(bigips)}
       expect(await readEndpoint()).toEqual([IP, NEW_MAC]);
     });
 
-    it('follows the new site file after it has undone a move that it could not see', async () => {
+    it('needs the new site file and a second apply after it has undone a move that it could not see', async () => {
       await start();
       await makeUnreadable();
       await annotate(MOVED_ANNOTATIONS);
@@ -328,46 +342,52 @@ bigips: ${JSON.stringify(bigips)}
       expect(watch.listRecords(MAY_LOSE_PODS)).toHaveLength(1);
 
       writeSite(MOVED);
-      await untilEndpoint(NEW_IP, NEW_MAC);
+      expect((await watch.untilLogged(WITHHELD))['fix']).toContain('apply --confirm prod');
+      await applyCopy([{ publicIP: NEW_IP, vtepMAC: NEW_MAC, management: undefined }]);
+      await awaitRepair();
+      expect(await readEndpoint()).toEqual([NEW_IP, NEW_MAC]);
     });
   });
 
   describe('without a read of the BIG-IP', () => {
     it.each([
-      ['has no management URL', { publicIP: TYPO, vtepMAC: MAC }, 'lease-redirected'],
-      ['has no management URL', { publicIP: IP, vtepMAC: NEW_MAC }, 'vtep-mac-unverified'],
-      ['is unreachable', { publicIP: TYPO, vtepMAC: MAC }, 'lease-redirected'],
-      ['is unreachable', { publicIP: IP, vtepMAC: NEW_MAC }, 'vtep-mac-unverified'],
-    ])('if it %s, warns once and then writes %j', async (reason, entry, rule) => {
-      await device.stop();
-      writeSite([reason === 'is unreachable' ? entry : { ...entry, management: undefined }]);
-      watch = await startWatch(site);
+      ['has no management URL', { publicIP: TYPO, vtepMAC: MAC }],
+      ['has no management URL', { publicIP: IP, vtepMAC: NEW_MAC }],
+      ['is unreachable', { publicIP: TYPO, vtepMAC: MAC }],
+      ['is unreachable', { publicIP: IP, vtepMAC: NEW_MAC }],
+    ])(
+      'if it %s, withholds %j, also while it repairs another annotation',
+      async (reason, entry) => {
+        await device.stop();
+        writeSite([reason === 'is unreachable' ? entry : { ...entry, management: undefined }]);
+        watch = await startWatch(site);
 
-      await untilEndpoint(entry.publicIP, entry.vtepMAC);
-      await awaitRepair();
-      expect(watch.listRecords(MAY_LOSE_PODS)).toMatchObject([{ level: 'warn', rule }]);
-      expect(watch.stderr().split(NODE_WRITE)[0]).toContain(MAY_LOSE_PODS);
-      expect((await watch.fetchReadiness()).ok).toBe(reason !== 'is unreachable');
-    });
+        expect((await watch.untilLogged(WITHHELD))['risk']).toBe('address-unconfirmed');
+        await awaitRepair();
+        expect(await readEndpoint()).toEqual([IP, MAC]);
+        expect((await watch.fetchReadiness()).ok).toBe(false);
+      },
+    );
 
-    it.each([
-      [{ publicIP: TYPO, vtepMAC: MAC }, null],
-      [{ vtepMAC: NEW_MAC }, ['problems{rule="vtep-mac-unverified"} 1']],
-    ])('warns about %j in a dry run, and counts only a MAC', async (entry, counts) => {
-      writeSite([{ ...entry, management: undefined }]);
-      watch = await startWatch(site, '--dry-run');
+    it.each([{ publicIP: TYPO, vtepMAC: MAC }, { vtepMAC: NEW_MAC }])(
+      'reports %j in a dry run',
+      async (entry) => {
+        writeSite([{ ...entry, management: undefined }]);
+        watch = await startWatch(site, '--dry-run');
 
-      await watch.untilLogged(MAY_LOSE_PODS);
-      expect((await watch.fetchMetrics()).match(/problems\{.*/g)).toEqual(counts);
-    });
+        await watch.untilLogged(MAY_LOSE_PODS);
+        await watch.untilMetric('leases_left 1');
+      },
+    );
 
-    it('does not use the last read of a device that had another URL', async () => {
+    it('withholds the values of a successor device', async () => {
       const successor = await startDevice();
       await start();
       await successor.stop();
       writeSite([{ ...manage(successor), publicIP: PEER_IP, vtepMAC: OTHER_MAC }]);
 
-      await untilEndpoint(PEER_IP, OTHER_MAC);
+      await watch.untilLogged(WITHHELD);
+      expect(await readEndpoint()).toEqual([IP, MAC]);
     });
   });
 
@@ -484,7 +504,7 @@ bigips: ${JSON.stringify(bigips)}
 
       await makeUnreadable();
       await awaitRepair();
-      await watch.untilLogged(`last known MAC is ${MAC}, but the site file specifies ${OTHER_MAC}`);
+      await watch.untilLogged(`from the MAC ${MAC} to ${OTHER_MAC}`);
       expect(await readEndpoint()).toEqual([IP, MAC]);
     });
 

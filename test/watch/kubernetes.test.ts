@@ -304,9 +304,9 @@ describe('watch', () => {
     const changed = DEFAULT_SITE_YAML.replace('2e:db:2e', '2e:db:77');
     writeFileSync(path.join(folder, 'flannel-bigip.yaml'), changed);
     const etcdFlags = ['--endpoints', etcd.endpoints[0] ?? '', '--etcd-api', 'v3'];
-    await runCliFast(['apply', '--yes', ...etcdFlags], { cwd: folder });
-    // `watch` may reload the file and write the new MAC first, in which case the first apply fails with a conflict.
-    const applied = await runCliFast(['apply', '--yes', ...etcdFlags], { cwd: folder });
+    const applied = await runCliFast(['apply', '--confirm', 'site-a', ...etcdFlags], {
+      cwd: folder,
+    });
     await running.clock.advanceUntil(
       'the first reload',
       () => findLogEntries(running, 'Connected to etcd').length > 1,
@@ -331,14 +331,10 @@ describe('watch', () => {
     const newLease = `${ETCD_PREFIX}/subnets/10.244.101.0-24`;
     await waitUntil('the last write to be logged', () => listWrites(running, newLease).length > 0);
 
-    // Replacing the old MAC follows the edited site file. A revert would replace the new MAC.
-    const replacesOldMac = ({ action, object, before }: LogEntry) =>
-      action === 'update' && object === LEASE && String(before).includes('2e:db:2e');
-    const otherWrites = listWrites(running).filter((line) => !replacesOldMac(line));
     expect(applied).toEndWith(0);
     expect(removed).toEndWith(0);
     expect((await etcdClient.all())[LEASE]).toBeUndefined();
-    expect(otherWrites).toMatchObject([{ action: 'create', object: newLease }]);
+    expect(listWrites(running)).toMatchObject([{ action: 'create', object: newLease }]);
   });
 
   it('waits for etcd, and resynchronizes after etcd and the API server have compacted their history', async () => {

@@ -235,7 +235,7 @@ export function suggestApplyIfMostRoutesAreStale(
   return advise`More than half of the routes are stale, so --prune-after deletes a route only if watch saw its node leave and no pool member is behind it. If the nodes were removed permanently, run ${citeApplyWithConfirmFlag(site)}.`;
 }
 
-function citeApplyWithConfirmFlag({ name }: Site) {
+export function citeApplyWithConfirmFlag({ name }: Site) {
   return citeCommand('apply', formatShellOption('confirm', name));
 }
 

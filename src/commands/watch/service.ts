@@ -1,11 +1,11 @@
 import type { ReadableLease } from '../../core/flannel/lease.ts';
-import type { ObservedBigip } from '../../core/model/state.ts';
 import type { RestoredObjects } from '../../core/model/watch-status.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
 import type { ProviderAccess } from '../../engine/providers.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import type { LoginHistory } from '../../providers/bigip/login-history.ts';
+import type { MatchedEntries } from './leases/matched-entries.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import type { ConditionTracker } from './log.ts';
 import type { RestoreHistory } from './restore-history.ts';
@@ -40,8 +40,7 @@ export interface WatchService {
   readonly pruneAfterMs: number | undefined;
   /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
   readonly lastLeases: Map<string, ReadableLease>;
-  /** Holds the last successful read of each BIG-IP that has a Node. `BigipNodeRestorer` defines the keys. */
-  readonly lastSuccessfulReads: Map<string, ObservedBigip>;
+  readonly matchedEntries: MatchedEntries;
   /** Counts the restores of each BIG-IP's lease or Node, by BIG-IP name. SIGHUP clears the history. */
   readonly leaseRestores: RestoreHistory;
   /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */

@@ -17,6 +17,7 @@ import {
 } from '../../engine/providers.ts';
 import type { Clock } from '../../util/clock.ts';
 import { ChangeExplainer } from './changes/change-explainer.ts';
+import { LeftoverLeaseMonitor } from './leases/leftover-monitor.ts';
 import { Ledger } from './ledger/ledger.ts';
 import type { Condition } from './log.ts';
 import { ClusterSelection } from './nodes/cluster-selection.ts';
@@ -62,6 +63,7 @@ export class WatchSession {
   readonly activity: ClusterActivity;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
+  readonly leftoverMonitor: LeftoverLeaseMonitor = new LeftoverLeaseMonitor(this);
   readonly changeExplainer: ChangeExplainer;
   /** Record a list or an event here before updating the observed state, so that no plan sees a change of the leases without its origin. */
   readonly ledger: Ledger;

@@ -16,6 +16,7 @@ import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
 import { reconcileLeases } from './leases/lease-reconciler.ts';
+import { MatchedEntries } from './leases/matched-entries.ts';
 import { monitorOtherStore } from './leases/other-store-monitor.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
@@ -70,7 +71,7 @@ export async function watchSite(
     metrics: createWatchMetrics(),
     pause: new WritePause(pause, conditions),
     lastLeases: new Map(),
-    lastSuccessfulReads: new Map(),
+    matchedEntries: new MatchedEntries(),
     leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(runtime.clock, true),
     unsavedChanges: new UnsavedChanges(runtime, conditions),

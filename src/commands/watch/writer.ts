@@ -7,12 +7,13 @@ import type { ProviderSet } from '../../engine/providers.ts';
 import type { Recheck } from '../../engine/recheck.ts';
 import { type WriteOutcome, writeChanges } from '../../engine/write.ts';
 import { type ChangeLogContext, logDryRun, logWrites } from './changes/change-log.ts';
+import type { LeftoverLeaseMonitor } from './leases/leftover-monitor.ts';
 import type { Condition } from './log.ts';
 import type { ClusterSelection } from './nodes/cluster-selection.ts';
 import type { WatchedSite } from './service.ts';
 
 /** The changes that `watch` may make in one round, and the reason why it cannot make the others. */
-export interface ReconcileTask {
+export interface ReconcileTask extends Pick<Condition, 'withheld'> {
   readonly changes: ApprovedChanges;
   /** Explains why some or all of the drift cannot be corrected automatically. It is null if nothing is blocked. */
   readonly objection: string | null;
@@ -46,6 +47,7 @@ interface WriterContext extends ChangeLogContext {
   readonly abortController: AbortController;
   readonly observed: ObservedState;
   readonly clusterSelection: ClusterSelection;
+  readonly leftoverMonitor: LeftoverLeaseMonitor;
 }
 
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
@@ -98,7 +100,7 @@ export class WatchWriter {
     if (changes.length === 0) return [];
 
     this.writesInProgress++;
-    const mayWrite = await this.mayWrite(options);
+    const mayWrite = await this.mayWrite(changes, options);
     // A watch event may show a write before the write returns, so the changes are explained first.
     const explanations = mayWrite ? changeExplainer.explain(changes) : [];
     const outcome = mayWrite
@@ -111,9 +113,16 @@ export class WatchWriter {
     return outcome.written;
   }
 
-  /** Returns false while writes are disabled, or if the site file has changed. A changed site file also ends the session, so that it is reloaded. */
-  private async mayWrite({ isShuttingDown }: WatchWriteOptions): Promise<boolean> {
+  /**
+   * Returns false while writes are disabled, if the leases may be leftovers, or if the site file has changed. A changed site file also
+   * ends the session, so that it is reloaded.
+   */
+  private async mayWrite(
+    changes: ApprovedChanges,
+    { isShuttingDown }: WatchWriteOptions,
+  ): Promise<boolean> {
     if (this.areWritesDisabled) return false;
+    if (await this.session.leftoverMonitor.preventsWrite(changes)) return false;
     if (isShuttingDown || (await this.session.watched.isSiteFileUnchanged())) return true;
     this.session.abortController.abort();
     return false;
@@ -154,12 +163,20 @@ export function findWriteError(results: readonly WriteResult[]): CliError | unde
  */
 export function describeTaskFailure(
   objectsLabel: string,
-  { objection, fix, isPartial }: Omit<ReconcileTask, 'changes'>,
+  { objection, fix, isPartial, withheld }: Omit<ReconcileTask, 'changes'>,
   writeError?: CliError,
 ): Condition[] {
   if (objection === null && writeError === undefined) return [];
 
   const message = `Failed to reconcile ${isPartial ? 'some of ' : ''}${objectsLabel}`;
   const reason = [objection, writeError?.message].filter(Boolean).join(' ');
-  return [{ about: objectsLabel, message, reason, fix: fix ?? writeError?.fix }];
+  return [
+    {
+      about: objectsLabel,
+      message,
+      reason,
+      fix: fix ?? writeError?.fix,
+      ...(withheld && { withheld }),
+    },
+  ];
 }

@@ -93,6 +93,7 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'lease-reclaimed': NEEDS_USER,
   'bigip-node-recreated': NEEDS_USER,
   'bigip-node-readdressed': NEEDS_USER,
+  'address-unconfirmed': { ...NEEDS_USER, failsReadiness: true },
   'loss-predicted': NEEDS_USER,
   'saved-with-plan': NEEDS_USER,
 };

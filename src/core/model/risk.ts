@@ -33,6 +33,7 @@ export type RiskId =
   | 'lease-reclaimed'
   | 'bigip-node-recreated'
   | 'bigip-node-readdressed'
+  | 'address-unconfirmed'
   // A warning of the plan predicts lost traffic, and has the same message:
   | 'loss-predicted'
   // A read failed or is missing, so a disruption cannot be ruled out:

@@ -131,7 +131,7 @@ export interface ObservedState extends OptionalReadings {
   /** This host's unit for flanneld, if no fix may start it. Only `doctor` records it, even if it does not check the host. */
   readonly leftoverUnit?: LeftoverUnit;
   /** Present if the leases in etcd count as unknown, because this DaemonSet runs every node's flanneld with `--kube-subnet-mgr`. */
-  readonly leftoverLeases?: { readonly daemonSet: string };
+  readonly leftoverLeases?: { readonly daemonSet: string } | undefined;
   /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
   readonly kubernetesClusterId?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */

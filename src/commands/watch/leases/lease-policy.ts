@@ -20,7 +20,6 @@ import {
 } from '../../../core/leases/unconfirmed-subnet.ts';
 import { listSubnetsInAllocationRange } from '../../../core/leases/unmanaged-config.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change, Plan } from '../../../core/model/change.ts';
 import { isBlocking, leavesPlanIncomplete } from '../../../core/model/finding.ts';
 import { listRiskMessages } from '../../../core/model/risk.ts';
@@ -37,15 +36,21 @@ import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
-import { type Address, addressToString, findByFamily } from '../../../util/net/address.ts';
+import { addressToString, findByFamily } from '../../../util/net/address.ts';
+import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
 import type { ReconcileTask } from '../writer.ts';
+import type { MatchedEntries } from './matched-entries.ts';
 import {
   type Blocker,
   describeMismatch,
-  describeMissingTunnel,
+  findTunnelMismatch,
   RUN_APPLY_FIX,
-  TUNNEL_ADDRESS,
 } from './tunnel-mismatch.ts';
+import {
+  assessUnconfirmedAddress,
+  describeUnconfirmedAddress,
+  isUndo,
+} from './unconfirmed-address.ts';
 
 /** A task that restores the lease of one BIG-IP in etcd. */
 export interface LeaseTask extends ReconcileTask {
@@ -55,12 +60,17 @@ export interface LeaseTask extends ReconcileTask {
 }
 
 /** Creates one task for the lease of each BIG-IP in VXLAN mode. The task of a lease that is in sync has no changes. */
-export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask[] {
-  if (observed.etcd.state !== 'read') return [];
+export function createLeaseTasks(
+  site: Site,
+  observed: ObservedState,
+  matchedEntries: MatchedEntries,
+): LeaseTask[] {
+  if (observed.etcd.state !== 'read' || observed.leftoverLeases) return [];
   const { keys } = observed.etcd.value;
   // If etcd has no node leases, flannel may store its leases in Kubernetes instead. Wait for the Nodes, which show whether it does.
   if (isStateUnknown(observed.nodes) && filterNodeLeases(keys.leases, []).length === 0) return [];
 
+  const evidence = { site, observed, matchedEntries };
   return vxlanBigips(site).map((bigip) => {
     // Each BIG-IP is planned separately, so that an error for one does not block the others.
     const singleBigipSite = { ...site, bigips: [bigip] };
@@ -85,16 +95,20 @@ export function createLeaseTasks(site: Site, observed: ObservedState): LeaseTask
     const risks = [
       ...plan.risks.filter(({ id }) => id !== 'foreign-lease-changed'),
       ...assessForeignLeaseRisks(changes, site, observed),
+      ...assessUnconfirmedAddress(bigip, changes, evidence),
     ];
     const leasePlan = { ...plan, changes, findings, risks };
     const decision = decideWrites(leasePlan, observed, { level: 'unattended' });
+    const device = getObservedDevice(observed, bigip.name);
     const blocker =
       describeRefusedPrefix(decision) ??
       findNetworkConfigConflict(bigip, keys) ??
       findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
       describeWithheldLease(decision) ??
       describePossibleNodeReservation(bigip, site, observed) ??
-      findTunnelMismatch(bigip, observed) ??
+      describeUnconfirmedAddress(bigip, decision.withheld, evidence) ??
+      (device && findTunnelMismatch(bigip, device)) ??
+      (isUndo(bigip, changes, evidence) ? null : findUnverifiedPublicIP(bigip, observed)) ??
       findBlockingError(leasePlan);
     if (blocker === null) {
       const warnings = checkLostPackets({ changes: decision.changes, risks }, observed, site);
@@ -138,53 +152,32 @@ function describePossibleNodeReservation(
   if (reservation === undefined) return null;
 
   const objection = `It has the public IP ${formatLeasePublicIP(reservation)} and no TTL, so it may be a node's reservation. ${describeMissingSelfIp(bigip, observed)}`;
-  const fix = advise`If a node has that IP, give ${bigip.name} a different subnet. Otherwise, run ${citeCommand('apply')}.`;
+  const fix = advise`If a node has that IP, give ${bigip.name} a different subnet. Otherwise, run ${citeApplyWithConfirmFlag(site)}.`;
   return { objection, fix };
 }
 
-/**
- * Compares a BIG-IP's address and MAC in the site file with those of its tunnel. Describes any
- * difference, or returns null. A difference means that the site file was edited without running
- * `apply`, and that writing the lease would send traffic to the wrong address.
- */
-function findTunnelMismatch(
-  { name, ipv4, ipv6 }: TunnelBigIp,
-  observed: ObservedState,
-): Blocker | null {
-  const device = getObservedDevice(observed, name);
-  const tunnel = device?.tunnel;
-  if (device !== null && !tunnel) return describeMissingTunnel(name);
-
-  const format = (address: Address | null | undefined) =>
-    address ? addressToString(address) : null;
-  const lastLease = observed.watchHistory?.lastLeases?.get(name)?.value;
-  const getLastIP = (family: 4 | 6) => format(findByFamily(family, lastLease?.publicIPs ?? []));
-  const currentIPv4 = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : getLastIP(4);
+/** Compares the site file's public IPs with the last known lease, where no tunnel shows them. A missing lease is not restored with others. */
+function findUnverifiedPublicIP(bigip: TunnelBigIp, observed: ObservedState): Blocker | null {
+  const { name, ipv4, ipv6 } = bigip;
+  const lastIPs = observed.watchHistory?.lastLeases?.get(name)?.value.publicIPs ?? [];
+  const readState = observed.bigips.get(name)?.state ?? 'skipped';
   // If `watch` has access to the BIG-IP, it waits for a successful read instead of trusting the site file.
-  const hasBigipAccess = (observed.bigips.get(name)?.state ?? 'skipped') !== 'skipped';
-  if (currentIPv4 === null && hasBigipAccess) {
+  if (readState !== 'read' && readState !== 'skipped' && !findByFamily(4, lastIPs)) {
     return {
       objection: `Cannot verify the site file's public IP, because the local address of the tunnel on ${name} is unknown.`,
       fix: RUN_APPLY_FIX,
     };
   }
 
-  const comparisons = [
-    {
-      subject: tunnel ? TUNNEL_ADDRESS : "The lease's last known public IP",
-      current: currentIPv4,
-      desired: format(ipv4.publicIP),
-    },
-    {
-      subject: "The lease's last known public IPv6 address",
-      current: getLastIP(6),
-      desired: format(ipv6?.publicIP),
-    },
-    { subject: "The tunnel's MAC", current: device?.mac, desired: ipv4.vtepMAC },
+  const unverifiedIPs = [
+    ...(readState === 'read' ? [] : [ipv4.publicIP]),
+    ...(ipv6 ? [ipv6.publicIP] : []),
   ];
-  for (const { subject, current, desired } of comparisons) {
-    if (current && desired && current !== desired)
-      return describeMismatch(subject, current, desired);
+  for (const publicIP of unverifiedIPs) {
+    const lastIP = findByFamily(publicIP.family, lastIPs);
+    if (!lastIP || lastIP.value === publicIP.value) continue;
+    const subject = "The lease's last known public IP";
+    return describeMismatch(subject, addressToString(lastIP), addressToString(publicIP));
   }
   return null;
 }
@@ -207,7 +200,8 @@ function describeRefusedPrefix({ plan }: WriteDecision): Blocker | null {
 }
 
 function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {
-  const objection = listRiskMessages(withheld.map(({ risk }) => risk)).join(' ');
+  const risks = withheld.map(({ risk }) => risk).filter(({ id }) => id !== 'address-unconfirmed');
+  const objection = listRiskMessages(risks).join(' ');
   const fix = advise`Check that watch reads the right etcd. If it does, run ${citeCommand('apply')}.`;
   return objection === '' ? null : { objection, fix };
 }

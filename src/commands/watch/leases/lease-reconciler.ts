@@ -73,7 +73,9 @@ function planTasks(session: LeaseContext): LeaseTask[] {
     const bigip = findBigipForLease(lease, site.bigips);
     if (bigip && isReadableLease(lease)) service.lastLeases.set(bigip.name, lease);
   }
-  return createLeaseTasks(site, addWatchHistory(observed, { lastLeases: service.lastLeases }));
+  const { lastLeases, matchedEntries } = service;
+  matchedEntries.record(site, observed);
+  return createLeaseTasks(site, addWatchHistory(observed, { lastLeases }), matchedEntries);
 }
 
 /** Blocks a restore if another client keeps changing the lease. Restores resume after SIGHUP, or when the lease is in sync again. */

@@ -1,9 +1,14 @@
 // Words the reasons why a BIG-IP's tunnel contradicts the site file. They are the same for a lease in etcd and for a Node.
 
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import type { ActiveCondition } from '../../../core/model/watch-status.ts';
+import type { TunnelBigIp } from '../../../core/site/site.ts';
+import { addressToString } from '../../../util/net/address.ts';
 
 /** The reason why a change must not be made automatically, and how the user can proceed. */
-export interface Blocker {
+export interface Blocker extends Pick<ActiveCondition, 'withheld'> {
   readonly objection: string;
   readonly fix?: Advice | undefined;
 }
@@ -12,8 +17,18 @@ export const RUN_APPLY_FIX = advise`Run ${citeCommand('apply')}.`;
 
 export const TUNNEL_ADDRESS = "The tunnel's local address";
 
-export function describeMissingTunnel(bigipName: string): Blocker {
-  return { objection: `${bigipName} has no VXLAN tunnel.`, fix: RUN_APPLY_FIX };
+/** Describes how a BIG-IP's tunnel differs from the public IP or MAC in the site file, or returns null. */
+export function findTunnelMismatch(
+  { name, ipv4 }: TunnelBigIp,
+  { tunnel, mac }: DeviceState,
+): Blocker | null {
+  if (tunnel === null) return { objection: `${name} has no VXLAN tunnel.`, fix: RUN_APPLY_FIX };
+
+  const tunnelAddress = stripRouteDomainAndMask(tunnel.localAddress);
+  const publicIP = addressToString(ipv4.publicIP);
+  if (tunnelAddress !== publicIP) return describeMismatch(TUNNEL_ADDRESS, tunnelAddress, publicIP);
+  if (mac === null || ipv4.vtepMAC === null || mac === ipv4.vtepMAC) return null;
+  return describeMismatch("The tunnel's MAC", mac, ipv4.vtepMAC);
 }
 
 /** @param subject names the current value, such as `The tunnel's MAC` */

@@ -3,26 +3,21 @@
 
 import { BACKEND_DATA, MANAGED_ANNOTATIONS, PUBLIC_IP } from '../../../core/flannel/annotations.ts';
 import { parseBackendData } from '../../../core/flannel/lease.ts';
+import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { NodeChange, Plan } from '../../../core/model/change.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
-import {
-  getObservedDevice,
-  type ObservedBigip,
-  type ObservedState,
-} from '../../../core/model/state.ts';
-import { planApply } from '../../../core/plan/apply.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
 import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
-import type { Site } from '../../../core/site/site.ts';
+import type { TunnelBigIp } from '../../../core/site/site.ts';
+import { describeMismatch, RUN_APPLY_FIX, TUNNEL_ADDRESS } from '../leases/tunnel-mismatch.ts';
 import {
-  type Blocker,
-  describeMismatch,
-  describeMissingTunnel,
-  RUN_APPLY_FIX,
-  TUNNEL_ADDRESS,
-} from '../leases/tunnel-mismatch.ts';
+  assessUnconfirmedAddress,
+  describeUnconfirmedAddress,
+  type LeaseEvidence,
+} from '../leases/unconfirmed-address.ts';
 import type { ReconcileTask } from '../writer.ts';
 
 /** A public IP or MAC that a Node has, and to which a change gives another value. A missing value is not replaced, but filled in. */
@@ -44,83 +39,98 @@ export const EMPTY_NODE_TASK: BigipNodeTask = {
   warnings: [],
 };
 
-interface WithheldAnnotations extends Blocker {
-  readonly annotations: readonly string[];
-}
-
-/** Selects the changes to one BIG-IP's Node from a plan, without those that the BIG-IP contradicts. */
+/** Selects the changes to one BIG-IP's Node from a plan. If the gate withholds an IP or MAC, the other annotations are still repaired. */
 export function createBigipNodeTask(
-  name: string,
+  bigip: TunnelBigIp,
   plan: Plan,
-  observed: ObservedState,
+  evidence: LeaseEvidence,
 ): BigipNodeTask {
+  const { name } = bigip;
+  const { observed } = evidence;
   const plannedChanges = plan.changes.filter(({ about }) => about === name);
   const [change] = plannedChanges;
-  if (change?.kind !== 'node') return EMPTY_NODE_TASK;
+  if (change?.kind !== 'node') return reportRejectedAddress(name, plan);
 
-  const device = getObservedDevice(observed, name);
-  const withheld =
-    device && change.action === 'update' ? findWithheldAnnotations(name, change, device) : null;
-  const requestedChanges = withheld
-    ? omitAnnotations(change, withheld.annotations)
-    : plannedChanges;
-  const decision = decideWrites({ ...plan, changes: requestedChanges }, observed, {
-    level: 'unattended',
-  });
+  const baseline = { ...evidence, observed: fillInAnnotations(change, observed) };
+  const decide = (changes: Plan['changes']) => {
+    const risks = [...plan.risks, ...assessUnconfirmedAddress(bigip, changes, baseline)];
+    return decideWrites({ ...plan, changes, risks }, observed, { level: 'unattended' });
+  };
+  const decision = decide(plannedChanges);
   const otherCluster = decision.withheld.find(({ risk }) => risk.id === 'cluster-id-differs');
   if (otherCluster) return { ...EMPTY_NODE_TASK, objection: otherCluster.risk.message };
-  const { changes } = decision;
+  let blocker = describeUnconfirmedAddress(bigip, decision.withheld, evidence);
 
   // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
-  if (changes.length < requestedChanges.length) {
+  if (change.action === 'delete' || (!blocker && decision.changes.length < plannedChanges.length)) {
     const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
     return { ...EMPTY_NODE_TASK, objection, fix: RUN_APPLY_FIX };
   }
 
+  let { changes } = decision;
+  if (blocker && change.action === 'update') {
+    const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
+    const withoutIP = decide(
+      omitAnnotations(
+        change,
+        replaced.filter((key) => key === PUBLIC_IP),
+      ),
+    );
+    if (withoutIP.withheld.length > 0) {
+      changes = decide(omitAnnotations(change, replaced)).changes;
+    } else {
+      changes = withoutIP.changes;
+      // The report names only the IP, so that it stays the same while the MAC is repaired.
+      const { withheld } = decide(omitAnnotations(change, [BACKEND_DATA]));
+      blocker = describeUnconfirmedAddress(bigip, withheld, evidence) ?? blocker;
+    }
+  }
+
+  const device = getObservedDevice(observed, name);
   const nodeChanges = changes.filter((approved) => approved.kind === 'node');
   return {
     changes,
-    objection: withheld?.objection ?? null,
-    fix: withheld?.fix,
+    objection: null,
+    ...blocker,
     replacedAddresses: nodeChanges.flatMap(listReplacedAddresses),
     warnings: nodeChanges.flatMap((approved) => warnIfNotTunnelAddress(approved, device)),
   };
 }
 
-/**
- * Decides again about a task that would replace an address while the BIG-IP is unreadable. The last successful read can prevent or correct
- * a replacement. It replaces no further address, because `apply` may have recreated the tunnel since then.
- */
-export function reviseWithLastRead(
-  name: string,
-  task: BigipNodeTask,
-  lastRead: ObservedBigip,
-  site: Site,
-  observed: ObservedState,
-): BigipNodeTask {
-  const macChange = task.replacedAddresses.find(({ annotation }) => annotation === BACKEND_DATA);
-  const device = macChange ? lastRead.device : { ...lastRead.device, mac: null };
-  const result = { state: 'read', at: name, value: { ...lastRead, device } } as const;
-  const bigips = new Map(observed.bigips).set(name, result);
-  const revised = planBigipNodeTask(name, site, { ...observed, bigips });
-  if (revised.objection !== null || macChange?.current !== device.mac) return revised;
+/** The planner makes no change if a BIG-IP has the MAC or subnet of another Node, or if a manually named Node has another IP. */
+const REJECTED_ADDRESS_RULES: readonly Finding['rule'][] = [
+  'vtep-mac-shared',
+  'subnet-held-by-node',
+  'bigip-node-address',
+];
 
-  const { objection } = describeMismatch(
-    "The tunnel's last known MAC",
-    macChange.current,
-    macChange.desired,
+function reportRejectedAddress(name: string, { findings }: Plan): BigipNodeTask {
+  const error = findings.find(
+    ({ about, severity, rule }) =>
+      about === name && severity === 'error' && REJECTED_ADDRESS_RULES.includes(rule),
   );
-  const fix = `Restore the access to ${name}. Unless its tunnel was recreated, also correct vtepMAC, because a restarted watch would write that MAC and cut off ${name}.`;
-  return { ...revised, objection, fix };
+  if (error === undefined) return EMPTY_NODE_TASK;
+  const fix = advise`Check subnet, publicIP, vtepMAC and management.url of ${name} in the site file that watch reads. If they are right, run ${citeCommand('diff')} to see the correction.`;
+  return { ...EMPTY_NODE_TASK, objection: error.message, fix };
 }
 
-export function planBigipNodeTask(
-  name: string,
-  site: Site,
-  observed: ObservedState,
-): BigipNodeTask {
-  const plan = planApply(site, observed, (providerName) => providerName === 'nodes');
-  return createBigipNodeTask(name, plan, observed);
+/**
+ * Returns the state after the harmless part of a change. flanneld ignores a Node with a missing annotation, so the Node's IP and MAC
+ * would otherwise seem to have no traffic to lose.
+ */
+function fillInAnnotations(change: NodeChange, observed: ObservedState): ObservedState {
+  if (change.action !== 'update' || observed.nodes.state !== 'read') return observed;
+
+  const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
+  const filledIn = Object.entries(change.after)
+    .filter(([annotation]) => !replaced.includes(annotation))
+    .map(([annotation, value]) => [annotation, value ?? '']);
+  const value = getKnownNodes(observed.nodes).map((node) =>
+    node.name === change.object
+      ? { ...node, annotations: { ...node.annotations, ...Object.fromEntries(filledIn) } }
+      : node,
+  );
+  return { ...observed, nodes: { ...observed.nodes, value } };
 }
 
 function listReplacedAddresses({ before, after }: NodeChange): ReplacedAddress[] {
@@ -133,36 +143,6 @@ function listReplacedAddresses({ before, after }: NodeChange): ReplacedAddress[]
   return addresses.flatMap(({ annotation, current, desired }) =>
     current && desired && current !== desired ? { annotation, current, desired } : [],
   );
-}
-
-function findWithheldAnnotations(
-  name: string,
-  change: NodeChange,
-  { tunnel, mac }: DeviceState,
-): WithheldAnnotations | null {
-  const addresses = listReplacedAddresses(change);
-  if (addresses.length === 0) return null;
-  const annotations = addresses.map(({ annotation }) => annotation);
-
-  if (tunnel === null) {
-    const { objection, fix } = describeMissingTunnel(name);
-    const details = addresses.map(
-      ({ current, desired }) =>
-        `The Node keeps ${current}, although the site file specifies ${desired}.`,
-    );
-    return { annotations, objection: [objection, ...details].join(' '), fix };
-  }
-
-  const tunnelAddress = stripRouteDomainAndMask(tunnel.localAddress);
-  const confirmedIP = addresses.find(({ current }) => current === tunnelAddress);
-  if (confirmedIP === undefined) return null;
-  const { objection, fix } = describeMismatch(TUNNEL_ADDRESS, tunnelAddress, confirmedIP.desired);
-  return {
-    // If the tunnel's MAC is unknown, a new MAC comes from the same entry of the site file as the wrong IP.
-    annotations: mac === null ? annotations : [PUBLIC_IP],
-    objection: `${objection} The Node keeps the tunnel's address.`,
-    fix,
-  };
 }
 
 /** Returns the change without some annotations, or an empty list if nothing else would change. */

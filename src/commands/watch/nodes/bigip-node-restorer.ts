@@ -1,11 +1,9 @@
+import { BACKEND_DATA, PUBLIC_IP } from '../../../core/flannel/annotations.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
-import {
-  getKnownNodes,
-  type ObservedBigip,
-  type ObservedState,
-} from '../../../core/model/state.ts';
+import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import { planApply } from '../../../core/plan/apply.ts';
 import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
@@ -14,13 +12,7 @@ import type { BigipPoller } from '../bigip-poller.ts';
 import type { Condition } from '../log.ts';
 import { RetryBackoff } from '../retry-backoff.ts';
 import type { RoundResult, WatchSession } from '../session.ts';
-import {
-  type BigipNodeTask,
-  createBigipNodeTask,
-  EMPTY_NODE_TASK,
-  planBigipNodeTask,
-  reviseWithLastRead,
-} from './bigip-node-policy.ts';
+import { type BigipNodeTask, createBigipNodeTask, EMPTY_NODE_TASK } from './bigip-node-policy.ts';
 
 type RestorerContext = Pick<
   WatchSession,
@@ -38,9 +30,8 @@ export class BigipNodeRestorer {
   #conditions: readonly Condition[] = [];
   /** The resource version that the last update has replaced. The cached Node has it until the watch event for that update arrives. */
   #replacedVersion: string | null = null;
-  #lastSuccessfulRead: ObservedBigip | undefined;
-  /** Identifies the tunnel across reloads, so that the last read of one device is never used for its successor. */
-  readonly #tunnelKey: string;
+  /** The Node's IP and MAC at the last decision. Null before the first one. */
+  #lastAddress: string | null = null;
   readonly #backoff: RetryBackoff;
 
   constructor(
@@ -49,15 +40,12 @@ export class BigipNodeRestorer {
     readonly poller: BigipPoller | undefined,
   ) {
     this.#backoff = new RetryBackoff(session.clock);
-    this.#tunnelKey = JSON.stringify([bigip.name, bigip.management?.url, bigip.names]);
-    this.#lastSuccessfulRead = session.service.lastSuccessfulReads.get(this.#tunnelKey);
   }
 
   /** Decides what to write. Before an IP or MAC is replaced, the BIG-IP is read again, because its tunnel may have moved since the poll. */
   async updateTask(plan: Plan, observed: ObservedState): Promise<void> {
     const { session, bigip } = this;
     this.#isTaskDue = false;
-    this.rememberSuccessfulRead();
     // The BIG-IP must be read first, because its self IP shows which subnet its Node had.
     if (session.isAwaitingFirstRead(bigip.name)) {
       const needsRepair =
@@ -66,13 +54,19 @@ export class BigipNodeRestorer {
       return;
     }
 
-    let task = createBigipNodeTask(bigip.name, plan, observed);
+    let task = this.createTask(plan, observed);
     if (this.isAwaitingEventOrRetry(task)) return;
-    if (task.replacedAddresses.length > 0) {
+    const { annotations = {} } = this.findNode() ?? {};
+    const address = `${annotations[PUBLIC_IP]} ${annotations[BACKEND_DATA]}`;
+    // A new address that the last poll contradicts may come from a move, which only another read shows.
+    const mayHaveMoved = task.withheld !== undefined && address !== (this.#lastAddress ?? address);
+    if (task.replacedAddresses.length > 0 || mayHaveMoved) {
       const isReadCurrent = await this.rereadBigip();
       if (!isReadCurrent) return;
-      task = this.planAgain(task, { ...observed, bigips: session.observed.bigips });
+      task = this.planAgain(plan, { ...observed, bigips: session.observed.bigips });
     }
+
+    this.#lastAddress = address;
 
     // The warnings use the current state, so that an old read cannot vouch for a write.
     const writes = { changes: task.changes, risks: [] };
@@ -98,11 +92,6 @@ export class BigipNodeRestorer {
     const writtenAction = written?.[0]?.change.action;
     if (writtenAction === 'create') service.leaseRestores.record(bigip.name);
     this.#replacedVersion = writtenAction === 'update' ? version : null;
-
-    // The replaced address may come from a move that `watch` could not see, so an old read must not overrule the next site file.
-    const hasReplacedAddress = writtenAction === 'update' && task.replacedAddresses.length > 0;
-    if (hasReplacedAddress && task.objection === null && this.isUnreadable())
-      service.lastSuccessfulReads.delete(this.#tunnelKey);
     return { conditions, isDone: written?.length === task.changes.length };
   }
 
@@ -118,24 +107,24 @@ export class BigipNodeRestorer {
 
     const nodeBeforeRead = this.findNode();
     await this.poller?.rereadBeforeRepair();
-    this.rememberSuccessfulRead();
     const node = this.findNode();
     return !session.hasEnded && node !== undefined && isNodeUnchanged(nodeBeforeRead, node);
   }
 
-  private planAgain(task: BigipNodeTask, observed: ObservedState): BigipNodeTask {
-    const { name } = this.bigip;
-    const { site } = this.session.watched;
-    return this.isUnreadable() && this.#lastSuccessfulRead
-      ? reviseWithLastRead(name, task, this.#lastSuccessfulRead, site, observed)
-      : planBigipNodeTask(name, site, observed);
+  /** If the BIG-IP has just become unreadable, the earlier plan stays, but the tunnel no longer confirms anything. */
+  private planAgain(earlierPlan: Plan, observed: ObservedState): BigipNodeTask {
+    const { service, watched } = this.session;
+    service.matchedEntries.record(watched.site, observed);
+    const plan = this.isUnreadable()
+      ? earlierPlan
+      : planApply(watched.site, observed, (providerName) => providerName === 'nodes');
+    return this.createTask(plan, observed);
   }
 
-  private rememberSuccessfulRead(): void {
-    const result = this.session.observed.bigips.get(this.bigip.name);
-    if (result?.state !== 'read') return;
-    this.#lastSuccessfulRead = result.value;
-    this.session.service.lastSuccessfulReads.set(this.#tunnelKey, result.value);
+  private createTask(plan: Plan, observed: ObservedState): BigipNodeTask {
+    const { service, watched } = this.session;
+    const evidence = { site: watched.site, observed, matchedEntries: service.matchedEntries };
+    return createBigipNodeTask(this.bigip, plan, evidence);
   }
 
   private blockIfRepeatedlyDeleted(task: BigipNodeTask): BigipNodeTask {

@@ -6,6 +6,7 @@ import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
 import { decideWrites } from '../../../core/plan/gate/gate.ts';
+import { replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
@@ -31,6 +32,7 @@ type NodeReconcilerContext = AnnotationGuardContext &
     | 'activity'
     | 'isAwaitingFirstRead'
     | 'lastLeaseChangeAt'
+    | 'leftoverMonitor'
     | 'metrics'
     | 'observed'
     | 'service'
@@ -79,6 +81,8 @@ export class NodeReconciler implements Reconciler {
     const bigipNodes = vxlanBigips(site).map((bigip) =>
       findBigipNode(bigip, getKnownNodes(observed.nodes)),
     );
+    if (storesSubnetsInKubernetes(site)) session.service.matchedEntries.record(site, observed);
+
     // A plan can wait if it would only update the findings.
     const canWait = storesSubnetsInKubernetes(site)
       ? isDeepStrictEqual(bigipNodes, this.#correctBigipNodes)
@@ -90,6 +94,12 @@ export class NodeReconciler implements Reconciler {
     const plan = planApply(site, observed, (name) => name === provider.name);
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
     if (storesSubnetsInKubernetes(site)) return this.restoreBigipNodes(plan, observed);
+
+    if (observed.leftoverLeases || plan.changes.some(replacesNodeMac)) {
+      await session.leftoverMonitor.check();
+      if (observed.leftoverLeases || session.observed.leftoverLeases)
+        return { conditions: [], isDone: true };
+    }
     this.logFindings(plan.findings);
     return this.annotateNodes(plan, observed, nodes);
   }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { createLeaseTasks } from '../../../../src/commands/watch/leases/lease-policy.ts';
+import { MatchedEntries } from '../../../../src/commands/watch/leases/matched-entries.ts';
 import { describePlanErrors } from '../../../../src/commands/watch/route-conditions.ts';
 import { isReadableLease, type ReadableLease } from '../../../../src/core/flannel/lease.ts';
 import { getObservedLeases } from '../../../../src/core/leases/leases.ts';
@@ -77,7 +78,9 @@ function decideRoutes(site: Site, observed: ObservedState) {
 describe('watch, if no node has a lease in etcd', () => {
   const observed = buildObservedState({ leases: [] }, IN_SYNC_DEVICE);
   const changesOf = (nodes: ObservedState['nodes']) =>
-    createLeaseTasks(WITHOUT_CIS, { ...observed, nodes }).flatMap(({ changes }) => changes);
+    createLeaseTasks(WITHOUT_CIS, { ...observed, nodes }, new MatchedEntries()).flatMap(
+      ({ changes }) => changes,
+    );
   const annotations = {
     'flannel.alpha.coreos.com/kube-subnet-manager': 'true',
     'flannel.alpha.coreos.com/backend-data': '{"VNI":1,"VtepMAC":"0a:00:00:00:00:15"}',
@@ -265,10 +268,14 @@ const SEEN = new Map(
 describe('the task for the lease of a BIG-IP', () => {
   const site = buildSite();
   const taskOf = (parts: SnapshotParts, declared = site, last = NEVER_SEEN, device?: DeviceState) =>
-    createLeaseTasks(declared, {
-      ...buildObservedState(parts, device),
-      watchHistory: { lastLeases: last },
-    })[0];
+    createLeaseTasks(
+      declared,
+      {
+        ...buildObservedState(parts, device),
+        watchHistory: { lastLeases: last },
+      },
+      new MatchedEntries(),
+    )[0];
 
   it('overwrites a value that flannel cannot parse', () => {
     const task = taskOf({ leases: [reservation(BIGIP_KEY, 'nonsense')] });
@@ -324,7 +331,11 @@ describe('the task for the lease of a BIG-IP', () => {
     ])('is blocked if only the old address is known (lease: %s)', (_, remainingLease) => {
       const task = taskOf({ leases: remainingLease }, moved, SEEN);
       expect(rendered(task)).toMatchObject(
-        blockedBecause("The lease's last known public IP is 10.1.10.245"),
+        blockedBecause(
+          remainingLease === leases
+            ? 'from the public IP 10.1.10.245 to 10.1.10.246'
+            : "The lease's last known public IP is 10.1.10.245",
+        ),
       );
     });
 
@@ -356,7 +367,11 @@ describe('the task for the lease of a BIG-IP', () => {
   it('is blocked until a managed BIG-IP has been read', () => {
     const error = new CliError('no answer', { exit: EXIT.failed });
     const unread = new Map([['bigip-1', { state: 'failed', at: '', why: error } as const]]);
-    const [task] = createLeaseTasks(site, { ...buildObservedState({}), bigips: unread });
+    const [task] = createLeaseTasks(
+      site,
+      { ...buildObservedState({}), bigips: unread },
+      new MatchedEntries(),
+    );
     expect(rendered(task)).toMatchObject({
       changes: [],
       objection: expect.stringContaining('tunnel on bigip-1 is unknown'),

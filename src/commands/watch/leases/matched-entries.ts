@@ -1,0 +1,95 @@
+// When a BIG-IP's lease differs from the site file, either of them may have changed. `watch` tells the two cases apart by remembering
+// the entry of the site file that each lease matched last. With leases in Kubernetes, the lease is the BIG-IP's Node.
+
+import { isDeepStrictEqual } from 'node:util';
+import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lease.ts';
+import { hasReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
+import { parseFlannelAnnotations } from '../../../core/leases/from-nodes.ts';
+import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { addressToString } from '../../../util/net/address.ts';
+
+interface Match {
+  /** The result of `identifyEntry`. */
+  readonly entry: unknown;
+  readonly mac: string | null;
+  /** True if the tunnel has had the lease's MAC, which proves that the entry's URL leads to the holder of the lease. */
+  readonly hasMatchedTunnel: boolean;
+}
+
+/** Remembers the entry that each BIG-IP's lease matched last. It survives a reload, but not a restart. */
+export class MatchedEntries {
+  readonly #matchByName = new Map<string, Match>();
+
+  /** Call this before each plan of the BIG-IPs' leases. */
+  record(site: Site, observed: ObservedState): void {
+    const bigips = vxlanBigips(site);
+    for (const name of this.#matchByName.keys()) {
+      if (!bigips.some((bigip) => bigip.name === name)) this.#matchByName.delete(name);
+    }
+    for (const bigip of bigips) this.recordBigip(bigip, site, observed);
+  }
+
+  /** Returns whether writing the entry's public IP with this MAC restores a lease that matched this very entry. */
+  isRestoredBy(
+    bigip: TunnelBigIp,
+    mac: string | null,
+    site: Site,
+    observed: ObservedState,
+  ): boolean {
+    const match = this.findMatch(bigip, site);
+    const device = getObservedDevice(observed, bigip.name);
+    if (match === undefined || device?.tunnel === null) return false;
+
+    const isCurrentMac = mac === findLeaseValue(bigip, site, observed)?.vtepMAC;
+    return isCurrentMac || mac === match.mac || (match.hasMatchedTunnel && mac === device?.mac);
+  }
+
+  private recordBigip(bigip: TunnelBigIp, site: Site, observed: ObservedState): void {
+    const value = findLeaseValue(bigip, site, observed);
+    if (value === null) return;
+
+    const { name, ipv4 } = bigip;
+    const device = getObservedDevice(observed, name);
+    const tunnelAddress = device?.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress);
+    const hasTunnelAddress = value.publicIPs.some((ip) => addressToString(ip) === tunnelAddress);
+    if (hasTunnelAddress && tunnelAddress !== addressToString(ipv4.publicIP)) {
+      // The lease has followed the tunnel, so the entry is outdated, and stays so if the BIG-IP becomes unreadable.
+      this.#matchByName.delete(name);
+      return;
+    }
+
+    const previous = this.findMatch(bigip, site);
+    const mac = device?.mac ?? ipv4.vtepMAC ?? previous?.mac ?? value.vtepMAC;
+    if (!matchesReservation(value, { ...bigip, ipv4: { ...ipv4, vtepMAC: mac } })) return;
+
+    const hasMatchedTunnel = mac === device?.mac || previous?.hasMatchedTunnel === true;
+    this.#matchByName.set(name, { entry: identifyEntry(bigip, site), mac, hasMatchedTunnel });
+  }
+
+  private findMatch(bigip: TunnelBigIp, site: Site): Match | undefined {
+    const match = this.#matchByName.get(bigip.name);
+    return isDeepStrictEqual(match?.entry, identifyEntry(bigip, site)) ? match : undefined;
+  }
+}
+
+/** The store is part of an entry's identity, because the same key in another cluster may be the lease of another BIG-IP. */
+function identifyEntry(bigip: TunnelBigIp, site: Site): unknown {
+  return { bigip, store: storesSubnetsInKubernetes(site) ? site.kubernetes : site.etcd };
+}
+
+function findLeaseValue(
+  bigip: TunnelBigIp,
+  site: Site,
+  { etcd, nodes }: ObservedState,
+): LeaseValue | null {
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const node = storesSubnetsInKubernetes(site) && findBigipNode(bigip, getKnownNodes(nodes));
+  const value = node
+    ? parseFlannelAnnotations(node)
+    : leases.find((lease) => hasReservationKey(lease, bigip))?.value;
+  return value !== undefined && isReadableLeaseValue(value) ? value : null;
+}

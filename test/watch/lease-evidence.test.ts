@@ -1,0 +1,211 @@
+/** Tests that `watch` undoes a change of a BIG-IP's lease, but follows a change of the site file only on evidence. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
+import type { BigIpSimulator } from '../support/bigip/device.ts';
+import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { BIGIP_LEASE_KEY, buildFlannelKeys } from '../support/etcd/etcd-site.ts';
+import { createEtcdTestClient } from '../support/etcd/test-client.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
+import { CONFIG_VALUE, nodeLease, siteFileHeader } from '../support/sites.ts';
+
+const [MAC = '', OLD_MAC = '', PEER_MAC = ''] = TUNNEL_MACS;
+const IP = '10.1.10.245';
+const PEER_IP = '10.1.10.246';
+const TYPO = '10.1.10.254';
+const WITHHELD = '"risk":"address-unconfirmed"';
+const WRITE = '"action":';
+
+const etcd = useEtcd();
+const etcdClient = createEtcdTestClient(etcd, 'v3');
+const startDevice = useBigipSimulators();
+const { startWatch } = useWatchedSites();
+
+describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
+  let api: ApiServer;
+  let kubeconfig: string;
+  let device: BigIpSimulator;
+  let site: BigIpSite;
+  let watch: Awaited<ReturnType<typeof startWatch>>;
+
+  const manage = ({ url, ca }: BigIpSimulator) => ({ management: { url, ca }, vtepMAC: 'device' });
+  const startPeer = () => startDevice({ underlay: `${PEER_IP}/24`, macs: [PEER_MAC], macDelay: 0 });
+
+  /** Each entry overrides the keys of one BIG-IP without an account. */
+  function writeSite(entries: readonly object[], file = 'flannel-bigip.yaml'): void {
+    const bigips = entries.map((entry, index) => ({
+      name: `bigip-${index + 1}`,
+      subnet: `10.244.${100 + index}.0/24`,
+      selfIP: `10.244.${100 + index}.1`,
+      publicIP: IP,
+      vtepMAC: MAC,
+      ...entry,
+    }));
+    const leaseStore =
+      store === 'etcd'
+        ? `etcd: ${JSON.stringify({ endpoints: etcd.endpoints, api: 'v3' })}\nnetwork: ${CONFIG_VALUE}`
+        : `subnetManager: kubernetes\nkubernetes: { kubeconfig: "${kubeconfig}" }\nnetwork: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }`;
+    const text = `${siteFileHeader('prod')}${leaseStore}\nbigips: ${JSON.stringify(bigips)}\n`;
+    writeFileSync(path.join(site.folder, file), text);
+  }
+
+  async function apply(entries: readonly object[], ...flags: string[]): Promise<void> {
+    writeSite(entries, 'new.yaml');
+    expect(await site.run(['apply', '-f', 'new.yaml', '--confirm', 'prod', ...flags])).toEndWith(0);
+  }
+
+  async function setUp(entries: readonly object[]): Promise<void> {
+    await apply(entries);
+    writeSite(entries);
+  }
+
+  async function start(): Promise<void> {
+    watch = await startWatch(site);
+    await watch.untilLogged(`Connected to ${store}`);
+  }
+
+  async function readLease(): Promise<string> {
+    if (store === 'etcd') return (await etcdClient.all())[BIGIP_LEASE_KEY]?.value ?? '';
+    return (
+      JSON.stringify(api.store.all().find(({ metadata }) => metadata.name === 'bigip-1')) ?? ''
+    );
+  }
+
+  async function writeLease(ip: string, VtepMAC: string): Promise<void> {
+    if (store === 'etcd') {
+      await etcdClient.put(BIGIP_LEASE_KEY, nodeLease(ip, VtepMAC));
+      return;
+    }
+    const { metadata, ...node } = api.store.get('bigip-1');
+    const address = { [PUBLIC_IP]: ip, [BACKEND_DATA]: JSON.stringify({ VtepMAC }) };
+    const annotations = { ...metadata.annotations, ...address };
+    api.store.update({ ...node, metadata: { ...metadata, annotations } });
+  }
+
+  const untilLease = (ip: string, mac: string) =>
+    watch.until(`${ip} and ${mac}`, async () => {
+      const lease = await readLease();
+      return lease.includes(ip) && lease.includes(mac);
+    });
+  const untilReady = () => watch.until('readiness', async () => (await watch.fetchReadiness()).ok);
+
+  async function expectWithheld(count = 1): Promise<void> {
+    await watch.untilMetric(`leases_left ${count}`);
+    await watch.untilLogged('Failed to reconcile');
+    expect((await watch.fetchReadiness()).status).toBe(503);
+    expect(watch.listRecords(WRITE)).toEqual([]);
+  }
+
+  beforeEach(async () => {
+    await etcdClient.fill(buildFlannelKeys({ 23: 151 }));
+    api = await startApiServer([leaseNode(151, 23)]);
+    onTestFinished(() => api.stop());
+    kubeconfig = api.kubeconfig('admin');
+    device = await startDevice({ macDelay: 0 });
+    site = new BigIpSite([device]);
+  });
+
+  describe.each(['reload', 'restart'])('after a %s', (how) => {
+    async function giveSiteFile(entries: readonly object[]): Promise<void> {
+      if (how === 'reload') await start().then(untilReady);
+      writeSite(entries);
+      if (how === 'restart') await start();
+    }
+
+    it.each([{ publicIP: TYPO }, { vtepMAC: OLD_MAC }])(
+      'withholds %j until the named apply confirms it',
+      async (entry) => {
+        await setUp([{}]);
+        await giveSiteFile([entry]);
+
+        const { fix } = await watch.untilLogged(WITHHELD);
+        expect(fix).toContain('`flannel-bigip apply --confirm prod`');
+        await expectWithheld();
+
+        await apply([entry]);
+        await untilReady();
+        expect(watch.listRecords(WRITE)).toEqual([]);
+      },
+    );
+
+    it('withholds swapped units', async () => {
+      const units = [manage(device), { ...manage(await startPeer()), publicIP: PEER_IP }];
+      await setUp(units);
+      await giveSiteFile(units.toReversed());
+      await expectWithheld(2);
+    });
+
+    it.each(['device', MAC])('withholds the URL of another BIG-IP (vtepMAC: %s)', async (mac) => {
+      const other = manage(await startPeer());
+      await setUp([{ ...manage(device), vtepMAC: mac }]);
+      // The other BIG-IP has a self IP in the same subnet, as in a second cluster.
+      await apply([{ ...other, publicIP: PEER_IP }]);
+      await writeLease(IP, MAC);
+      await giveSiteFile([{ ...other, vtepMAC: mac }]);
+
+      await watch.untilLogged('Connected to bigip-1');
+      if (store === 'etcd' && mac === MAC) {
+        // The lease in etcd matches this entry, so there is nothing to withhold.
+        expect(await readLease()).toContain(MAC);
+        return;
+      }
+      await watch.untilLogged(WITHHELD);
+      await expectWithheld();
+    });
+  });
+
+  it.each([
+    [IP, OLD_MAC],
+    [TYPO, MAC],
+  ])('undoes the change to %s and %s without an account, also after a reload', async (ip, mac) => {
+    await setUp([{}]);
+    await start().then(untilReady);
+    writeSite([{ vtepMAC: PEER_MAC }]);
+    await watch.untilLogged(WITHHELD);
+    await writeLease(ip, mac);
+    writeSite([{}]);
+
+    await untilLease(IP, MAC);
+    await untilReady();
+  });
+
+  it('withholds the repair of a MAC that changed before it started, unless the tunnel confirms it', async () => {
+    await setUp([manage(device)]);
+    await writeLease(IP, OLD_MAC);
+    writeSite([{}]);
+    await start();
+    await expectWithheld();
+
+    writeSite([manage(device)]);
+    await untilLease(IP, MAC);
+  });
+
+  it('puts back a lease that was deleted before it started', async () => {
+    await setUp([{}]);
+    if (store === 'etcd') await etcdClient.remove(BIGIP_LEASE_KEY);
+    else api.store.remove('bigip-1');
+    await start();
+    await untilLease(IP, MAC);
+  });
+
+  it('does not undo a move that the tunnel has confirmed, once the BIG-IP is unreadable', async () => {
+    device.put('net/self', { name: 'new', address: `${PEER_IP}/24`, vlan: '/Common/internal' });
+    await setUp([manage(device)]);
+    const pauseFile = path.join(site.folder, 'paused');
+    watch = await startWatch(site, '--pause', pauseFile);
+    await watch.untilLogged('Connected to bigip-1');
+    await untilReady();
+    writeFileSync(pauseFile, '');
+    await apply([{ ...manage(device), publicIP: PEER_IP }], '--replace');
+    await watch.untilLogged(`local address is ${PEER_IP}, but the site file specifies ${IP}`);
+
+    await device.stop();
+    const { risk } = await watch.untilLogged('has not been read');
+    expect(risk).toBe('address-unconfirmed');
+  });
+});
