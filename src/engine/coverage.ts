@@ -11,16 +11,8 @@ import {
   type ProviderAccess,
 } from './providers.ts';
 
-/**
- * Sorts targets by whether the command compares them. A provider that is read only to plan the others is not compared.
- *
- * @param hasOnlyFlag false if the user did not pass `--only`
- */
-export function assessCoverage(
-  targets: readonly string[],
-  access: ProviderAccess,
-  hasOnlyFlag = true,
-): Coverage {
+/** Sorts targets by whether the command compares them. A provider that is read only to plan the others is not compared. */
+export function assessCoverage(targets: readonly string[], access: ProviderAccess): Coverage {
   const compared: string[] = [];
   const excluded: string[] = [];
   const skipped: SkippedTarget[] = [];
@@ -36,7 +28,7 @@ export function assessCoverage(
       skipped.push({ target, reason });
     }
   }
-  return { compared, excluded, skipped, isLimitedByDefault: !hasOnlyFlag && excluded.length > 0 };
+  return { compared, excluded, skipped };
 }
 
 /** Lists the targets that must all be compared to show that the live state matches a site file. */

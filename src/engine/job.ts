@@ -45,7 +45,7 @@ export interface Job {
     after: ObservedState,
     written: readonly WriteResult[],
   ): readonly Finding[];
-  /** True for a saved plan, which the user has already reviewed. The user is then prompted only if the plan has risks. */
+  /** True for a saved plan, which the user has already reviewed. Without a terminal, it then needs no `--yes`. */
   readonly isReviewed?: boolean;
   /** The verb for the summary, in the past tense, such as `Applied`. */
   readonly summaryVerb: string;

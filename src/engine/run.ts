@@ -213,7 +213,10 @@ class JobRun {
     const { report, options, runtime, job } = this;
     const { plan } = report;
     const changes = this.#changes;
-    const flags = job.isReviewed ? { ...options, yes: plan.risks.length === 0 } : options;
+    const isPreapproved = options.yes === true || !canPrompt(runtime);
+    const flags = job.isReviewed
+      ? { ...options, yes: isPreapproved && plan.risks.length === 0 }
+      : options;
 
     if (hasSuccessfulRead(report.observed)) this.printPlan(changes.length > 0, flags);
     if (changes.length === 0) return this.finishWithoutChanges();

@@ -50,7 +50,7 @@ describe.each(['v2', 'v3'] as const)('the rollback of add and remove on etcd %s'
     const second = await add(101, PEER_FLAGS);
     const narrowedConfig = (await client.all())[CONFIG_KEY]?.value;
 
-    expect(await rollBack(first)).toEndWith(0, {
+    expect(await rollBack(first)).toEndWith(1, {
       stdout: ['The allocation range is not rolled back'],
     });
     expect(await client.all()).toEqual(clusterKeys(narrowedConfig, { 101: PEER_LEASE }));
@@ -81,7 +81,7 @@ describe.each(['v2', 'v3'] as const)('the rollback of add and remove on etcd %s'
     await add(101, flags);
     const keys = await client.all();
 
-    expect(await rollBack(removed)).toEndWith(0, {
+    expect(await rollBack(removed)).toEndWith(1, {
       stdout: ['10.244.101.0-24 now has the same public IP or MAC', 'The rollback is incomplete.'],
     });
     expect(await client.all()).toEqual(keys);

@@ -53,17 +53,17 @@ describe('if only etcd is in sync', () => {
     return site;
   }
 
-  it('diff --save says how to include the other targets', async () => {
+  it('diff --save includes the other targets, unless --only excludes them', async () => {
     const { readLastLine, run } = await createSiteWithLease();
-    expect(await readLastLine('diff --save plan.json', 0)).toBe(
-      'Compared only etcd. To include bigip-1 and the Kubernetes Nodes, pass --only etcd,bigip,nodes.',
+    expect(await readLastLine('diff --save plan.json --only etcd', 0)).toBe(
+      'Compared only etcd. --only excludes bigip-1 and the Kubernetes Nodes.',
     );
     expect(await readLastLine('apply --plan plan.json', 0)).toContain(
       'The saved plan has nothing left to apply.',
     );
 
     await run('apply --only bigip --yes');
-    expect(await run('diff --save plan.json --only etcd,bigip,nodes')).toEndWith(2);
+    expect(await run('diff --save plan.json')).toEndWith(2);
     expect(await run('apply --plan plan.json')).toEndWith(0);
     expect(await run('diff')).toEndWith(0, {
       stdout: [
@@ -71,12 +71,6 @@ describe('if only etcd is in sync', () => {
         expect.not.stringContaining('Compared only'),
       ],
     });
-  });
-
-  it('diff --save also names the other targets if it saves changes', async () => {
-    const { readLastLine, editSiteFile } = await createSiteWithLease();
-    editSiteFile(/244\.99/, '244.98');
-    expect(await readLastLine('diff --save plan.json', 2)).toContain('Compared only etcd.');
   });
 
   it.each(['diff', 'apply --yes'])('%s names what --only excludes', async (command) => {
@@ -189,14 +183,15 @@ bigips:
 
 it("diff --save saves no plan without the tunnel's MAC, and its advice leads to a plan that applies", async () => {
   const { run, locate } = await createSite();
-  expect(await run('diff --save plan.json')).toEndWith(1, {
-    stderr: ['Cannot save the plan', '--only etcd,bigip'],
+  expect(await run('diff --save plan.json --only etcd')).toEndWith(1, {
+    stderr: ['Cannot save the plan', 'Add bigip-1 to --only'],
   });
   expect(existsSync(locate('plan.json'))).toBe(false);
 
-  const save = 'diff --save plan.json --only etcd,bigip';
-  expect(await run(save)).toEndWith(1, { stderr: ['apply --only bigip-1'] });
-  expect(await run('apply --only bigip-1 --yes')).toEndWith(0);
+  const save = 'diff --save plan.json --only etcd,bigip-1';
+  expect(await run(save)).toEndWith(1, { stderr: ['diff --only bigip-1 --save FILE'] });
+  expect(await run('diff --only bigip-1 --save plan.json')).toEndWith(2);
+  expect(await run('apply --plan plan.json')).toEndWith(0);
   expect(await run(save)).toEndWith(2);
   expect(await run('apply --plan plan.json')).toEndWith(0);
   expect(readFileSync(locate('store.json'), 'utf8')).toContain(MAC);

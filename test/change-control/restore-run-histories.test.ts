@@ -139,7 +139,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       const second = await add();
 
       const repeated = await restore(first);
-      expect(repeated).toEndWith(0, {
+      expect(repeated).toEndWith(1, {
         stdout: [`flannel-bigip restore ${getRunId(second)}`, INCOMPLETE],
       });
       expect(await client.all()).toEqual(ADDED_KEYS);
@@ -157,7 +157,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       await client.put(leaseKey(100), LEASE_VALUE);
 
       const repeated = await restore(added);
-      expect(repeated).toEndWith(0, { stdout: ['flannel-bigip remove', INCOMPLETE] });
+      expect(repeated).toEndWith(1, { stdout: ['flannel-bigip remove', INCOMPLETE] });
       expect(await client.all()).toHaveProperty([leaseKey(100)]);
       expect(await runAdvisedCommand(repeated)).toEndWith(0);
       expect(await client.all()).toEqual(clusterKeys());
@@ -171,18 +171,18 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
 
       await restore(redone);
       await add();
-      expect(await restore(added)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await restore(added)).toEndWith(1, { stdout: INCOMPLETE });
       expect(await client.all()).toEqual(ADDED_KEYS);
     });
 
     it('repeats an incomplete rollback, but not for a lease that it has deleted once', async () => {
       const first = await add();
       const peer = await addPeer();
-      expect(await restore(first)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await restore(first)).toEndWith(1, { stdout: INCOMPLETE });
       const second = await add();
       await restore(peer);
 
-      expect(await restore(first)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await restore(first)).toEndWith(1, { stdout: INCOMPLETE });
       expect(await client.all()).toEqual(ADDED_KEYS);
       await restore(second);
       expect(await restore(first)).toEndWith(0, { stdout: COMPLETE });
@@ -201,11 +201,11 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       );
       const writtenConfig = (await client.all())[CONFIG_KEY]?.value ?? '';
       await client.put(leaseKey(254), LEASE_VALUE.replace('db:2e', 'db:99'));
-      expect(await restore(first)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await restore(first)).toEndWith(1, { stdout: INCOMPLETE });
       expect(await client.all()).toMatchObject({ [CONFIG_KEY]: permanent(wideConfig) });
 
       await client.put(CONFIG_KEY, writtenConfig);
-      expect(await restore(first)).toEndWith(0, { stdout: ['already rolled back', INCOMPLETE] });
+      expect(await restore(first)).toEndWith(1, { stdout: ['already rolled back', INCOMPLETE] });
       expect(await client.all()).toMatchObject({ [CONFIG_KEY]: permanent(writtenConfig) });
     });
 
@@ -238,7 +238,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       await restore(added, '--endpoints', proxy.endpoint);
       await add();
 
-      expect(await restore(added)).toEndWith(0, { stdout: INCOMPLETE });
+      expect(await restore(added)).toEndWith(1, { stdout: INCOMPLETE });
       expect(await client.all()).toEqual(ADDED_KEYS);
     });
 
@@ -286,7 +286,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
       async (_, thirdOctet) => {
         const { rollBack, isAnnotated } = await annotateNodes();
         await client.put(leaseKey(thirdOctet), PEER_LEASE);
-        expect(await rollBack()).toEndWith(0, {
+        expect(await rollBack()).toEndWith(1, {
           stdout: [`10.244.${thirdOctet}.0-24`, INCOMPLETE],
         });
         expect(isAnnotated()).toBe(true);
@@ -337,7 +337,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const added = await add(...flags, '--confirm', ETCD_PREFIX);
     expect(JSON.stringify(cluster.store.get('node-151'))).toContain('VtepMAC');
 
-    expect(await restore(added, ...flags)).toEndWith(0);
+    expect(await restore(added, ...flags)).toEndWith(1);
     expect(JSON.stringify(cluster.store.get('node-151'))).not.toContain('VtepMAC');
   });
 
@@ -365,7 +365,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const added = await add();
     await client.put(CONFIG_KEY, config);
     const result = await restore(added, '-o', 'json');
-    expect(result).toEndWith(0);
+    expect(result).toEndWith(1);
     expect(JSON.parse(result.stdout)).toMatchObject({ outcome: 'applied', complete });
   });
 

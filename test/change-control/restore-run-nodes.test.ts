@@ -75,7 +75,7 @@ it.each(['run', 'file'])(
       source === 'run'
         ? rollbackArgs
         : ['restore', ...files, ...connectionFlags, '--confirm', 'yes'];
-    expect(await run(args)).toEndWith(0, {
+    expect(await run(args)).toEndWith(1, {
       stdout: ['Annotations on node-21 were modified', 'The rollback is incomplete.'],
     });
     expect(cluster.annotations()).toEqual({
@@ -89,7 +89,7 @@ it('keeps the annotations until the lease of a BIG-IP that was added later is go
   const peer = ['10.244.201.0/24', '--public-ip', '10.1.10.251', '--vtep-mac', '00:0c:29:2e:db:51'];
   const second = await run(['add', ...peer, ...connectionFlags]);
 
-  expect(await run(rollbackArgs)).toEndWith(0, {
+  expect(await run(rollbackArgs)).toEndWith(1, {
     stdout: ['The annotations on the Nodes are not rolled back', 'The rollback is incomplete.'],
   });
   expect(readStore()).not.toContain('10.244.200.0-24');

@@ -96,7 +96,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const second = await apply([100, 101]);
     const { [leaseKey(100)]: _firstLease, ...remainingKeys } = await client.all();
 
-    expect(await restore(first)).toEndWith(0, {
+    expect(await restore(first)).toEndWith(1, {
       stdout: ['The previous range includes 10.244.101.0-24', 'The rollback is incomplete.'],
     });
     expect(await client.all()).toEqual(remainingKeys);
@@ -152,7 +152,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const confirmed = [...extractRollbackArgs(applied), '--confirm', 'site-a'];
 
     expect(await restore(applied)).toEndWith(64, { stderr: ['Pass --confirm site-a'] });
-    expect(await run(confirmed)).toEndWith(0, { stdout: ['range is not rolled back'] });
+    expect(await run(confirmed)).toEndWith(1, { stdout: ['range is not rolled back'] });
     expect(JSON.parse((await client.all())[CONFIG]?.value ?? '')).toEqual({
       ...JSON.parse(WIDE_CONFIG),
       SubnetMax: '10.244.99.0',
@@ -169,7 +169,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     await client.put(CONFIG, config);
     await client.put(leaseKey(100), LEASE_VALUE);
 
-    expect(await restore(applied)).toEndWith(0, {
+    expect(await restore(applied)).toEndWith(1, {
       stdout: [`${leaseKey(100)} changed after the run`, `${CONFIG} changed after the run`],
     });
     expect(await client.all()).toEqual({
@@ -239,7 +239,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const removed = await remove();
     const otherNode = nodeLease('10.1.10.152', '5a:7d:2e:91:0c:45');
     await client.put(leaseKey(23), otherNode, 3600);
-    expect(await restore(removed)).toEndWith(0, { stdout: ['changed after the run'] });
+    expect(await restore(removed)).toEndWith(1, { stdout: ['changed after the run'] });
     expect((await client.all())[leaseKey(23)]?.value).toBe(otherNode);
   });
 

@@ -78,8 +78,8 @@ it('keeps a folder that contains a newer route, and is idempotent', async () => 
   const confirmed = [...rollbackArgs, '--confirm', 'site-a'];
   const folderWarning =
     'The folder /LOCAL_ONLY is not deleted, because it contains /LOCAL_ONLY/flannel-site-a-10.244.77.0-24';
-  expect(await site.run(confirmed)).toEndWith(0, { stdout: [folderWarning] });
-  expect(await site.run(confirmed)).toEndWith(0, { stdout: ['No changes'] });
+  expect(await site.run(confirmed)).toEndWith(1, { stdout: [folderWarning] });
+  expect(await site.run(confirmed)).toEndWith(1, { stdout: ['No changes'] });
   await units[1]?.stop();
   expect(await site.run(confirmed)).toEndWith(1, {
     stderr: ['Run the command again when bigip-2 can be read.'],
@@ -183,14 +183,14 @@ it('does not roll back a route that was changed after the backup', async () => {
   const { site, rollbackArgs } = await applied([bigip]);
   const [name, network] = ['flannel-site-a-10.244.61.0-24', '10.244.61.0/24'];
   bigip.put('net/route', { name, network, gw: '10.1.10.99', partition: 'Common' });
-  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(0, {
+  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(1, {
     stdout: [
       `/Common/${name} changed after the backup, and will not be rolled back`,
       'The rollback is incomplete',
     ],
   });
   const repeated = await site.run([...rollbackArgs, '--confirm', 'site-a']);
-  expect(repeated).toEndWith(0, { stdout: ['The rollback is incomplete'] });
+  expect(repeated).toEndWith(1, { stdout: ['The rollback is incomplete'] });
   expect(repeated.stdout).not.toContain('Nothing is left');
   expect(listRoutes(bigip).toSorted()).toEqual([
     `/Common/${name} 10.1.10.99`,
@@ -205,7 +205,7 @@ it('leaves and names a route whose MTU was set after the adoption', async () => 
   const adopted = bigip.list('net/route').find((route) => route['name'] === name);
   bigip.put('net/route', { ...adopted, name, mtu: 1400 });
 
-  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(0, {
+  expect(await site.run([...rollbackArgs, '--confirm', 'site-a'])).toEndWith(1, {
     stdout: [`/Common/${name} changed after the backup`, 'The rollback is incomplete'],
   });
   expect(bigip.list('net/route')).toMatchObject([{ name, mtu: 1400 }]);
@@ -232,6 +232,10 @@ it('does not report one unit of an HA pair as in sync if its rollback is held ba
 
   const json = await site.run([...oneUnit, '-o', 'json']);
   expect(JSON.parse(json.stdout)).toMatchObject({ outcome: 'differs', changes: [] });
+  expect(json).toEndWith(1, { stderr: ['The rollback is incomplete'] });
+  expect(await site.run([...oneUnit, '--dry-run'])).toEndWith(0, {
+    stdout: ['The rollback is incomplete'],
+  });
   const { stdout } = await site.run(oneUnit);
   expect(stdout.trimEnd().split('\n').at(-1)).toContain('The rollback is incomplete');
 });

@@ -500,12 +500,12 @@ describe('a plan file', () => {
 });
 
 describe('a saved plan for a site with etcd', () => {
-  it('covers only etcd by default, in the released format', async () => {
+  it('has the kind Plan with --only etcd', async () => {
     const device = await startDevice();
     const site = new BigIpSite([device], {
       'flannel-bigip.yaml': bigipSiteYaml([device], { vtepMAC: '00:0c:29:2e:db:2e' }),
     });
-    expect(await site.run(SAVE)).toEndWith(2);
+    expect(await site.run([...SAVE, '--only', 'etcd'])).toEndWith(2);
     expect(JSON.parse(readFile(site, 'plan.json'))).toMatchObject({
       kind: 'Plan',
       changes: [{ place: 'etcd' }],

@@ -210,7 +210,7 @@ describe.each(APIS)('etcd %s', skipWithoutV2Store(), (api) => {
     it('are deleted by the rollback of a run that has changed the config', async () => {
       const [first = [], second = []] = await addWithWrongPrefix(ADD, ADD_PEER);
       const result = await runAsPrinted(...second, '--yes');
-      expect(result).toEndWith(0, { stdout: ['- subnets/10.244.50.0-24', 'is incomplete'] });
+      expect(result).toEndWith(1, { stdout: ['- subnets/10.244.50.0-24', 'is incomplete'] });
       expect(result.stdout).not.toContain('[flanneld-restart]');
       await removeAsAdvised((await runAsPrinted(...first, '--yes')).stdout);
     });

@@ -209,7 +209,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
         spec,
       });
 
-      expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(0, {
+      expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(1, {
         stdout: [
           'recreated after the run, with the subnet 10.244.98.0/24',
           'The rollback is incomplete',
@@ -228,7 +228,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     ];
     const node = api.store.get('bigip-1');
     api.store.update({ ...node, status: { nodeInfo: { kubeletVersion: 'v1.34.3' } } });
-    expect(await site.run(rollback)).toEndWith(0, { stdout: ['The rollback is incomplete'] });
+    expect(await site.run(rollback)).toEndWith(1, { stdout: ['The rollback is incomplete'] });
     api.store.remove('bigip-1');
     expect(await site.run(['apply', '--yes', '--only', 'bigip-1'])).toEndWith(0);
 
@@ -263,7 +263,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
       status: { nodeInfo: { kubeletVersion: 'v1.34.3' } },
     });
 
-    expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(0, {
+    expect(await site.run([...rollback, '--confirm', 'site-b'])).toEndWith(1, {
       stdout: ['The rollback is incomplete'],
     });
     expect(nodeOfBigip()).toBeDefined();
@@ -278,7 +278,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
       (await site.run(['apply', '--confirm', 'site-b', '-o', 'json'])).stdout,
     );
 
-    expect(await site.run(['restore', run, '--confirm', 'site-b'])).toEndWith(0, {
+    expect(await site.run(['restore', run, '--confirm', 'site-b'])).toEndWith(1, {
       stdout: [
         'The placeholder Node bigip-1 was deleted or replaced',
         'The rollback is incomplete',

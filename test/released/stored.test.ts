@@ -451,7 +451,7 @@ it.each(listReleasesWith('undone-run'))(
     const { origin } = JSON.parse(readFileSync(backupFiles.toSorted()[0] ?? '', 'utf8'));
 
     const restore = `restore ${origin.run} --yes --endpoints file:store.json --backup-dir backups`;
-    expect(await runCliFast(restore.split(' '), { cwd })).toEndWith(0, {
+    expect(await runCliFast(restore.split(' '), { cwd })).toEndWith(1, {
       stdout: ['already rolled back'],
     });
     expect(readFileSync(path.join(cwd, 'store.json'), 'utf8')).toContain(LEASE);

@@ -75,7 +75,7 @@ const OPTIONS = {
   },
   plan: {
     type: 'string',
-    describe: 'Apply a plan file from diff --save, prompting only for disruptive changes',
+    describe: 'Apply a plan file from diff --save. Without a terminal, it needs no --yes',
   },
   ...defineOutputOption('table', 'json'),
   ...CONNECTION_OPTIONS,
@@ -148,7 +148,7 @@ const PLANNING_FLAGS = [
   'only',
 ] as const;
 
-/** Runs `apply --plan`. All safety checks apply, but only a plan with risks needs confirmation. */
+/** Runs `apply --plan`. All safety checks apply, but without a terminal, only a plan with risks needs confirmation. */
 async function runSavedPlan(
   file: string,
   flags: ParsedFlags<typeof OPTIONS>,
@@ -202,15 +202,16 @@ async function runSitePlan(
   runtime: Runtime,
 ): Promise<ExitCode> {
   const { createJobRestrictionToSavedPlan } = await import('./saved-plans/site-plan-job.ts');
+  const { selectSavedPlanTargets } = await import('./saved-plans/targets.ts');
   const { site } = loaded;
   const restrictToSavedPlan = createJobRestrictionToSavedPlan(savedPlan, site);
 
   const { only: scope, ...savedOptions } = savedPlan.flags;
   const planFlags = { ...flags, only: scope ?? undefined, prune: savedOptions.prune };
-  const only = parseProviderFilter(planFlags.only, site.bigips);
+  const { isOpened, isPlanned } = selectSavedPlanTargets(savedPlan, site);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
-  const access = await openSiteProviders(planFlags, loaded, only, runtime);
-  const request = { site, only, isWholeSite: false, planOptions, restrictToSavedPlan };
+  const access = await openSiteProviders(planFlags, loaded, isOpened, runtime);
+  const request = { site, only: isPlanned, isWholeSite: false, planOptions, restrictToSavedPlan };
   return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
 }

@@ -1,5 +1,4 @@
 import { Parser } from 'yargs/helpers';
-import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import { usageError } from '../../core/model/errors.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../core/plan/options.ts';
@@ -45,8 +44,7 @@ const SITE_OPTIONS = {
   },
   save: {
     type: 'string',
-    describe:
-      'Save the plan to this file, for apply --plan. If leases are in etcd, the plan covers only etcd unless you pass --only',
+    describe: 'Save the plan to this file, for apply --plan',
   },
   ...NODE_LIST_OPTION,
   ...BIGIP_OPTIONS,
@@ -107,8 +105,7 @@ export const diffCommand = defineCommand({
       : [...offerNodesOnlyJob('diff', flags), OFFER_LEASE_DIFF];
     const loaded = await loadSite(flags, runtime, alternatives);
     const { site } = loaded;
-    const defaultScope = flags.save && !storesSubnetsInKubernetes(site) ? 'etcd' : undefined;
-    const only = parseProviderFilter(flags.only ?? defaultScope, site.bigips);
+    const only = parseProviderFilter(flags.only, site.bigips);
     const { prune = false, disableConfigsync = false, adopt = null } = flags;
     const planOptions = { ...DEFAULT_APPLY_OPTIONS, prune, disableConfigsync, adopt };
 

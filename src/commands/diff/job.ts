@@ -30,7 +30,7 @@ export function diffSite(
     getDesiredState: () => site,
     siteName: site.name,
     summaryVerb: 'Applied',
-    coverage: assessCoverage(listSiteTargets(site, access), access, flags.only !== undefined),
+    coverage: assessCoverage(listSiteTargets(site, access), access),
     plan(observed) {
       const plan = warnOfReplacedConfig(planApply(site, observed, only, planOptions));
       return discountNodesWithoutReturnPath(plan, site, observed);

@@ -3,6 +3,7 @@ import type { Plan } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { isBlocking } from '../../core/model/finding.ts';
 import type { ObservedState } from '../../core/model/state.ts';
+import { type Site, vxlanBigips } from '../../core/site/site.ts';
 import { buildEtcdPlanDocument } from '../../engine/saved-plans/etcd-plan.ts';
 import { buildSitePlanDocument, type SitePlanOrigin } from '../../engine/saved-plans/site-plan.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
@@ -21,30 +22,47 @@ export async function savePlan(
   file: string,
   runtime: Runtime,
 ): Promise<void> {
-  requireKnownTunnelMacs(plan, origin.observed);
+  requireKnownTunnelMacs(plan, origin);
   const document = buildPlanDocument(plan, origin, runtime.clock.now());
   await writePrivateJson(path.resolve(runtime.cwd, file), document);
 }
 
-/** @throws CliError (exit 1) if a lease needs the MAC of a BIG-IP that was not read, because `apply --plan` would reject the plan */
-function requireKnownTunnelMacs({ findings }: Plan, { bigips }: ObservedState): void {
-  const bigipNames = findings
+/** @throws CliError (exit 1) if a lease needs the MAC of a BIG-IP that was not read */
+function requireKnownTunnelMacs(plan: Plan, { site, observed, flags }: SitePlanOrigin): void {
+  const bigipsWithoutMac = plan.findings
     .filter(({ rule, severity }) => rule === 'tunnel-missing' && severity === 'error')
-    .flatMap(({ place }) => place ?? [])
-    .filter((name) => bigips.get(name)?.state === 'skipped');
-  if (bigipNames.length === 0) return;
+    .flatMap(({ place }) => place ?? []);
+  // With `--only`, the user has chosen to change the lease without the BIG-IP.
+  const readdressedBigips = flags.only === null ? listBigipsWithNewIpAndNoMac(plan, site) : [];
+  const names = [...bigipsWithoutMac, ...readdressedBigips].filter(
+    (name) => observed.bigips.get(name)?.state === 'skipped',
+  );
+  if (names.length === 0) return;
 
+  const readBigips =
+    flags.only === null
+      ? 'Set BIGIP_USERNAME and BIGIP_PASSWORD'
+      : `Add ${names.join(',')} to --only`;
   throw new CliError(
-    `Cannot save the plan because it needs the MAC address of the tunnel on ${bigipNames.join(', ')}, which was not read.`,
-    {
-      fix: 'Save the plan with --only etcd,bigip, or set vtepMAC in the site file to the MAC address of the tunnel.',
-    },
+    `Cannot save the plan because it needs the MAC address of the tunnel on ${names.join(', ')}, which was not read.`,
+    { fix: `${readBigips}, or set vtepMAC in the site file to the MAC address of the tunnel.` },
   );
 }
 
+/** Lists the BIG-IPs without `vtepMAC` whose lease gets another IP. That IP may belong to a new device, so the lease's MAC proves nothing. */
+function listBigipsWithNewIpAndNoMac({ changes }: Plan, site: Site): string[] {
+  const readdressedLeases = changes.filter(
+    ({ kind, fields }) => kind === 'lease' && fields.some(({ field }) => field === 'PublicIP'),
+  );
+  return vxlanBigips(site)
+    .filter(({ ipv4 }) => ipv4.vtepMAC === null)
+    .map(({ name }) => name)
+    .filter((name) => readdressedLeases.some(({ about }) => about === name));
+}
+
 /**
- * Builds the content of a saved plan file. A plan that concerns only etcd uses the older format `Plan`, which earlier releases
- * can apply.
+ * Builds the content of a saved plan file. A plan that concerns only etcd has the kind `Plan`, and is applied without reading any
+ * other system.
  */
 function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanDocument {
   const { site, observed, flags } = origin;
@@ -62,7 +80,7 @@ function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanD
   }
 
   const { snapshot } = etcd.value.keys;
-  return buildEtcdPlanDocument(plan, { site: site.name, store: etcd.at, snapshot, now });
+  return buildEtcdPlanDocument(plan, { site, store: etcd.at, snapshot, now });
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { Plan } from '../../core/model/change.ts';
-import { EXIT, type ExitCode } from '../../core/model/errors.ts';
+import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
 import { isRemoval } from '../../core/plan/cut-off/named-deletions.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
@@ -20,7 +20,7 @@ import { findBigipsRestoredFromThisHost } from '../../engine/interrupted-runs.ts
 import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
-import { executeJob } from '../../engine/run.ts';
+import { executeJob, type RunOptions } from '../../engine/run.ts';
 import { describeOrigin, RunBackups } from '../../engine/run-backups.ts';
 
 /** The backups and flags of a `restore` command. */
@@ -59,7 +59,7 @@ export function restoreBackups(
         access,
         context,
       )
-    : createFileJob(sharedParts, { ...request, trackedBigips }, site);
+    : createFileJob(sharedParts, { ...request, trackedBigips }, site, options);
   return withProviders(access, runtime, (providers) => executeJob(job, providers, options));
 }
 
@@ -67,6 +67,7 @@ function createFileJob(
   sharedParts: Omit<Job, 'plan'>,
   request: RestoreRequest & SaveOptions,
   site: Site | null,
+  options: RunOptions,
 ): Job {
   const isIncomplete = ({ findings }: Plan) => findings.some(isIncompleteRollbackFinding);
   const restoredKeys = `The network config and the ${request.includeNodes ? 'leases' : 'reservations'}`;
@@ -80,6 +81,7 @@ function createFileJob(
       discountNodesWithoutReturnPath(planFileRestore(request, site, observed), site, observed),
     isIncomplete,
     describeConclusion: (plan) => (isIncomplete(plan) ? INCOMPLETE_ROLLBACK : null),
+    finish: async ({ plan }) => finishRollback(isIncomplete(plan), options),
   };
 }
 
@@ -124,16 +126,27 @@ function createRunJob(
         : 'The rollback is complete.';
     },
     // A rollback that finds nothing left to write, as after an interruption at its very end, is finished too, and records that.
-    async finish({ outcome, observed }) {
+    async finish({ outcome, observed, plan }) {
       const hasFoundNothing = outcome === 'in-sync' && !options.dryRun && undoneRuns.length > 0;
       if (hasFoundNothing && etcd.role === 'write' && isEtcdOfRuns(request, observed)) {
         const backupOptions = { backupDir: options.backupDir, origin: describeOrigin(job, false) };
         await new RunBackups([], observed, backupOptions, runtime).backUp(etcd.provider);
       }
-      return EXIT.done;
+      return finishRollback(isRunRollbackIncomplete(plan), options);
     },
   };
   return job;
+}
+
+/**
+ * Chooses the exit status of a rollback whose writes have all succeeded.
+ *
+ * @throws CliError (exit 1) for an incomplete rollback with JSON output, which has no closing sentence that explains the status
+ */
+function finishRollback(isIncomplete: boolean, { dryRun, output }: RunOptions): ExitCode {
+  if (!isIncomplete || dryRun) return EXIT.done;
+  if (output === 'table') return EXIT.failed;
+  throw new CliError('The rollback is incomplete. The field `problems` lists what remains.');
 }
 
 /** Names the keys that the runs created, and that a rollback leaves because flanneld needs them. Returns null if there are none. */

@@ -1,12 +1,10 @@
 /** Says which of a command's targets were compared. A target is a provider's name: `etcd`, `nodes` or the name of a BIG-IP. */
 export interface Coverage {
   readonly compared: readonly string[];
-  /** The targets that `--only`, or its default value, does not select. */
+  /** The targets that `--only` does not select. */
   readonly excluded: readonly string[];
   /** The targets to which the command has no access. `reason` is a clause that can follow "because". */
   readonly skipped: readonly SkippedTarget[];
-  /** True if the user did not pass `--only`, and its default value has excluded a target. */
-  readonly isLimitedByDefault: boolean;
 }
 
 /** A system or value that the site depends on, but that was not read. */

@@ -12,12 +12,14 @@ import type { EtcdChange, Plan } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { isBlocking, renderFindingFix } from '../../core/model/finding.ts';
 import { listRiskMessages, toSavedRisks } from '../../core/model/risk.ts';
+import type { Site } from '../../core/site/site.ts';
 import type { EtcdPlanDocument } from '../../generated/documents.ts';
+import { fingerprintSite } from './dependencies.ts';
 import { createValuesChangedError } from './errors.ts';
 import { summarizePlan } from './summary.ts';
 
 interface PlanOrigin {
-  readonly site: string | null;
+  readonly site: Site;
   /** A human-readable description of the etcd store that was read. */
   readonly store: string;
   readonly snapshot: Snapshot;
@@ -36,7 +38,8 @@ export function buildEtcdPlanDocument(plan: Plan, origin: PlanOrigin): EtcdPlanD
     apiVersion: 'flannel-bigip/v1',
     kind: 'Plan',
     createdAt: origin.now.toISOString(),
-    site: origin.site,
+    site: origin.site.name,
+    siteFingerprint: fingerprintSite(origin.site),
     store: origin.store,
     api: snapshot.api,
     prefix: snapshot.prefix,
@@ -70,7 +73,10 @@ function fingerprintKey({ value, expires }: StoredKey): string {
  *
  * @throws CliError (exit 1) if another client has changed a key since the plan was saved
  */
-export function planRemainingChanges(saved: EtcdPlanDocument, snapshot: Snapshot): Plan {
+export function planRemainingChanges(
+  saved: EtcdPlanDocument,
+  snapshot: Snapshot,
+): Plan<EtcdChange> {
   requireSameEtcdClusterAndPrefix(saved, snapshot);
 
   const currentKeys = new Map(listStoredKeys(snapshot).map((stored) => [stored.key, stored]));
@@ -112,7 +118,7 @@ export function planRemainingChanges(saved: EtcdPlanDocument, snapshot: Snapshot
 }
 
 /** Returns the changes that are missing after a saved plan was applied. Unlike before the writes, other leases may have changed. */
-export function replanAfterWriting(saved: EtcdPlanDocument, snapshot: Snapshot): Plan {
+export function replanAfterWriting(saved: EtcdPlanDocument, snapshot: Snapshot): Plan<EtcdChange> {
   const changes = saved.changes as unknown as readonly EtcdChange[];
   const ownKeys = new Set([configKey(saved.prefix), ...changes.map(({ object }) => object)]);
   const read = Object.fromEntries(Object.entries(saved.read).filter(([key]) => ownKeys.has(key)));

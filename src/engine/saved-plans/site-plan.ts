@@ -33,7 +33,7 @@ export function buildSitePlanDocument(
     const { message, fix } = blockingFinding;
     throw new CliError(`Cannot save the plan because it has an error. ${message}`, { fix });
   }
-  requireNoPendingMacOrSubnet(plan.changes);
+  requireNoPendingMacOrSubnet(plan.changes, flags);
 
   const content = {
     apiVersion: 'flannel-bigip/v1',
@@ -64,14 +64,23 @@ export function getSavedChanges({ changes }: SitePlanDocument): readonly Change[
 }
 
 /** @throws CliError (exit 1) if a change needs a tunnel MAC or a podCIDR that will be known only during `apply` */
-function requireNoPendingMacOrSubnet(changes: readonly Change[]): void {
+function requireNoPendingMacOrSubnet(
+  changes: readonly Change[],
+  { disableConfigsync }: SitePlanOrigin['flags'],
+): void {
   const awaitingMac = changes.flatMap((change) => ('awaits' in change && change.awaits) || []);
   if (awaitingMac.length > 0) {
     const names = [...new Set(awaitingMac)];
+    const tunnelFlags = [
+      '--only',
+      names.join(','),
+      ...(disableConfigsync ? ['--disable-configsync'] : []),
+    ];
+    const saveTunnelPlan = citeCommand('diff', ...tunnelFlags, '--save', 'FILE');
     throw new CliError(
       `Cannot save the plan because it needs the MAC address of a tunnel that does not exist yet on ${names.join(', ')}.`,
       {
-        fix: advise`Run ${citeCommand('apply', '--only', names.join(','))} first, then save the plan again.`,
+        fix: advise`First save a plan for the tunnel with ${saveTunnelPlan}, and apply that plan. Then repeat this command.`,
       },
     );
   }

@@ -83,9 +83,12 @@ export class Oracle {
       this.#finishedRollbacks.clear();
       this.#revertedKeys = [];
     }
+    // An incomplete rollback exits with status 1, although it has written its whole plan.
+    const isFinished =
+      status === 0 || (status === 1 && run.output.includes('The rollback is incomplete.'));
     // `remove` fails if its lease is gone, and the user then has no reason to try again.
-    if (status === 0 || run.output.includes('No lease was found')) this.#checkFdbEntries(run);
-    if (status !== 0) return;
+    if (isFinished || run.output.includes('No lease was found')) this.#checkFdbEntries(run);
+    if (!isFinished) return;
 
     const node = this.#excludedNodes.get(run);
     if (node && run.isConfirmed) this.situations.add('a confirmed command excludes a node');

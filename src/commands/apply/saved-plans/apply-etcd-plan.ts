@@ -11,13 +11,14 @@ import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import { withEtcd } from '../../../engine/with-etcd.ts';
 import type { PlanDocument } from '../../../generated/documents.ts';
 import type { EtcdProviderOptions } from '../../../providers/etcd/provider.ts';
+import { describeRawValue } from './describe-raw-value.ts';
 import { resumeWithEtcdAlone } from './etcd-only-site-plan.ts';
 import { requireUnchangedSiteFile } from './resume.ts';
 
 /**
  * Applies the remaining changes of a saved plan that changes only etcd, and reads nothing else.
  *
- * @throws CliError (exit 1) if the plan is a `SitePlan`, and was not created from the given site file
+ * @throws CliError (exit 1) if the plan was not created from the given site file
  */
 export function applyEtcdPlan(
   saved: PlanDocument,
@@ -25,12 +26,13 @@ export function applyEtcdPlan(
   access: EtcdProviderOptions,
   { runtime, options, formatRollback }: JobContext,
 ): Promise<ExitCode> {
-  if (saved.kind === 'SitePlan' && site !== null) requireUnchangedSiteFile(saved, site);
+  if (site !== null) requireUnchangedSiteFile(saved, site);
   const planWith = (planEtcdChanges: typeof planRemainingChanges, observed: ObservedState) => {
-    const { snapshot } = unwrapReadResult(observed.etcd).keys;
-    return saved.kind === 'Plan'
-      ? planEtcdChanges(saved, snapshot)
-      : resumeWithEtcdAlone(saved, site, observed);
+    if (saved.kind === 'SitePlan') return resumeWithEtcdAlone(saved, site, observed);
+
+    const { keys } = unwrapReadResult(observed.etcd);
+    const plan = planEtcdChanges(saved, keys.snapshot);
+    return { ...plan, changes: plan.changes.map((change) => describeRawValue(change, keys)) };
   };
   const job: Job = {
     getDesiredState: () => site,

@@ -45,12 +45,15 @@ import {
   formatValueId,
   listModifiedValues,
 } from '../../../engine/saved-plans/value-ids.ts';
-import type { SitePlanDocument } from '../../../generated/documents.ts';
+import type { PlanDocument, SitePlanDocument } from '../../../generated/documents.ts';
 import { measureSavedPlanProgress } from './progress.ts';
 import { requireNoConflictingBigipObjects } from './started-plan.ts';
 
 /** @throws CliError (exit 1) if the site's name or desired state has changed since the plan was saved */
-export function requireUnchangedSiteFile(saved: SitePlanDocument, site: Site): void {
+export function requireUnchangedSiteFile(saved: PlanDocument, site: Site): void {
+  // Releases up to 0.16 saved no fingerprint in a plan of the kind `Plan`.
+  if (saved.siteFingerprint === undefined) return;
+
   if (saved.site !== site.name) {
     throw new CliError(
       `The plan was created for the site ${saved.site}, but the site file is for ${site.name}. Nothing was written.`,

@@ -8,6 +8,7 @@ import type { SitePlanDocument } from '../../../generated/documents.ts';
 import { describeReadError, listDistinctReadErrors } from '../../../io/output/plan/read-errors.ts';
 import { measureSavedPlanProgress } from './progress.ts';
 import { requireUnchangedSiteFile, resumeSitePlan } from './resume.ts';
+import { requireNoSkippedTarget } from './targets.ts';
 
 /**
  * Returns a function that restricts the job of `apply` to the remaining changes of a saved plan.
@@ -24,6 +25,7 @@ export function createJobRestrictionToSavedPlan(
     isReviewed: true,
     noChangesMessage: NOTHING_LEFT_TO_APPLY,
     plan(observed) {
+      requireNoSkippedTarget(saved, observed);
       requireSuccessfulReads(observed);
       return resumeSitePlan(saved, applyJob.plan(observed), site, observed);
     },

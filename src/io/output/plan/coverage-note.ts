@@ -3,8 +3,7 @@ import { groupBy } from '../../../util/group-by.ts';
 import { formatProviderList } from './read-errors.ts';
 
 /** Says which targets a command has compared, and why it omitted the others. */
-export function formatCoverageNote(coverage: Coverage): string {
-  const { compared, excluded, skipped } = coverage;
+export function formatCoverageNote({ compared, excluded, skipped }: Coverage): string {
   const skipSentences = [...groupBy(skipped, ({ reason }) => reason)].map(([reason, group]) => {
     const targets = formatProviderList(group.map(({ target }) => target));
     // A name in capitals, such as BIG-IP, keeps its first letter.
@@ -13,17 +12,7 @@ export function formatCoverageNote(coverage: Coverage): string {
   });
   return [
     ...(compared.length > 0 ? [`Compared only ${formatProviderList(compared)}.`] : []),
-    ...(excluded.length > 0 ? [describeExcludedTargets(coverage)] : []),
+    ...(excluded.length > 0 ? [`--only excludes ${formatProviderList(excluded)}.`] : []),
     ...skipSentences,
   ].join(' ');
-}
-
-function describeExcludedTargets({ compared, excluded, isLimitedByDefault }: Coverage): string {
-  const targets = formatProviderList(excluded);
-  if (!isLimitedByDefault) return `--only excludes ${targets}.`;
-
-  const keywords = [...compared, ...excluded].map((target) =>
-    target === 'etcd' || target === 'nodes' ? target : 'bigip',
-  );
-  return `To include ${targets}, pass --only ${[...new Set(keywords)].join(',')}.`;
 }

@@ -117,7 +117,7 @@ export function formatPlan(
   ].join('\n');
 }
 
-/** Names the omitted targets if the plan could be mistaken for complete: it is empty, or was limited without the user asking. */
+/** Names the omitted targets if the plan is empty, because it could then be mistaken for complete. */
 function listCoverageNotes(
   plan: Plan,
   observed: ObservedState,
@@ -126,7 +126,7 @@ function listCoverageNotes(
   if (coverage === undefined || !isCoveragePartial(coverage)) return [];
   // After a failed read, the command ends with that error instead.
   if (listFailedProviders(observed).length > 0) return [];
-  return isInSync(plan) || coverage.isLimitedByDefault ? [formatCoverageNote(coverage)] : [];
+  return isInSync(plan) ? [formatCoverageNote(coverage)] : [];
 }
 
 /** Formats the first line of a plan and of its confirmation prompt: the site's name and the address of etcd or the Kubernetes API server. */
