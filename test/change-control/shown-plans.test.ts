@@ -173,7 +173,12 @@ describe('a plan that changes only etcd', () => {
 
   it('is applied after an edit of ignore and of a comment', async () => {
     const site = await savePlan();
-    editFile(site, SITE_FILE, 'bigips:', '# Reviewed.\nignore: [{ rule: stale-fdb-entry, reason: Harmless }]\nbigips:');
+    editFile(
+      site,
+      SITE_FILE,
+      'bigips:',
+      '# Reviewed.\nignore: [{ rule: stale-fdb-entry, reason: Harmless }]\nbigips:',
+    );
     expect(await site.run(APPLY)).toEndWith(0);
     expect(readLease(site)).toMatchObject({ PublicIP: '10.1.10.245' });
   });

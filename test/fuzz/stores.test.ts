@@ -213,7 +213,7 @@ describe('a malformed backup', () => {
 
 const PLAN = JSON.stringify(
   buildEtcdPlanDocument(planKeys(SITE, buildObservedEtcd(LIVE), { prune: true }), {
-    site: 'site',
+    site: SITE,
     store: 'etcd v3',
     snapshot,
     now: NOW,

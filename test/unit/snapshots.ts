@@ -60,6 +60,7 @@ export function buildSite(
     network?: object;
     bigips?: readonly object[];
     subnetManager?: string;
+    clusterId?: string;
     cni?: string;
     etcd?: object;
     kubernetes?: object;

@@ -140,7 +140,8 @@ async function tryAnnotationPlan(observed: ObservedState, { env }: Runtime): Pro
       return { problems: [convertErrorToUnitProblem(error, `${KEYS_FIX} ${NAT_FIX}`)] };
     }
 
-    const { changes } = planLocalNodeAnnotations(observed, null, reading.vtep);
+    const host = { ownsNode: true, vtep: reading.vtep, device: null };
+    const { changes } = planLocalNodeAnnotations(observed, null, host);
     const isAnnotated = unwrapReadResult(observed.nodes).every(isAnnotatedForCis);
     return { problems: [], wouldAddAnnotations: !isAnnotated && changes.length > 0 };
   } catch (error) {
