@@ -208,7 +208,8 @@ async function runSitePlan(
 
   const { only: scope, ...savedOptions } = savedPlan.flags;
   const planFlags = { ...flags, only: scope ?? undefined, prune: savedOptions.prune };
-  const { isOpened, isPlanned } = selectSavedPlanTargets(savedPlan, site);
+  const only = parseProviderFilter(planFlags.only, site.bigips);
+  const { isOpened, isPlanned } = selectSavedPlanTargets(savedPlan, site, only);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
   const access = await openSiteProviders(planFlags, loaded, isOpened, runtime);

@@ -63,7 +63,7 @@ export class WatchSession {
   readonly activity: ClusterActivity;
   readonly writer = new WatchWriter(this);
   readonly clusterSelection = new ClusterSelection(this);
-  readonly leftoverMonitor: LeftoverLeaseMonitor = new LeftoverLeaseMonitor(this);
+  readonly leftoverMonitor = new LeftoverLeaseMonitor(this);
   readonly changeExplainer: ChangeExplainer;
   /** Record a list or an event here before updating the observed state, so that no plan sees a change of the leases without its origin. */
   readonly ledger: Ledger;

@@ -6,7 +6,6 @@ import { CliError } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderFilter } from '../../../core/plan/options.ts';
 import type { Site } from '../../../core/site/site.ts';
-import { parseProviderFilter } from '../../../engine/connect/providers.ts';
 import { listRecordedBigips } from '../../../engine/saved-plans/value-ids.ts';
 import type { SitePlanDocument } from '../../../generated/documents.ts';
 import { formatProviderList } from '../../../io/output/plan/read-errors.ts';
@@ -18,8 +17,12 @@ interface SavedPlanTargets {
   readonly isPlanned: ProviderFilter;
 }
 
-export function selectSavedPlanTargets(saved: SitePlanDocument, site: Site): SavedPlanTargets {
-  const only = parseProviderFilter(saved.flags.only ?? undefined, site.bigips);
+/** @param only the filter for the `--only` with which the plan was saved */
+export function selectSavedPlanTargets(
+  saved: SitePlanDocument,
+  site: Site,
+  only: ProviderFilter,
+): SavedPlanTargets {
   if (saved.flags.only !== null) return { isOpened: only, isPlanned: only };
 
   const readBigips = listRecordedBigips(saved.targets);

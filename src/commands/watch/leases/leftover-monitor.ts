@@ -5,20 +5,20 @@ import { runsOnEveryNode, wouldReplaceNodeMac } from '../../../core/plan/nodes/l
 import { checkLeftoverLeases } from '../../../core/plan/nodes/subnet-manager.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import { getKubernetesProvider } from '../../../engine/providers.ts';
-import type { WatchSession } from '../session.ts';
+import type { Clock } from '../../../util/clock.ts';
+import type { WatchedSite, WatchService } from '../service.ts';
 import { RESYNC_INTERVAL_MS } from '../timing.ts';
 
-type LeftoverContext = Pick<
-  WatchSession,
-  | 'clock'
-  | 'hasEnded'
-  | 'isConnected'
-  | 'observed'
-  | 'service'
-  | 'updateObserved'
-  | 'waitForRead'
-  | 'watched'
->;
+interface LeftoverContext {
+  readonly clock: Clock;
+  readonly hasEnded: boolean;
+  readonly observed: ObservedState;
+  readonly service: WatchService;
+  readonly watched: WatchedSite;
+  isConnected(source: string): boolean;
+  updateObserved(update: Partial<ObservedState>): void;
+  waitForRead<T>(read: Promise<T>): Promise<T | null>;
+}
 
 interface Check extends Pick<ObservedState, 'etcd' | 'nodes'> {
   readonly startedAt: number;

@@ -9,7 +9,7 @@ import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { NodeChange, Plan } from '../../../core/model/change.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { decideWrites, NO_CHANGES } from '../../../core/plan/gate/gate.ts';
+import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { describeMismatch, RUN_APPLY_FIX, TUNNEL_ADDRESS } from '../leases/tunnel-mismatch.ts';
@@ -59,42 +59,43 @@ export function createBigipNodeTask(
   const decision = decide(plannedChanges);
   const otherCluster = decision.withheld.find(({ risk }) => risk.id === 'cluster-id-differs');
   if (otherCluster) return { ...EMPTY_NODE_TASK, objection: otherCluster.risk.message };
-  let blocker = describeUnconfirmedAddress(bigip, decision.withheld, evidence);
 
+  const blocker = describeUnconfirmedAddress(bigip, decision.withheld, evidence);
   // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
   if (change.action === 'delete' || (!blocker && decision.changes.length < plannedChanges.length)) {
     const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
     return { ...EMPTY_NODE_TASK, objection, fix: RUN_APPLY_FIX };
   }
 
-  let { changes } = decision;
-  if (blocker && change.action === 'update') {
-    const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
-    const withoutIP = decide(
-      omitAnnotations(
-        change,
-        replaced.filter((key) => key === PUBLIC_IP),
-      ),
-    );
-    if (withoutIP.withheld.length > 0) {
-      changes = decide(omitAnnotations(change, replaced)).changes;
-    } else {
-      changes = withoutIP.changes;
-      // The report names only the IP, so that it stays the same while the MAC is repaired.
-      const { withheld } = decide(omitAnnotations(change, [BACKEND_DATA]));
-      blocker = describeUnconfirmedAddress(bigip, withheld, evidence) ?? blocker;
-    }
-  }
+  const { changes, report } =
+    blocker && change.action === 'update'
+      ? decideWithoutAddresses(change, decide)
+      : { changes: decision.changes, report: decision };
 
   const device = getObservedDevice(observed, name);
   const nodeChanges = changes.filter((approved) => approved.kind === 'node');
   return {
     changes,
     objection: null,
-    ...blocker,
+    ...(describeUnconfirmedAddress(bigip, report.withheld, evidence) ?? blocker),
     replacedAddresses: nodeChanges.flatMap(listReplacedAddresses),
     warnings: nodeChanges.flatMap((approved) => warnIfNotTunnelAddress(approved, device)),
   };
+}
+
+/** Decides about a change without its unconfirmed IP, and if necessary without its MAC. `report` says what remains withheld. */
+function decideWithoutAddresses(
+  change: NodeChange,
+  decide: (changes: Plan['changes']) => WriteDecision,
+): { readonly changes: WriteDecision['changes']; readonly report: WriteDecision } {
+  const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
+  const replacedIP = replaced.filter((annotation) => annotation === PUBLIC_IP);
+  const withoutIP = decide(omitAnnotations(change, replacedIP));
+  if (withoutIP.withheld.length > 0) {
+    return { changes: decide(omitAnnotations(change, replaced)).changes, report: decide([change]) };
+  }
+  // The report names only the IP, so that it stays the same while the MAC is repaired.
+  return { changes: withoutIP.changes, report: decide(omitAnnotations(change, [BACKEND_DATA])) };
 }
 
 /** The planner makes no change if a BIG-IP has the MAC or subnet of another Node, or if a manually named Node has another IP. */
