@@ -72,7 +72,8 @@ describe('a port or VNI that etcd does not have', () => {
   });
 
   it('is no risk if the tunnel has it already', async () => {
-    const { site, edit } = await createSite('new');
+    const { device, site, edit } = await createSite('new');
+    device.put('net/self', { name: 'second', address: '10.1.10.246/24', vlan: '/Common/internal' });
     edit(OTHER_PORT);
     expect(await site.run([...ONLY_BIGIP, ...CONFIRM])).toEndWith(0);
     edit({ ...OTHER_PORT, publicIP: '10.1.10.246' });
@@ -133,5 +134,28 @@ describe('while etcd is unreadable', () => {
     breakEtcd();
     expect(await site.run([...ONLY_BIGIP, '--yes'])).toEndWith(64);
     expect(listWrites()).toEqual([]);
+  });
+});
+
+describe('a public IP that is not a self IP', () => {
+  const REPLACE = ['apply', '--replace'];
+  const WARNING = 'local address 10.1.10.254 is not a self IP';
+
+  it('needs confirmation if it replaces the self IP on which a tunnel receives packets', async () => {
+    const { site, edit, listWrites } = await createSite('applied');
+    edit({ publicIP: '10.1.10.254' });
+
+    expect(await site.run([...REPLACE, '--yes'])).toEndWith(64, { stderr: [WARNING] });
+    expect(listWrites()).toEqual([]);
+    expect(await site.run([...REPLACE, ...CONFIRM])).toEndWith(0);
+  });
+
+  it('needs no confirmation for a tunnel that is new, or receives no packets already', async () => {
+    const { site, edit } = await createSite('new');
+    edit({ publicIP: '10.1.10.253' });
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+
+    edit({ publicIP: '10.1.10.254' });
+    expect(await site.run([...REPLACE, '--yes'])).toEndWith(0, { stdout: [WARNING] });
   });
 });

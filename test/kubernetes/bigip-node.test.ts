@@ -288,6 +288,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
   });
 
   it("has its tunnel's MAC in its Node after a tunnel replacement is rolled back", async () => {
+    bigip.put('net/self', { name: 'second', address: '10.1.10.246/24', vlan: '/Common/internal' });
     const site = createSite('    subnet: 10.244.99.0/24\n');
     await site.run(['apply', '--yes']);
     const file = path.join(site.folder, 'flannel-bigip.yaml');

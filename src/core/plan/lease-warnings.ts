@@ -19,7 +19,10 @@ import { describeLosses } from './cut-off/describe-loss.ts';
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { findLosses, type Loss } from './cut-off/lost-packets.ts';
 import { checkSelfIpMoves } from './cut-off/self-ip-moves.ts';
-import { checkTunnelInterruptions } from './cut-off/tunnel-interruptions.ts';
+import {
+  checkTunnelInterruptions,
+  predictsLossAfterReplacement,
+} from './cut-off/tunnel-interruptions.ts';
 import { checkGbpChange } from './etcd/restart.ts';
 import type { WriteDecision } from './gate/gate.ts';
 
@@ -46,10 +49,13 @@ export function assessCutOffs(
 
   const findings = [...listCutOffWarnings(decision, observed, site), ...plan.findings];
   const namedObjects = new Set(changes.filter(isDeletedByName).map(({ object }) => object));
-  const lossRisks = findings.flatMap(({ rule, place = '', object = '', message }): Risk[] => {
+  const lossRisks = findings.flatMap((finding): Risk[] => {
+    const { rule, place = '', object = '', message } = finding;
     const { isRisk } = getRuleTraits(rule);
     const isRequested = isRisk === 'unless-deleted-by-name' && namedObjects.has(object);
-    if (isRisk === 'never' || isRequested) return [];
+    const predictsLoss =
+      isRisk !== 'never' || predictsLossAfterReplacement(finding, changes, observed);
+    if (!predictsLoss || isRequested) return [];
     return [{ id: 'loss-predicted', place, objects: [object], message }];
   });
   return { ...plan, findings, risks: [...plan.risks, ...lossRisks] };

@@ -1,4 +1,5 @@
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
+import { stripMask } from '../../model/bigip/addresses.ts';
 import { type Change, filterDeviceChanges } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -42,4 +43,21 @@ export function checkTunnelInterruptions(
       place: name,
     };
   });
+}
+
+/**
+ * Returns whether a finding says that a recreated tunnel would receive no packets, although the current tunnel has a self IP. With
+ * `--replace`, the user has asked only for an interruption.
+ */
+export function predictsLossAfterReplacement(
+  { rule, place = '' }: Finding,
+  changes: readonly Change[],
+  observed: ObservedState,
+): boolean {
+  if (rule !== 'local-address-no-self-ip') return false;
+  const device = getObservedDevice(observed, place);
+  if (!device?.tunnel || !filterDeviceChanges(changes, place).some(isTunnelCreation)) return false;
+
+  const { localAddress } = device.tunnel;
+  return device.selfIps.some(({ address }) => stripMask(address) === localAddress);
 }
