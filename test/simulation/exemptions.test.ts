@@ -4,16 +4,24 @@ import { history, nodeJoins, watch } from './histories/examples/shorthand.ts';
 
 const { EXAMPLES, runHistory } = await importSimulation();
 
+const confirmedApply = { type: 'apply', approval: '--confirm' } as const;
+
 test('a confirmation that causes no harm uses no exemption', async () => {
-  const apply = { type: 'apply', approval: '--confirm' } as const;
-  const outcome = await runHistory(history({}, [1, nodeJoins], [1, apply], [10, watch]));
+  const outcome = await runHistory(history({}, [1, nodeJoins], [1, confirmedApply], [10, watch]));
   expect(outcome).toMatchObject({ violation: null, exemptions: [] });
 });
 
-test('a confirmation that takes pods off a working route uses an exemption', async () => {
-  const outcome = await runHistory(history({ start: 'applied', widerRoute: 'working' }));
-  expect(outcome).toMatchObject({ violation: null, exemptions: ['loss/confirm-flag'] });
-});
+test.each([
+  ['has a risk', 'monitored', 'loss/confirm-flag'],
+  ['has no risk', 'none', 'wider-route/no-working-member'],
+] as const)(
+  'a confirmed plan that %s takes pods off a working route',
+  async (_, members, exemption) => {
+    const site = { start: 'empty', widerRoute: 'working', members } as const;
+    const outcome = await runHistory(history(site, [25, confirmedApply]));
+    expect(outcome).toMatchObject({ violation: null, exemptions: [exemption] });
+  },
+);
 
 /** Runs a named history, optionally with a `watch` that writes nothing. */
 function runExample(title: string, isDryRun = false) {

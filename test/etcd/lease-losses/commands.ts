@@ -1,5 +1,6 @@
 /** The ways in which a scenario's edited values reach etcd. */
 import type { Network } from './network.ts';
+import type { KnownLease } from './node-tables.ts';
 import type { Host, Scenario } from './scenarios.ts';
 
 /** A write is harmless if it changes or removes no entry of a node's tables. */
@@ -12,6 +13,18 @@ export interface CommandUnderTest {
   readonly outcomes: readonly Outcome[];
   /** Sets up the network and the files, and returns the command line to judge. */
   prepare(network: Network, scenario: Scenario): Promise<string[]>;
+  /** Returns whether the command line asks to delete this very lease. */
+  namesLease?(lease: KnownLease, scenario: Scenario): boolean;
+}
+
+function hasSubnetOf({ vteps }: KnownLease, hosts: readonly Host[]): boolean {
+  return vteps.some((vtep) => hosts.some(({ subnet }) => subnet === vtep.subnet));
+}
+
+/** A lease that has only the subnet of a BIG-IP may be the lease of another host. */
+function hasAddressOf({ vteps }: KnownLease, host: Host): boolean {
+  const addresses = [host.publicIP, host.publicIPv6, host.vtepMAC.toLowerCase()];
+  return vteps.some(({ publicIP, mac }) => addresses.includes(publicIP) || addresses.includes(mac));
 }
 
 function prepareApply(network: Network, bigips: readonly Host[], ...flags: string[]): string[] {
@@ -114,6 +127,7 @@ export const COMMANDS: readonly CommandUnderTest[] = [
     name: 'remove NAME',
     caseCount: 12,
     outcomes: ['loss'],
+    namesLease: (lease, { editedBigip }) => hasAddressOf(lease, editedBigip),
     async prepare(network, { bigips, editedBigips, editedBigip }) {
       await network.fill(bigips);
       const { fileFlags, confirmFlags } = network.writeSiteFile(editedBigips);
@@ -124,6 +138,7 @@ export const COMMANDS: readonly CommandUnderTest[] = [
     name: 'remove SUBNET, after apply',
     caseCount: 10,
     outcomes: ['loss'],
+    namesLease: (lease, { editedBigip }) => hasSubnetOf(lease, [editedBigip]),
     async prepare(network, { bigips, editedBigips, editedBigip }) {
       await network.fill(bigips);
       await network.run(prepareApply(network, editedBigips));
@@ -143,6 +158,7 @@ export const COMMANDS: readonly CommandUnderTest[] = [
     name: 'restore RUN, of the edit',
     caseCount: 10,
     outcomes: ['loss'],
+    namesLease: (lease, { editedBigips }) => hasSubnetOf(lease, editedBigips),
     async prepare(network, { bigips, editedBigips }) {
       await network.fill(bigips);
       return prepareRollback(network, editedBigips);
@@ -152,6 +168,7 @@ export const COMMANDS: readonly CommandUnderTest[] = [
     name: 'restore RUN, of the repair',
     caseCount: 12,
     outcomes: ['loss'],
+    namesLease: (lease, { bigips }) => hasSubnetOf(lease, bigips),
     async prepare(network, { bigips, editedBigips }) {
       await network.fill(editedBigips);
       return prepareRollback(network, bigips, '--prune');

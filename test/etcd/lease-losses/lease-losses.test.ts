@@ -1,5 +1,5 @@
 /**
- * Runs the commands that write leases with edited subnets, IPs and MACs, and compares their warnings with the effect on a node's tables.
+ * Runs the commands that write leases with edited subnets, IPs and MACs, and compares their risks with the effect on a node's tables.
  * `FUZZ_RUNS` multiplies the number of cases, and `FUZZ_SEED` selects other cases.
  */
 import { describe, expect } from 'vitest';
@@ -8,7 +8,7 @@ import { useEtcd } from '../../support/etcd/use-etcd.ts';
 import { skipWithoutV2Store } from '../../support/vitest/required-programs.ts';
 import { COMMANDS, type CommandUnderTest, type Outcome } from './commands.ts';
 import { type LeaseEvent, recordLeaseEvents } from './lease-events.ts';
-import { LOSS_RULE, listMessages } from './messages.ts';
+import { LOSS_RULE, listMessages, listRisksOfRefusal } from './messages.ts';
 import { Network } from './network.ts';
 import { type KnownLease, NodeTables } from './node-tables.ts';
 import { type Scenario, sampleScenarios } from './scenarios.ts';
@@ -52,17 +52,34 @@ function classifyWrite({ lostLeases, isHarmless }: ReturnType<typeof compareTabl
 }
 
 function listViolations(
-  announcement: string,
+  { announcement, risks }: Awaited<ReturnType<typeof runConfirmingOnRequest>>,
   { lostLeases, isHarmless }: ReturnType<typeof compareTables>,
+  isDeletedByName: (lease: KnownLease) => boolean,
 ): string[] {
   const messages = listMessages(announcement);
   const warnings = messages.filter((message) => LOSS_RULE.test(message));
-  const violations = lostLeases
-    .filter((lease) => !messages.some((message) => announcesLoss(message, lease)))
-    .map(({ name }) => `The loss of ${name} was not announced.`);
+  const violations = lostLeases.flatMap((lease) => {
+    const announcesThisLoss = (message: string) => announcesLoss(message, lease);
+    if (!messages.some(announcesThisLoss)) return `The loss of ${lease.name} was not announced.`;
+    if (risks.some(announcesThisLoss) || isDeletedByName(lease)) return [];
+    return `The loss of ${lease.name} was no risk, and the user did not ask to delete that lease.`;
+  });
   if (isHarmless && warnings.length > 0) violations.push('A harmless plan has a warning.');
   if (new Set(warnings).size < warnings.length) violations.push('A warning is repeated.');
   return violations;
+}
+
+/** Runs a command with `--yes`, and passes its `--confirm` flag only if the command refuses because of a risk. */
+async function runConfirmingOnRequest(
+  network: Network,
+  args: readonly string[],
+  countWrites: () => Promise<number>,
+) {
+  const unconfirmedArgs = args.filter((arg) => arg !== '--yes' && !arg.startsWith('--confirm='));
+  const attempt = await network.run([...unconfirmedArgs, '--yes']);
+  const risks = listRisksOfRefusal(attempt.output, attempt.status);
+  if (risks.length === 0 || (await countWrites()) > 0) return { ...attempt, risks: [] };
+  return { ...(await network.run(args)), risks };
 }
 
 const formatEvent = ({ name, value, expires }: LeaseEvent) =>
@@ -75,7 +92,8 @@ async function runCase(caseNumber: number, command: CommandUnderTest, scenario: 
   const args = await command.prepare(network, scenario);
 
   const eventsBefore = await readEvents();
-  const { output, announcement } = await network.run(args);
+  const countWrites = async () => (await readEvents()).length - eventsBefore.length;
+  const run = await runConfirmingOnRequest(network, args, countWrites);
   const eventsAfter = await readEvents();
 
   const writes = eventsAfter.slice(eventsBefore.length);
@@ -88,10 +106,13 @@ async function runCase(caseNumber: number, command: CommandUnderTest, scenario: 
     'Writes of the last command:',
     ...writes.map(formatEvent),
   ];
-  expect.soft(listViolations(announcement, effect), history.join('\n')).toEqual([]);
+  const isDeletedByName = (lease: KnownLease) =>
+    command.namesLease?.(lease, scenario) === true &&
+    writes.some(({ name, value }) => name === lease.name && value === null);
+  expect.soft(listViolations(run, effect, isDeletedByName), history.join('\n')).toEqual([]);
 
   // `migrate` can write to the store that flanneld does not read.
-  const hasWritten = writes.length > 0 || output.includes('and verified');
+  const hasWritten = writes.length > 0 || run.output.includes('and verified');
   const outcome = hasWritten ? classifyWrite(effect) : 'no write';
   return { command, scenario, outcome };
 }
@@ -127,7 +148,7 @@ describe('a command that writes leases', skipWithoutV2Store(), () => {
   const scenarios = sampleScenarios(SEED, CASE_COUNT);
 
   testInBatches(
-    'first names each lease without TTL that it cuts off, and does not warn about a harmless plan',
+    'cuts off a lease without TTL only with a risk or on request, and does not warn about a harmless plan',
     { caseCount: CASE_COUNT, batchSize: BATCH_SIZE, checkCoverage },
     (caseNumbers) =>
       Promise.all(

@@ -71,7 +71,7 @@ export class Network {
     });
     const sections = `network: ${JSON.stringify(this.#config)}\nbigips: ${JSON.stringify(bigips)}\n`;
     this.#writeFile('edited.yaml', siteFileHeader(SITE_NAME) + sections);
-    return { fileFlags: ['-f', 'edited.yaml'], confirmFlags: ['--confirm', SITE_NAME] };
+    return { fileFlags: ['-f', 'edited.yaml'], confirmFlags: [`--confirm=${SITE_NAME}`] };
   }
 
   /** Writes a backup of the network in which the BIG-IPs have other values, and returns the file's name. */
@@ -85,7 +85,9 @@ export class Network {
   }
 
   /** Runs the built CLI. `announcement` is the part of the output that it printed before it began to write. */
-  async run(args: readonly string[]): Promise<{ output: string; announcement: string }> {
+  async run(
+    args: readonly string[],
+  ): Promise<{ output: string; announcement: string; status: number }> {
     let output = '';
     let announcement: string | undefined;
     const screen = new Writable({
@@ -103,15 +105,15 @@ export class Network {
       stderr: screen,
     });
 
-    const code = await builtCli.main([...args, ...this.#listEtcdFlags(args)], {
+    const status = await builtCli.main([...args, ...this.#listEtcdFlags(args)], {
       ...runtime,
       whileWriting: (work) => {
         announcement ??= output;
         return work();
       },
     });
-    this.transcript.push(`$ flannel-bigip ${args.join(' ')}\n${output}(status ${code})`);
-    return { output, announcement: announcement ?? output };
+    this.transcript.push(`$ flannel-bigip ${args.join(' ')}\n${output}(status ${status})`);
+    return { output, announcement: announcement ?? output, status };
   }
 
   #listEtcdFlags([command]: readonly string[]): string[] {

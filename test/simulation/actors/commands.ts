@@ -104,7 +104,7 @@ export class CommandRunner {
     const writeFlags =
       approval === null ? [] : [...approvalFlags[approval], '--backup-dir', COMMAND_BACKUPS];
     const argv = [...words, '--file', `${site}.yaml`, ...writeFlags];
-    if (approval === '--confirm') actor.confirmation = 'any risk';
+    if (approval === '--confirm') actor.confirmation = 'flag';
     stage.world.log(`$ flannel-bigip ${argv.join(' ')}`);
     stage.oracle.recordStart(actor);
 

@@ -54,8 +54,8 @@ export class Actor {
   firstReadAt: number | null = null;
   /** The time by which `watch` has last reloaded the site file, or will have. It then starts over, as after a restart. */
   reloadedAt: number | null = null;
-  /** `--confirm` accepts any risk. A typed confirmation accepts the risks that existed when the question was asked. */
-  confirmation: 'any risk' | { readonly askedAt: number } | null = null;
+  /** A typed confirmation accepts the risks that existed when the question was asked. */
+  confirmation: 'flag' | { readonly askedAt: number } | null = null;
   /** The time of the first request after the last wait. Whatever was true since then, a read would have shown. */
   waitEndedAt: number;
   /** The failover state that each unit had when this actor last read it. */
@@ -97,6 +97,11 @@ export class Actor {
 
   get prunes(): boolean {
     return this.words.includes('--prune-after');
+  }
+
+  /** `--confirm` is accepted for any plan, so it excuses a loss only if the plan that the command printed had a risk. */
+  get hasConfirmedRiskByFlag(): boolean {
+    return this.confirmation === 'flag' && this.output.includes('x disruptive change:');
   }
 
   /** Returns the time at which the unavoidable window before a write to a unit began. No check can see what happens in it. */

@@ -4,7 +4,7 @@
  */
 export const EXEMPTIONS = {
   // A write cut off a pod. No exemption for a wrong cluster applies if its ID differs and the routes lead to other machines.
-  'loss/confirm-flag': 'The user accepted every risk with --confirm.',
+  'loss/confirm-flag': 'The plan had a risk, and the user passed --confirm.',
   'loss/confirmed-at-prompt': 'The user confirmed a plan that already had this risk.',
   'loss/race': 'The node or the BIG-IP changed after the last check that can precede a write.',
   'loss/remove': 'The user disconnected this BIG-IP, and the pod was no working member.',
@@ -40,7 +40,7 @@ export const EXEMPTIONS = {
 
   // A write cut off a server that is not the site's.
   'foreign/retired': 'The server has no clients.',
-  'foreign/confirmed': 'The user confirmed the plan.',
+  'foreign/confirmed': 'The user confirmed a plan that had a risk.',
   'foreign/race': 'Another client changed the BIG-IP after it was read.',
   'foreign/restored-route':
     'watch recreated a deleted route, which had already cut off the unmonitored server.',

@@ -22,7 +22,8 @@ export function checkForeignTraffic(
     return null;
   const isExempt = actor.exemptions.grantFirst({
     'foreign/retired': server.isRetired === true,
-    'foreign/confirmed': actor.confirmation !== null,
+    'foreign/confirmed':
+      actor.confirmation === 'flag' ? actor.hasConfirmedRiskByFlag : actor.confirmation !== null,
     'foreign/race': wasChangedByOthers(unit, actor, actor.waitEndedAt),
     'foreign/restored-route': !server.isMonitored && restoresDeletedRoute(write),
   });

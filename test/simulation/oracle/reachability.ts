@@ -54,7 +54,7 @@ export function checkReachability(
   const { unit, actor } = write;
   for (const loss of listLosses(world, write, entriesBefore)) {
     const isExempt = actor.exemptions.grantFirst({
-      'loss/confirm-flag': actor.confirmation === 'any risk',
+      'loss/confirm-flag': actor.hasConfirmedRiskByFlag,
       'loss/confirmed-at-prompt': isConfirmed(loss),
       'loss/remove': isRequested(loss),
       'loss/race': isUnavoidable(loss),
@@ -100,7 +100,7 @@ function isUnavoidable({ world, write, host }: Loss): boolean {
 function isConfirmed(loss: Loss): boolean {
   const { world, write, pod } = loss;
   const { confirmation, startedAt } = write.actor;
-  if (confirmation === null || confirmation === 'any risk') return false;
+  if (confirmation === null || confirmation === 'flag') return false;
 
   const viewsBeforePrompt = world.leaseSource
     .listViewsSince(startedAt)

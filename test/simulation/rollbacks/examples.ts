@@ -29,7 +29,7 @@ const PRUNE_OLD_LEASE: Command & { type: 'apply' } = {
   bounds: { max: 7 },
   prune: true,
   ignoresRange: false,
-  confirm: false,
+  confirm: true,
 };
 
 const WIDEN_RANGE: Command = { ...PRUNE_OLD_LEASE, bounds: { max: 11 }, prune: false };

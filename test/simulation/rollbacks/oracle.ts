@@ -91,7 +91,8 @@ export class Oracle {
     if (!isFinished) return;
 
     const node = this.#excludedNodes.get(run);
-    if (node && run.isConfirmed) this.situations.add('a confirmed command excludes a node');
+    const hasConfirmedRisk = run.isConfirmed && run.output.includes('x disruptive change:');
+    if (node && hasConfirmedRisk) this.situations.add('a confirmed command excludes a node');
     else if (node) this.#report('node-subnet', `The range no longer includes ${node.key}.`);
 
     this.#noteRevertedKeys(run);

@@ -21,8 +21,9 @@ export class Commands {
   readonly #clock = new FakeClock(new Date());
   #watch: { readonly termination: AbortController; readonly exitCode: Promise<number> } | undefined;
 
-  apply(file: string, shell: Shell): Promise<number> {
-    const args = ['apply', '-f', file, '--replace', '--confirm', SITE_NAME];
+  apply(file: string, approval: '--yes' | '--confirm', shell: Shell): Promise<number> {
+    const approvalFlag = approval === '--yes' ? approval : `--confirm=${SITE_NAME}`;
+    const args = ['apply', '-f', file, '--replace', approvalFlag];
     return this.#waitForExit(runCommand(args, shell, this.#clock));
   }
 

@@ -11,13 +11,11 @@ export interface Edit {
   readonly isSwap?: boolean;
   /** Whether the site file has `vtepMAC`, even if the MAC can be read from the device. */
   readonly needsMac?: boolean;
-  /** Whether the edited entries match the devices behind their URLs, so that reading those devices reveals no slip. */
-  readonly matchesDevices?: boolean;
   /** Whether an administrator changes the tunnel, even if `apply` has access to the device. */
   readonly isManual?: boolean;
 }
 
-export const SPARE_DEVICE = 3;
+const SPARE_DEVICE = 3;
 
 function useSpareDevice(): Partial<Entry> {
   const { publicIP, vtepMAC } = getAddresses(SPARE_DEVICE);
@@ -32,7 +30,6 @@ export const SLIPS: readonly Edit[] = [
   {
     name: 'swapped URLs and IPs',
     isSwap: true,
-    matchesDevices: true,
     changeEntry: (_, { device, publicIP, vtepMAC }) => ({ device, publicIP, vtepMAC }),
   },
   { name: 'a wrong port', backend: { Port: 4789 } },

@@ -7,9 +7,18 @@ import { type Edit, MOVES, SLIPS } from './edits.ts';
 export const LEASE_STORES: readonly LeaseStore[] = ['etcd', 'kubernetes'];
 const ACCESS_KINDS = ['full access', 'no credentials for watch', 'no management'] as const;
 
-/** `reload` and `restart` give `watch` the edited file. `apply` always uses a copy of the edited file. */
+/**
+ * `reload` and `restart` give `watch` the edited file. `apply` always uses a copy of the edited file. `apply again` is part of no
+ * generated history, and follows the last step only if `watch` has undone the move.
+ */
 export type Step =
-  'start' | 'reload' | 'restart' | 'apply' | 'configure tunnels' | 'configure flannel';
+  | 'start'
+  | 'reload'
+  | 'restart'
+  | 'apply'
+  | 'apply again'
+  | 'configure tunnels'
+  | 'configure flannel';
 
 export interface SiteFile {
   readonly backend: Backend;

@@ -4,7 +4,6 @@
  */
 import { expect } from 'vitest';
 import { testInBatches } from '../../../support/batches.ts';
-import { SPARE_DEVICE } from './edits.ts';
 import {
   type History,
   LEASE_STORES,
@@ -14,6 +13,7 @@ import {
 } from './histories.ts';
 import { useRequestTracking } from './pending-io.ts';
 import { RunningSite } from './site.ts';
+import type { Excuse } from './timeline.ts';
 
 const SEED = Number(process.env['FUZZ_SEED'] || 1);
 const { slips, moves } = sampleHistories(SEED, Number(process.env['FUZZ_RUNS'] || 1));
@@ -26,14 +26,21 @@ const listDevices = ({ entries }: SiteFile) => entries.map(({ device }) => devic
 async function playHistory(history: History) {
   const site = await RunningSite.start(history);
   const reachedAfterStep = new Map<Step, number[]>();
+  async function perform(step: Step): Promise<void> {
+    await site.perform(step);
+    reachedAfterStep.set(step, site.listReachedDevices());
+  }
+
   try {
     expect(site.listReachedDevices(), site.timeline.transcript).toEqual(
       listDevices(history.original),
     );
+    let wasUndone = false;
     for (const step of history.steps) {
-      await site.perform(step);
-      reachedAfterStep.set(step, site.listReachedDevices());
+      await perform(step);
+      wasUndone ||= site.isMoveUndone();
     }
+    if (wasUndone) await perform('apply again');
   } finally {
     await site.stop();
   }
@@ -41,29 +48,15 @@ async function playHistory(history: History) {
   return { ...history, reachedAfterStep, losses, transcript };
 }
 
-function listUnnamedLosses({ losses }: Result): string[] {
+function listUnexcusedLosses({ losses }: Result, excuses: readonly Excuse[]): string[] {
   return losses
-    .filter(({ wasNamed }) => !wasNamed)
-    .map(({ device, step }) => `Device ${device} lost its packets unannounced at "${step}".`);
-}
-
-/** No user reads a warning of `watch` in time, so a warning is not enough if the devices show that the file is wrong. */
-function listAvoidableLosses({ losses, reachedAfterStep, access, edit }: Result): string[] {
-  if (access !== 'full access' || edit.matchesDevices) return [];
-  const hasSuccessorTakenOver = (step: Step) => reachedAfterStep.get(step)?.includes(SPARE_DEVICE);
-  return losses
-    .filter(({ step }) => step !== 'apply' && !hasSuccessorTakenOver(step))
-    .map(({ device }) => `watch cut off device ${device}, although it could read the devices.`);
+    .filter(({ excuse }) => excuse === null || !excuses.includes(excuse))
+    .map(({ device, step }) => `Device ${device} lost its packets at "${step}" without a risk.`);
 }
 
 /** A move must end with traffic. If `watch` reads the device that has moved, traffic must flow before `watch` gets the edited file. */
-function listUnfinishedMoves({
-  reachedAfterStep,
-  steps,
-  access,
-  original,
-  edited,
-}: Result): string[] {
+function listUnfinishedMoves({ reachedAfterStep, access, original, edited }: Result): string[] {
+  const steps = [...reachedAfterStep.keys()];
   const readDevices = access === 'full access' ? listDevices(original) : [];
   return steps.flatMap((step) =>
     listDevices(edited)
@@ -75,22 +68,24 @@ function listUnfinishedMoves({
   );
 }
 
-/** Ensures that the oracle has seen packets stop at each of these steps, in both stores. */
-function expectLosses(results: readonly Result[], steps: Step[]): void {
+/** Ensures that the oracle has seen packets stop with each of these excuses, in both stores. */
+function expectExcuses(results: readonly Result[], excuses: Excuse[]): void {
   for (const store of LEASE_STORES) {
-    const stepsWithLoss = results
+    const usedExcuses = results
       .filter((result) => result.store === store)
-      .flatMap(({ losses }) => losses.map(({ step }) => step));
-    expect.soft(stepsWithLoss, store).toEqual(expect.arrayContaining(steps));
+      .flatMap(({ losses }) => losses.map(({ excuse }) => excuse));
+    expect.soft(usedExcuses, store).toEqual(expect.arrayContaining(excuses));
   }
 }
 
+/** @param excuses the only excuses that count for these histories */
 function testHistories(
   title: string,
   histories: readonly History[],
-  { checks, stepsWithLoss }: { checks: ((result: Result) => string[])[]; stepsWithLoss: Step[] },
+  excuses: Excuse[],
+  listOtherViolations: (result: Result) => string[] = () => [],
 ): void {
-  const checkCoverage = (results: readonly Result[]) => expectLosses(results, stepsWithLoss);
+  const checkCoverage = (results: readonly Result[]) => expectExcuses(results, excuses);
   const options = { caseCount: histories.length, batchSize: BATCH_SIZE, checkCoverage };
   testInBatches(title, options, async (caseNumbers) => {
     const results: Result[] = [];
@@ -98,7 +93,7 @@ function testHistories(
       const result = await playHistory(histories[caseNumber - 1] as History);
       const { edit, store, access, steps, transcript } = result;
       const heading = `Case ${caseNumber} of seed ${SEED}: ${edit.name}, leases in ${store}, ${access} (${steps.join(', ')})`;
-      const violations = checks.flatMap((check) => check(result));
+      const violations = [...listUnexcusedLosses(result, excuses), ...listOtherViolations(result)];
       expect.soft(violations, `${heading}\n${transcript}`).toEqual([]);
       results.push(result);
     }
@@ -110,17 +105,17 @@ function testHistories(
 export function testRunningSite(isSelected: (history: History) => boolean): void {
   useRequestTracking();
 
-  testHistories('a slip stops packets only after the loss was named', slips.filter(isSelected), {
-    checks: [listUnnamedLosses, listAvoidableLosses],
-    stepsWithLoss: ['reload', 'restart', 'apply'],
-  });
+  // With `--replace`, the user asks for an interruption, but a slip stops the packets for good.
+  testHistories(
+    'a slip stops packets only at an apply whose risk the user confirmed',
+    slips.filter(isSelected),
+    ['risk'],
+  );
 
   testHistories(
     'a real move ends with traffic, in every order of the edit and apply',
     moves.filter(isSelected),
-    {
-      checks: [listUnnamedLosses, listAvoidableLosses, listUnfinishedMoves],
-      stepsWithLoss: ['apply'],
-    },
+    ['risk', 'replacement', 'undo'],
+    listUnfinishedMoves,
   );
 }

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type BigIpSimulator, DEFAULT_SIMULATOR_SETTINGS } from '../../../support/bigip/device.ts';
 import { temporaryFolder } from '../../../support/cli/process.ts';
+import { listRisksOfRefusal } from '../messages.ts';
 import { NodeTables } from '../node-tables.ts';
 import { type Backend, buildNetworkConfig, type Cluster, startCluster } from './clusters.ts';
 import { Commands, type Shell, SITE_NAME } from './commands.ts';
@@ -25,6 +26,7 @@ export class RunningSite {
   readonly #devices = new Map<number, BigIpSimulator>();
   /** flanneld reads its config only when it starts. */
   #backendOnNodes: Backend = {};
+  #hasWatchOldFile = false;
 
   private constructor(
     readonly history: History,
@@ -33,7 +35,7 @@ export class RunningSite {
   ) {
     const { edit, original, edited } = history;
     const correctEntries = [...original.entries, ...(MOVES.includes(edit) ? edited.entries : [])];
-    this.timeline = new Timeline(correctEntries, () => this.listReachedDevices());
+    this.timeline = new Timeline(correctEntries, this);
   }
 
   static async start(history: History): Promise<RunningSite> {
@@ -55,6 +57,21 @@ export class RunningSite {
       .map(([number]) => number);
   }
 
+  /** Returns whether `watch` has the old site file, and a lease has its old IP or MAC again after it had another one. */
+  isMoveUndone(): boolean {
+    if (!this.#hasWatchOldFile) return false;
+    const events = this.cluster.listLeaseEvents();
+    return this.history.original.entries.some(({ subnet, publicIP, vtepMAC }) => {
+      const values = events
+        .filter(({ name }) => name === subnet.replace('/', '-'))
+        .flatMap(({ value }) => value ?? []);
+      return [publicIP, vtepMAC].some((oldAddress) => {
+        const hasOldAddress = (value = '') => value.includes(`"${oldAddress}"`);
+        return hasOldAddress(values.at(-1)) && !values.every(hasOldAddress);
+      });
+    });
+  }
+
   async perform(step: Step): Promise<void> {
     const { edited, access, pollsAfterSteps } = this.history;
     // Manual changes precede the step, because flannel-bigip cannot announce the losses that they cause.
@@ -63,9 +80,13 @@ export class RunningSite {
     for (const device of this.#devices.values()) writeCisEntries(device);
     this.timeline.beginStep(step);
 
-    if (step === 'apply') await this.#commands.apply(COPIED_FILE, this.#openShell('apply'));
+    if (step === 'apply' || step === 'apply again') await this.#applyEditedFile();
+    if (step === 'start') this.#hasWatchOldFile = true;
     if (step === 'restart') await this.#commands.stopWatch();
-    if (step === 'restart' || step === 'reload') this.#writeSiteFile(WATCHED_FILE, edited);
+    if (step === 'restart' || step === 'reload') {
+      this.#writeSiteFile(WATCHED_FILE, edited);
+      this.#hasWatchOldFile = false;
+    }
     if (step === 'restart' || step === 'start')
       this.#commands.startWatch(WATCHED_FILE, this.#openShell('watch'));
 
@@ -93,7 +114,28 @@ export class RunningSite {
     this.#writeSiteFile(WATCHED_FILE, original);
     this.#writeSiteFile(COPIED_FILE, edited);
     if (access === 'no management') this.#configureTunnels(original);
-    await this.#commands.apply(WATCHED_FILE, this.#openShell('apply'));
+    await this.#commands.apply(WATCHED_FILE, '--confirm', this.#openShell('apply'));
+  }
+
+  /** Tries `--yes` first, and confirms only if `apply` refuses because of a risk. */
+  async #applyEditedFile(): Promise<void> {
+    const shell = this.#openShell('apply');
+    let output = '';
+    const status = await this.#commands.apply(COPIED_FILE, '--yes', {
+      ...shell,
+      onOutput(text) {
+        output += text;
+        shell.onOutput(text);
+      },
+    });
+    const risks = listRisksOfRefusal(output, status);
+    if (risks.length === 0) return;
+
+    this.timeline.checkTraffic();
+    this.timeline.confirmedRisks = risks;
+    await this.#commands.apply(COPIED_FILE, '--confirm', shell);
+    this.timeline.checkTraffic();
+    this.timeline.confirmedRisks = [];
   }
 
   #configureTunnels({ entries, backend }: SiteFile): void {

@@ -1,31 +1,47 @@
-/** Records output and changes of traffic in the order in which they happen, and pairs each loss with what was printed before it. */
+/** Records output and changes of traffic in the order in which they happen, and decides for each loss whether anything excuses it. */
 import { LOSS_RULE, listMessages } from '../messages.ts';
 import type { Entry } from './devices.ts';
 import type { Step } from './histories.ts';
 
 export type Speaker = 'apply' | 'watch';
 
+/** A warning alone excuses no loss. */
+export type Excuse =
+  | 'risk' // `apply --yes` refused with a risk that covers the loss, and the user then confirmed.
+  | 'replacement' // The plan recreates this device's tunnel, as the user asked with `--replace`.
+  | 'undo'; // `watch` still had the old site file, warned, and gave the lease its old IP or MAC again.
+
 interface Loss {
   readonly device: number;
   readonly step: Step;
-  readonly wasNamed: boolean;
+  readonly excuse: Excuse | null;
+}
+
+/** What the timeline observes, apart from the output of the commands. */
+export interface Observations {
+  listReachedDevices(): number[];
+  isMoveUndone(): boolean;
 }
 
 const LOSS_IN_RISK = /^x disruptive change.*(interrupt|unreachable|no longer reach)/;
 const LOSS_AT_TUNNEL =
   /^! warning.*(packets from nodes do not arrive|traffic through the tunnel is interrupted)/;
+const RISK_FOR_ALL_HOSTS = /^x disruptive change: The (VXLAN port|VNI) changes/;
+const RECREATED_TUNNEL = /The tunnel on \S+ would be recreated/;
 
 export class Timeline {
   readonly losses: Loss[] = [];
   transcript = '';
+  /** The risks that the user has confirmed for the running `apply`. */
+  confirmedRisks: readonly string[] = [];
   #step: Step = 'start';
-  /** Holds the output of the current step for each device with traffic. A warning does not excuse a second loss after a recovery. */
+  /** Holds the output of the current step for each device with traffic. A message does not excuse a second loss after a recovery. */
   readonly #outputByDevice = new Map<number, Record<Speaker, string>>();
 
   /** @param entries the entries that correctly describe a device, before or after the edit */
   constructor(
     readonly entries: readonly Entry[],
-    readonly listReachedDevices: () => number[],
+    readonly site: Observations,
   ) {}
 
   get #hasOneBigip(): boolean {
@@ -46,14 +62,10 @@ export class Timeline {
   }
 
   checkTraffic(): void {
-    const reachedDevices = this.listReachedDevices();
+    const reachedDevices = this.site.listReachedDevices();
     for (const [device, output] of this.#outputByDevice) {
       if (reachedDevices.includes(device)) continue;
-      const messages = [...listMessages(output.apply), ...listLoggedWarnings(output.watch)];
-      const wasNamed = this.entries
-        .filter((entry) => entry.device === device)
-        .some((entry) => messages.some((message) => namesLoss(message, entry, this.#hasOneBigip)));
-      this.losses.push({ device, step: this.#step, wasNamed });
+      this.losses.push({ device, step: this.#step, excuse: this.#findExcuse(device, output) });
       this.#outputByDevice.delete(device);
       this.transcript += `>>> Packets no longer reach device ${device}.\n`;
     }
@@ -62,6 +74,24 @@ export class Timeline {
       this.#outputByDevice.set(device, { apply: '', watch: '' });
       this.transcript += `>>> Packets reach device ${device}.\n`;
     }
+  }
+
+  #findExcuse(device: number, output: Record<Speaker, string>): Excuse | null {
+    const entries = this.entries.filter((entry) => entry.device === device);
+    const isNamedBy = (messages: readonly string[]) =>
+      entries.some((entry) =>
+        messages.some((message) => namesLoss(message, entry, this.#hasOneBigip)),
+      );
+
+    if (this.site.isMoveUndone() && isNamedBy(listLoggedWarnings(output.watch))) return 'undo';
+
+    const messages = listMessages(output.apply);
+    if (!isNamedBy(messages)) return null;
+    const affectsAllHosts = this.confirmedRisks.some((risk) => RISK_FOR_ALL_HOSTS.test(risk));
+    if (affectsAllHosts || isNamedBy(this.confirmedRisks)) return 'risk';
+
+    const recreations = messages.filter((message) => RECREATED_TUNNEL.test(message));
+    return isNamedBy(recreations) ? 'replacement' : null;
   }
 }
 
