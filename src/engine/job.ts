@@ -16,8 +16,6 @@ export interface Rollback {
   readonly access: ProviderAccess;
   /** True if flags cannot replace the site file, because the rollback connects to a BIG-IP. */
   readonly needsSiteFile: boolean;
-  /** The `--confirm` flag, if the rollback is expected to need it. */
-  readonly confirmationFlags?: readonly string[];
 }
 
 /** Defines how one command plans its changes and words its result. `executeJob` and `showPlan` do the reading, prompting and writing. */

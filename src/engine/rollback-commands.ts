@@ -13,11 +13,6 @@ import type { Job } from './job.ts';
 import type { ProviderSet } from './providers.ts';
 import type { RecordedWriteOutcome } from './write.ts';
 
-interface RollbackOptions {
-  readonly backupDir: string | undefined;
-  readonly confirmationFlags: readonly string[];
-}
-
 /**
  * Returns the lines that tell the user how to roll back a run, or none if `restore` cannot do that.
  *
@@ -28,7 +23,7 @@ export async function describeRollback(
   { written, runId, recordingError }: RecordedWriteOutcome,
   before: ObservedState,
   providers: ProviderSet,
-  { backupDir, confirmationFlags }: RollbackOptions,
+  backupDir: string | undefined,
 ): Promise<string[]> {
   if (formatRollback === undefined) return [];
   if (recordingError) return [`\`restore\` cannot roll back this run. ${recordingError.message}`];
@@ -48,16 +43,7 @@ export async function describeRollback(
   const mayHaveContinuedOnBigip =
     continuedRuns.length > 0 && [...before.bigips.values()].some(({ state }) => state === 'read');
   const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
-  // Undoing the repair of a machine's annotations is a further loss, which the user has not confirmed in either direction.
-  const hasRepairedNode = changes.some(
-    ({ kind, about, before }) => kind === 'node' && about === null && before !== null,
-  );
-  const instruction = await formatRollback({
-    runIds,
-    access: providers.access,
-    needsSiteFile,
-    confirmationFlags: hasRepairedNode ? [] : confirmationFlags,
-  });
+  const instruction = await formatRollback({ runIds, access: providers.access, needsSiteFile });
   return continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE, instruction] : [instruction];
 }
 
@@ -70,7 +56,7 @@ export async function describeRollbackOfEarlierRuns(
   { written, runId }: RecordedWriteOutcome,
   before: ObservedState,
   providers: ProviderSet,
-  { backupDir }: RollbackOptions,
+  backupDir: string | undefined,
 ): Promise<string[]> {
   const isOnUnsavedBigip = ({ place }: Change) => {
     const result = before.bigips.get(place);

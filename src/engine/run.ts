@@ -17,11 +17,7 @@ import {
 import { adviseOnRestarts } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
-import {
-  assessCutOffs,
-  listConfirmationFlags,
-  listPromptWarnings,
-} from '../core/plan/lease-warnings.ts';
+import { assessCutOffs, listPromptWarnings } from '../core/plan/lease-warnings.ts';
 import { listKnownNodeLeases } from '../core/plan/nodes/node-reservations.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
@@ -454,11 +450,7 @@ class JobRun {
     if (options.output === 'json') return;
 
     const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
-    // Going back to the old values looks as much like a mistake as the change did.
-    const { confirmation } = buildPlanTextOptions(job, report.observed, report.plan);
-    const confirmationFlags = listConfirmationFlags(report.plan, confirmation);
-    const rollbackOptions = { backupDir: options.backupDir, confirmationFlags };
-    const lines = await describe(job, result, report.observed, providers, rollbackOptions);
+    const lines = await describe(job, result, report.observed, providers, options.backupDir);
     this.#printer.printRollback(lines);
   }
 }

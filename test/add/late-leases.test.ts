@@ -96,7 +96,7 @@ describe.each(['v2', 'v3'] as const)('on etcd %s', (api) => {
         stderr: ['1 of 2 changes', '10.244.100.0-24 (10.1.10.160)', 'Roll back'],
       });
 
-      expect(await rollBack()).toEndWith(0);
+      expect(await rollBack()).toEndWith(1, { stdout: ['The rollback is incomplete.'] });
       expect(await client.all()).toEqual({
         ...clusterKeysWithOutdatedVni(),
         [leaseKey(100)]: { value: NEW_NODE, expires: true },

@@ -65,7 +65,8 @@ describe('apply on an unconfigured BIG-IP', () => {
     };
     const text = bigipSiteYaml([bigip], parts).replaceAll('10.244.', '10.200.');
     const site = new BigIpSite([bigip], { 'flannel-bigip.yaml': text });
-    expect(await applyBigipsOnly(site)).toEndWith(0);
+    // etcd still has the default port and VNI.
+    expect(await site.run(['apply', '--only', 'bigip', '--confirm', 'site-a'])).toEndWith(0);
     expect(
       bigip.list('net/tunnels/vxlan').find(({ name }) => name === 'overlay-profile'),
     ).toMatchObject({ port: 4789, floodingType: 'none' });

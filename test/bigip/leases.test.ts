@@ -109,7 +109,7 @@ describe('apply of a whole site', () => {
       stdout: ['The lease of bigip-1 is not updated'],
     });
     expect(readBigipLeaseValue(site)).toEqual(VALUE(MAC));
-    expect(await site.run(['apply', '--yes', '--only', 'etcd'])).toEndWith(0);
+    expect(await site.run(['apply', '--confirm', 'site-a', '--only', 'etcd'])).toEndWith(0);
     expect(readBigipLeaseValue(site)).toBe(VALUE(MAC).replace('245', '246'));
   });
 
@@ -124,7 +124,7 @@ describe('apply of a whole site', () => {
       expect(await site.run(['diff', '--kubeconfig', api.kubeconfig('admin')])).toEndWith(1, {
         stderr: ['To continue without etcd, pass --only bigip-1.'],
       });
-      expect(await site.run(['apply', '--only', 'bigip-1', '--yes'])).toEndWith(0);
+      expect(await site.run(['apply', '--only', 'bigip-1', '--confirm', 'site-a'])).toEndWith(0);
     } finally {
       await api.stop();
     }
@@ -193,7 +193,7 @@ describe('the MAC of a lease', () => {
     const site = new BigIpSite([await device()]);
     const save = ['diff', '--only', 'etcd,bigip', '--save', 'plan.json'];
     expect(await site.run(save)).toEndWith(1, {
-      stderr: ['Cannot save the plan', 'MAC address', 'apply --only bigip-1'],
+      stderr: ['Cannot save the plan', 'MAC address', 'diff --only bigip-1 --save'],
     });
     expect(await site.run(['apply', '--only', 'bigip-1', '--yes'])).toEndWith(0);
     expect(await site.run(save)).toEndWith(2);

@@ -182,9 +182,10 @@ describe('with leases in etcd', () => {
     expect(await run('diff --only etcd,bigip --save plan.json')).toEndWith(1, REJECTION);
   });
 
-  it('changes the port with --only bigip, which does not compare the config', async () => {
+  it('changes the port with --only bigip, but only with --confirm', async () => {
     writeSiteFile('etcd', PORT);
-    expect(await run('apply --only bigip --yes')).toEndWith(0);
+    expect(await run('apply --only bigip --yes')).toEndWith(64);
+    expect(await run('apply --only bigip --confirm prod')).toEndWith(0);
     expect(readTunnel().profile).toMatchObject({ port: 4789 });
   });
 });

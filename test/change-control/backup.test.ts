@@ -88,7 +88,7 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     const added = (await client.all())[OTHER_LEASE];
     expect(await command('restore', 'b.json', '--dry-run')).toEndWith(0);
     const unchanged = await client.all();
-    expect(await command('restore', 'b.json', '--yes')).toEndWith(0, {
+    expect(await command('restore', 'b.json', '--confirm', 'site-a')).toEndWith(0, {
       stdout: ['Restored and verified: 2 changes.', '[not-in-backup]'],
     });
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0, { stdout: ['No changes.'] });

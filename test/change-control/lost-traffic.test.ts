@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { BigIpSite } from '../support/bigip/site.ts';
+import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runCliFast, runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -78,11 +78,14 @@ describe('a plan that redirects a lease', () => {
     expect(countLosses(prompt)).toBe(1);
   });
 
-  it('prints a rollback command that works as printed', async () => {
+  it('prints a rollback command that asks again, because the old MAC may be dead by then', async () => {
     const { cwd, run, read, edit } = await createSite();
     edit(OTHER_MAC);
     const args = extractRollbackArgs(await run('apply', ...CONFIRM));
-    expect(await runCliFast(args, { cwd })).toEndWith(0);
+    expect(await runCliFast([...args, '--yes'], { cwd })).toEndWith(64, {
+      stderr: [CONFIRM.join(' ')],
+    });
+    expect(await runCliFast([...args, ...CONFIRM], { cwd })).toEndWith(0);
     expect(read('store.json')).toContain(BIGIP_MAC);
   });
 
@@ -194,6 +197,67 @@ describe('restoring the annotations of a Node', () => {
   });
 });
 
+describe('with an account', () => {
+  async function createTunnelSite(revise = (text: string) => text) {
+    const device = await startDevice();
+    const site = new BigIpSite([device], { 'flannel-bigip.yaml': revise(bigipSiteYaml([device])) });
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    const read = (name: string) => readFileSync(path.join(site.folder, name), 'utf8');
+    const edit = (...edits: Edit[]) => {
+      const text = edits.reduce(
+        (old, [from, to]) => old.replaceAll(from, to),
+        read('flannel-bigip.yaml'),
+      );
+      writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), text);
+    };
+    return { device, site, read, edit };
+  }
+
+  it('needs --confirm to replace the tunnel until its new address is a self IP', async () => {
+    const { device, site, edit } = await createTunnelSite();
+    edit(OTHER_IP);
+    expect(await site.run(['apply', '--replace', '--yes'])).toEndWith(64, {
+      stdout: ['Requires --confirm site-a. [local-address-no-self-ip]'],
+    });
+
+    device.put('net/self', { name: 'new', address: '10.1.10.254/24', vlan: '/Common/internal' });
+    expect(await site.run(['apply', '--replace', '--yes'])).toEndWith(0);
+  });
+
+  it('needs --confirm to move the routes to a subnet without a lease, although the old self IP stays', async () => {
+    const { site, edit } = await createTunnelSite((text) =>
+      text.replace('    management:', '    cis: false\n$&'),
+    );
+    edit(OTHER_SUBNET);
+    expect(await site.run(['apply', '--only', 'bigip', '--yes'])).toEndWith(64, {
+      stdout: ['Requires --confirm site-a. [self-ip-without-lease]'],
+    });
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  });
+
+  it("gives the lease the old device's MAC again when a replacement is rolled back", async () => {
+    const { device, site, read, edit } = await createTunnelSite();
+    const findMac = () => read('store.json').match(/00:0c:29[:\w]+/)?.[0];
+    const oldMac = findMac();
+    const successor = await startDevice({ macs: ['00:0c:29:2e:db:4e'] });
+    edit([device.url, successor.url], [device.ca, successor.ca]);
+    const rollback = extractRollbackArgs(await site.run(['apply', '--yes']));
+    expect(findMac()).not.toBe(oldMac);
+
+    expect(await site.run([...rollback, ...CONFIRM])).toEndWith(0);
+    expect(findMac()).toBe(oldMac);
+  });
+
+  it('advises --confirm for the old lease if the credentials are missing', async () => {
+    const { site, edit } = await createTunnelSite();
+    edit(OTHER_SUBNET);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    expect(await runCliFast(['diff'], { cwd: site.folder })).toEndWith(0, {
+      stdout: ['--prune --confirm site-a'],
+    });
+  });
+});
+
 describe('with leases in Kubernetes', () => {
   async function createNodeSite() {
     const api = await startApiServer([leaseNode(151, 23)]);
@@ -221,7 +285,7 @@ bigips: [{ name: bigip-1, ${fields} }]
     declare(`publicIP: 10.1.10.245, subnet: 10.244.101.0/24, selfIP: 10.244.101.10, ${management}`);
     const move = JSON.parse((await site.run(['apply', ...CONFIRM, '-o', 'json'])).stdout);
     expect(move.outcome).toBe('applied');
-    expect(JSON.stringify(move)).not.toContain(LOSS);
+    expect(JSON.stringify(move)).not.toContain('self-ip-without-lease');
 
     expect(await site.run(['restore', move.run, '--yes'])).toEndWith(64, {
       stdout: ['Requires --confirm site-a. [self-ip-without-lease]'],

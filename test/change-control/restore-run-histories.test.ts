@@ -89,7 +89,9 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
         stderr: ['none of the same nodes', etcd.endpoints[0], '--other-cluster'],
       });
       expect(await otherClient.all()).toEqual(otherKeys);
-      expect(await run('restore', ...readdirSync(backupFolder()), '--dry-run')).toEndWith(0);
+      expect(await run('restore', ...readdirSync(backupFolder()), '--dry-run')).toEndWith(1, {
+        stderr: ['none of the same nodes'],
+      });
       expect(await restore(added, '--other-cluster')).toEndWith(0, {
         stdout: ['verified: 1 change.'],
       });
@@ -365,7 +367,7 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     const added = await add();
     await client.put(CONFIG_KEY, config);
     const result = await restore(added, '-o', 'json');
-    expect(result).toEndWith(1);
+    expect(result).toEndWith(complete ? 0 : 1);
     expect(JSON.parse(result.stdout)).toMatchObject({ outcome: 'applied', complete });
   });
 

@@ -58,7 +58,7 @@ describe('after the site file has named a new device with another IP', () => {
     expect(await site.run([...SAVE, '--only', 'bigip-1'])).toEndWith(2);
     expect(await site.run(APPLY)).toEndWith(2, { stderr: ['nodes still send to the old one'] });
     expect(await site.run(SAVE)).toEndWith(2);
-    expect(await site.run(APPLY)).toEndWith(0);
+    expect(await site.run([...APPLY, ...CONFIRM])).toEndWith(0);
     expect(readLease(site)).toMatchObject(NEW_LEASE);
     expect(await site.run(['diff'])).toEndWith(0);
   });
@@ -177,7 +177,7 @@ describe('a plan that changes only etcd', () => {
       site,
       SITE_FILE,
       'bigips:',
-      '# Reviewed.\nignore: [{ rule: stale-fdb-entry, reason: Harmless }]\nbigips:',
+      '# Reviewed.\nignore: [{ rule: vxlan-port, reason: Checked }]\nbigips:',
     );
     expect(await site.run(APPLY)).toEndWith(0);
     expect(readLease(site)).toMatchObject({ PublicIP: '10.1.10.245' });

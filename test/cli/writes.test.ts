@@ -116,9 +116,12 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
         if (count === 1) await client.put(key, concurrentValue);
       });
       const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
-      const result = await runBuiltCli(['apply', '--yes', ...connectionArgs(proxy.endpoint)], {
-        cwd,
-      });
+      const result = await runBuiltCli(
+        ['apply', '--confirm=site-a', ...connectionArgs(proxy.endpoint)],
+        {
+          cwd,
+        },
+      );
       await proxy.stop();
 
       if (api === 'v2' && key.endsWith('/config')) {
@@ -176,7 +179,13 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
         return undefined;
       },
     });
-    const args = ['apply', '--yes', ...connectionArgs(proxy.endpoint), '--timeout', '1s'];
+    const args = [
+      'apply',
+      '--confirm=site-a',
+      ...connectionArgs(proxy.endpoint),
+      '--timeout',
+      '1s',
+    ];
     const result = await runBuiltCli(args, { cwd: folder });
     await proxy.stop();
 

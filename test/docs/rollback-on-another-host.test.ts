@@ -63,7 +63,7 @@ it("rolls back a colleague's run with copied backups, and keeps the colleague fr
   });
 
   cpSync(copiedBackups, aliceBackups, { recursive: true });
-  expect(await runInHome(aliceHome, ['restore', runId, '--yes'])).toEndWith(0, {
+  expect(await runInHome(aliceHome, ['restore', runId, '--yes'])).toEndWith(1, {
     stdout: ['The run was already rolled back'],
   });
   expect(await client.all()).toEqual(keysWithBigip);

@@ -7,7 +7,7 @@ import { CONFIG_VALUE } from '../support/sites.ts';
 
 const V2_FLAGS = ['--ca-file', 'ca.pem', '--cert-file=client.pem', '--key-file', 'key.pem'];
 
-it.each(['list', 'init', 'apply', 'doctor ping', 'node service print', 'service print'])(
+it.each(['list', 'init', 'apply', 'doctor ping', 'node service print'])(
   '%s accepts the TLS flags of etcdctl v2',
   async (command) => {
     const world = { cwd: '/', env: {}, stdout: process.stdout } as unknown as Runtime;

@@ -201,13 +201,14 @@ describe('a second BIG-IP with a subnet that a node has reserved without TTL', (
     await watch.untilMetric('ready 0');
     expect(await readLease(TAKEN)).toEqual(reservation);
 
-    // With that self IP, the lease is the BIG-IP's own, from before its public IP changed.
+    // A self IP in the subnet is no evidence either, because the BIG-IP has neither the lease's IP nor its MAC.
     device.put('net/self', {
       name: 'overlay',
       address: '10.244.57.10/16',
       vlan: '/Common/fl-tunnel',
     });
-    await untilLease(watch, TAKEN, PEER_LEASE);
+    await watch.untilLogged('"risk":"address-unconfirmed"');
+    expect(await readLease(TAKEN)).toEqual(reservation);
   });
 
   it('gets the lease of a Node from apply only with --confirm', async () => {
@@ -218,11 +219,12 @@ describe('a second BIG-IP with a subnet that a node has reserved without TTL', (
     expect(await readLease(TAKEN)).toEqual(reservation);
   });
 
-  it('gets the lease with --yes if no Node has it, as after a change of its public IP', async () => {
-    const { run, declareSecondBigip } = await createSiteWithReservation();
+  it('gets the lease only with --confirm if no Node has it either', async () => {
+    const { site, run, declareSecondBigip } = await createSiteWithReservation();
     declareSecondBigip(TAKEN, await startCluster(151));
 
-    expect(await run('apply', '--yes')).toEndWith(0);
+    expect(await run('apply', '--yes')).toEndWith(64, { stdout: ['[vtep-mac-unverified]'] });
+    expect(await run('apply', '--confirm', path.basename(site.folder))).toEndWith(0);
     expect((await readLease(TAKEN))?.value).toBe(PEER_LEASE);
   });
 });

@@ -1,6 +1,10 @@
 // The site file has the ID of `own`. `other` is another site's etcd, or the same one after a restore.
+import { appendFileSync } from 'node:fs';
+import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { listWriteRequests } from '../support/bigip/site.ts';
+import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
 import {
   BIGIP_LEASE_KEY,
   buildFlannelKeys,
@@ -15,7 +19,7 @@ import {
   setMemberState,
   useWatchedSites,
 } from '../support/kubernetes/watched-site.ts';
-import { nodeLease } from '../support/sites.ts';
+import { DEFAULT_SITE_YAML, nodeLease } from '../support/sites.ts';
 import { skipWithoutV2Store } from '../support/vitest/required-programs.ts';
 
 const own = useEtcd();
@@ -81,15 +85,26 @@ describe("another site's lease for the same BIG-IP subnet", () => {
     expect(await readOtherLease()).toBe(FOREIGN_LEASE);
   });
 
-  it('needs no confirmation if the site file has the ID of that etcd', async () => {
+  it('needs confirmation only for its new values if the site file has the ID of that etcd', async () => {
     const { run } = await createSite({ etcd: other, clusterId: readClusterId(other) });
-    expect(await run('apply', '--yes')).toEndWith(0);
+    const { problems, dangers } = JSON.parse((await run('apply', '--yes', '-o', 'json')).stdout);
+    expect(problems).toMatchObject([{ rule: 'vtep-mac-unverified', message: dangers.join() }]);
+    expect(await run('apply', '--confirm', 'site-a')).toEndWith(0);
     expect(await readOtherLease()).toContain('10.1.10.245');
   });
 });
 
 describe('a write to an etcd with another ID', () => {
   beforeEach(() => otherClient.fill(buildFlannelKeys({ 11: 201, 12: 202 })));
+
+  it('needs --confirm for a plan that was saved before the site file had an ID', async () => {
+    const cwd = temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
+    const run = (...args: string[]) =>
+      runCliFast([...args, `--endpoints=${other.endpoints[0]}`, '--etcd-api=v3'], { cwd });
+    expect(await run('diff', '--save', 'plan.json')).toEndWith(2);
+    appendFileSync(path.join(cwd, 'flannel-bigip.yaml'), `clusterId: "${readClusterId(own)}"\n`);
+    expect(await run('apply', '--plan', 'plan.json')).toEndWith(64, { stdout: [matchEdit()] });
+  });
 
   async function expectGated(run: Awaited<ReturnType<typeof createSite>>['run'], line: string) {
     const keysBefore = await otherClient.all();

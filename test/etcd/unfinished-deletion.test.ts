@@ -29,6 +29,8 @@ const KEYS_WITHOUT_OLD_LEASE = {
 
 const REMOVE = ['remove', '10.244.101.0/24', '--yes'];
 const PRUNE = ['apply', '--prune', '--yes'];
+// Without an account, nothing shows that the BIG-IP has left the old subnet. Only finishing the deletion needs no confirmation.
+const CONFIRM = ['--confirm', 'site-a'];
 const NO_LEASE_FOUND = { stderr: ['No lease was found for'] };
 const NO_CHANGES = { stdout: ['No changes.'] };
 
@@ -81,7 +83,7 @@ describe.each(['v2', 'v3'] as const)('deleting the old lease of a BIG-IP on etcd
     ['remove', REMOVE],
     ['apply --prune', PRUNE],
   ])('a repeated %s rewrites the current lease once', async (_, args) => {
-    const keysAfterKill = await killAfterDeletion(args);
+    const keysAfterKill = await killAfterDeletion([...args, ...CONFIRM]);
 
     expect(await run(args)).toEndWith(0, {
       stdout: ['An interrupted run deleted the lease 10.244.101.0-24.', 'and verified: 1 change.'],
@@ -96,15 +98,15 @@ describe.each(['v2', 'v3'] as const)('deleting the old lease of a BIG-IP on etcd
 
   it('a repeated apply --plan rewrites the current lease', async () => {
     expect(await run(['diff', '--prune', '--save', 'plan.json'])).toEndWith(2);
-    const keysAfterKill = await killAfterDeletion(['apply', '--plan', 'plan.json']);
+    const keysAfterKill = await killAfterDeletion(['apply', '--plan', 'plan.json', ...CONFIRM]);
 
-    expect(await run(['apply', '--plan', 'plan.json'])).toEndWith(0);
+    expect(await run(['apply', '--plan', 'plan.json', ...CONFIRM])).toEndWith(0);
     const keys = await client.keys();
     expect(keys[CURRENT_KEY]?.revision).not.toBe(keysAfterKill[CURRENT_KEY]?.revision);
   });
 
   it('other commands neither finish the deletion nor hide it', async () => {
-    const keysAfterKill = await killAfterDeletion(PRUNE);
+    const keysAfterKill = await killAfterDeletion([...PRUNE, ...CONFIRM]);
 
     expect(await run(['diff', '--prune'])).toEndWith(0, NO_CHANGES);
     expect(await run(['apply', '--yes'])).toEndWith(0, NO_CHANGES);

@@ -80,10 +80,14 @@ function isWrite({ method, path: url }: { method: string; path: string }): boole
 }
 
 /** Runs a command to completion, and returns the numbers of its writes, from 1. */
-async function runAndListWrites(scenario: Scenario, args: readonly string[]): Promise<number[]> {
+async function runAndListWrites(
+  scenario: Scenario,
+  args: readonly string[],
+  status = 0,
+): Promise<number[]> {
   const countWrites = () => scenario.pair.flatMap((unit) => unit.requests).filter(isWrite).length;
   const writesBefore = countWrites();
-  expect(await scenario.site.run(args)).toEndWith(0);
+  expect(await scenario.site.run(args)).toEndWith(status);
   return Array.from({ length: countWrites() - writesBefore }, (_, index) => index + 1);
 }
 
@@ -183,7 +187,8 @@ describe('SIGKILL on an HA pair with automatic ConfigSync', LONG, () => {
     validGateways.shift();
 
     await killAtWrite(scenario, rollback, 3);
-    await runAndListWrites(scenario, rollback);
+    // The moved node's route stays, so the rollback is incomplete.
+    await runAndListWrites(scenario, rollback, 1);
 
     recordViolations(scenario);
     expect([...scenario.violations]).toEqual([]);

@@ -41,7 +41,7 @@ interface Case {
 }
 
 const CASES: readonly Case[] = [
-  { args: ['apply', '--yes', ...STORE_ARGS], file: 'etcd.json' },
+  { args: ['apply', '--confirm', 'site-a', ...STORE_ARGS], file: 'etcd.json' },
   {
     args: ['remove', '10.244.100.0/24', '--yes', ...STORE_ARGS],
     retryArgs: ['remove', '10.244.100.0/24', '--yes', '--ignore-not-found', ...STORE_ARGS],
@@ -190,10 +190,13 @@ describe('a disk that is full', () => {
   });
 
   it('stops apply from changing anything that it could not back up', async () => {
-    expect(await onSmallDisk(['apply', '--yes', '--backup-dir', 'disk'])).toEndWith(1, {
-      stdout: /disk\/b\.json\nold\n$/,
-      stderr:
-        /Cannot write a backup to \S+\/disk \(ENOSPC\)\. The disk is full\. Nothing was changed\. Free up space/,
-    });
+    expect(await onSmallDisk(['apply', '--confirm', 'site-a', '--backup-dir', 'disk'])).toEndWith(
+      1,
+      {
+        stdout: /disk\/b\.json\nold\n$/,
+        stderr:
+          /Cannot write a backup to \S+\/disk \(ENOSPC\)\. The disk is full\. Nothing was changed\. Free up space/,
+      },
+    );
   });
 });

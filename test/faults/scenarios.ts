@@ -96,7 +96,7 @@ export function scenarios(api: Api): readonly Scenario[] {
     },
     {
       name: 'apply over other values',
-      args: ['apply', '--yes', ...apiArgs],
+      args: ['apply', '--confirm', 'site-a', ...apiArgs],
       before: stores(DRIFTED_KEYS),
       after: stores(DESIRED_KEYS),
     },
@@ -115,7 +115,7 @@ export function scenarios(api: Api): readonly Scenario[] {
     {
       name: 'apply --plan',
       first: { args: ['diff', '--save', 'plan.json', ...apiArgs] },
-      args: ['apply', '--plan', 'plan.json', ...apiArgs],
+      args: ['apply', '--plan', 'plan.json', '--confirm', 'site-a', ...apiArgs],
       before: stores(DRIFTED_KEYS),
       after: stores(DESIRED_KEYS),
     },
@@ -129,7 +129,7 @@ export function scenarios(api: Api): readonly Scenario[] {
     {
       name: 'restore --include-nodes',
       first: { args: ['backup', 'kept.json', ...apiArgs], stores: stores(DESIRED_KEYS) },
-      args: ['restore', 'kept.json', '--include-nodes', '--yes', ...apiArgs],
+      args: ['restore', 'kept.json', '--include-nodes', '--confirm', 'site-a', ...apiArgs],
       before: stores({ ...OTHER_API_KEYS, ...pickKeys(DRIFTED_KEYS, CONFIG, subnet(100)) }),
       after: stores(DESIRED_KEYS),
     },
@@ -162,7 +162,7 @@ export function scenarios(api: Api): readonly Scenario[] {
         args: ['apply', '--prune', '--confirm', 'site-a', '-o', 'json', ...apiArgs],
         stores: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
       },
-      args: ['restore', FIRST_RUN, '--yes', ...apiArgs],
+      args: ['restore', FIRST_RUN, '--confirm', 'site-a', ...apiArgs],
       before: stores(DESIRED_KEYS),
       after: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
     },

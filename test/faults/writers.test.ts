@@ -54,12 +54,12 @@ function checkFinalKeys(failures: string[], finalKeys: Keyspace): void {
 }
 
 const COMMANDS: readonly (readonly string[])[] = [
-  ['apply', '--yes', '-f', 'a.yaml'],
-  ['apply', '--yes', '-f', 'b.yaml'],
-  ['apply', '--rewrite', '--yes', '-f', 'a.yaml'],
+  ['apply', '--confirm=site-a', '-f', 'a.yaml'],
+  ['apply', '--confirm=site-a', '-f', 'b.yaml'],
+  ['apply', '--rewrite', '--confirm=site-a', '-f', 'a.yaml'],
   ['remove', '10.244.100.0/24', '--yes', '--ignore-not-found'],
-  ['apply', '--prune', '--yes', '-f', 'b.yaml'],
-  ['restore', 'kept.json', '--yes'],
+  ['apply', '--prune', '--confirm=site-a', '-f', 'b.yaml'],
+  ['restore', 'kept.json', '--confirm=site-a', '-f', 'a.yaml'],
 ];
 
 describe.each(['v2', 'v3'] as const)(`${WRITERS} writers at once on etcd %s`, (api) => {
@@ -91,7 +91,7 @@ describe.each(['v2', 'v3'] as const)(`${WRITERS} writers at once on etcd %s`, (a
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
 
     checkFinalKeys(failures, await createEtcdTestClient(etcd, api).all());
-    const last = await command(['apply', '--yes', '-f', 'a.yaml']);
+    const last = await command(['apply', '--confirm=site-a', '-f', 'a.yaml']);
     const converged = await createEtcdTestClient(etcd, api).all();
     if (last.code !== 0) failures.push(`${last.code}: ${last.stderr}`);
     await stopListening(failures, `${WRITERS} writers`);

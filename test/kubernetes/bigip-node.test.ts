@@ -232,7 +232,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
     api.store.remove('bigip-1');
     expect(await site.run(['apply', '--yes', '--only', 'bigip-1'])).toEndWith(0);
 
-    expect(await site.run(rollback)).toEndWith(0, { stdout: ['have changed again since'] });
+    expect(await site.run(rollback)).toEndWith(1, { stdout: ['have changed again since'] });
     expect(bigip.list('net/tunnels/tunnel').map(({ name }) => name)).toContain('fl-tunnel');
   });
 
@@ -248,7 +248,7 @@ describe('a BIG-IP in VXLAN mode, with leases in Kubernetes', () => {
 
     const [, args = ''] =
       /Then run:\n\s+flannel-bigip (.*)/.exec((await site.run(rollback)).stdout) ?? [];
-    expect(await site.run([...args.split(' '), '--confirm', 'site-b'])).toEndWith(0, {
+    expect(await site.run([...args.split(' '), '--confirm', 'site-b'])).toEndWith(1, {
       // The Node has the MAC of the second tunnel, which the run did not write.
       stdout: ['Annotations on bigip-1 were modified'],
     });

@@ -81,14 +81,17 @@ describe('node annotate --wait on a host with a new address', () => {
     expect(readAnnotations()).toEqual(buildFlannelAnnotations(IP, MAC));
   });
 
-  it.each([[[]], [['--wait', '300ms', '--node', 'node-151']]])(
-    "uses the lease that matches the Node's address with %j",
-    async (args) => {
-      const { annotate, readAnnotations } = await startNode(situation);
-      expect(await annotate(args)).toEndWith(0);
-      expect(readAnnotations()).toEqual(buildFlannelAnnotations(OLD_IP, OLD_MAC));
-    },
-  );
+  it("does not copy the old address's lease without --wait either", async () => {
+    const { annotate, readAnnotations } = await startNode(situation);
+    expect(await annotate([])).toEndWith(1, { stdout: ['lease-maybe-stale'] });
+    expect(readAnnotations()).toEqual({});
+  });
+
+  it("uses the lease that matches the Node's address with --node", async () => {
+    const { annotate, readAnnotations } = await startNode(situation);
+    expect(await annotate(['--wait', '300ms', '--node', 'node-151'])).toEndWith(0);
+    expect(readAnnotations()).toEqual(buildFlannelAnnotations(OLD_IP, OLD_MAC));
+  });
 });
 
 describe('node annotate --wait on a host whose kubelet uses a second NIC', () => {

@@ -170,6 +170,7 @@ export function planKeys(
     bigipsNeedingOldLease: [],
     pendingTunnels,
     nodes,
+    bigips: new Map(),
     ...options,
   });
 }

@@ -102,7 +102,7 @@ describe('the add line', () => {
     [
       'another VNI',
       { ...NEW_RANGE, file: withSettings({ Backend: { Type: 'vxlan', VNI: 7 } }) },
-      SUBNET,
+      `${SUBNET} --ignore backend-differs`,
     ],
     [
       'a larger Network',

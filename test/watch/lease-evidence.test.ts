@@ -197,7 +197,7 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
     device.put('net/self', { name: 'new', address: `${PEER_IP}/24`, vlan: '/Common/internal' });
     await setUp([manage(device)]);
     const pauseFile = path.join(site.folder, 'paused');
-    watch = await startWatch(site, '--pause', pauseFile);
+    watch = await startWatch(site, '--pause', pauseFile, '--interval=5s');
     await watch.untilLogged('Connected to bigip-1');
     await untilReady();
     writeFileSync(pauseFile, '');

@@ -118,12 +118,16 @@ export async function showTmshDiff(
   const findings = plan.findings.filter(
     ({ rule, place }) => rule !== 'local-address-no-self-ip' || !hasUnknownSelfIps(place),
   );
+  // The commands for an empty BIG-IP are meant to be available without access to anything.
+  const risks = plan.risks.filter(
+    ({ id, place }) => id !== 'leases-unknown' || !hasUnknownSelfIps(place),
+  );
   if (output !== 'table') {
     return writePlanReport(
       output,
       site,
       observed,
-      discountNodesWithoutReturnPath({ ...plan, findings }, site, observed),
+      discountNodesWithoutReturnPath({ ...plan, findings, risks }, site, observed),
       providers.access,
       runtime,
     );
@@ -146,7 +150,8 @@ export async function showTmshDiff(
 
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
-  return writeTmshScript(observed, { ...plan, findings: tmshFindings }, site.name, notes, runtime);
+  const tmshPlan = { ...plan, findings: tmshFindings, risks };
+  return writeTmshScript(observed, tmshPlan, site.name, notes, runtime);
 }
 
 function useObjectNamesFromTmsh(site: Site, devices: ReadonlyMap<string, ListedBigip>): Site {

@@ -300,7 +300,7 @@ export interface Provider<T = unknown> {
    * Backups store this text and `restore` compares it, so its format must not change.
    */
   readonly at: string;
-  /** The URL of the Kubernetes API server, which saved plans store to identify the cluster. Absent for other systems. */
+  /** The address of etcd without the prefix, or the URL of the API server, which saved plans store to identify the cluster. */
   readonly address?: string;
   /** Names the system in progress messages. The default is `at`. */
   readonly label?: string;

@@ -20,7 +20,7 @@ import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
 
-type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes'> &
+type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
   Pick<ApplyOptions, 'checksLeaseStore'>;
 
 /**
@@ -123,6 +123,7 @@ function planEtcdLeases(
     ...options,
     pendingTunnels,
     nodes: observed.nodes,
+    bigips: observed.bigips,
   });
 
   const blockedChanges = new Set(

@@ -40,7 +40,7 @@ export async function formatRollbackWithFlags(
   flags: RollbackFlags,
   runtime: Runtime,
 ): Promise<string> {
-  const args = [...rollback.runIds, ...(rollback.confirmationFlags ?? [])];
+  const args = [...rollback.runIds];
   if (flags.backupDir !== undefined)
     args.push(formatShellOption('backup-dir', path.resolve(runtime.cwd, flags.backupDir)));
   const overrides = await chooseRepeatedFlags(rollback, flags, runtime);

@@ -96,11 +96,13 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     this.#connection = { ...access.connection, signal: this.#abortController.signal };
   }
 
+  get address(): string {
+    return this.#store?.description ?? `etcd at ${this.access.connection.endpoints.join(', ')}`;
+  }
+
   get at(): string {
-    const description =
-      this.#store?.description ?? `etcd at ${this.access.connection.endpoints.join(', ')}`;
     const prefix = this.#store?.prefix ?? this.access.connection.prefix;
-    return `${description}, prefix ${formatEtcdPrefix(prefix)}`;
+    return `${this.address}, prefix ${formatEtcdPrefix(prefix)}`;
   }
 
   get readOnly(): string | null {

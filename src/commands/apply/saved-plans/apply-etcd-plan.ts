@@ -1,6 +1,7 @@
 import type { ExitCode } from '../../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../../core/model/state.ts';
 import { checkLateLeases } from '../../../core/plan/etcd/late-leases.ts';
+import { addOtherClusterRisks } from '../../../core/plan/other-cluster.ts';
 import { describePrecautions } from '../../../core/plan/precautions.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
@@ -32,7 +33,8 @@ export function applyEtcdPlan(
 
     const { keys } = unwrapReadResult(observed.etcd);
     const plan = planEtcdChanges(saved, keys.snapshot);
-    return { ...plan, changes: plan.changes.map((change) => describeRawValue(change, keys)) };
+    const changes = plan.changes.map((change) => describeRawValue(change, keys));
+    return addOtherClusterRisks({ ...plan, changes }, site, observed);
   };
   const job: Job = {
     getDesiredState: () => site,

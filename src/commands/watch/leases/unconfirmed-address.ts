@@ -79,6 +79,6 @@ function describeTunnel(bigip: TunnelBigIp, device: DeviceState | null): string 
   if (device === null) return `The tunnel of ${bigip.name} has not been read.`;
   return (
     findTunnelMismatch(bigip, device)?.objection ??
-    `To confirm the change, ${bigip.name} must have the lease's current IP or MAC, and watch must be able to read the tunnel's MAC.`
+    `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`
   );
 }

@@ -35,26 +35,32 @@ export function checkSelfIpMoves(
     if (device === null || deviceChanges.some(({ awaitsSubnet }) => awaitsSubnet)) return [];
 
     const current = findTunnelLease(device, leases);
-    const addresses = listTunnelSelfIps(simulateChanges(device, deviceChanges)).map(
-      ({ address }) => address,
-    );
-    if (current === undefined || addresses.length === 0) return [];
+    if (current === undefined) return [];
+
+    // An old self IP may stay as a leftover, but the routes then use the new one.
+    const addresses = listAddresses(simulateChanges(device, deviceChanges));
+    const newAddresses = addresses.filter((address) => !listAddresses(device).includes(address));
+    const usedAddresses = newAddresses.length > 0 ? newAddresses : addresses;
     const isInLeasedSubnet = (address: string) =>
       [current.subnet, ...remainingSubnets].some((subnet) => isAddressInSubnet(address, subnet));
-    if (addresses.some(isInLeasedSubnet)) return [];
+    if (usedAddresses.length === 0 || usedAddresses.some(isInLeasedSubnet)) return [];
 
-    const message = `${name} may no longer reach any pod. Its tunnel would leave the subnet ${formatSubnet(current.subnet)} of its lease, and no lease would give the nodes a path to its self IP ${addresses.map(stripRouteDomainAndMask).join(' or ')}.`;
+    const message = `${name} may no longer reach any pod. Its tunnel would leave the subnet ${formatSubnet(current.subnet)} of its lease, and no lease would give the nodes a path to its self IP ${usedAddresses.map(stripRouteDomainAndMask).join(' or ')}.`;
     const fix = advise`To move the self IP and the lease together, set the subnet in the site file, and run ${citeCommand('apply')} for the whole site.`;
     const warning = liveWarning('self-ip-without-lease', current.lease.object, message, fix);
     return { ...warning, place: name };
   });
 }
 
+function listAddresses(device: DeviceState): string[] {
+  return listTunnelSelfIps(device).map(({ address }) => address);
+}
+
 /** Finds the destination that sends the packets for one of the tunnel's self IPs to the tunnel's MAC. */
 function findTunnelLease(device: DeviceState, leases: readonly Lease[]) {
-  const selfIps = listTunnelSelfIps(device);
+  const addresses = listAddresses(device);
   return leases
     .flatMap((lease) => listLeaseDestinations(lease, () => true))
     .filter(({ mac }) => mac === device.mac)
-    .find(({ subnet }) => selfIps.some(({ address }) => isAddressInSubnet(address, subnet)));
+    .find(({ subnet }) => addresses.some((address) => isAddressInSubnet(address, subnet)));
 }

@@ -82,6 +82,7 @@ export interface EtcdPlanOptions
   readonly pendingTunnels: ReadonlySet<string>;
   /** The cluster's Nodes. They are needed to recognise reservations that belong to nodes. */
   readonly nodes: ObservedState['nodes'];
+  readonly bigips: ObservedState['bigips'];
 }
 
 /** Plans the changes that make flannel's network config and the BIG-IPs' reservations in etcd match the site file. */
@@ -134,7 +135,7 @@ export function planConfigAndReservations(
   const nodeLeases = filterNodeLeases(store.leases, site.bigips);
   const knownNodeLeases = [...nodeLeases, ...nodeReservations.keys()];
   const findings = [
-    ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, bigipsNeedingOldLease),
+    ...checkEtcdAfterChanges(site, store, changes, undeclared, podLeases, options),
     ...(configChange ? checkWidenedRange(site, store, undeclared, changedKeys) : []),
     ...checkBigipsAreNotNodes(site.bigips, nodeReservations),
     ...checkFlanneldRestartNeeded(configChange, store, configRisks, knownNodeLeases),
@@ -235,7 +236,7 @@ function checkEtcdAfterChanges(
   changes: readonly EtcdChange[],
   undeclared: readonly StoredLease[],
   podLeases: readonly StoredLease[],
-  bigipsNeedingOldLease: readonly BigIp[],
+  options: EtcdPlanOptions,
 ): Finding[] {
   const changedKeys = new Set(changes.map(({ object }) => object));
   // Overwriting a lease resolves its findings, except that flanneld may still need a restart.
@@ -252,9 +253,7 @@ function checkEtcdAfterChanges(
     ...checkFreeSubnetCount(store.leases, site.network.config),
     ...(findNestedNetwork(store) === null ? undeclared : [])
       .filter(({ stored }) => !changedKeys.has(stored.key))
-      .map((lease) =>
-        reportReservationNotInSiteFile(lease, site, podLeases, bigipsNeedingOldLease),
-      ),
+      .map((lease) => reportReservationNotInSiteFile(lease, site, podLeases, options)),
     ...checkStaleFdbEntries(site, store),
     ...checkReservationVnis(site, store, changedKeys),
   ];
@@ -342,11 +341,11 @@ function reportReservationNotInSiteFile(
   lease: StoredLease,
   site: Site,
   podLeases: readonly StoredLease[],
-  bigipsNeedingOldLease: readonly BigIp[],
+  { bigipsNeedingOldLease, bigips }: EtcdPlanOptions,
 ): Finding {
   const message = `Reservation ${lease.name} exists in etcd, but is not declared in the site file.`;
-  // Without an account, nothing shows that a BIG-IP has left its former subnet.
-  const unreadBigips = site.bigips.filter(({ management }) => !management);
+  // Only the BIG-IP itself shows that it has left its former subnet.
+  const unreadBigips = site.bigips.filter(({ name }) => bigips.get(name)?.state !== 'read');
   const flags = hasBigipPublicIP(lease, unreadBigips)
     ? [formatShellOption('confirm', site.name)]
     : [];

@@ -31,6 +31,7 @@ import { getObservedDevice, type ObservedState, unwrapReadResult } from '../../m
 import { checkVtepMacs } from '../../site/rules/bigips.ts';
 import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
+import { simulateChanges } from '../bigip/simulate.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
 import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
@@ -277,15 +278,17 @@ interface TunnelEndpoint {
   readonly mac: string;
 }
 
-/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if it is unknown. */
+/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if the tunnel is deleted or unknown. */
 function predictTunnelEndpoint(
   name: string,
   { changes }: Plan,
   observed: ObservedState,
 ): TunnelEndpoint | null {
-  const creation = filterDeviceChanges(changes, name).find(isTunnelCreation);
+  const deviceChanges = filterDeviceChanges(changes, name);
+  const creation = deviceChanges.find(isTunnelCreation);
   const device = getObservedDevice(observed, name);
-  const localAddress = creation ? creation.after?.['localAddress'] : device?.tunnel?.localAddress;
+  const keptTunnel = device && simulateChanges(device, deviceChanges).tunnel;
+  const localAddress = creation ? creation.after?.['localAddress'] : keptTunnel?.localAddress;
   const mac = creation ? MAC_FROM_DEVICE : device?.mac;
   if (!localAddress || !mac) return null;
   return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };

@@ -125,7 +125,7 @@ const CASES: readonly LiveCase[] = [
   ],
   [
     'undeclared-reservation',
-    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune` to delete it. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.',
+    'warning at 10.244.101.0-24: Reservation 10.244.101.0-24 exists in etcd, but is not declared in the site file. Declare the BIG-IP that uses the reservation under bigips. Leave the reservation if another site file declares it. Otherwise, run `flannel-bigip apply --prune --confirm site-a` to delete it. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.',
     { leases: [reservation('10.244.101.0-24', RESERVATION)] },
     { leases: [bigipReservation, node(101)] },
   ],
@@ -276,6 +276,7 @@ describe('the rules for leases in etcd', () => {
       'vtep-mac-unverified',
       'bigip-lease-removed',
       'lease-redirected',
+      'self-ip-without-lease',
       'gbp-changed',
       'annotations-removed',
       'lease-maybe-stale',

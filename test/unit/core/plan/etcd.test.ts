@@ -342,7 +342,7 @@ describe('reservations that the site does not declare', () => {
     );
     expect(changes).toEqual([]);
     expect(findings.find(({ rule }) => rule === 'undeclared-reservation')?.fix?.toString()).toBe(
-      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune` to delete the reservation. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.",
+      "bigip-1 still uses this reservation. Once the BIG-IP's tunnel has no self IP other than the one in the site file, run `flannel-bigip apply --prune --confirm site-a` to delete the reservation. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.",
     );
   });
 
