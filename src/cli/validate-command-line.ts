@@ -43,6 +43,7 @@ export function validateCommandLine({
   if (words === 'add' || words === 'diff') rejectSubnetFlag(options, words);
   if (words === 'add' || words === 'diff') rejectSelfIpFlag(options);
   if (words === 'add') rejectFileFlag(options);
+  if (words === 'backup') rejectGuessedBackupSubcommand(remainingArgs[0] ?? '');
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -109,6 +110,15 @@ function rejectSubnetFlag(
   throw usageError(
     `Unknown option --subnet. ${command} takes the subnet as an argument.`,
     `Run ${nameCommand(command, argument)} with the other flags.`,
+  );
+}
+
+/** The argument of `backup` is a file to write, so a guessed subcommand would otherwise create a file. */
+function rejectGuessedBackupSubcommand(word: string): void {
+  if (!['ls', 'show', 'get', 'rm', 'delete', 'restore'].includes(word)) return;
+  throw usageError(
+    `Unknown command backup ${word}.`,
+    `To see the backups, run ${nameCommand('backup list')}. To write a backup to a file of that name, pass ./${word}.`,
   );
 }
 

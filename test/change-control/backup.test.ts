@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -227,6 +227,22 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
       stdout: ['10.244.103.7-24 is skipped', '[lease-host-bits]'],
     });
     expect(await client.all()).toEqual(keysBefore);
+  });
+
+  it.each(['ls', 'show', 'get', 'rm', 'delete', 'restore'])(
+    'is not written to a file named %s, unless that is a path',
+    async (word) => {
+      expect(await command('backup', word)).toEndWith(64, { stderr: ['backup list', `./${word}`] });
+      expect(existsSync(path.join(folder, word))).toBe(false);
+      expect(await command('backup', `./${word}`)).toEndWith(0);
+      expect(await command('backup', `${word}-before-upgrade`)).toEndWith(0);
+    },
+  );
+
+  it('suggests backup list for such a word with an argument', async () => {
+    expect(await runBuiltCli(['backup', 'show', '9f3c21ab'])).toEndWith(64, {
+      stderr: ['backup list'],
+    });
   });
 
   it('is restored under another prefix with --other-cluster', async () => {
