@@ -91,6 +91,17 @@ it('the warning about a new MAC replaces the advice, and names the Nodes that st
   expect(stderr).not.toContain('restart CIS');
 });
 
+it.each([
+  ['a new MAC', rebootedNode(22), '', /^Next: restart CIS .*flannel-bigip doctor/],
+  ['a new MAC without CIS', rebootedNode(22), '    cis: false\n', /^Next: flannel-bigip doctor/],
+  ['no change', annotatedNode(22), '', /^Next: flannel-bigip doctor/],
+])('the last line of apply after %s', async (_, node, setting, lastLine) => {
+  const cluster = await start([annotatedNode(21), node], `${DEFAULT_SITE_YAML}${setting}`);
+  await cluster.runAs('annotator', ['apply', '--only', 'etcd', '--confirm', 'site-a']);
+  const { stdout } = await cluster.runAs('annotator', ['apply', '--yes'], { columns: 200 });
+  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(lastLine);
+});
+
 it('the advice names a Node without a lease, unless the site file ignores it', async () => {
   const apply = async (site: string) =>
     (await start([annotatedNode(21), nodeObject(22), nodeObject(23)], site)).runAs(

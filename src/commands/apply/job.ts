@@ -1,12 +1,17 @@
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
+import { advise } from '../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
-import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
+import {
+  adviseOnNewAnnotations,
+  type FinishedRun,
+  warnsAboutStaleArpEntries,
+} from '../../core/plan/nodes/cis-restart.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -106,7 +111,12 @@ function createApplyJob(
       }
       if (canAdviseCommands && !hasPrintedSteps(report)) {
         const [command, reason] = chooseStepAfterApply(site, changedBigips);
-        printNextStep(runtime, options.output, command, reason);
+        if (report.outcome === 'applied' && warnsAboutStaleArpEntries(report.plan)) {
+          const restart = advise`restart CIS as described above, and then run ${command}`;
+          printNextStep(runtime, options.output, runtime.formatAdvice(restart));
+        } else {
+          printNextStep(runtime, options.output, command, reason);
+        }
       }
       return EXIT.done;
     },
