@@ -58,6 +58,19 @@ it('rolls back the lease and the annotations of a run without a site file', asyn
   expect(await run(rollbackArgs)).toEndWith(0, { stdout: ['Nothing is left to roll back.'] });
 });
 
+it.each([
+  ['with', 0],
+  ['without', 2],
+])('rolls back remove --only nodes %s etcd, and needs no confirmation', async (_, firstFlag) => {
+  const removed = await run(['remove', '--only', 'nodes', ...connectionFlags.slice(firstFlag)]);
+  expect(cluster.annotations()['node-21']).toEqual(INITIAL_NODE_ANNOTATIONS);
+
+  expect(await run(extractRollbackArgs(removed))).toEndWith(0, {
+    stdout: ['The rollback is complete.'],
+  });
+  expect(cluster.annotations()['node-21']).toEqual(expectedNodeAnnotations(21));
+});
+
 it.each(['run', 'file'])(
   'leaves all annotations of a Node that has a new MAC since, if it restores a %s',
   async (source) => {

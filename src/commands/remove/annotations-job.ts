@@ -5,8 +5,9 @@ import { planAnnotationsRemovalByNodeName } from '../../core/plan/nodes/remove-a
 import { checkForKubeSubnetManager } from '../../core/plan/nodes/subnet-manager.ts';
 import type { Site } from '../../core/site/site.ts';
 import type { Job } from '../../engine/job.ts';
+import type { JobContext } from '../../engine/job-context.ts';
 import { NO_PROVIDERS, type ProviderAccess, withProviders } from '../../engine/providers.ts';
-import { executeJob, type RunOptions } from '../../engine/run.ts';
+import { executeJob } from '../../engine/run.ts';
 import { withEtcd } from '../../engine/with-etcd.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import type { EtcdProviderOptions } from '../../providers/etcd/provider.ts';
@@ -26,8 +27,7 @@ export async function removeAnnotations(
   names: readonly string[],
   site: Site | null,
   access: AnnotationAccess,
-  options: RunOptions,
-  runtime: Runtime,
+  { options, runtime, formatRollback }: JobContext,
 ): Promise<ExitCode> {
   const subnetManagerFinding = await detectLeasesInAnnotations(access, site, runtime);
   const job: Job = {
@@ -35,6 +35,7 @@ export async function removeAnnotations(
     siteName: site?.name ?? null,
     summaryVerb: 'Removed',
     commandName: 'remove',
+    formatRollback,
     isDeletedByName: isRemoval,
     noChangesMessage:
       names.length === 0

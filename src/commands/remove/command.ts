@@ -74,6 +74,7 @@ export const removeCommand = defineCommand({
   async run(flags, { runtime }) {
     const { what: targets } = flags;
     const loaded = await loadOptionalSite(flags, runtime);
+    const context = createJobContext(flags, runtime);
 
     // If the leases are stored in Kubernetes, `--only nodes` with a name deletes that BIG-IP's
     // whole Node instead of removing annotations.
@@ -82,7 +83,7 @@ export const removeCommand = defineCommand({
     if (flags.only === 'nodes' && !removesBigipNodes) {
       const nodes = openNodesForAnnotations(flags, loaded, 'write', runtime);
       const openEtcd = () => resolveEtcdAccess(flags, loaded, runtime);
-      return removeAnnotations(targets, loaded?.site ?? null, { nodes, openEtcd }, flags, runtime);
+      return removeAnnotations(targets, loaded?.site ?? null, { nodes, openEtcd }, context);
     }
 
     const site = loaded?.site ?? null;
@@ -115,7 +116,6 @@ export const removeCommand = defineCommand({
     const { force = false, ignoreNotFound = false } = flags;
     const siteFile = loaded?.file ?? null;
     const request = { targets, namedBigips, site, siteFile, only, force, ignoreNotFound };
-    const context = createJobContext(flags, runtime);
     return removeBigipsAndLeases(request, access, context);
   },
 });

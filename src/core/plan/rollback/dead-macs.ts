@@ -1,4 +1,5 @@
 import { truncatedList } from '../../../util/wording.ts';
+import { isAnnotatedForCis } from '../../cis/node-annotations.ts';
 import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../model/change.ts';
@@ -14,7 +15,7 @@ interface Endpoint {
 
 /**
  * Warns if a rollback gives a machine's Node another MAC or public IP than its lease has, as when it undoes the repair after a reboot.
- * If the lease is unknown, the Node's current annotations take its place.
+ * If the lease is unknown, the Node's current annotations take its place, if it has any.
  */
 export function warnIfMacsDifferFromLeases(
   plan: Plan,
@@ -37,8 +38,8 @@ export function warnIfMacsDifferFromLeases(
     if (lease !== undefined) {
       if (!changesByObject.has(lease.key) && writesOtherEndpoint(change, lease))
         differingFromLease.push(node.name);
-    } else if (isMachineNode(node) && writesOtherEndpoint(change, readEndpoint(node.annotations))) {
-      unverified.push(node.name);
+    } else if (isMachineNode(node) && isAnnotatedForCis(node)) {
+      if (writesOtherEndpoint(change, readEndpoint(node.annotations))) unverified.push(node.name);
     }
   }
 
