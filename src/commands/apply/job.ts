@@ -1,6 +1,6 @@
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
-import { advise } from '../../core/model/advice.ts';
+import { type AdvisedCommand, advise } from '../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
@@ -73,6 +73,12 @@ function createApplyJob(
       : [];
   const hasPrintedSteps = (report: RunReport) =>
     report.outcome === 'applied' && listRemainingSteps(report).length > 0;
+  const printLastLine = ({ outcome, plan }: RunReport, command: AdvisedCommand, reason: string) => {
+    if (outcome !== 'applied' || !warnsAboutStaleArpEntries(plan))
+      return printNextStep(runtime, options.output, command, reason);
+    const restartFirst = advise`restart CIS as described above, and then run ${command}`;
+    printNextStep(runtime, options.output, runtime.formatAdvice(restartFirst));
+  };
   return {
     getDesiredState: () => site,
     siteName: site.name,
@@ -111,12 +117,7 @@ function createApplyJob(
       }
       if (canAdviseCommands && !hasPrintedSteps(report)) {
         const [command, reason] = chooseStepAfterApply(site, changedBigips);
-        if (report.outcome === 'applied' && warnsAboutStaleArpEntries(report.plan)) {
-          const restart = advise`restart CIS as described above, and then run ${command}`;
-          printNextStep(runtime, options.output, runtime.formatAdvice(restart));
-        } else {
-          printNextStep(runtime, options.output, command, reason);
-        }
+        printLastLine(report, command, reason);
       }
       return EXIT.done;
     },

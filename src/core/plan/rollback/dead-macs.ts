@@ -4,6 +4,7 @@ import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annot
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { matchManagedNodesToLeases } from '../nodes/annotations.ts';
@@ -25,23 +26,22 @@ export function warnIfMacsDifferFromLeases(
   const knownNodes = getKnownNodes(nodes);
   const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
   const { matched } = matchManagedNodesToLeases(knownNodes, leases, site);
-  const leaseByNode = new Map(matched.map(({ node, lease }) => [node.name, lease]));
+  const matchedNames = new Set(matched.map(({ node }) => node.name));
   const changesByObject = new Map(plan.changes.map((change) => [change.object, change]));
 
-  const differingFromLease: string[] = [];
-  const unverified: string[] = [];
-  for (const node of knownNodes) {
-    const change = changesByObject.get(node.name);
-    if (change?.kind !== 'node') continue;
-
-    const lease = leaseByNode.get(node.name);
-    if (lease !== undefined) {
-      if (!changesByObject.has(lease.key) && writesOtherEndpoint(change, lease))
-        differingFromLease.push(node.name);
-    } else if (isMachineNode(node) && isAnnotatedForCis(node)) {
-      if (writesOtherEndpoint(change, readEndpoint(node.annotations))) unverified.push(node.name);
-    }
-  }
+  const getsOtherEndpoint = ({ name }: KubeNode, endpoint: Endpoint) => {
+    const change = changesByObject.get(name);
+    return change?.kind === 'node' && writesOtherEndpoint(change, endpoint);
+  };
+  const differingFromLease = matched
+    .filter(({ node, lease }) => !changesByObject.has(lease.key) && getsOtherEndpoint(node, lease))
+    .map(({ node }) => node.name);
+  const unverified = knownNodes
+    .filter(
+      (node) => !matchedNames.has(node.name) && isMachineNode(node) && isAnnotatedForCis(node),
+    )
+    .filter((node) => getsOtherEndpoint(node, readEndpoint(node.annotations)))
+    .map(({ name }) => name);
 
   const warnings = [
     ...reportNodes(
