@@ -61,10 +61,6 @@ const SIMULATORS: Readonly<Record<ResourceKind, Simulator>> = {
   },
 };
 
-export function simulateChange(device: DeviceState, change: ManualStep): DeviceState {
-  return simulateChanges(device, [change]);
-}
-
 /**
  * Returns the state that a BIG-IP would have after the changes. A plan may have tens of thousands of changes, so each list
  * is copied only once.

@@ -10,7 +10,7 @@ import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
-import { simulateChange } from '../../../../../src/core/plan/bigip/simulate.ts';
+import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
 import { kubeNode, NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
 import { rendered } from '../../../rendered.ts';
@@ -150,7 +150,7 @@ describe('apply --prune of a BIG-IP that has changed from a tunnel to routes', (
     };
     const ready = planApply(ROUTED, buildObservedState(device), () => true)
       .changes.filter((change) => change.kind === 'device')
-      .reduce(simulateChange, device);
+      .reduce<DeviceState>((current, change) => simulateChanges(current, [change]), device);
     const { changes, steps } = pruned(buildObservedState(ready));
     expect(steps.slice(0, 2)).toEqual(['delete floats', 'delete 10.244.100.10']);
     const end = changes
@@ -255,7 +255,8 @@ describe('a BIG-IP whose tunnel works, and whose site file gives it the subnet o
   const working = [1, 2].reduce((state) => {
     const { changes } = planApply(before, with101(state), () => true);
     return changes.reduce(
-      (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
+      (current, change) =>
+        change.kind === 'device' ? simulateChanges(current, [change]) : current,
       state,
     );
   }, IN_SYNC_DEVICE);
@@ -296,7 +297,8 @@ describe('where flannel keeps its leases in Kubernetes', () => {
     planApply(site, observed, () => true, { ...DEFAULT_APPLY_OPTIONS, prune });
   const after = (observed: ObservedState, device: DeviceState) =>
     planAllTargets(observed).changes.reduce(
-      (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
+      (current, change) =>
+        change.kind === 'device' ? simulateChanges(current, [change]) : current,
       device,
     );
 
@@ -354,7 +356,7 @@ it.each([
   const routed = pruned(buildObservedState(UNCONFIGURED_DEVICE)).changes.filter(
     (change) => change.kind === 'device',
   );
-  const device = routed.reduce(simulateChange, { ...IN_SYNC_DEVICE, arp });
+  const device = simulateChanges({ ...IN_SYNC_DEVICE, arp }, routed);
   expect(pruned(buildObservedState(device)).steps.filter((step) => step.includes('k8s-'))).toEqual(
     expected,
   );

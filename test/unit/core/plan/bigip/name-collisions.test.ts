@@ -4,7 +4,7 @@ import type { PoolMember } from '../../../../../src/core/model/bigip/objects.ts'
 import type { Plan } from '../../../../../src/core/model/change.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { planApply } from '../../../../../src/core/plan/apply.ts';
-import { simulateChange } from '../../../../../src/core/plan/bigip/simulate.ts';
+import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../src/core/plan/options.ts';
 import { planRemoval } from '../../../../../src/core/plan/remove.ts';
 import type { Site } from '../../../../../src/core/site/site.ts';
@@ -37,7 +37,7 @@ function observeCluster({ site, nodes }: Cluster, device: DeviceState): Observed
 
 function carriedOut(device: DeviceState, { changes }: Pick<Plan, 'changes'>): DeviceState {
   return changes.reduce(
-    (current, change) => (change.kind === 'device' ? simulateChange(current, change) : current),
+    (current, change) => (change.kind === 'device' ? simulateChanges(current, [change]) : current),
     device,
   );
 }

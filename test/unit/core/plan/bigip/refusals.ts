@@ -9,7 +9,7 @@ import {
   type SelfIp,
 } from '../../../../../src/core/model/bigip/objects.ts';
 import type { DeviceChange } from '../../../../../src/core/model/change.ts';
-import { simulateChange } from '../../../../../src/core/plan/bigip/simulate.ts';
+import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import {
   clearHostBits,
   containsAddress,
@@ -125,6 +125,6 @@ export function applyDeviceChange(device: DeviceState, change: DeviceChange): De
   if (action !== 'create' && !(current && matchesAttributes(before ?? {}, current as Attributes))) {
     return `${object} is not as planned`;
   }
-  const next = simulateChange(device, change);
+  const next = simulateChanges(device, [change]);
   return findInvalidState(next) ?? next;
 }

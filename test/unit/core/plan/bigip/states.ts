@@ -8,7 +8,7 @@ import { buildDesiredDevice } from '../../../../../src/core/plan/bigip/desired.t
 import { assessRisks } from '../../../../../src/core/plan/bigip/risks.ts';
 import { listRouteMoves } from '../../../../../src/core/plan/bigip/route-moves.ts';
 import { planRoutes } from '../../../../../src/core/plan/bigip/routes/routes.ts';
-import { simulateChange } from '../../../../../src/core/plan/bigip/simulate.ts';
+import { simulateChanges } from '../../../../../src/core/plan/bigip/simulate.ts';
 import { type DeviceStep, stepToChange } from '../../../../../src/core/plan/bigip/step.ts';
 import {
   routedBigips,
@@ -81,7 +81,10 @@ export const IN_SYNC_DEVICE: DeviceState = {
 
 /** The state that steps lead to, by what they say they do. */
 export function stateAfter(state: DeviceState, steps: readonly DeviceStep[]): DeviceState {
-  return steps.map((step) => stepToChange('', step)).reduce(simulateChange, state);
+  return simulateChanges(
+    state,
+    steps.map((step) => stepToChange('', step)),
+  );
 }
 
 /** Plans the routes of a site's first BIG-IP. Also returns the plan's risks and the resulting state. */
