@@ -1,7 +1,12 @@
 // Plans and checks the self IP on a BIG-IP's tunnel. The site file has no setting for its port lockdown (`allow-service`), so a
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
-import { subnetContains } from '../../../../util/net/address.ts';
+import {
+  parseAddress,
+  type Subnet,
+  subnetContains,
+  subnetRange,
+} from '../../../../util/net/address.ts';
 import { advise, asSiteEdit, ifSiteFile } from '../../../model/advice.ts';
 import {
   parseBigipSubnet,
@@ -17,7 +22,6 @@ import {
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { suggestSelfIpEdit } from '../../../site/snippets.ts';
-import { findUsableTunnelSelfIp } from '../../../site/tunnel-self-ip.ts';
 import { findAutomapSuccessor } from '../../../traffic/routing/floating-addresses.ts';
 import { type DesiredDevice, findSelfIpOnTunnel } from '../desired.ts';
 import {
@@ -174,4 +178,16 @@ function describeSnatRisk(selfIp: SelfIp, successor: SelfIp): string {
   if (successor.vlan === selfIp.vlan)
     return `SNAT automap may use this self IP or ${address}. Replies from pods reach only an address in the active unit's subnet.`;
   return `Without this self IP, SNAT automap would use ${address} on ${successor.vlan}, and replies from pods might not arrive.`;
+}
+
+/**
+ * Finds a self IP on a BIG-IP's tunnel that the site file would accept as `selfIP`: an address in the BIG-IP's subnet, other than
+ * the first and the last. A self IP that does not float is preferred.
+ */
+function findUsableTunnelSelfIp(device: DeviceState, subnet: Subnet): Named<SelfIp> | undefined {
+  const { first, last } = subnetRange(subnet);
+  return listTunnelSelfIps(device).find((selfIp) => {
+    const address = parseAddress(stripRouteDomainAndMask(selfIp.address));
+    return address?.family === subnet.family && address.value > first && address.value < last;
+  });
 }
