@@ -91,11 +91,7 @@ export async function showPlan(
   if (output !== 'table') {
     const outcome = chooseDiffOutcome(plan, readError);
     const report = { outcome, site: job.siteName, observed, plan, written: [], backups: [] };
-    await writeDocument(
-      runtime.stdout,
-      output,
-      renderAdviceIn(runReportToJson(report), runtime.formatAdvice),
-    );
+    await writeRunReport(report, output, runtime);
   } else if (hasSuccessfulRead(observed)) {
     const style = detectAdviceStyle(runtime.stdout, runtime);
     writeLine(
@@ -106,6 +102,11 @@ export async function showPlan(
 
   if (readError !== null) throw readError;
   return { code: isInSync(plan) ? EXIT.done : EXIT.found, plan, observed };
+}
+
+async function writeRunReport(report: RunReport, format: 'json' | 'yaml', runtime: Runtime) {
+  const document = renderAdviceIn(runReportToJson(report), runtime.formatAdvice);
+  await writeDocument(runtime.stdout, format, document);
 }
 
 /** Plans a job, and decides what a confirmed run would write. The plan says whom those writes may cut off. */
@@ -159,13 +160,7 @@ export async function executeJob(
     if (job.isKnownComplete)
       report.complete = exitCode === EXIT.done && job.isKnownComplete(report.plan);
     // The JSON report is printed even if the run failed.
-    if (options.output === 'json') {
-      await writeDocument(
-        runtime.stdout,
-        'json',
-        renderAdviceIn(runReportToJson(report), runtime.formatAdvice),
-      );
-    }
+    if (options.output === 'json') await writeRunReport(report, 'json', runtime);
   }
   if (exitCode !== EXIT.done || report.outcome === 'declined') return exitCode;
 
