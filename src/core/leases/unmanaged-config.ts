@@ -12,7 +12,7 @@ import {
   parseConfigDocument,
 } from '../flannel/compare-config.ts';
 import { describeConfigLimit } from '../flannel/exceeded-limits.ts';
-import type { NetworkConfig } from '../flannel/network-config.ts';
+import { listRanges, type NetworkConfig } from '../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, formatEtcdPrefix } from '../flannel/snapshot.ts';
 import { type Advice, advise, asSiteEdit, joinAdvice } from '../model/advice.ts';
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
@@ -108,9 +108,7 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
 }
 
 function suggestRangeInEtcd(site: Site, { config, leases }: DecodedSnapshot): Advice {
-  const verdicts = [config?.ipv4, config?.ipv6].flatMap((range) =>
-    range ? assessSiteRange(range, site, leases) : [],
-  );
+  const verdicts = listRanges(config).flatMap((range) => assessSiteRange(range, site, leases));
   const fixes = verdicts.flatMap((verdict): Advice[] => {
     if (verdict.kind === 'excluded') return [];
     const { fix, correction } = suggestRangeFix(verdict);

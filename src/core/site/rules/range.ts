@@ -12,6 +12,7 @@ import {
   type AllocationRange,
   countAllocatableSubnets,
   getRangeBoundKeys,
+  listRanges,
   type NetworkConfig,
 } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
@@ -61,8 +62,7 @@ export function checkAllocationRanges(
   decoded: DecodedConfig,
   configPath: string,
 ): FileFinding[] {
-  const ranges = [config.ipv4, config.ipv6].filter((range) => range !== null);
-  return ranges.flatMap((range) => checkAllocationRange(range, decoded, configPath));
+  return listRanges(config).flatMap((range) => checkAllocationRange(range, decoded, configPath));
 }
 
 function checkAllocationRange(

@@ -8,8 +8,8 @@ import {
   clearHostBits,
   type Family,
   formatSubnet,
-  subnetRange,
 } from '../../../util/net/address.ts';
+import { subnetToRange } from '../../../util/net/overlap.ts';
 import { oncePerObjectAndSettings } from '../../../util/once-per-object.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
@@ -171,10 +171,7 @@ function toAddressRanges(links: readonly ConnectedNetwork[]): AddressRanges {
     .map(clearHostBits);
   // A floating self IP is in the same network as a non-floating one, so subnets may repeat.
   const distinctSubnets = new Map(subnets.map((subnet) => [formatSubnet(subnet), subnet]));
-  return [...distinctSubnets.values()].map((subnet) => ({
-    family: subnet.family,
-    ...subnetRange(subnet),
-  }));
+  return [...distinctSubnets.values()].map(subnetToRange);
 }
 
 /** Finds the self IPs that equal the BIG-IP's `publicIP` or `publicIPv6` in the site file, and are in its route domain. */
