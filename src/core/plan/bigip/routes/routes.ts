@@ -394,7 +394,7 @@ function planRoutesOfNetwork(
   };
 }
 
-function indexByNetwork(routes: readonly DeviceRoute[]): ReadonlyMap<string, DeviceRoute> {
+export function indexByNetwork(routes: readonly DeviceRoute[]): ReadonlyMap<string, DeviceRoute> {
   return new Map(routes.map((route) => [route.network, route]));
 }
 

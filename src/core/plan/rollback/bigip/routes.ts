@@ -14,6 +14,7 @@ import {
   planLocalFolderSteps,
   planRouteSteps,
 } from '../../bigip/routes/route-steps.ts';
+import { indexByNetwork } from '../../bigip/routes/routes.ts';
 import { type DeviceStep, getObjectAttributes } from '../../bigip/step.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { listRecordedRoutes, listRoutesBefore, type NetworkHistory } from './route-history.ts';
@@ -49,7 +50,7 @@ export function planNetworkRollbacks(
   { site, device }: RollbackInput,
   position = 0,
 ): NetworkRollback[] {
-  const routes = indexRoutesByNetwork(device);
+  const routes = indexByNetwork(device.routes);
   const networks = new Set(routes.keys());
   const ownerTag = formatOwnerTag(site);
   // The backup of a run that only deleted leftover temporary routes makes those look like original routes. They are not restored
@@ -95,10 +96,6 @@ function applyCurrentNote(
     after: after && applyNote(after),
   }));
   return { ...history, writes };
-}
-
-function indexRoutesByNetwork({ routes }: DeviceState): ReadonlyMap<string, DeviceRoute> {
-  return new Map(routes.map((route) => [route.network, route]));
 }
 
 function findCurrentRoutes(
@@ -227,7 +224,7 @@ export function cancelRollbacksThatBreakConfigSync(
   peers: readonly PeerRollback[] | null,
 ): NetworkRollback[] {
   const peerStates = peers?.map((peer) => ({
-    routes: indexRoutesByNetwork(peer.device),
+    routes: indexByNetwork(peer.device.routes),
     rollbacks: new Map(peer.rollbacks.map((rollback) => [rollback.history.network, rollback])),
   }));
   return rollbacks.map((rollback) => {
