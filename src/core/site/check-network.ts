@@ -1,7 +1,6 @@
 // Validates flannel's network config. flannel's own checks changed between releases, so the config
 // is checked against each version that could read it, and then against the rules of flannel-bigip.
 
-import type { BigipDocument } from '../../generated/documents.ts';
 import type { Subnet } from '../../util/net/address.ts';
 import { formatPointerSegment, type SourceNode, type Span } from '../../util/syntax/ast.ts';
 import { withFullStop } from '../../util/wording.ts';
@@ -24,7 +23,12 @@ import {
 } from '../flannel/network-config.ts';
 import type { EtcdApi } from '../flannel/snapshot.ts';
 import { type FileFinding, fileError, fileWarning } from '../model/finding.ts';
-import { checkBackend, checkBackendIsVxlan, checkVxlanSettings } from './rules/backend.ts';
+import {
+  checkBackend,
+  checkBackendIsVxlan,
+  checkVxlanSettings,
+  type VxlanCheckOptions,
+} from './rules/backend.ts';
 import { checkConfigKeys, checkIPv6Enabled, warnIfUnsupportedKeyIsSet } from './rules/keys.ts';
 import { checkAllocationRanges, checkAnyFamilyEnabled, checkClusterCidrs } from './rules/range.ts';
 import { checkReservedSubnets } from './rules/reserved-subnets.ts';
@@ -46,16 +50,10 @@ export interface CheckedNetwork {
   readonly findings: readonly FileFinding[];
 }
 
-export interface CheckNetworkOptions {
+export interface CheckNetworkOptions extends VxlanCheckOptions {
   readonly api: EtcdApi;
   /** If set, only the checks of this flannel release apply, regardless of the etcd API. */
   readonly release?: FlannelRelease | undefined;
-  /** True if a BIG-IP joins the pod network through a VXLAN tunnel. */
-  readonly withBigip: boolean;
-  /** The site file's entries for BIG-IPs in VXLAN mode. They are used to show the user the equivalent YAML for static routes. */
-  readonly tunnelled?: readonly BigipDocument[] | undefined;
-  /** The JSON pointer of the network config: `/network` in a site file, and empty in a standalone config. */
-  readonly base: string;
   /** The BIG-IP subnets from `--bigip-subnet`. flannel must not allocate them to nodes. */
   readonly reserved?: readonly Subnet[];
 }

@@ -41,12 +41,12 @@ interface BackendContext {
   readonly isIPv6Enabled: boolean;
 }
 
-interface VxlanCheckOptions {
+export interface VxlanCheckOptions {
   /** True if a BIG-IP will join the network in VXLAN mode. */
   readonly withBigip: boolean;
-  /** The JSON pointer of the network config. */
+  /** The JSON pointer of the network config: `/network` in a site file, and empty in a standalone config. */
   readonly base: string;
-  /** The site file's entries for BIG-IPs in VXLAN mode, if there is a site file. */
+  /** The site file's entries for BIG-IPs in VXLAN mode, if there is a site file. Advice shows their equivalent for static routes. */
   readonly tunnelled?: readonly BigipDocument[] | undefined;
 }
 
