@@ -1,7 +1,6 @@
 /** flannel, including Canal. Its leases and network config are handled in `src/core/flannel/`. */
+import { FLANNEL_ANNOTATION_PREFIX } from '../flannel/annotations.ts';
 import type { CniDriver } from './driver.ts';
-
-const ANNOTATION_PREFIX = 'flannel.alpha.coreos.com/';
 
 export const flannel: CniDriver = {
   resolveNode: (node) => node,
@@ -10,6 +9,6 @@ export const flannel: CniDriver = {
 
   conditionReason: /^FlannelIs/i,
   hasAnnotated: (annotations) =>
-    Object.keys(annotations).some((key) => key.startsWith(ANNOTATION_PREFIX)),
+    Object.keys(annotations).some((key) => key.startsWith(FLANNEL_ANNOTATION_PREFIX)),
   detectionSummary: 'The CNI plugin is flannel, which stores its leases in Kubernetes',
 };
