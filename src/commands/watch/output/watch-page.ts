@@ -10,14 +10,14 @@ import {
   type RestoredObjects,
 } from '../../../core/model/watch-status.ts';
 import { ownValue } from '../../../util/json-object.ts';
-import { withFullStop } from '../../../util/wording.ts';
+import { pluralize, truncatedList, withFullStop } from '../../../util/wording.ts';
 import {
   isProblem,
   listProblemChecks,
   type Problem,
 } from '../../doctor/output/html/check-lists.ts';
-import { htmlElement } from '../../doctor/output/html/element.ts';
-import { renderPage } from '../../doctor/output/html/layout.ts';
+import { htmlElement, type Markup, plainElement } from '../../doctor/output/html/element.ts';
+import { renderPage, renderSection } from '../../doctor/output/html/layout.ts';
 import { renderNote } from '../../doctor/output/html/prose.ts';
 import type { Check, CheckId } from '../../doctor/pure/check.ts';
 import type { Diagnosis } from '../../doctor/pure/diagnose.ts';
@@ -27,8 +27,9 @@ import {
 } from '../../doctor/pure/problem-start-times.ts';
 import { groupChecksForDisplay } from '../../doctor/pure/report/sections.ts';
 import { listSkippedTargets } from '../../doctor/pure/skipped-targets.ts';
-import { renderRecentChanges } from './recent-changes.ts';
 import { formatElapsed, formatTime } from './times.ts';
+
+const LOCATIONS = { etcd: 'in etcd', nodes: 'in Kubernetes' };
 
 export interface PoolRead {
   readonly bigip: string;
@@ -178,4 +179,26 @@ function isConditionShownByDiagnosis(
 /** Returns whether a problem that `watch` reports and a check of `doctor` concern the same lease or routes of a BIG-IP. */
 function concernsSameProblem({ about: key }: ActiveCondition, { id, subjects }: Check): boolean {
   return subjects.some((subject) => key === CONDITION_KEY_BY_CHECK[id]?.(subject));
+}
+
+/** Renders the section of the status page that lists the latest writes of `watch`. Returns null if there are none. */
+function renderRecentChanges(changes: readonly RestoredObjects[], now: Date): Markup | null {
+  if (changes.length === 0) return null;
+  const items = changes.map((change) => renderRecentChange(change, now));
+  return renderSection('Recent changes', htmlElement('ul', { class: 'news' }, items));
+}
+
+function renderRecentChange({ place, messages, objects, at }: RestoredObjects, now: Date): Markup {
+  const omittedCount = objects.length - messages.length;
+  const sentences = [
+    ...messages,
+    ...(omittedCount > 0 ? [`Made ${pluralize(omittedCount, 'similar change')}`] : []),
+  ];
+  const location = ownValue(LOCATIONS, place) ?? `on ${place}`;
+  const details = `${formatTime(at, now)}, ${formatElapsed(at, now)} ago, ${location}: ${truncatedList(objects, 2)}`;
+  return plainElement(
+    'li',
+    sentences.map((sentence) => plainElement('p', `${sentence}.`)),
+    renderNote(details),
+  );
 }
