@@ -15,7 +15,7 @@ import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
 import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
-import { previewWrites } from '../../../../core/plan/gate/gate.ts';
+import { previewWrites, type WriteDecision } from '../../../../core/plan/gate/gate.ts';
 import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import {
   assessCutOffs,
@@ -83,9 +83,10 @@ export const NO_CUT_OFFS: CutOffs = { interrupts: 'nothing', confirmationFlags: 
 
 export function predictCutOffs(plan: Plan, observations: Observations): CutOffs {
   const { observed, site } = observations;
-  const assessedPlan = assessCutOffs(previewWrites(plan, observed), observed, site);
+  const decision = previewWrites(plan, observed);
+  const assessedPlan = assessCutOffs(decision, observed, site);
   return {
-    interrupts: describeCutOffs(plan, observations),
+    interrupts: describeCutOffs(plan, decision, observations),
     confirmationFlags: listConfirmationFlags(assessedPlan, site.name),
   };
 }
@@ -103,9 +104,8 @@ export function addCutOffs(
   return addImpact({ ...fix, commands }, interrupts);
 }
 
-function describeCutOffs(plan: Plan, observations: Observations): string {
+function describeCutOffs(plan: Plan, decision: WriteDecision, observations: Observations): string {
   const { observed, site } = observations;
-  const decision = previewWrites(plan, observed);
   // The plans of `doctor` include changes to a tunnel that `apply` would reject.
   const findings = listCutOffWarnings(decision, observed, site).filter(
     ({ rule }) => rule !== 'tunnel-interrupted' || !rejectsBackend(site, observed, () => true),
