@@ -2,6 +2,7 @@ import { describeRangeCapacity, formatRangeBounds } from '../../../core/allocati
 import {
   type AllocationRange,
   getDefaultAllocationRange,
+  listRanges,
 } from '../../../core/flannel/network-config.ts';
 import { nameCommand } from '../../../core/model/advice.ts';
 import { findByFamily } from '../../../util/net/address.ts';
@@ -24,8 +25,6 @@ export function listDraftRanges(
 ): readonly DraftRange[] {
   const config = draft.kubernetes ? null : parseDraftNetworkConfig(draft);
   const currentConfig = existing ? parseDraftNetworkConfig(existing) : etcdState?.config;
-  const listRanges = (source: typeof currentConfig) =>
-    [source?.ipv4, source?.ipv6].flatMap((range) => range ?? []);
 
   return listRanges(config).map((range) => {
     const current = findByFamily(range.family, listRanges(currentConfig));

@@ -1,4 +1,4 @@
-import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { detectStyle, escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
@@ -254,10 +254,7 @@ export class Interview {
     const fix =
       'Verify the fingerprint and run init again, or pass the CA with --bigip URL,ca=FILE.';
     if (await askConfirmation(this.runtime, message, fix)) return initial;
-    throw new CliError("The BIG-IP's certificate was not accepted. Nothing was written.", {
-      exit: EXIT.usage,
-      fix,
-    });
+    throw usageError("The BIG-IP's certificate was not accepted. Nothing was written.", fix);
   }
 
   private async useDefaultOrRecordMissing(question: Question): Promise<string> {

@@ -1,5 +1,5 @@
 import { isVerbatimLine } from '../../../core/model/advice.ts';
-import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { CliError, EXIT, type ExitCode, usageError } from '../../../core/model/errors.ts';
 import { canPrompt, type Runtime } from '../runtime.ts';
 import { withProgressHidden } from './progress.ts';
 import { detectStyle, escapeUnprintable, escapeUnprintableLines } from './style.ts';
@@ -111,10 +111,7 @@ function wrapMessage(runtime: Runtime, message: string, answerWidth = INPUT_WIDT
 
 function throwIfCannotPrompt(runtime: Runtime, reason: string, fix: string): void {
   if (canPrompt(runtime)) return;
-  throw new CliError(`${reason}, but flannel-bigip cannot prompt without a terminal.`, {
-    exit: EXIT.usage,
-    fix,
-  });
+  throw usageError(`${reason}, but flannel-bigip cannot prompt without a terminal.`, fix);
 }
 
 /**
