@@ -3,7 +3,14 @@ import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli } from '../support/cli/process.ts';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
-import { CONFIG_VALUE, LEASE_VALUE, nodeLease, storeWith } from '../support/sites.ts';
+import {
+  CONFIG_VALUE,
+  DEFAULT_SITE_YAML,
+  HA_PAIR_SITE_YAML,
+  LEASE_VALUE,
+  nodeLease,
+  storeWith,
+} from '../support/sites.ts';
 
 const OWN_MAC = '5a:7d:2e:91:0c:44';
 
@@ -114,6 +121,98 @@ describe('doctor without a site file', () => {
     installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
     expect(await runDoctor()).toEndWith(3, { stderr: ['doctor --only etcd,nodes'] });
     expect(await runDoctor('--only', 'etcd')).toEndWith(0, { stdout: ['10.244.100.0-24'] });
+  });
+});
+
+describe("the flannel device's address", () => {
+  const ETCD = ['--endpoints', 'file:etcd.json'];
+  const repair = () => host.run('node', 'repair', '--yes', ...ETCD);
+  const listIpv4Addresses = () =>
+    host.ip('-4', 'addr', 'show', 'dev', 'flannel.1').match(/(?<=inet )\S+/g);
+
+  it.each([
+    ['a link-local IPv6 address', 'fe80::20/64'],
+    ['a global IPv6 address', 'fd00:20::/128'],
+    ['no address', null],
+  ])('is reported as missing and restored if the device has %s', async (_, address) => {
+    host.ip('addr', 'flush', 'dev', 'flannel.1');
+    if (address) host.ip('addr', 'add', address, 'dev', 'flannel.1');
+
+    expect(await checkHost(...ETCD)).toEndWith(2, {
+      stdout: ['First failure: linux-device', 'flannel.1 has no IPv4 address', 'node repair'],
+    });
+    expect(await runDoctor('ping', '10.244.100.10', ...ETCD)).toEndWith(1, {
+      stderr: ['flannel.1 has no IPv4 address', 'doctor --only host'],
+    });
+    expect(await repair()).toEndWith(0);
+    expect(listIpv4Addresses()).toEqual(['10.244.20.0/32']);
+    expect(await checkHost(...ETCD)).toEndWith(0);
+  });
+
+  it("may differ from the lease's address, and gets no second one", async () => {
+    host.ip('-4', 'addr', 'flush', 'dev', 'flannel.1');
+    host.ip('addr', 'add', '10.244.21.0/32', 'dev', 'flannel.1');
+
+    expect(await repair()).toEndWith(0);
+    expect(listIpv4Addresses()).toEqual(['10.244.21.0/32']);
+    expect(await checkHost(...ETCD)).toEndWith(0);
+  });
+
+  it('need not be an IPv4 address on flannel-v6.1', async () => {
+    host.ip(...'link add flannel-v6.1 up type vxlan id 1 local fd00::151 dstport 8473'.split(' '));
+    host.ip('addr', 'add', 'fd00:20::/128', 'dev', 'flannel-v6.1');
+
+    expect(await repair()).toEndWith(0);
+    expect(host.ip('-4', 'addr', 'show', 'dev', 'flannel-v6.1')).toBe('');
+    expect(await checkHost(...ETCD)).toEndWith(0);
+  });
+});
+
+describe("a local interface with a BIG-IP's self IP", () => {
+  const ETCD = ['--endpoints', 'file:etcd.json'];
+  const CONFLICT = /interface br-test has 10\.244\.100\.10/;
+
+  beforeEach(async () => {
+    await host.run('node', 'repair', '--yes', ...ETCD);
+    host.ip('link', 'add', 'br-test', 'up', 'type', 'bridge');
+    host.ip('addr', 'add', '10.244.100.10/32', 'dev', 'br-test');
+  });
+
+  it.each([
+    ['is up', 'link set br-test up'],
+    ['is down', 'link set br-test down'],
+    ['is on a host without a flannel device', 'link del flannel.1'],
+  ])('fails doctor ping if the interface %s', async (_, command) => {
+    host.ip(...command.split(' '));
+
+    const result = await runDoctor('ping', '10.244.100.10', ...ETCD);
+    expect(result).toEndWith(2, { stdout: CONFLICT });
+    expect(result.stdout).not.toMatch(/\d replies|succeed/);
+  });
+
+  it.each([[[]], [['bigip-2']]])('is reported once in the JSON of doctor ping %j', async (args) => {
+    writeFileSync(path.join(host.folder, 'flannel-bigip.yaml'), HA_PAIR_SITE_YAML);
+
+    const { stdout } = await runDoctor('ping', ...args, '--count', '1', '-o', 'json', ...ETCD);
+    const { ok, checks } = JSON.parse(stdout);
+    expect(ok).toBe(false);
+    expect(
+      checks.filter(({ message }: { message: string }) => CONFLICT.test(message)),
+    ).toMatchObject([{ id: 'packets', status: 'fail' }]);
+  });
+
+  it("fails doctor's packets check", async () => {
+    writeFileSync(path.join(host.folder, 'flannel-bigip.yaml'), DEFAULT_SITE_YAML);
+    expect(await checkHost(...ETCD)).toEndWith(2, { stdout: CONFLICT });
+  });
+
+  it('is not reported once the interface has a neighbouring address instead', async () => {
+    host.ip('addr', 'flush', 'dev', 'br-test');
+    host.ip('addr', 'add', '10.244.100.1/32', 'dev', 'br-test');
+
+    const { stdout } = await runDoctor('ping', '10.244.100.10', '--count', '1', ...ETCD);
+    expect(stdout).toContain('0/1 replies');
+    expect(stdout).not.toContain('br-test');
   });
 });
 

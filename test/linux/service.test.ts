@@ -7,6 +7,7 @@ import { ENTER, runCommandWithPrompts } from '../support/cli/prompts.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { clusterStoreJson, expectedNodeAnnotations } from '../support/kubernetes/cluster.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { startHost } from '../support/network/host.ts';
 
 const PIN = 'flannel-bigip-pin-mac.service';
 const ANNOTATE = 'flannel-bigip-annotate.service';
@@ -190,7 +191,7 @@ describe('node service print', () => {
 describe('node service on a host', () => {
   const units = () => readdirSync(path.join(folder, 'units')).sort();
   /** The calls of systemctl that change something. */
-  const calls = () =>
+  const calls = (): string[] =>
     readFileSync(path.join(folder, 'calls'), 'utf8').match(/^(?!show |is-).+/gm) ?? [];
 
   /** Runs the command as on a systemd host without a network. Its systemctl records how it was called. */
@@ -303,7 +304,7 @@ If CIS already publishes pods on this Node, restart CIS once every Node with a p
 `;
       beforeEach(() => void api.store.update(nodeObject(21)));
 
-      it('ends with the command that adds them, also if the units are already installed', async () => {
+      it('ends with the command that adds them if the flannel device is missing', async () => {
         const first = await install('');
         expect(first).toEndWith(0, { stdout: ['Installed and enabled'], stderr: '' });
         expect(first.stdout.slice(-ADVICE.length)).toBe(ADVICE);
@@ -343,6 +344,82 @@ If CIS already publishes pods on this Node, restart CIS once every Node with a p
         );
         expect(code).toBe(1);
         expect(screen).not.toMatch(/systemctl start|trial run/);
+      });
+
+      describe('whose flannel device has the MAC of its lease', () => {
+        const START = `start --job-mode=ignore-dependencies ${ANNOTATE}`;
+        const RESTART_CIS = 'restart CIS once every Node with a published pod is annotated.\n';
+
+        /** The API server is only reachable in the test's network namespace, so `ip` alone runs in the host's. */
+        beforeEach(async () => {
+          const host = await startHost();
+          host.addFlannelInterface('5a:7d:2e:91:00:15', 'flannel.1', '10.1.10.21');
+          host.ip('addr', 'add', '10.1.10.21/24', 'dev', 'eth0');
+          const ip = host.exec('sh', '-c', 'command -v ip').trim();
+          const script = `#!/bin/sh\nexec ${host.commandPrefix.join(' ')} ${ip} "$@"\n`;
+          writeFileSync(path.join(folder, 'ip'), script, { mode: 0o755 });
+        });
+
+        it('starts the annotate unit with --yes, also if the units are unchanged', async () => {
+          const first = await install('');
+          expect(first).toEndWith(0, { stdout: [`Ran ${ANNOTATE}`, RESTART_CIS], stderr: '' });
+          expect(first.stdout).not.toContain('systemctl start');
+          expect(calls()).toEqual(['daemon-reload', `enable ${PIN} ${ANNOTATE}`, START]);
+
+          expect(await install('')).toEndWith(0, { stdout: ['No changes.', RESTART_CIS] });
+          expect(calls()).toEqual([START]);
+        });
+
+        it('only prints the command in a second run without --yes', async () => {
+          await install('');
+          expect(await runOnSystemd('-m', ['install'])).toEndWith(0, { stdout: [ADVICE] });
+          expect(calls()).toEqual([]);
+        });
+
+        it.each([
+          ['y', 0, true],
+          ['n', 1, false],
+        ])('follows the answer %s to the question', async (answer, status, isStarted) => {
+          writeService('flanneld', `--etcd-endpoints=file:${folder}/etcd.json`);
+          const args = ['node', 'service', 'install', '--unit-dir', `${folder}/units`];
+          const { code } = await runCommandWithPrompts(
+            [...buildSystemdCommand('-m'), ...args],
+            folder,
+            [['Install these units?', `${answer}${ENTER}`]],
+            { env: { PATH: `${folder}:${process.env['PATH']}` } },
+          );
+          expect(code).toBe(status);
+          expect(calls().includes(START)).toBe(isStarted);
+        });
+
+        it('warns if the unit fails', async () => {
+          const failure = '[ "$1" != start ] || { echo Job failed >&2; exit 1; }\n';
+          appendFileSync(path.join(folder, 'systemctl'), failure);
+
+          const result = await install('');
+          expect(result).toEndWith(0, {
+            stdout: [RESTART_CIS],
+            stderr: ['warning: ', 'Job failed', `journalctl -b -u ${ANNOTATE}`],
+          });
+          expect(result.stdout).not.toContain('Ran ');
+        });
+
+        it.each([
+          ['with --no-annotate', ['--no-annotate']],
+          ['if the trial fails', ['--prefix', '/elsewhere']],
+          ['if the unit would not find its program', ['--executable', '/missing/flannel-bigip']],
+        ])('starts nothing %s', async (_, args) => {
+          expect(await install('', '', ...args)).toEndWith(0);
+          expect(calls()).not.toContain(START);
+        });
+
+        it('starts nothing if the Node has annotations, even with an old MAC', async () => {
+          const annotations = expectedNodeAnnotations(21, '5a:7d:2e:91:00:99');
+          api.store.update(nodeObject(21, { annotations }));
+
+          expect(await install('')).toEndWith(0, { stderr: '' });
+          expect(calls()).not.toContain(START);
+        });
       });
     });
 

@@ -19,7 +19,7 @@ import { BIGIP_OPTION, type DiagnosisFlags } from './options.ts';
 import { formatPingReport, pingReportToJson } from './output/ping.ts';
 import type { ProbeContext } from './probes/context.ts';
 import { pingDestinations } from './probes/ping.ts';
-import { addManualPing, isFailedPing } from './pure/ping.ts';
+import { addManualPing, hasPingTestFailed } from './pure/ping.ts';
 
 const FORM_WITHOUT_SITE_FILE = advise`To ping a BIG-IP without a site file, pass the self IP of its tunnel:${onOwnLine(citeCommand('doctor ping', 'SELF-IP'))}`;
 
@@ -70,8 +70,7 @@ export const doctorPingCommand = defineCommand({
       writeLine(runtime.stdout, formatPingReport(pinged, checks, style));
     }
 
-    const hasPacketLoss = pinged.some(({ pings }) => pings.some(isFailedPing));
-    return hasPacketLoss ? EXIT.found : EXIT.done;
+    return hasPingTestFailed(pinged, checks) ? EXIT.found : EXIT.done;
   },
 });
 

@@ -50,6 +50,8 @@ interface TrialResult {
   readonly problems: readonly UnitProblem[];
   /** True if the Node lacks the annotations that CIS needs, and the annotate unit would add them. */
   readonly wouldAddAnnotations?: boolean;
+  /** True if a lease has the MAC of this host's VXLAN device. Otherwise, the annotate unit would wait for flanneld. */
+  readonly hasLeasedDevice?: boolean;
 }
 
 /** Finds out what the systemd units of `node service` would do if they ran now. It does not wait for flanneld's VXLAN device. */
@@ -74,6 +76,7 @@ export async function tryUnits(
   };
   const trial = await tryNodeAnnotate(settings, { ...runtime, cwd: '/', env });
   return {
+    ...trial,
     problems: [...problems, ...trial.problems],
     wouldAddAnnotations: trial.wouldAddAnnotations === true && missingFiles.length === 0,
   };
@@ -143,7 +146,11 @@ async function tryAnnotationPlan(observed: ObservedState, { env }: Runtime): Pro
     const host = { ownsNode: true, vtep: reading.vtep, device: null };
     const { changes } = planLocalNodeAnnotations(observed, null, host);
     const isAnnotated = unwrapReadResult(observed.nodes).every(isAnnotatedForCis);
-    return { problems: [], wouldAddAnnotations: !isAnnotated && changes.length > 0 };
+    return {
+      problems: [],
+      wouldAddAnnotations: !isAnnotated && changes.length > 0,
+      hasLeasedDevice: reading.vtep !== null,
+    };
   } catch (error) {
     return { problems: [convertErrorToUnitProblem(error, KEYS_FIX)] };
   }

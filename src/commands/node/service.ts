@@ -4,6 +4,7 @@ import { buildSystemdUnits } from '../../core/plan/host/systemd-units.ts';
 import { defineCommand } from '../../io/command-line/define-command.ts';
 import { defineOutputOption, YES_OPTION } from '../../io/command-line/options.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
+import { reportDeclined } from '../../io/output/terminal/ask.ts';
 import { writeAdvice } from '../../io/output/terminal/write-wrapped.ts';
 import { findMacMismatches } from './jobs/mac-mismatches.ts';
 import {
@@ -11,12 +12,14 @@ import {
   readUnitStatuses,
   reloadSystemd,
   requireSystemd,
+  runAnnotateUnit,
   uninstallUnits,
 } from './jobs/service.ts';
 import { formatMacMismatch } from './output/pin.ts';
 import {
   printUnitFiles,
   suggestAnnotatingNow,
+  suggestRestartingCis,
   writeUnitProblems,
   writeUnitStatuses,
 } from './output/units.ts';
@@ -45,7 +48,7 @@ const printCommand = defineCommand({
 
 const installCommand = defineCommand({
   usage: 'install',
-  describe: 'Install and enable the systemd units, which run at the next boot',
+  describe: 'Install and enable the systemd units, and annotate the Node if needed',
   options: { ...SYSTEMD_UNIT_OPTIONS, ...UNIT_DIR_OPTION, ...YES_OPTION },
   examples: [
     ['flannel-bigip node service install', 'Install the units (run on each node as root)'],
@@ -65,9 +68,15 @@ const installCommand = defineCommand({
     const trial = await tryUnits(settings, runtime);
     writeUnitProblems(trial.problems, runtime);
 
-    const exitCode = await installUnits(units, settings, flags.unitDir, flags.yes, runtime);
-    if (exitCode === EXIT.done && trial.wouldAddAnnotations) suggestAnnotatingNow(runtime);
-    return exitCode;
+    const outcome = await installUnits(units, settings, flags.unitDir, flags.yes, runtime);
+    if (outcome === 'declined') return reportDeclined('installed', runtime);
+    if (!trial.wouldAddAnnotations) return EXIT.done;
+
+    const isConfirmed = flags.yes || outcome === 'installed';
+    if (isConfirmed && trial.hasLeasedDevice) await runAnnotateUnit(runtime);
+    else suggestAnnotatingNow(runtime);
+    suggestRestartingCis(runtime);
+    return EXIT.done;
   },
 });
 

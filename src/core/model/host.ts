@@ -2,6 +2,7 @@
  * The parts of a host's network state that concern flannel. Support bundles store these types unchanged, so they must
  * be plain data and their property names must not change.
  */
+import { parseIpv4 } from '../../util/net/address.ts';
 import type { FlanneldUnit } from '../flannel/flanneld-unit.ts';
 import { CliError } from './errors.ts';
 import type { ForwardingTable } from './iptables.ts';
@@ -215,8 +216,20 @@ export function findLink({ links }: Pick<HostState, 'links'>, name: string): Lin
   return links.find((link) => link.name === name);
 }
 
-export function hasHostAddress({ links }: Pick<HostState, 'links'>, ip: string): boolean {
-  return links.some(({ addresses }) => addresses.some(({ address }) => address === ip));
+export function findLinkWithAddress(
+  { links }: Pick<HostState, 'links'>,
+  ip: string | null | undefined,
+): Link | undefined {
+  return links.find(({ addresses }) => addresses.some(({ address }) => address === ip));
+}
+
+export function hasHostAddress(host: Pick<HostState, 'links'>, ip: string): boolean {
+  return findLinkWithAddress(host, ip) !== undefined;
+}
+
+/** Returns an interface's first IPv4 address. On a host with IPv6, the kernel also gives each interface a link-local address. */
+export function findIpv4Address(link: Link | undefined): LinkAddress | undefined {
+  return link?.addresses.find(({ address }) => parseIpv4(address) !== null);
 }
 
 /** Signals that this host has a flannel device, so it is a node, but its state could not be read. */

@@ -5,12 +5,14 @@
 import { readFile } from 'node:fs/promises';
 import { isAddressInSubnet } from '../../core/model/bigip/addresses.ts';
 import { CliError } from '../../core/model/errors.ts';
-import type {
-  HostState,
-  Link,
-  PacketCounters,
-  PacketTrace,
-  PingResult,
+import {
+  findIpv4Address,
+  type HostState,
+  hasHostAddress,
+  type Link,
+  type PacketCounters,
+  type PacketTrace,
+  type PingResult,
 } from '../../core/model/host.ts';
 import type { Clock } from '../../util/clock.ts';
 import {
@@ -109,7 +111,7 @@ export async function traceTargets(
 ): Promise<Pick<HostState, 'pod' | 'podSearchFailedIn' | 'traces'>> {
   const { links } = kernel;
   const flannelDevice = links.find(({ name }) => name === `flannel.${vni}`);
-  const nodeAddress = parseAddress(flannelDevice?.addresses[0]?.address ?? '');
+  const nodeAddress = parseAddress(findIpv4Address(flannelDevice)?.address ?? '');
   if (flannelDevice === undefined || nodeAddress === null) return { pod: null, traces: null };
 
   const subnet = clearHostBits({
@@ -132,6 +134,8 @@ export async function traceTargets(
   const context = { gatewayAddress, flannelDevice, kernel, port, count, clock };
   const traces: PacketTrace[] = [];
   for (const target of remoteTargets) {
+    // If this host has a BIG-IP's self IP, the host itself would reply.
+    if (target.publicIP !== null && hasHostAddress(kernel, target.selfIP)) continue;
     const pod = await choosePod(pods, target);
     traces.push(await traceTarget(target, { ...context, senders: pod ? [pod, node] : [node] }));
   }

@@ -26,6 +26,17 @@ describeBoots('the order of the units', () => {
     },
   );
 
+  it("annotates a new node if flanneld's unit runs the installation", async ({ site }) => {
+    const node = await site.createGuest(151);
+    await enableDocker(node);
+    const install = 'ExecStartPost=/usr/bin/flannel-bigip node service install --yes';
+    await node.overrideUnit('flanneld.service', `[Service]\n${install}`);
+    await node.boot();
+    await site.publishPodAsAtStart(node);
+
+    await waitFor('the BIG-IP to reach the node', () => site.canBigipReach(node));
+  });
+
   it('annotates before the kubelet if nothing orders the kubelet and flanneld', async ({
     site,
   }) => {

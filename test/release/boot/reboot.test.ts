@@ -27,6 +27,16 @@ describeBoots('a reboot', () => {
     expect(await node.sh('flannel-bigip node service status')).not.toContain('journalctl');
   });
 
+  it('keeps a new node reachable, which the installation has annotated', async ({ site }) => {
+    const node = await site.createGuest(151);
+    await node.boot();
+    expect(await node.installUnits()).toEndWith(0, { stdout: ['restart CIS'], stderr: '' });
+    await site.restartCis(node);
+    await waitFor('the BIG-IP to reach the node', () => site.canBigipReach(node));
+
+    expect(await site.survivesReboot(node)).toBe(true);
+  });
+
   it("keeps the MAC if the program is in a user's private home folder", async ({ site }) => {
     const node = await site.addNode(151, installAsNpmLink);
     const mac = await node.readMac();

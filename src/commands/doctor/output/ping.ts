@@ -1,7 +1,7 @@
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { wrapLine } from '../../../io/output/terminal/width.ts';
 import { type Check, hasNoPacketLoss } from '../pure/check.ts';
-import { isFailedPing, type SentPing } from '../pure/ping.ts';
+import { hasPingTestFailed, type SentPing } from '../pure/ping.ts';
 import { checkToJson } from './json.ts';
 import { formatChecks } from './text-full.ts';
 
@@ -65,7 +65,7 @@ export function pingReportToJson(
     })),
   }));
   return {
-    ok: destinations.every(({ pings }) => !pings.some(isFailedPing)),
+    ok: !hasPingTestFailed(destinations, checks),
     bigips,
     checks: checks.map(checkToJson),
   };

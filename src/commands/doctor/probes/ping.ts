@@ -1,9 +1,10 @@
 import type { PacketTrace } from '../../../core/model/host.ts';
 import { unwrapReadResult } from '../../../core/model/state.ts';
-import { hasPodRoutes } from '../../../core/site/site.ts';
+import { hasPodRoutes, vxlanBigips } from '../../../core/site/site.ts';
 import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress } from '../output/ping.ts';
+import { explainLocalSelfIp } from '../pure/causes/local-self-ip.ts';
 import { findCausesOfLoss, listDockerObstacles } from '../pure/causes/ping-causes.ts';
 import { describeTunnelBypass } from '../pure/causes/tunnel-bypass.ts';
 import type { Check } from '../pure/check.ts';
@@ -55,7 +56,8 @@ export async function pingDestinations(
   const diagnosis = mapDiagnosisAdvice(results, context.runtime.formatAdvice);
   const pinged = targets.map((target) => collectPingResults(target, diagnosis));
   const selfIPs = targets.filter(({ publicIP }) => publicIP !== null).map(({ selfIP }) => selfIP);
-  if (pinged.every(({ pings }) => pings.length === 0)) {
+  const localSelfIps = reportLocalSelfIps(targets, diagnosis);
+  if (localSelfIps.length === 0 && pinged.every(({ pings }) => pings.length === 0)) {
     throw addManualPing(createNoPingSentError(diagnosis, targets), selfIPs);
   }
   const lossyDestinations = pinged.filter(({ pings }) => pings.some(isFailedPing));
@@ -67,13 +69,16 @@ export async function pingDestinations(
     const isBigip = diagnosis.site.bigips.some((bigip) => bigip.name === name);
     return trace && isBigip ? interpretBigipReplies(name, pings, trace, diagnosis) : [];
   });
-  const causes = findCausesOfLoss(targets, endpoints, diagnosis);
+  const causes = findCausesOfLoss(targets, endpoints, diagnosis).filter(
+    (cause) => !localSelfIps.some(({ message }) => message === cause.message),
+  );
   const unsent = pinged
-    .filter(({ address }) => selfIPs.includes(address))
+    .filter(({ address }) => selfIPs.includes(address) && findTrace(address, diagnosis))
     .flatMap(reportUnsentPings);
   return {
     pinged,
     checks: [
+      ...localSelfIps,
       ...causes,
       ...listDockerObstacles(diagnosis),
       ...replyResults,
@@ -81,6 +86,18 @@ export async function pingDestinations(
       ...(includesPod ? reportBigipsWithoutPings(diagnosis) : []),
     ],
   };
+}
+
+/** Fails each BIG-IP whose self IP is on this host. On a host that is not a node, only the destinations matter. */
+function reportLocalSelfIps(
+  targets: readonly PingDestination[],
+  { site, localNode, observed: { host } }: Diagnosis,
+): Check[] {
+  if (host.state !== 'read') return [];
+  return vxlanBigips(site)
+    .filter((bigip) => localNode || targets.some(({ name }) => name === bigip.name))
+    .flatMap((bigip) => explainLocalSelfIp(bigip, host.value) ?? [])
+    .map((details) => ({ id: 'packets', status: 'fail', ...details }));
 }
 
 /** Offers the manual test if the `ping` program could not run. */

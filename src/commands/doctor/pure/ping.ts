@@ -1,14 +1,20 @@
 import { advise, citeCommand, ifSiteFile, joinAdvice } from '../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../core/model/bigip/addresses.ts';
 import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
-import type { PacketCounters, PingResult } from '../../../core/model/host.ts';
+import {
+  findIpv4Address,
+  findLink,
+  type PacketCounters,
+  type PingResult,
+} from '../../../core/model/host.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
+import { formatFlannelDeviceName } from '../../../core/plan/host/pinned-device.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { TMSH_PING_COMMAND } from '../../../core/traffic/tunnel-test.ts';
 import { addressToString, formatSubnet, parseAddress } from '../../../util/net/address.ts';
 import { didYouMean } from '../../../util/suggest.ts';
 import { withFullStop } from '../../../util/wording.ts';
-import { hasNoPacketLoss, type Observations } from './check.ts';
+import { type Check, hasNoPacketLoss, type Observations } from './check.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from './fixes/flanneld-unit.ts';
 
 // A node has the device of an earlier VNI until its flanneld restarts. Only the host checks report that.
@@ -37,6 +43,15 @@ export interface SentPing extends PingResult {
 
 export function isFailedPing(ping: SentPing): boolean {
   return !ping.isOptional && !hasNoPacketLoss(ping);
+}
+
+/** Returns whether `doctor ping` exits with status 2. */
+export function hasPingTestFailed(
+  destinations: readonly { readonly pings: readonly SentPing[] }[],
+  checks: readonly Check[],
+): boolean {
+  const hasPacketLoss = destinations.some(({ pings }) => pings.some(isFailedPing));
+  return hasPacketLoss || checks.some(({ id, status }) => id === 'packets' && status === 'fail');
 }
 
 /** Returns whether this host or a BIG-IP has lost a ping to an address that `doctor ping` was asked to test. */
@@ -134,9 +149,10 @@ export function addManualPing(error: unknown, selfIPs: readonly string[]): unkno
 
 /** Creates the error that explains why `doctor ping` could send no packet from this host or from a BIG-IP. */
 export function createNoPingSentError(
-  { site, observed: { host, bigips }, pings }: Observations,
+  { site, observed, pings }: Observations,
   destinations: readonly PingDestination[],
 ): CliError {
+  const { host, bigips } = observed;
   if (host.state === 'failed') return host.why;
 
   const isIpv6Only = destinations.every(({ selfIP }) => parseAddress(selfIP)?.family === 6);
@@ -177,6 +193,22 @@ export function createNoPingSentError(
     });
   }
 
+  return createUnusableDeviceError(observed, site, includesPod);
+}
+
+function createUnusableDeviceError(
+  { host, bigips }: ObservedState,
+  site: Site,
+  includesPod: boolean,
+): CliError {
+  const deviceName = formatFlannelDeviceName('ipv4', site.network.config.vxlan.vni);
+  const device = host.state === 'read' ? findLink(host.value, deviceName) : undefined;
+  if (device && !findIpv4Address(device)) {
+    return new CliError(`Cannot send pings, because ${deviceName} has no IPv4 address.`, {
+      fix: advise`Run ${citeCommand('doctor', '--only', 'host')} to see how to restore the address.`,
+    });
+  }
+
   const skippedBigip = site.bigips
     .filter(({ management }) => management !== null)
     .map(({ name }) => bigips.get(name))
@@ -187,14 +219,6 @@ export function createNoPingSentError(
     });
   }
 
-  return createNoDeviceError(host, site, includesPod);
-}
-
-function createNoDeviceError(
-  host: ObservedState['host'],
-  site: Site,
-  includesPod: boolean,
-): CliError {
   const credentialsHint = includesPod
     ? ', or set BIGIP_USERNAME and BIGIP_PASSWORD to ping from a BIG-IP'
     : '';

@@ -12,6 +12,7 @@ import {
 import type { Site } from '../../../core/site/site.ts';
 import { suggestSiteEdit } from '../../../core/site/snippets.ts';
 import { ownValue } from '../../../util/json-object.ts';
+import { parseIpv4 } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { Report } from './findings.ts';
 import { breaksPathsTo } from './findings.ts';
@@ -21,7 +22,15 @@ import { assessImpactOnNodes, hasHealthyPodMember, type SiteTraffic } from './si
 export const INTERFACE_CHANGE_WARNING =
   'The node may then get a new subnet and MAC. With a new subnet, its pods must be recreated.';
 
-export const WRONG_INTERFACE_ADVICE = `If flanneld uses the wrong interface, start it with --iface set to the interface that has the Node's IP instead. ${INTERFACE_CHANGE_WARNING}`;
+export function suggestUsingNodeIp(node: KubeNode | undefined): string {
+  return `If flanneld uses the wrong address, start it with ${describeIfaceFlag(node)} instead. ${INTERFACE_CHANGE_WARNING}`;
+}
+
+/** Given an interface's name, flanneld takes its first address, which may be a virtual IP. */
+function describeIfaceFlag(node: KubeNode | undefined): string {
+  const ip = node?.internalIPs.find((address) => parseIpv4(address) !== null);
+  return `--iface set to the Node's IP${ip ? ` (${ip} on ${node?.name})` : ''}`;
+}
 
 /** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
 export interface UnmatchedNodes {
@@ -128,8 +137,8 @@ export function reportAddressMismatch(
     ? `${truncatedList(names)} share a single flannel lease, because they all use the IP ${addresses[0]}. Each flanneld keeps overwriting that lease.`
     : `No flannel lease matches the Node IP of ${truncatedList(names)}. The leases without a Node have these IPs: ${truncatedList(addresses)}.`;
   const advice = isLeaseShared
-    ? "Start flanneld with --iface set to the interface that has the Node's IP. On Vagrant, the first interface has the same IP on every machine."
-    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.\n${WRONG_INTERFACE_ADVICE}`;
+    ? `Start each flanneld with ${describeIfaceFlag(nodesWithoutLease[0])}. On Vagrant, the first interface has the same IP on every machine.`
+    : advise`${suggestSiteEdit(guessNodeAddresses(nodesWithoutLease, addresses), 'kubernetes.nodes')} Verify the addresses with \`ip addr\` on each node.\n${suggestUsingNodeIp(nodesWithoutLease[0])}`;
   const details = { rule: 'node-without-lease', message, subjects: names, advice } as const;
   if (needsAnnotations || isLeaseShared) {
     const leaseNames = leasesInOtherNetwork.map(({ name }) => name);

@@ -1,6 +1,7 @@
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import {
+  ANNOTATE_UNIT,
   BOOT_UNIT_NAMES,
   SYSTEMD_UNIT_NAMES,
   type SystemdUnit,
@@ -25,7 +26,7 @@ import {
   removeUnitFile,
   writeUnitFile,
 } from '../files/unit-files.ts';
-import { type UnitStatus, writeUnitSummary } from '../output/units.ts';
+import { type UnitStatus, writeUnitProblems, writeUnitSummary } from '../output/units.ts';
 
 /** Writes and enables the given systemd units, and removes any other flannel-bigip units. */
 export async function installUnits(
@@ -34,7 +35,7 @@ export async function installUnits(
   folder: string,
   yes: boolean | undefined,
   runtime: Runtime,
-): Promise<ExitCode> {
+): Promise<'installed' | 'unchanged' | 'declined'> {
   const names = units.map(({ name }) => name);
   const changedUnits = units.filter(({ name, text }) => readUnitFile(folder, name) !== text);
   const obsoleteNames = listInstalledUnits(folder).filter((name) => !names.includes(name));
@@ -45,7 +46,7 @@ export async function installUnits(
       runtime.stdout,
       `No changes. These systemd units are already installed: ${names.join(', ')}.`,
     );
-    return EXIT.done;
+    return 'unchanged';
   }
 
   if (changedUnits.length > 0) writeUnitSummary(changedUnits, settings, folder, runtime);
@@ -55,7 +56,7 @@ export async function installUnits(
     ...(obsoleteNames.length > 0 ? [`Remove ${obsoleteNames.join(', ')}?`] : []),
   ].join(' ');
   if (!yes && !(await askConfirmation(runtime, question, 'Pass --yes to confirm.'))) {
-    return reportDeclined('installed', runtime);
+    return 'declined';
   }
 
   if (obsoleteNames.length > 0) {
@@ -81,7 +82,21 @@ export async function installUnits(
       ),
     );
   }
-  return EXIT.done;
+  return 'installed';
+}
+
+/** Runs the annotate unit and waits for its end. A failure is only a warning, because the units are installed. */
+export async function runAnnotateUnit(runtime: Runtime): Promise<void> {
+  try {
+    // The unit may be ordered after flanneld's unit, which waits for this command if its `ExecStartPost` runs it.
+    await runSystemctl(['start', '--job-mode=ignore-dependencies', ANNOTATE_UNIT]);
+    writeLine(runtime.stdout, `Ran ${ANNOTATE_UNIT} to annotate this Node.`);
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const message = `This Node may still lack its annotations. ${error.message}`;
+    const fix = `To see the cause, run \`journalctl -b -u ${ANNOTATE_UNIT}\`.`;
+    writeUnitProblems([{ message, fix }], runtime);
+  }
 }
 
 /** Makes systemd load the unit files that the next boot will use. That starts and stops nothing. */

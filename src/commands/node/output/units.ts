@@ -88,7 +88,13 @@ export function suggestAnnotatingNow(runtime: Runtime): void {
   const lines = [
     'This Node lacks the annotations that Container Ingress Services (CIS) needs. To add them now, run:',
     '  systemctl start flannel-bigip-annotate',
-    'If CIS already publishes pods on this Node, restart CIS once every Node with a published pod is annotated.',
   ];
   writeAdvice(runtime.stdout, lines.join('\n'), runtime);
+}
+
+/** CIS does not notice that a Node has got annotations. */
+export function suggestRestartingCis(runtime: Runtime): void {
+  const advice =
+    'If CIS already publishes pods on this Node, restart CIS once every Node with a published pod is annotated.';
+  writeAdvice(runtime.stdout, advice, runtime);
 }

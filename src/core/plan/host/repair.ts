@@ -9,7 +9,12 @@ import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
-import { describeUnreadTable, type FdbEntry, type HostState } from '../../model/host.ts';
+import {
+  describeUnreadTable,
+  type FdbEntry,
+  findIpv4Address,
+  type HostState,
+} from '../../model/host.ts';
 import type { BigIp } from '../../site/site.ts';
 import {
   buildFdbRemovalCommand,
@@ -121,10 +126,10 @@ export function describeRepairInSync(host: HostState, { config, leases }: Decode
     : "This host's routes, ARP entries and FDB entries match the leases.";
 }
 
-/** Gives a flannel device without an address the first address of the node's subnet, as flanneld does. */
+/** Gives a flannel device without an IPv4 address the first one of the node's subnet. With two, flanneld v0.12 does not start. */
 function planDeviceAddress({ lease, device, deviceName }: HostNode): HostChange[] {
   const subnet = ipv4Subnet(lease);
-  if (!subnet || device?.addresses.length !== 0) return [];
+  if (!subnet || findIpv4Address(device)) return [];
   const address = `${formatAddress(4, subnet.base)}/32`;
   return planCommandUnlessCorrect(
     { is: 'missing' },

@@ -50,7 +50,7 @@ export function isGeneratedSystemdUnit(text: string): boolean {
 export const DEFAULT_STATE_FOLDER = '/var/lib/flannel-bigip';
 
 export const PIN_UNIT = 'flannel-bigip-pin-mac.service';
-const ANNOTATE_UNIT = 'flannel-bigip-annotate.service';
+export const ANNOTATE_UNIT = 'flannel-bigip-annotate.service';
 const RETRY_UNIT = 'flannel-bigip-annotate-again.service';
 
 export const SYSTEMD_UNIT_NAMES = [PIN_UNIT, ANNOTATE_UNIT, RETRY_UNIT] as const;

@@ -274,8 +274,7 @@ function checkDuplicateVteps(leases: readonly Lease[], { network }: Site): Findi
     leasePublicIPs(lease)
       .map(({ value }) => value)
       .join(' ');
-  const buildPublicIpFix = () =>
-    "Start flanneld with --iface set to the interface that has the node's IP.";
+  const buildPublicIpFix = () => "Start flanneld with --iface set to the Node's IP.";
 
   const getMac = (lease: Lease) => getLeaseVtepMac(lease) ?? '';
   // The annotation must be removed too, because flanneld reuses the MAC in it since v0.24.1.

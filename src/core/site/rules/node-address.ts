@@ -22,7 +22,7 @@ export function checkNodeAddresses(leases: readonly Lease[], config: NetworkConf
       ({ lease, address }) => `${lease.name} (${addressToString(address)})`,
     );
     const message = `${key} ${formatSubnet(range.network)} contains the node IP of ${truncatedList(names)}. A pod subnet that includes a node's IP makes that node unreachable.`;
-    const fix = `Use a pod network that does not overlap the nodes' network. If flanneld chose the wrong interface, start it with --iface. If a node's subnet changes, its pods are cut off until you recreate them.`;
+    const fix = `Use a pod network that does not overlap the nodes' network. If flanneld chose the wrong interface, start it with --iface set to the Node's IP. If a node's subnet changes, its pods are cut off until you recreate them.`;
     // flannel's routes and NAT rules treat every address in `Network` as a pod address.
     return [liveWarning('node-address-in-network', firstNode.lease.object, message, fix)];
   });

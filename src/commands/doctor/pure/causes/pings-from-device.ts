@@ -4,7 +4,11 @@
 
 import { type Advice, advise } from '../../../../core/model/advice.ts';
 import { hasArpEntry } from '../../../../core/model/bigip/device-state.ts';
-import { describeUnreadOutput, type PacketTrace } from '../../../../core/model/host.ts';
+import {
+  describeUnreadOutput,
+  findIpv4Address,
+  type PacketTrace,
+} from '../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../core/model/state.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
 import { hasPodRoutes, type TunnelBigIp } from '../../../../core/site/site.ts';
@@ -27,7 +31,7 @@ export function explainPingsFromDevice(
   { observed, pings }: CheckContext,
 ): Advice | null {
   const { name } = bigip;
-  const address = node.device?.addresses[0]?.address;
+  const address = findIpv4Address(node.device)?.address;
   const device = getObservedDevice(observed, name);
   const isAddressKnown = device !== null && hasArpEntry(device, address);
   const reason = explainSourceAddress(trace, node);

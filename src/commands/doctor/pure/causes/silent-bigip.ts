@@ -51,7 +51,7 @@ function describeWrongInterface({ lease }: HostNode): string[] {
   const publicIP = lease && formatLeasePublicIP(lease);
   if (!publicIP) return [];
   return [
-    `flanneld uses the wrong interface. This node's lease has the public IP ${publicIP}, which the BIG-IP must reach. If it cannot, start flanneld with --iface set to an interface that the BIG-IP and the other nodes reach. ${INTERFACE_CHANGE_WARNING}`,
+    `flanneld uses the wrong interface. This node's lease has the public IP ${publicIP}, which the BIG-IP must reach. If it cannot, start flanneld with --iface set to an IP of this node that the BIG-IP and the other nodes reach. ${INTERFACE_CHANGE_WARNING}`,
   ];
 }
 

@@ -22,7 +22,7 @@ export function listDistantEndpoints({ addressPaths, paths }: Traffic): string[]
 export function describeDistantEndpoints(traffic: Traffic): string | null {
   const endpoints = listDistantEndpoints(traffic);
   if (endpoints.length === 0) return null;
-  return `Only the default route of ${traffic.bigip.name} leads to the addresses on which flannel receives VXLAN packets: ${truncatedList(endpoints)}. If the nodes have an interface in one of the BIG-IP's networks, start flanneld with --iface set to it.`;
+  return `Only the default route of ${traffic.bigip.name} leads to the addresses on which flannel receives VXLAN packets: ${truncatedList(endpoints)}. If the nodes have an IP in one of the BIG-IP's networks, start flanneld on each node with --iface set to that IP.`;
 }
 
 /** If the nodes have the wrong MAC for the tunnel, no pod can reply. */

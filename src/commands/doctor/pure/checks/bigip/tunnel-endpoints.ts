@@ -36,8 +36,8 @@ export function checkTunnelEndpoints(traffic: Traffic, report: Report): void {
   const connectedAddress = nodePaths && findConnectedAddress(nodePaths, traffic);
   const route = example.egress === null ? 'no route' : 'only its default route';
   const interfaceAdvice = connectedAddress
-    ? `flannel probably uses the wrong interface. Start flanneld with --iface set to the interface that has ${connectedAddress} on ${example.node}, and likewise on the other nodes.`
-    : 'If flannel uses the wrong interface, start flanneld with --iface set to one that the BIG-IP reaches.';
+    ? `flannel probably uses the wrong interface. Start flanneld with --iface set to each Node's IP, such as ${connectedAddress} on ${example.node}.`
+    : 'If flannel uses the wrong interface, start flanneld with --iface set to an IP of the node that the BIG-IP reaches.';
   report.problem('bigip-tunnel', {
     message: `${name} has ${route} to the addresses on which flannel receives VXLAN packets: ${truncatedList(endpoints.map(({ address, node }) => `${address} (${node})`))}.`,
     subjects: [name],

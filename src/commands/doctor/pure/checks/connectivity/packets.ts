@@ -6,6 +6,7 @@ import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assume
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
+import { explainLocalSelfIp } from '../../causes/local-self-ip.ts';
 import {
   describeLocalLoss,
   haveLeftHost,
@@ -87,7 +88,10 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
     const observedTrace = host.traces?.find(
       ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
     );
-    if (observedTrace !== undefined) {
+    const localSelfIp = explainLocalSelfIp(bigip, host);
+    if (localSelfIp !== null) {
+      report.problem('packets', { ...localSelfIp, impact: MAY_BREAK_LOCAL_NODE });
+    } else if (observedTrace !== undefined) {
       const monitorsLocalPods =
         trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
       const trace = locateForwardingLoss(observedTrace, node, monitorsLocalPods);
@@ -107,16 +111,8 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
         lossCause: selectPingLossCause(name, [], context),
       };
       reportPingResult(trace, destination, node, report);
-    } else if (ipv4.selfIP === null) {
-      const message = advise`Cannot ping ${name}, because ${ifSiteFile('the site file sets no selfIP for it', 'its tunnel has no self IP')}`;
-      report.skip(PING_CHECK_IDS, { message, subjects: [name] });
     } else {
-      const cause = failureOf(['linux-device']);
-      report.skip(PING_CHECK_IDS, {
-        message: 'Cannot send packets through the flannel device',
-        subjects: [name],
-        causedBy: [cause],
-      });
+      skipUnpingedBigip(bigip, report);
     }
   }
   checkPodPings(node, bigips, context);
@@ -126,6 +122,20 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
+}
+
+function skipUnpingedBigip({ name, ipv4 }: TunnelBigIp, report: Report): void {
+  if (ipv4.selfIP === null) {
+    const message = advise`Cannot ping ${name}, because ${ifSiteFile('the site file sets no selfIP for it', 'its tunnel has no self IP')}`;
+    report.skip(PING_CHECK_IDS, { message, subjects: [name] });
+  } else {
+    const cause = failureOf(['linux-device']);
+    report.skip(PING_CHECK_IDS, {
+      message: 'Cannot send packets through the flannel device',
+      subjects: [name],
+      causedBy: [cause],
+    });
+  }
 }
 
 /** Evaluates the pings from the local node to pods, which only `doctor ping` sends. */

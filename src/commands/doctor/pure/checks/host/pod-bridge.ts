@@ -1,13 +1,13 @@
 import { ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
-import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
-import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import {
-  formatAddress,
-  formatSubnet,
-  parseIpv4,
-  type Subnet,
-} from '../../../../../util/net/address.ts';
+  findIpv4Address,
+  findLink,
+  type HostState,
+  type Link,
+} from '../../../../../core/model/host.ts';
+import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { formatAddress, formatSubnet, type Subnet } from '../../../../../util/net/address.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
 import { createNonDisruptiveFix, LIVE_RESTORE_ADVICE } from '../../fixes/remediation.ts';
@@ -112,9 +112,7 @@ function explainMissingBridge(host: HostState, subnet: Subnet): string {
 
 /** Returns the IPv4 address of Docker's bridge with its prefix length, or null if there is none. */
 function findDockerAddress(host: HostState): string | null {
-  const ipv4 = findLink(host, DOCKER_BRIDGE)?.addresses.find(
-    ({ address }) => parseIpv4(address) !== null,
-  );
+  const ipv4 = findIpv4Address(findLink(host, DOCKER_BRIDGE));
   return ipv4 ? `${ipv4.address}/${ipv4.length}` : null;
 }
 

@@ -5,7 +5,13 @@ import {
 } from '../../../../../core/flannel/flannel-release.ts';
 import { getLeaseVtepMac, ipv4Subnet } from '../../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../../core/model/advice.ts';
-import { findLink, type HostState, type Link } from '../../../../../core/model/host.ts';
+import {
+  findIpv4Address,
+  findLink,
+  findLinkWithAddress,
+  type HostState,
+  type Link,
+} from '../../../../../core/model/host.ts';
 import {
   type HostNode,
   listHostUnderlayAddresses,
@@ -92,7 +98,7 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
       expected: leaseMac,
       found: device.mac,
       remediation: createFlanneldStartupFix(setMacCommand, REPAIR_COMMAND),
-      advice: `Do not run these commands if another node also has the address ${node.publicIP}, as on Vagrant. The lease then has that node's MAC. Instead, start flanneld on each node with --iface set to an interface whose address is unique.`,
+      advice: `Do not run these commands if another node also has the address ${node.publicIP}, as on Vagrant. The lease then has that node's MAC. Instead, start flanneld on each node with --iface set to an IP that only that node has.`,
     });
   } else if (!isUp) {
     const message = `${name} is down, so the kernel has removed its routes.`;
@@ -102,8 +108,8 @@ export function findVxlanDeviceProblems(node: HostNode): CheckDetails[] {
       'down',
       createFlanneldStartupFix(`ip link set dev ${name} up`, REPAIR_COMMAND),
     );
-  } else if (device.addresses.length === 0 && subnet) {
-    const message = `${name} has no IP address. The kernel removes a device's routes when its last address is deleted.`;
+  } else if (!findIpv4Address(device) && subnet) {
+    const message = `${name} has no IPv4 address. The kernel removes a device's routes when its last IPv4 address is deleted.`;
     fail(message, formatAddress(4, subnet.base), 'none', suggestRestoringAddress(node));
   }
 
@@ -147,9 +153,7 @@ function suggestRecreatingDevice(node: HostNode): Remediation {
   const { host, deviceName: name, device, lease, config, publicIP } = node;
   const leaseMac = lease ? getLeaseVtepMac(lease) : null;
   const localIP = device && usesHostAddress(host, device) ? device.vxlan?.local : publicIP;
-  const underlay = host.links.find(({ addresses }) =>
-    addresses.some(({ address }) => address === localIP),
-  );
+  const underlay = findLinkWithAddress(host, localIP);
 
   const commands: string[] = [];
   if (device !== undefined) commands.push(`ip link del ${name}`);

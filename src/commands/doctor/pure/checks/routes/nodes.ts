@@ -36,8 +36,8 @@ import { assessImpactOnNodes } from '../../site-traffic.ts';
 import {
   reportAddressMismatch,
   reportChangedNodeAddresses,
+  suggestUsingNodeIp,
   type UnmatchedNodes,
-  WRONG_INTERFACE_ADVICE,
 } from '../../unmatched-nodes.ts';
 
 /** Checks that each Kubernetes Node has a lease in etcd. If CIS manages a tunnel, it also checks the Node data that CIS reads. */
@@ -181,9 +181,10 @@ function reportNodeFinding(
     (isLeaseMissing || rule === 'lease-without-node') &&
     nodesWithoutLease.length > 0 &&
     orphanedLeases.length > 0;
+  const node = nodesWithoutLease.find(({ name }) => name === nodeName) ?? nodesWithoutLease[0];
   const usualAdvice = fix.advice ?? finding.fix ?? '';
   const advice = mayUseWrongInterface
-    ? advise`${usualAdvice}\n${WRONG_INTERFACE_ADVICE}`
+    ? advise`${usualAdvice}\n${suggestUsingNodeIp(node)}`
     : usualAdvice;
   const details = { subjects: [nodeName], impact, causedBy, ...fix, advice };
   report.planFinding('nodes-lease', finding, details);

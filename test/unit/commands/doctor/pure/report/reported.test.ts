@@ -59,7 +59,8 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
     );
 
     expect(offers).not.toEqual([]);
-    for (const { advice } of offers) expect(advice).toContain('--iface');
+    for (const { advice } of offers)
+      expect(advice).toMatch(/--iface set to the Node's IP \(10\.1\.10\.(\d+) on node-\1\)/);
   });
 
   it.each([
@@ -114,7 +115,7 @@ describe("nodes whose flanneld uses a different interface than the Node's IP", (
     expect(failure?.message).toMatch(
       /^node-11, node-12, node-13 share a single flannel lease, .* IP 10.0.2.15/,
     );
-    expect(failure?.advice).toContain('--iface');
+    expect(failure?.advice).toContain("--iface set to the Node's IP (10.1.10.11 on node-11)");
   });
 });
 
