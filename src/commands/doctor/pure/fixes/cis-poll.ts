@@ -12,7 +12,6 @@ import {
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../core/model/advice.ts';
 import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
-import { getKnownNodes } from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import type { Member } from '../../../../core/traffic/pools/pools.ts';
@@ -52,7 +51,9 @@ export function suggestWaitingForPoll(
 
 /** CIS may hang, and `doctor` cannot always wait to find that out, for example with a support bundle. */
 function adviseRestartAfterWait(traffic: Traffic, context: CheckContext): string {
-  const instruction = `If the record is then still missing, restart ${nameCisToRestart(traffic)}`;
+  const areNodesRead = context.observed.nodes.state === 'read';
+  const condition = areNodesRead ? '' : " although the Node's flannel annotations are correct";
+  const instruction = `If the record is then still missing${condition}, restart ${nameCisToRestart(traffic)}`;
   const partition = findContestedPartitionOnSite(context);
   const obstacle =
     partition === null
@@ -75,7 +76,7 @@ export function mayNextPollWriteRecords(
 ): boolean {
   const { waitedMs = 0 } = context;
   if (waitedMs >= POLL_INTERVAL_MS || traffic.device.fdb.length === 0) return false;
-  return mayCisPoll(traffic, context) && areAnnotationsRight(lostPaths, traffic);
+  return mayCisPoll(traffic, context) && mayAnnotationsBeRight(lostPaths, traffic);
 }
 
 /**
@@ -121,9 +122,11 @@ function mayCisPoll(traffic: Traffic, context: CheckContext): boolean {
 }
 
 /** CIS derives a Node's FDB record from the MAC and the IP in its annotations. */
-function areAnnotationsRight(paths: readonly SubnetPath[], { cluster }: Traffic): boolean {
+function mayAnnotationsBeRight(paths: readonly SubnetPath[], { cluster }: Traffic): boolean {
+  if (cluster.state.nodes.state !== 'read') return true;
+
   const annotatedRecords = new Set(
-    getKnownNodes(cluster.state.nodes).map(({ annotations }) => {
+    cluster.state.nodes.value.map(({ annotations }) => {
       const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '');
       return `${mac?.toLowerCase()} ${annotations[PUBLIC_IP]}`;
     }),

@@ -136,6 +136,30 @@ describe('a missing FDB record of an annotated Node', () => {
   });
 });
 
+describe('a missing FDB record if the Nodes were not read, as with --only bigip', () => {
+  const site = buildSite({ kubernetes: { kubeconfig: '/etc/kubeconfig' } });
+  const serviceSlices = { state: 'not-requested' } as const;
+  const parts: Parts = { site, nodes: NOT_READ, cisDeployments: [], serviceSlices };
+
+  it('is waited for', () => {
+    expect(findResult(WITHOUT_RECORD, parts)).toMatchObject({
+      status: 'fail',
+      remediation: { commands: [WAIT], interrupts: 'nothing' },
+      advice: expect.stringMatching(/^If .* still missing although .* annotations are correct/),
+    });
+  });
+
+  const arp = device().arp.map((entry) => ({ ...entry, macAddress: macOf(99) }));
+  it.each<[string, Partial<DeviceState>, Parts]>([
+    ['the ARP entry of a member has an old MAC', { arp }, {}],
+    ['it is still missing after 30 seconds', {}, { waitedMs: 30_000 }],
+  ])('gets the restart if %s', (_, state, otherParts) => {
+    const result = findResult({ ...WITHOUT_RECORD, ...state }, { ...parts, ...otherParts });
+    expect(result?.advice).toContain('Restart CIS.');
+    expect(result?.remediation).toBeUndefined();
+  });
+});
+
 describe('a missing FDB record beside an ARP entry with the old MAC', () => {
   const staleEntry = {
     path: `/Common/k8s-${POD}`,
