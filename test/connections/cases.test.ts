@@ -1,4 +1,7 @@
 import { TUNED_CLI_COMMAND } from '../support/cli/process.ts';
 import { defineConnectionTests } from '../support/connections/cases/connection-tests.ts';
+import { defineDoctorTests } from '../support/connections/cases/doctor-tests.ts';
 
-defineConnectionTests({ command: TUNED_CLI_COMMAND, isExecutable: false });
+const form = { command: TUNED_CLI_COMMAND, isExecutable: false };
+defineConnectionTests(form);
+defineDoctorTests(form);

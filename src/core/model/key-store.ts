@@ -28,6 +28,12 @@ export type KeyWriteResult =
       readonly hasSetTtl?: true;
     };
 
+/** The error of an etcd member that was passed over because of a TLS fault. The message names the member and the cause. */
+export interface TlsFault {
+  readonly message: string;
+  readonly fix?: string | undefined;
+}
+
 /**
  * A store of flannel's keys: etcd v2, etcd v3 or a file.
  *
@@ -87,6 +93,8 @@ export interface KeyStore {
    * @throws StoreError
    */
   removeFolders?(): Promise<void>;
+  /** Lists the TLS faults of the etcd members that were tried, and have not responded since. */
+  listTlsFaults?(): readonly TlsFault[];
   /** Returns whether the server of a v2 store reports etcd 2, which has no v3 store. Never throws. */
   isEtcd2?(): Promise<boolean>;
   /**

@@ -16,6 +16,7 @@ import type { CisDeployment } from './cis.ts';
 import type { CliError } from './errors.ts';
 import type { Finding } from './finding.ts';
 import type { HostState, PacketDrops } from './host.ts';
+import type { TlsFault } from './key-store.ts';
 import type { KubeNode } from './kube-node.ts';
 import type { ExternalGateways, IngressPolicies, Pod, ServiceSlice } from './pod.ts';
 import { type MissingReading, NOT_REQUESTED, type Reading } from './reading.ts';
@@ -210,6 +211,7 @@ export interface ObservedEtcd {
   readonly enclosingPrefix?: string | undefined;
   /** The prefix of another flannel network whose flanneld watches the selected prefix, although it lies outside its `subnets/`. */
   readonly neighborPrefix?: string | undefined;
+  readonly tlsFaults?: readonly TlsFault[] | undefined;
 }
 
 /** An etcd key that contains a network config. flanneld reads the key only if it ends with `/config`. */

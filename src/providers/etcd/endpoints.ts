@@ -1,4 +1,5 @@
 import { type Advice, advise } from '../../core/model/advice.ts';
+import type { TlsFault } from '../../core/model/key-store.ts';
 import {
   extractHostAndPort,
   isNetworkFailure,
@@ -29,6 +30,7 @@ export class EndpointPool {
   #hasSucceeded = false;
   /** The `https://` endpoints that have had a TLS fault or lacked the v3 API, and have not succeeded since. */
   readonly #faultyHttpsEndpoints = new Set<string>();
+  readonly #tlsFaultByEndpoint = new Map<string, StoreError>();
 
   constructor(
     readonly connection: EtcdConnection,
@@ -38,6 +40,12 @@ export class EndpointPool {
   /** The endpoint that responded most recently. */
   get preferred(): string {
     return this.connection.endpoints[this.#preferredIndex] ?? '';
+  }
+
+  listTlsFaults(): TlsFault[] {
+    return [...this.#tlsFaultByEndpoint.values()]
+      .map((error) => nameRejectedTlsFile(error, this.connection.tls))
+      .map(({ message, fix }) => ({ message, fix: fix?.toString() }));
   }
 
   /**
@@ -129,16 +137,22 @@ export class EndpointPool {
         this.#preferredIndex = endpoints.indexOf(endpoint);
         this.#hasSucceeded = true;
         this.#faultyHttpsEndpoints.delete(endpoint);
+        this.#tlsFaultByEndpoint.delete(endpoint);
         return { result };
       } catch (error) {
         if (!(error instanceof StoreError && allowsFailover(error))) throw error;
         const failure = await this.refineFailure(error, endpoint, deadline);
         failures.push(failure);
-        if (this.isFaultyHttpsEndpoint(endpoint, failure)) this.#faultyHttpsEndpoints.add(endpoint);
+        this.recordFault(endpoint, failure);
       }
       untried = others.filter((other) => !this.wouldExposePassword(other));
     }
     return { failures };
+  }
+
+  private recordFault(endpoint: string, failure: StoreError): void {
+    if (isTlsFault(failure)) this.#tlsFaultByEndpoint.set(endpoint, failure);
+    if (this.isFaultyHttpsEndpoint(endpoint, failure)) this.#faultyHttpsEndpoints.add(endpoint);
   }
 
   private isFaultyHttpsEndpoint(endpoint: string, error: StoreError): boolean {

@@ -188,6 +188,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
           ? await findNetworkConfigs(other ? [store, other.store] : [store])
           : [],
         ...(searchDaemonSets?.(keys) && (await findKubeSubnetManager(store))),
+        tlsFaults: store.listTlsFaults?.(),
       };
     } finally {
       other?.store.close();

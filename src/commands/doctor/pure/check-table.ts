@@ -86,6 +86,7 @@ function listSiteSteps(
       when: !isSiteDerived || findings.length > 0,
       run: () => checkSiteFile(findings, context),
     }),
+    defineStep({ run: () => reportTlsFaults(context) }),
     defineStep({
       when: !storesSubnetsInKubernetes(site),
       needs: { comparison, etcdInUse, etcd },
@@ -104,6 +105,7 @@ function listLeaseSteps(
   context: Context,
 ): CheckStep[] {
   return [
+    defineStep({ run: () => reportTlsFaults(context) }),
     defineStep({
       needs: { comparison, etcdInUse, etcd, networkConfig },
       skips: [...listSectionCheckIds('etcd'), 'nodes-annotations'],
@@ -116,6 +118,12 @@ function listLeaseSteps(
       },
     }),
   ];
+}
+
+function reportTlsFaults({ observed: { etcd }, report }: Context): void {
+  if (etcd.state !== 'read') return;
+  for (const { message, fix } of etcd.value.tlsFaults ?? [])
+    report.warn('etcd-reachable', { message: `${message} Another member responded.`, advice: fix });
 }
 
 /** Without a site file, the checks of this host take the network config from etcd. */

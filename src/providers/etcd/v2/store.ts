@@ -121,6 +121,10 @@ export class V2Store implements KeyStore {
     }
   }
 
+  listTlsFaults() {
+    return this.#client.endpoints.listTlsFaults();
+  }
+
   isEtcd2(): Promise<boolean> {
     return this.#client.isEtcd2();
   }

@@ -198,6 +198,10 @@ export class V3Store implements KeyStore {
     }
   }
 
+  listTlsFaults() {
+    return this.#endpoints.listTlsFaults();
+  }
+
   close(): void {
     for (const client of this.#clients.values()) client.etcd.close();
   }

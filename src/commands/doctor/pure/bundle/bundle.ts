@@ -8,6 +8,7 @@ import type { CisResources } from '../../../../core/model/cis-resource.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Finding } from '../../../../core/model/finding.ts';
 import type { HostState } from '../../../../core/model/host.ts';
+import type { TlsFault } from '../../../../core/model/key-store.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
 import type {
   ExternalGateways,
@@ -71,6 +72,8 @@ export interface SupportBundleRecord {
     readonly other: Snapshot | null;
     /** Lists where etcd holds flannel network configs. Bundles from flannel-bigip 0.2 and earlier omit this field. */
     readonly networks?: readonly NetworkConfigLocation[];
+    /** Bundles from flannel-bigip 0.16 and earlier omit this field. */
+    readonly tlsFaults?: readonly TlsFault[] | undefined;
   }>;
   readonly bigips: readonly (readonly [name: string, RecordedResult<RecordedBigip>])[];
   readonly pings: readonly (readonly [name: string, pings: RecordedPings])[];
@@ -148,10 +151,11 @@ export function createBundleRecord(
     ...(derivation ? { derivation } : {}),
     takenAt,
     cisVersion,
-    etcd: encodeReadResult(observed.etcd, ({ keys, other, networks }) => ({
+    etcd: encodeReadResult(observed.etcd, ({ keys, other, networks, tlsFaults }) => ({
       keys: keys.snapshot,
       other: other?.snapshot ?? null,
       networks,
+      tlsFaults,
     })),
     bigips: [...observed.bigips].map(([name, result]) => [
       name,
@@ -272,12 +276,13 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
   const pingsByBigip = new Map(pings);
   return {
     unread,
-    etcd: decodeReadResult(etcd, ({ keys, other, networks = [] }) => ({
+    etcd: decodeReadResult(etcd, ({ keys, other, networks = [], tlsFaults }) => ({
       keys: decodeSnapshot(keys),
       other: other && decodeSnapshot(other),
       ttls: new Map(),
       otherTtls: new Map(),
       networks,
+      tlsFaults,
     })),
     bigips: new Map(
       bigips.map(([name, result]) => [
