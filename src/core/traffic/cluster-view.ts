@@ -91,6 +91,22 @@ export class ClusterView {
     return node !== undefined && this.#getNodesWithoutSubnet().has(node) ? node : undefined;
   }
 
+  /**
+   * Returns the Node that runs a pod whose address is in another node's subnet, as Calico allows. Packets to that pod pass both nodes, so
+   * the pod and the other pods of either node prove nothing about each other.
+   */
+  findBorrowingNode(ip: string): string | undefined {
+    const nodeName = this.getEndpoints()?.findNodeOfPod(ip) ?? this.findPod(ip)?.node;
+    const subnetOwner = this.findLease(ip)?.name;
+    // A lease in etcd that matches no Node may belong to the pod's own Node.
+    if (!nodeName || !subnetOwner || !this.hasNode(subnetOwner)) return undefined;
+    return this.isSameNode(nodeName, subnetOwner) ? undefined : nodeName;
+  }
+
+  hasBorrowedAddress({ address }: Pick<PoolMember, 'address'>): boolean {
+    return this.findBorrowingNode(toCanonicalIP(address)) !== undefined;
+  }
+
   /** Returns the running pod of a Service that has an address. Only a sample of the pods may be known. */
   findPod(ip: string): Pod | undefined {
     return this.#getPodsByAddress().get(ip);

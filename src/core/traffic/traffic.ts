@@ -1,6 +1,7 @@
 // The model of one BIG-IP's traffic to a cluster: its pools, and its paths to pod subnets and nodes. The safety gate, `doctor`, `watch`
 // and `list` all read it, so they cannot disagree about one observed state. It has no wording, and computes each part on first use.
 
+import { groupBy } from '../../util/group-by.ts';
 import { parseSubnet } from '../../util/net/address.ts';
 import { once } from '../../util/once.ts';
 import { usesNodesAsMembers } from '../cis/deployment.ts';
@@ -160,13 +161,15 @@ export class Traffic {
 
   /** Returns whether a monitor marks a pod on the node as up, even if the pod's address is outside the node's subnets. */
   hasPodUpOn(node: string): boolean {
-    return this.#getNodesWithPodUp().has(node);
+    return this.#getUpPodsByNode().has(node);
   }
 
-  /** Returns whether a pod on the node answers a monitor, if only with an HTTP status that fails it. */
+  /** Returns whether a pod on the node answers a monitor, if only with an HTTP status that fails it. A borrowed address does not count. */
   hasRespondingPodOn(node: string): boolean {
     const members = this.nodes.get(node)?.members ?? [];
-    return this.hasPodUpOn(node) || members.some((member) => this.findHttpStatus(member) !== null);
+    const hasOwnAddress = (member: Member) => !this.cluster.hasBorrowedAddress(member);
+    if (this.#getUpPodsByNode().get(node)?.some(hasOwnAddress)) return true;
+    return members.some((member) => this.findHttpStatus(member) !== null && hasOwnAddress(member));
   }
 
   /** Lists the monitors of a member, except those whose definitions were not read. */
@@ -299,12 +302,13 @@ export class Traffic {
     return new Set(readyPods.filter(isMarkedDown).map(({ address }) => address));
   });
 
-  readonly #getNodesWithPodUp = once(() => {
+  readonly #getUpPodsByNode = once(() => {
     const upPods = this.#getWitnesses().filter(
       (member) => member.kind === 'pod' && hasAnsweredMonitor(member),
     );
-    return new Set(
-      upPods.map(({ node, address }) => node ?? this.cluster.findPod(toCanonicalIP(address))?.node),
+    return groupBy(
+      upPods,
+      ({ node, address }) => node ?? this.cluster.findPod(toCanonicalIP(address))?.node,
     );
   });
 

@@ -96,8 +96,11 @@ function describeMember(member: LabelledMember, traffic: Traffic, { unicode }: S
   const endpoint = appendPort(address, port);
   const problem = describeMemberProblem(member);
   const reply = findReplyOnDownPath(member, traffic);
+  const { cluster } = traffic;
+  const subnetOwner = cluster.hasBorrowedAddress(member) ? cluster.findLease(address)?.name : null;
   const steps = [
     path && `${PATH_LABELS[reply ?? path.state]}${path.via[0] ? ` via ${path.via[0]}` : ''}`,
+    subnetOwner ? `node ${subnetOwner} (has the subnet)` : null,
     node && `node ${node.name}${node.ready === false ? ' (NotReady)' : ''}`,
     pod && `pod ${pod.name ? `${pod.name} ` : ''}${pod.ready ? 'ready' : 'not ready'}`,
   ].filter((step) => step !== null);

@@ -225,7 +225,10 @@ export function evaluateNodePaths(
     const doubt = doubts.includes(null) ? null : (doubts[0] ?? null);
     const hasProvenPath = paths.some(({ evidence }) => evidence.proof !== null);
     const [routeDoubt = null] = hasProvenPath ? [] : paths.flatMap((path) => path.routeDoubt ?? []);
-    const evidence = scale.weigh(nodeMembers, pingedIPsByNode.get(node) ?? [], doubt, routeDoubt);
+    const witnesses = nodeMembers.filter(
+      (member) => !isMarkedDown(member) || !cluster.hasBorrowedAddress(member),
+    );
+    const evidence = scale.weigh(witnesses, pingedIPsByNode.get(node) ?? [], doubt, routeDoubt);
     return { node, paths, members: nodeMembers, doubt, evidence };
   });
 

@@ -41,7 +41,10 @@ export function adviseOnSilence(silence: Silence): Advice {
 export function adviseOnLocatedSilence(silence: Silence, advice: Advice): Advice {
   const observedCause = evaluateCause(NETWORK_UNAVAILABLE, silence)?.text ?? [];
   const tests = suggestTests(silence.targets, silence.traffic);
-  return joinAdvice([observedCause, advice, tests].flat(), '\n');
+  return joinAdvice(
+    [describeBorrowedAddresses(silence), observedCause, advice, tests].flat(),
+    '\n',
+  );
 }
 
 /** Names the network policies that may block the targets, or says that there is none. */
@@ -86,11 +89,25 @@ function describeObservations({ targets, traffic }: Silence): string[] {
   const neighbours = targets.every(isPod) ? 'pods' : 'members';
   return [
     services.length > 0 && `This affects ${formatDistinct(services)}.`,
-    targets.every(({ doNeighboursRespond }) => doNeighboursRespond) &&
+    ...describeBorrowedAddresses({ targets, traffic }),
+    targets.length > 0 &&
+      targets.every(({ doNeighboursRespond }) => doNeighboursRespond) &&
       `Other ${neighbours} on the same nodes respond.`,
     answeredIPs !== '' && `Pings to ${answeredIPs} get replies.`,
     lostIPs !== '' && `Pings to ${lostIPs} get no reply.`,
   ].filter((sentence) => sentence !== false);
+}
+
+function describeBorrowedAddresses({
+  targets,
+  traffic: { cluster },
+}: Pick<Silence, 'targets' | 'traffic'>): string[] {
+  const placements = targets.flatMap(({ ip }) => {
+    const node = cluster.findBorrowingNode(ip);
+    return node ? `${ip} (runs on ${node}, subnet of ${cluster.findLease(ip)?.name})` : [];
+  });
+  if (placements.length === 0) return [];
+  return [`These pods have an address in another node's subnet: ${formatDistinct(placements)}.`];
 }
 
 /** A working application can fail monitors or ignore pings on purpose. */

@@ -111,10 +111,19 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
   },
   {
     title: 'The node does not forward to pods on other nodes',
-    explains: (target) => target.kind === 'node-port' && target.isUpOnlyBesidePods,
+    explains: (target, { cluster }) =>
+      isPod(target)
+        ? CNI_DRIVERS[cluster.site.cni].borrowsAddresses === true &&
+          !target.answersPings &&
+          cluster.findBorrowingNode(target.ip) !== undefined
+        : target.kind === 'node-port' && target.isUpOnlyBesidePods,
     weigh: () => 'supported',
-    hint: () =>
-      'The node port is up only on the nodes that run a pod of the Service. Check the FORWARD chain, and the pod network between the nodes.',
+    hint: ({ targets }) => {
+      const reason = targets.every(isPod)
+        ? 'The node that has the subnet must forward the packets to the node that runs the pod.'
+        : 'The node port is up only on the nodes that run a pod of the Service.';
+      return `${reason} Check the FORWARD chain, and the pod network between the nodes.`;
+    },
   },
   {
     title: 'kube-proxy does not serve the node ports',

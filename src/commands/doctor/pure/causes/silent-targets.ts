@@ -186,9 +186,12 @@ function createNodeDescriber(traffic: Traffic): (member: Member) => NodeFacts {
     classifyMember(member) === 'node-port' &&
     (cluster.state.services.state !== 'read' ||
       cluster.getServiceDirectory().isNodePort(member.port ?? 0));
+  // A pod with a borrowed address has no neighbours, because its packets pass two nodes.
+  const findNodeOfNeighbours = (member: Member) =>
+    cluster.hasBorrowedAddress(member) ? '' : (member.node ?? '');
 
   return (member) => {
-    const node = member.node ?? '';
+    const node = findNodeOfNeighbours(member);
     const isPod = member.kind === 'pod';
     const responders = (respondersByNode.get(node) ?? []).filter(
       ({ kind }) => kind === member.kind,

@@ -11,6 +11,7 @@ import { listIsolatedPods } from '../../../../core/plan/nodes/isolated-namespace
 import { scopeToSite } from '../../../../core/site/route-domain.ts';
 import { hasPodRoutes } from '../../../../core/site/site.ts';
 import {
+  isMarkedDown,
   isSelectable,
   isUntested,
   mayCarryTraffic,
@@ -74,7 +75,10 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
     (hasPodRoutes(bigip) || arpIPs.has(ip));
 
   const getPoolByIP = once(() => {
-    const members = paths.flatMap((path) => path.members);
+    // A silent pod with a borrowed address must not stand in for the node that has the subnet.
+    const members = paths
+      .flatMap((path) => path.members)
+      .filter((member) => !isMarkedDown(member) || !cluster.hasBorrowedAddress(member));
     return new Map(members.map(({ address, pool }) => [stripRouteDomainAndMask(address), pool]));
   });
 

@@ -94,6 +94,11 @@ export function describePoolProblem(application: Application, traffic: Traffic):
   const count = (verbs: readonly [singular: string, plural: string]) =>
     `${pluralize(affected.length, 'member')} ${verbs[affected.length === 1 ? 0 : 1]}`;
   const nodes = () => truncatedList(listDistinctNodes(affected, traffic), 3);
+  // The route to a borrowed address leads to the node that has the subnet.
+  const nameRouteTarget = (member: Member) =>
+    (traffic.cluster.hasBorrowedAddress(member) && member.node) ||
+    nameNodeOfMember(member, traffic);
+  const routeTargets = () => truncatedList([...new Set(affected.map(nameRouteTarget))], 3);
   const readyCount = pods?.filter(({ isReady }) => isReady).length ?? 0;
   const emptiness = members.length > 0 ? 'No member is in this cluster' : 'The pool is empty';
 
@@ -102,8 +107,8 @@ export function describePoolProblem(application: Application, traffic: Traffic):
       affected.every(
         ({ address }) => traffic.findPath(stripRouteDomainAndMask(address))?.mayBeLearned,
       )
-        ? `No route to ${nodes()}, or the packets are dropped`
-        : `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${nodes()}`,
+        ? `No route to ${routeTargets()}, or the packets are dropped`
+        : `No ${usesTunnel(traffic) ? 'path' : 'correct route'} to ${routeTargets()}`,
     'node-silent': () => describeSilentNodes(affected, traffic),
     obstructed: () => `The path to ${nodes()} is broken`,
     'one-way': () => {

@@ -1,6 +1,6 @@
 // Describes the hops of a traced pool. The JSON output of `doctor trace` has these fields, so they must not be renamed.
 
-import type { MemberState } from '../../../../core/traffic/member-state.ts';
+import { isMarkedUp, type MemberState } from '../../../../core/traffic/member-state.ts';
 import type { AddressPath } from '../../../../core/traffic/paths/address-paths.ts';
 import type { PathState } from '../../../../core/traffic/paths/path-state.ts';
 import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
@@ -95,7 +95,8 @@ function describeMember(
 ): MemberHop {
   const { address, port, kind, state, node, endpoint } = member;
   const { cluster } = traffic;
-  const podName = cluster.findPod(toCanonicalIP(address))?.name ?? null;
+  const ip = toCanonicalIP(address);
+  const podName = cluster.findPod(ip)?.name ?? null;
   const hasPod = endpoint !== 'unknown' && endpoint !== 'stale';
   return {
     address,
@@ -109,7 +110,10 @@ function describeMember(
     node:
       node === null
         ? null
-        : { name: nameNodeOfMember(member, traffic), ready: cluster.isNodeReady(node) },
+        : {
+            name: nameNodeOfMember(member, traffic),
+            ready: cluster.isNodeReady(cluster.findBorrowingNode(ip) ?? node),
+          },
     pod: hasPod ? { name: podName, ready: endpoint !== 'not-ready' } : null,
   };
 }
@@ -117,8 +121,16 @@ function describeMember(
 function describePath(member: Member, traffic: Traffic): MemberHop['path'] {
   const path = findMemberPath(member, traffic);
   if (path === undefined) return null;
-  if ('viaObjects' in path) return { state: path.state, via: path.viaObjects };
-  return { state: path.state, via: path.egress ? [path.egress.entry.object.path] : [] };
+  if (!('viaObjects' in path))
+    return { state: path.state, via: path.egress ? [path.egress.entry.object.path] : [] };
+
+  // Only the pod's own reply verifies the path to a borrowed address.
+  const isUntested =
+    path.state === 'verified' &&
+    traffic.cluster.hasBorrowedAddress(member) &&
+    !isMarkedUp(member) &&
+    findReply([member], traffic) === null;
+  return { state: isUntested ? 'routed' : path.state, via: path.viaObjects };
 }
 
 /** A path counts as `down` if all its members fail their monitors. Returns what has come back over such a path nevertheless. */
@@ -126,10 +138,18 @@ export function findReplyOnDownPath(member: MemberHop, traffic: Traffic): 'http'
   const path = findMemberPath(member, traffic);
   if (path?.state !== 'down' || path.cause === 'no-path') return null;
   if ('routeDoubt' in path && path.routeDoubt !== null) return null;
-  if (path.members.some((other) => traffic.findHttpStatus(other) !== null)) return 'http';
+  if (traffic.cluster.hasBorrowedAddress(member))
+    return findReply(
+      path.members.filter(({ address }) => address === member.address),
+      traffic,
+    );
+  return findReply(path.members, traffic) ?? (path.evidence.proof === 'pings' ? 'ping' : null);
+}
 
+function findReply(members: readonly Member[], traffic: Traffic): 'http' | 'ping' | null {
+  if (members.some((member) => traffic.findHttpStatus(member) !== null)) return 'http';
   const answersPings = ({ address }: Member) => findPingAnswer(toCanonicalIP(address), traffic);
-  return path.evidence.proof === 'pings' || path.members.some(answersPings) ? 'ping' : null;
+  return members.some(answersPings) ? 'ping' : null;
 }
 
 function findMemberPath(

@@ -125,8 +125,9 @@ function classifyDownPool(
   // No network fault explains a member that fails its monitor with an HTTP status.
   if (members.some((member) => traffic.findHttpStatus(member) !== null)) return 'answering';
   if (members.some(({ kind, node }) => kind !== 'pod' || node === null)) return 'unplaced';
-  if (members.some(({ node }) => traffic.hasRespondingPodOn(node ?? '')))
-    return 'beside-working-pods';
+  const hasWorkingNeighbour = (member: Member) =>
+    traffic.hasRespondingPodOn(member.node ?? '') && !traffic.cluster.hasBorrowedAddress(member);
+  if (members.some(hasWorkingNeighbour)) return 'beside-working-pods';
   return services.every(({ problem }) => problem === 'no-path') ? 'no-path' : 'silent';
 }
 

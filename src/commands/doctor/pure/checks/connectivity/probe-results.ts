@@ -100,7 +100,10 @@ function describeUnansweredPings(
   const silentIPs = Object.keys(options.pings?.answers ?? {}).filter(
     (ip) => options.pings?.answers[ip] === false && cluster.mayPodReply(ip),
   );
-  const ipsByNode = groupBy(silentIPs, (ip) => cluster.findNodeByPodAddress(ip));
+  const ipsByNode = groupBy(silentIPs, (ip) => {
+    const podNode = cluster.findPod(ip)?.node ?? '';
+    return traffic.nodes.has(podNode) ? podNode : cluster.findNodeByPodAddress(ip);
+  });
   // The flannel interface of a node stands in for its pods only if none of them was pinged.
   const pods = targets.flatMap(({ node, flannelDeviceIP }) => {
     const ips = ipsByNode.get(node) ?? [];
