@@ -3,7 +3,7 @@
 // seen, the pool members behind the routes, the pods that the cluster lists, and the cluster's ID.
 
 import { type Family, formatSubnet, type Subnet } from '../../../util/net/address.ts';
-import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
+import { getLeaseVtepMac } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import {
@@ -365,13 +365,9 @@ export class SourceEvidence {
     trace: Reachability | undefined,
   ): string[] {
     const hasIP = trace !== undefined && leadsToNode({ network, target }, trace.lease, this.input);
-    const hasMac = mac === null || (trace !== undefined && !isOtherMac(mac, trace.lease));
+    // Two clusters can share a node address, but their nodes have different VTEP MACs. A lease without a MAC fits any.
+    const leasedMac = trace && getLeaseVtepMac(trace.lease);
+    const hasMac = mac === null || leasedMac === null || leasedMac === mac;
     return [hasIP ? [] : target, hasMac ? [] : mac].flat();
   }
-}
-
-/** Two clusters can share a node address, but their nodes have different VTEP MACs. */
-function isOtherMac(mac: string | null, lease: Lease): boolean {
-  const leasedMac = getLeaseVtepMac(lease);
-  return mac !== null && leasedMac !== null && mac !== leasedMac;
 }

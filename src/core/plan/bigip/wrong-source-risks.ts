@@ -177,14 +177,10 @@ function addSuspicion(
 
 /** Lists the routes that lead to another node after the plan. */
 function listRedirections({ nodes, moves }: PlanImpact): RouteMove[] {
-  const changedRoutes = moves.filter(changesExistingRoute);
+  const changedRoutes = moves.filter(({ from, to }) => from !== null && to !== null);
   if (changedRoutes.length === 0) return [];
   const isSameNode = createSameNodePredicate(nodes);
   return changedRoutes.filter(({ from, to }) => !isSameNode(from ?? '', to ?? ''));
-}
-
-function changesExistingRoute({ from, to }: RouteMove): boolean {
-  return from !== null && to !== null;
 }
 
 function createPodSubnetLookup({ nodes }: PlanImpact) {

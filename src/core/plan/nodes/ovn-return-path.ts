@@ -26,19 +26,14 @@ import {
   type PoolMember,
 } from '../../model/bigip/objects.ts';
 import type { Finding, Severity } from '../../model/finding.ts';
-import type { KubeNode } from '../../model/kube-node.ts';
+import { type ExternalGateway, supportsExternalRoutePolicies } from '../../model/pod.ts';
+import { explainFailedReading, getReadValue, listReadItems } from '../../model/reading.ts';
 import {
-  type ExternalGateway,
-  type ExternalGateways,
-  supportsExternalRoutePolicies,
-} from '../../model/pod.ts';
-import {
-  explainFailedReading,
-  getReadValue,
-  listReadItems,
-  type Reading,
-} from '../../model/reading.ts';
-import { getObservedDevice, isStateUnknown, type ObservedState } from '../../model/state.ts';
+  getKnownNodes,
+  getObservedDevice,
+  isStateUnknown,
+  type ObservedState,
+} from '../../model/state.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
 import { isMarkedDown, isMarkedUp } from '../../traffic/member-state.ts';
 import { findSelfIpsMatchingPublicIPs } from '../../traffic/routing/connected-networks.ts';
@@ -107,18 +102,15 @@ const EXTERNAL_GATEWAY_IMPACT =
 
 /** Determines whether replies from pods can reach the site's BIG-IPs. With a CNI plugin other than OVN-Kubernetes, they always can. */
 export function assessReturnPath(site: Site, observed: ObservedState): ReturnPathAssessment {
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const bigips = CNI_DRIVERS[site.cni].needsReturnPath
-    ? findOnLinkBigips(site, observed, nodes)
-    : [];
+  const bigips = CNI_DRIVERS[site.cni].needsReturnPath ? findOnLinkBigips(site, observed) : [];
   const groups = groupPoolMembers(bigips, observed);
   const isolatedNamespaces = listIsolatedNamespaces(observed);
   const routableGroups = groups?.filter(({ name }) => !isolatedNamespaces.includes(name)) ?? null;
 
   const gatewayFailures =
     bigips.length === 0
-      ? assessReturnPathFromSiteFile(site, observed, nodes)
-      : assessReturnPathFromBigips(bigips, routableGroups, site, observed, nodes);
+      ? assessReturnPathFromSiteFile(site, observed)
+      : assessReturnPathFromBigips(bigips, routableGroups, site, observed);
   return {
     bigipNames: bigips.map(({ name }) => name),
     failures: [...gatewayFailures, ...reportIsolatedNamespaces(isolatedNamespaces, groups, bigips)],
@@ -162,11 +154,9 @@ function assessReturnPathFromBigips(
   groups: readonly MemberGroup[] | null,
   site: Site,
   observed: ObservedState,
-  nodes: readonly KubeNode[],
 ): readonly ReturnPathFailure[] {
   const unverified = groups?.filter(({ isUp }) => !isUp) ?? [];
-  const { waysOut: externalGateways } = observed;
-  const gateways = getReadValue(externalGateways)?.all ?? [];
+  const gateways = getReadValue(observed.waysOut)?.all ?? [];
 
   const rejected = findRejectedPolicies(gateways, groups && unverified, bigips);
   const rejections = rejected.map(({ failure }) => failure);
@@ -180,7 +170,7 @@ function assessReturnPathFromBigips(
   const failures =
     withoutFloatingIp.length > 0
       ? [reportMissingFloatingIp(withoutFloatingIp, unexplained)]
-      : checkExternalGateways(unexplained, externalGateways, site, bigips, nodes);
+      : checkExternalGateways(unexplained, observed, site, bigips);
   return [...rejections, ...failures];
 }
 
@@ -281,8 +271,8 @@ function selectSeverity(groups: readonly MemberGroup[]): Severity {
 function assessReturnPathFromSiteFile(
   site: Site,
   observed: ObservedState,
-  nodes: readonly KubeNode[],
 ): readonly ReturnPathFailure[] {
+  const nodes = getKnownNodes(observed.nodes);
   const wasAnyBigipQueried = [...observed.bigips.values()].some(
     (result) =>
       isStateUnknown(result) || (result.state === 'read' && result.value.device.selfIps.length > 0),
@@ -302,26 +292,21 @@ function assessReturnPathFromSiteFile(
     members: [],
   }));
 
-  const { waysOut: externalGateways } = observed;
-  const gateways = getReadValue(externalGateways)?.all ?? [];
+  const gateways = getReadValue(observed.waysOut)?.all ?? [];
   if (gateways.some(selectsNonPlaceholderNamespace)) {
     return findRejectedPolicies(gateways, null, bigips).map(({ failure }) => failure);
   }
 
   const haPairHint = `For an HA pair, replace ${hops.join(' and ')} with the pair's floating self IP in the nodes' network.`;
-  return checkExternalGateways([], externalGateways, site, bigips, nodes).map((failure) => ({
+  return checkExternalGateways([], observed, site, bigips).map((failure) => ({
     ...failure,
     notes: [haPairHint, ...(failure.notes ?? [])],
   }));
 }
 
-function findOnLinkBigips(
-  site: Site,
-  observed: ObservedState,
-  nodes: readonly KubeNode[],
-): OnLinkBigip[] {
+function findOnLinkBigips(site: Site, observed: ObservedState): OnLinkBigip[] {
   const nodeIPs = [
-    ...nodes.flatMap(({ internalIPs }) => internalIPs),
+    ...getKnownNodes(observed.nodes).flatMap(({ internalIPs }) => internalIPs),
     ...Object.values(site.kubernetes.nodes ?? {}),
   ];
   return routedBigips(site).flatMap((bigip) => {
@@ -407,15 +392,14 @@ function reportMissingFloatingIp(
  * Checks that the namespaces in which no pool member is up have the BIG-IPs as their external gateway.
  *
  * @param unverified empty if no pool contains a pod yet, in which case any namespace with such a gateway suffices
- * @param externalGateways the gateways, or a string that explains why they were not read
  */
 function checkExternalGateways(
   unverified: readonly MemberGroup[],
-  reading: Reading<ExternalGateways>,
+  observed: ObservedState,
   site: Site,
   bigips: readonly OnLinkBigip[],
-  nodes: readonly KubeNode[],
 ): ReturnPathFailure[] {
+  const { waysOut: reading } = observed;
   const bigipNames = bigips.map(({ name }) => name);
   const allHops = [...new Set(bigips.flatMap(({ hops }) => hops).filter((hop) => hop !== null))];
   const common = {
@@ -430,6 +414,7 @@ function checkExternalGateways(
     const scope =
       unverified.length > 0 ? ` in ${truncatedList(unverified.map(({ name }) => name))}` : '';
     const message = `Cannot verify the return path from pods${scope} to ${bigipList}: ${why}.`;
+    const nodes = getKnownNodes(observed.nodes);
     const predatesPolicies =
       nodes.some(({ kubelet }) => kubelet) && !supportsExternalRoutePolicies(nodes);
     const assumedGateways = predatesPolicies ? { knowsPolicies: false, all: [] } : null;

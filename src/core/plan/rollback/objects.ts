@@ -63,7 +63,7 @@ function planBigipRollback(
   const safeSteps = steps.filter((step) => !skippedSteps.includes(step));
   return buildPlanFromSteps(input, safeSteps, [
     ...findings,
-    ...checkRollbackForWrongCluster(input, safeSteps, observed),
+    ...checkRollbackForWrongCluster(input, safeSteps),
     ...skippedSteps.map(createConfigsyncWarning),
   ]);
 }

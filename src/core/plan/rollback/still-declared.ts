@@ -1,4 +1,4 @@
-import { isEtcdChange, type Plan } from '../../model/change.ts';
+import { filterDeviceChanges, isEtcdChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
@@ -16,13 +16,9 @@ export function warnIfStillDeclared(plan: Plan, site: Site | null, observed: Obs
 function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: ObservedState): boolean {
   if (changes.some(({ kind }) => kind === 'node')) return true;
 
-  const deviceChanges = changes.filter((change) => change.kind === 'device');
   const bigipsAfter = [...observed.bigips].map(([name, result]): [string, typeof result] => {
     if (result.state !== 'read') return [name, result];
-    const device = simulateChanges(
-      result.value.device,
-      deviceChanges.filter(({ place }) => place === name),
-    );
+    const device = simulateChanges(result.value.device, filterDeviceChanges(changes, name));
     return [name, { ...result, value: { device, unsaved: null } }];
   });
   const { etcd } = observed;

@@ -72,11 +72,12 @@ export function checkAddingTunnelToRouteDomain(
 
   const { routeDomain, tunnel } = splitVlanEntryPath(join.path);
   const id = Number(join.after?.['id']);
-  const mayPrecedePeerTunnel = device.peers.length > 0 && !includesPeers;
-  return [
-    ...checkRouteDomainExists(device, id, routeDomain),
-    ...(mayPrecedePeerTunnel ? [createPeerTunnelWarning(id, tunnel)] : []),
-  ];
+  const findings = checkRouteDomainExists(device, id, routeDomain);
+  if (device.peers.length === 0 || includesPeers) return findings;
+
+  const message = `ConfigSync copies the VLAN list of route domain ${id} to the HA peer, and fails if the peer does not have the tunnel ${tunnel}.`;
+  const fix = 'Create the tunnel on both units before you add it to the route domain.';
+  return [...findings, liveWarning('route-domain-vlans', tunnel, message, fix)];
 }
 
 function checkRouteDomainExists(
@@ -100,10 +101,4 @@ function checkRouteDomainExists(
   const fix =
     'Check the name with `tmsh -q list net route-domain`. For `diff --tmsh`, include that output on standard input.';
   return [liveWarning('route-domain-vlans', assumedPath, message, fix)];
-}
-
-function createPeerTunnelWarning(id: number, tunnelPath: string): Finding {
-  const message = `ConfigSync copies the VLAN list of route domain ${id} to the HA peer, and fails if the peer does not have the tunnel ${tunnelPath}.`;
-  const fix = 'Create the tunnel on both units before you add it to the route domain.';
-  return liveWarning('route-domain-vlans', tunnelPath, message, fix);
 }

@@ -42,7 +42,7 @@ import {
 } from '../../../traffic/site-objects.ts';
 import { toValidVxlanLease } from '../../nodes/match-nodes.ts';
 import { checkLeftoverNodes } from '../../nodes/shared-subnet.ts';
-import type { DevicePlanInput, DevicePlanTask } from '../../options.ts';
+import type { DevicePlanTask } from '../../options.ts';
 import { buildPartitionPath, type DesiredDevice } from '../desired.ts';
 import { checkConflictingRoute, checkRouteFolderSync } from '../routes/route-findings.ts';
 import { chooseRouteFolder, compareRoutes, type RouteComparison } from '../routes/routes.ts';
@@ -289,10 +289,7 @@ function createWaitingForCisWarning({ name }: TunnelBigIp, vteps: readonly NodeV
  * object now uses it. A new node gets the lowest free address, unless it shares its MAC (see
  * `shared-macs.ts`). All addresses include the route domain.
  */
-function assignNextHops(
-  { bigip, site, device }: Pick<DevicePlanInput<TunnelBigIp>, 'bigip' | 'site' | 'device'>,
-  vteps: readonly NodeVtep[],
-) {
+function assignNextHops({ bigip, site, device }: TunnelTask, vteps: readonly NodeVtep[]) {
   const { subnet } = bigip.ipv4;
   const ownedEntries = device.arp.filter((entry) => isOwnedArpEntry(entry, site));
   const foreignAddresses = new Set([

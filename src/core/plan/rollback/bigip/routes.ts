@@ -111,15 +111,13 @@ function findCurrentRoutes(
   return { whole: whole ? [whole] : [], parts };
 }
 
-type RollbackTarget = Pick<NetworkRollback, 'desired' | 'obstacle'>;
-
 function chooseDesiredRoutes(
   history: NetworkHistory,
   currentRoutes: NetworkRoutes,
   original: DeviceRoute | undefined,
   originalParts: readonly DeviceRoute[],
   ownerTag: string,
-): RollbackTarget {
+): Pick<NetworkRollback, 'desired' | 'obstacle'> {
   const [current] = currentRoutes.whole;
   const recorded = listRecordedRoutes([...history.writes, ...history.temporaryWrites]);
   const hasNewGateway = (route: DeviceRoute) =>
@@ -142,8 +140,13 @@ function chooseDesiredRoutes(
   }
 
   const movedPart = currentRoutes.parts.find(hasNewGateway);
-  if (movedPart)
-    return chooseRoutesAfterNodeIpChange(currentRoutes, isRestored ? current : original, movedPart);
+  if (movedPart) {
+    // The node's IP has changed since the backup. The original route gets the new IP, because the node would otherwise become unreachable.
+    const route = isRestored ? current : original;
+    if (!route?.gateway) return { desired: currentRoutes, obstacle: 'changed' };
+    const whole = [{ ...route, gateway: movedPart.gateway }];
+    return { desired: { whole, parts: [] }, obstacle: 'node-moved' };
+  }
 
   if (original && !isRestored && !hasNextHop(getObjectAttributes(original))) {
     return { desired: currentRoutes, obstacle: 'no-next-hop' };
@@ -157,19 +160,6 @@ function chooseDesiredRoutes(
       return { ...part, path: existing?.path ?? part.path };
     });
   return { desired: { whole, parts } };
-}
-
-/**
- * Chooses the route to restore for a node whose IP changed after the backup. The original route
- * gets the new IP as its gateway, because the node would otherwise become unreachable.
- */
-function chooseRoutesAfterNodeIpChange(
-  currentRoutes: NetworkRoutes,
-  original: DeviceRoute | undefined,
-  { gateway }: DeviceRoute,
-): RollbackTarget {
-  if (!original?.gateway) return { desired: currentRoutes, obstacle: 'changed' };
-  return { desired: { whole: [{ ...original, gateway }], parts: [] }, obstacle: 'node-moved' };
 }
 
 /**

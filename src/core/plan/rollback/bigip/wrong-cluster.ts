@@ -4,7 +4,6 @@ import { storesSubnetsInKubernetes } from '../../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
 import type { StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
-import type { ObservedState } from '../../../model/state.ts';
 import { collectClusterNextHops, findNextHopSource } from '../../../traffic/routing/next-hops.ts';
 import { getResolver } from '../../../traffic/routing/resolver.ts';
 import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
@@ -18,7 +17,6 @@ import type { DevicePlanInput } from '../../options.ts';
 export function checkRollbackForWrongCluster(
   input: DevicePlanInput,
   steps: readonly DeviceStep[],
-  observed: Pick<ObservedState, 'nodes'>,
 ): Finding[] {
   const { site, leases } = input;
   const hasNodes = filterPodLeases(leases ?? [], site).length > 0;
@@ -27,7 +25,7 @@ export function checkRollbackForWrongCluster(
   );
   if (!hasNodes || !deletesRoutes) return [];
 
-  const evidence = describeRoutesContradictingNodes(input, observed);
+  const evidence = describeRoutesContradictingNodes(input);
   if (evidence === null) return [];
 
   const readsNodes = storesSubnetsInKubernetes(site);
@@ -42,16 +40,13 @@ export function checkRollbackForWrongCluster(
  * Explains why the site's routes do not fit the Nodes, or returns null if they fit. One matching gateway is not enough to fit,
  * because two clusters can share a node address.
  */
-function describeRoutesContradictingNodes(
-  input: DevicePlanInput,
-  observed: Pick<ObservedState, 'nodes'>,
-): string | null {
+function describeRoutesContradictingNodes(input: DevicePlanInput): string | null {
   const { bigip, site, device, leases } = input;
   const resolver = getResolver(device);
   const routes = listOwnedRoutes(device, site);
   const targets = routes.flatMap((route) => resolver.resolveRoute(route).target ?? []);
 
-  const nodeAddresses = collectClusterNextHops(input, observed);
+  const nodeAddresses = collectClusterNextHops(input, input.cluster.state);
   const matchesNoNode = targets.length > 0 && !targets.some((target) => nodeAddresses.has(target));
   if (matchesNoNode && storesSubnetsInKubernetes(site)) {
     return `None of the routes that ${bigip.name} has for site ${site.name} leads to one of these Nodes.`;
