@@ -13,6 +13,8 @@ import type { BigIp, Site } from '../../site/site.ts';
 import { suggestHaPeerEntry } from '../../site/snippets.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
 
+type BigipStates = Pick<ObservedState, 'bigips'>;
+
 /** Warns about HA peers that are missing from the site file. After a failover, such a peer would not reach any pod. */
 export function checkMissingPeers({ bigips }: Site, observed: ObservedState): Finding[] {
   const readBigips = bigips.flatMap((bigip) => {
@@ -47,10 +49,7 @@ function syncsRoutesToPeer(
 }
 
 /** Returns the names that a BIG-IP's HA peers have in the site file. Returns null if any peer is missing there or was not read. */
-export function findHaPeers(
-  name: string,
-  observed: Pick<ObservedState, 'bigips'>,
-): readonly string[] | null {
+export function findHaPeers(name: string, observed: BigipStates): readonly string[] | null {
   const { device, peers } = findDeviceAndObservedPeers(name, observed);
   const hasAllPeers = peers.length === (device?.peers.length ?? 0);
   return hasAllPeers ? peers.map((peer) => peer.name) : null;
@@ -60,20 +59,14 @@ export function findHaPeers(
  * Returns the names of an active BIG-IP's standby peers, except for peers that were not read. Standby units are written first, so
  * that a faulty change fails on a unit that carries no traffic.
  */
-function findStandbyPeers(
-  name: string,
-  observed: Pick<ObservedState, 'bigips'>,
-): readonly string[] {
+function findStandbyPeers(name: string, observed: BigipStates): readonly string[] {
   const { device, peers } = findDeviceAndObservedPeers(name, observed);
   if (device?.failoverState !== 'active') return [];
   return peers.filter((peer) => peer.failoverState === 'standby').map((peer) => peer.name);
 }
 
 /** Returns the names that a BIG-IP's HA peers have in the site file. Peers whose state was not read are omitted. */
-export function listObservedHaPeers(
-  name: string,
-  observed: Pick<ObservedState, 'bigips'>,
-): readonly string[] {
+export function listObservedHaPeers(name: string, observed: BigipStates): readonly string[] {
   return findDeviceAndObservedPeers(name, observed).peers.map((peer) => peer.name);
 }
 
@@ -81,10 +74,7 @@ export function listObservedHaPeers(
  * Returns whether a BIG-IP is active and its standby peer may still be being read. It must then wait, because the standby is
  * written first.
  */
-export function mayHaveUnreadStandby(
-  name: string,
-  observed: Pick<ObservedState, 'bigips'>,
-): boolean {
+export function mayHaveUnreadStandby(name: string, observed: BigipStates): boolean {
   const isAnyPending = [...observed.bigips.values()].some(({ state }) => state === 'pending');
   const isActive = getObservedDevice(observed, name)?.failoverState === 'active';
   return isAnyPending && isActive && findHaPeers(name, observed) === null;
@@ -93,7 +83,7 @@ export function mayHaveUnreadStandby(
 /** Divides BIG-IPs into HA groups. A BIG-IP that is standalone or was not read forms a group of its own. The order is preserved. */
 export function groupHaUnits(
   names: readonly string[],
-  observed: Pick<ObservedState, 'bigips'>,
+  observed: BigipStates,
 ): (readonly string[])[] {
   const ungroupedNames = new Set(names);
   const groups: string[][] = [];
@@ -107,7 +97,7 @@ export function groupHaUnits(
 }
 
 /** Returns the observed state of a BIG-IP, and of each of its HA peers that was read. */
-function findDeviceAndObservedPeers(bigipName: string, { bigips }: Pick<ObservedState, 'bigips'>) {
+function findDeviceAndObservedPeers(bigipName: string, { bigips }: BigipStates) {
   const devices = [...bigips].flatMap(([name, result]) =>
     result.state === 'read' ? [{ name, ...result.value.device }] : [],
   );
@@ -151,7 +141,7 @@ function createMissingPeerWarning(
  */
 export function orderStandbyFirst(
   changes: readonly Change[],
-  observed: Pick<ObservedState, 'bigips'>,
+  observed: BigipStates,
   isBlocked: (bigipName: string) => boolean,
 ): readonly Change[] {
   const changesByBigip = groupBy(changes, ({ place }) => place);
@@ -194,10 +184,7 @@ export function orderStandbyFirst(
 }
 
 /** Prevents writes to the active unit of an HA pair if the plan for its standby peer has a blocking error. */
-export function blockActiveUnitsIfStandbyIsBlocked(
-  plan: Plan,
-  observed: Pick<ObservedState, 'bigips'>,
-): Plan {
+export function blockActiveUnitsIfStandbyIsBlocked(plan: Plan, observed: BigipStates): Plan {
   const blockedNames = new Set(plan.findings.filter(isBlocking).map(({ place }) => place));
   if (blockedNames.size === 0) return plan;
   const listBlockedStandbys = ({ place }: Change) =>

@@ -146,12 +146,8 @@ function createUndeclaredSelfIpError(
 }
 
 function createTunnelInUseError(reason: string, fix: string, tunnelPath: string): Finding {
-  return liveError(
-    'tunnel-in-use',
-    tunnelPath,
-    `The tunnel ${tunnelPath} is in use. ${reason}`,
-    fix,
-  );
+  const message = `The tunnel ${tunnelPath} is in use. ${reason}`;
+  return liveError('tunnel-in-use', tunnelPath, message, fix);
 }
 
 function checkMatchesSiteFile(current: Named<object>, desired: Named<object>): Finding[] {

@@ -52,14 +52,8 @@ export function checkUnreadParts(input: DevicePlanInput, changes: readonly Chang
 export function requireKnownPools({ bigip, unreadPools }: DevicePlanInput): Finding[] {
   if (unreadPools === undefined) return [];
   const message = `Without the pools of ${bigip.name}, it is unknown whether the objects to delete are still in use.`;
-  return [
-    liveError(
-      'read-denied',
-      bigip.name,
-      message,
-      'Use an account that can read the pools of all partitions.',
-    ),
-  ];
+  const fix = 'Use an account that can read the pools of all partitions.';
+  return [liveError('read-denied', bigip.name, message, fix)];
 }
 
 function createWarning(bigipName: string, unread: UnreadPart): Finding {

@@ -26,12 +26,8 @@ export function describeLosses(
   const explanations = losses.map((loss) => explainLoss(loss, name));
   const causes = new Set(explanations.map(({ cause }) => cause));
   const checks = new Set(explanations.map(({ check }) => check));
-  return liveWarning(
-    chooseRule(losses),
-    lease.object,
-    [consequence, ...causes].join(' '),
-    [...checks].join(' '),
-  );
+  const message = [consequence, ...causes].join(' ');
+  return liveWarning(chooseRule(losses), lease.object, message, [...checks].join(' '));
 }
 
 function chooseRule(losses: readonly Loss[]): RuleId {

@@ -38,10 +38,8 @@ export function checkTunnelInterruptions(
         `The tunnel on ${name} would change from UDP port ${oldPort} to ${newPort}. For each node that still uses port ${oldPort}, traffic through the tunnel is interrupted.`,
     ].filter(Boolean);
     if (sentences.length === 0) return [];
-    return {
-      ...liveWarning('tunnel-interrupted', device.tunnel.path, sentences.join(' ')),
-      place: name,
-    };
+    const warning = liveWarning('tunnel-interrupted', device.tunnel.path, sentences.join(' '));
+    return { ...warning, place: name };
   });
 }
 

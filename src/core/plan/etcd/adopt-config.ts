@@ -60,12 +60,8 @@ export function warnOfReplacedConfig(plan: Plan): Plan {
 
   const message =
     'The network config in etcd differs from the site file, so this plan replaces it.';
-  const warning = liveWarning(
-    'network-differs',
-    risk.objects[0],
-    message,
-    asSiteEdit(risk.siteEdit),
-  );
+  const fix = asSiteEdit(risk.siteEdit);
+  const warning = liveWarning('network-differs', risk.objects[0], message, fix);
   return { ...plan, findings: [...plan.findings, { ...warning, place: 'etcd' }] };
 }
 

@@ -149,19 +149,13 @@ export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
     change.kind === 'node' ? MAC_FROM_DEVICE : getPlannedReservation(change).BackendData.VtepMAC;
   if (declaredMac !== MAC_FROM_DEVICE && declaredMac !== mac) {
     const fix = advise`${suggestSiteEdit({ vtepMAC: MAC_FROM_DEVICE }, bigipName ?? providerName)} Then run ${citeCommand('apply')} again.`;
+    const message = `The new tunnel of ${bigipName} has MAC ${mac}, but the site file specifies ${declaredMac}.`;
     // Nodes send VXLAN packets to the MAC in the lease, so that MAC must be the tunnel's real one.
-    return reject(
-      'tunnel-mac',
-      `The new tunnel of ${bigipName} has MAC ${mac}, but the site file specifies ${declaredMac}.`,
-      fix,
-    );
+    return reject('tunnel-mac', message, fix);
   }
   if (!isAssignableMac(mac)) {
-    return reject(
-      'vtep-mac-unusable',
-      `The new tunnel of ${bigipName} has MAC ${mac}, which is not a valid unicast MAC.`,
-      'Check the tunnel on the BIG-IP.',
-    );
+    const message = `The new tunnel of ${bigipName} has MAC ${mac}, which is not a valid unicast MAC.`;
+    return reject('vtep-mac-unusable', message, 'Check the tunnel on the BIG-IP.');
   }
 
   const otherHolder =
@@ -172,11 +166,8 @@ export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
         ])
       : findOtherLeaseWithMac(mac, change, unwrapReadResult(observed.etcd).keys, otherChanges);
   if (otherHolder) {
-    return reject(
-      'vtep-mac-shared',
-      `The new tunnel of ${bigipName} has MAC ${mac}, which ${otherHolder} already uses.`,
-      adviseRecreatingTunnel(bigipName ?? object),
-    );
+    const message = `The new tunnel of ${bigipName} has MAC ${mac}, which ${otherHolder} already uses.`;
+    return reject('vtep-mac-shared', message, adviseRecreatingTunnel(bigipName ?? object));
   }
 
   if (change.kind === 'node') return fillMacIntoNodeChange(change, mac) as C;

@@ -159,14 +159,10 @@ function checkAllKeysMigrated(oldStore: DecodedSnapshot, newStore: DecodedSnapsh
     .filter(
       ({ name }) => !newStore.leases.some((lease) => lease.name === name && !isNodeLease(lease)),
     )
-    .map(({ name, stored }) =>
-      liveError(
-        'store-in-use',
-        stored.key,
-        `Cannot delete flannel's keys from etcd's ${oldStore.snapshot.api} store, because reservation ${name} is missing from the ${newStore.snapshot.api} store.`,
-        fix,
-      ),
-    );
+    .map(({ name, stored }) => {
+      const message = `Cannot delete flannel's keys from etcd's ${oldStore.snapshot.api} store, because reservation ${name} is missing from the ${newStore.snapshot.api} store.`;
+      return liveError('store-in-use', stored.key, message, fix);
+    });
 }
 
 /**

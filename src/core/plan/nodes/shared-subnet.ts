@@ -74,12 +74,8 @@ export function checkUnusedSubnetAssignments(
   return findOwnersOfSharedSubnets(withoutLeftovers, pods).map((claim) => {
     const { subnet, owner, podCount, staleNodes } = claim;
     const message = `Pod subnet ${subnet} is assigned to several nodes: ${[owner, ...staleNodes].join(', ')}. Its route should point to ${owner}, which runs ${pluralize(podCount, 'pod')} in this subnet. No such pod runs on ${staleNodes.join(', ')}.`;
-    return liveWarning(
-      'gateway-shared',
-      subnet,
-      message,
-      adviseOnUnusedSubnetAssignments(claim, leases, site),
-    );
+    const fix = adviseOnUnusedSubnetAssignments(claim, leases, site);
+    return liveWarning('gateway-shared', subnet, message, fix);
   });
 }
 

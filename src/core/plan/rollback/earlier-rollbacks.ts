@@ -152,12 +152,8 @@ export function reportReturnedValues(
   const commands = listCommandsForLaterWrites(omittedChanges, rollbackIds, history, observed);
   const lines = new Map(commands.map((command) => [command.args.join(), onOwnLine(command)]));
   const fix = advise`To undo those changes too, stop \`watch\` if it runs. Then run:${joinAdvice([...lines.values()])}`;
-  return [
-    {
-      ...liveWarning('rollback-incomplete', firstChange.object, message, fix),
-      place: firstChange.place,
-    },
-  ];
+  const warning = liveWarning('rollback-incomplete', firstChange.object, message, fix);
+  return [{ ...warning, place: firstChange.place }];
 }
 
 /** Lists the rollbacks of the later runs that wrote the objects, or else the commands that remove them. */

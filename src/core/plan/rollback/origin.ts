@@ -43,12 +43,10 @@ export function assertSameOrigin(
  */
 export function assertSameNodes(backup: BackupDocument, keys: DecodedSnapshot): void {
   if (compareNodes(backup, keys) !== 'different') return;
-  throw new CliError(
-    'The backup may be from another flannel network, because etcd has none of the same nodes. Nothing was changed.',
-    {
-      fix: `Check --endpoints: the backup is from ${backup.store}. If this is the right etcd, and its nodes have new subnets or IPs, pass --other-cluster.`,
-    },
-  );
+  const message =
+    'The backup may be from another flannel network, because etcd has none of the same nodes. Nothing was changed.';
+  const fix = `Check --endpoints: the backup is from ${backup.store}. If this is the right etcd, and its nodes have new subnets or IPs, pass --other-cluster.`;
+  throw new CliError(message, { fix });
 }
 
 /**
@@ -127,12 +125,9 @@ function assertNoBackupFromHaPeer(
     const device = getObservedDevice(observed, bigipName);
     if (device === null || device.hostname === hostname) continue;
     if (!device.peers.some((peer) => peer.hostname === hostname)) continue;
-    throw new CliError(
-      `Run ${origin?.run} changed ${hostname}, but the URL of ${bigipName} now leads to its HA peer ${device.hostname}. Nothing was changed.`,
-      {
-        fix: `The URL may be a floating self IP, which moves at a failover. Set management.url of ${bigipName} to the management address of ${hostname}. Only then pass --other-cluster, which accepts the new URL.`,
-      },
-    );
+    const message = `Run ${origin?.run} changed ${hostname}, but the URL of ${bigipName} now leads to its HA peer ${device.hostname}. Nothing was changed.`;
+    const fix = `The URL may be a floating self IP, which moves at a failover. Set management.url of ${bigipName} to the management address of ${hostname}. Only then pass --other-cluster, which accepts the new URL.`;
+    throw new CliError(message, { fix });
   }
 }
 
@@ -144,20 +139,15 @@ function assertBackupsFromSameAddresses(
     const result = listActiveReadResults(observed).find(([name]) => name === providerName)?.[1];
     const currentAddress = result?.at ?? backupAddress;
     if (currentAddress === backupAddress) continue;
-    throw new CliError(
-      `The backup of ${providerName} is from ${backupAddress}, but this command is connected to ${currentAddress}. Nothing was changed.`,
-      {
-        fix: 'If only the address has changed, and it is still the same BIG-IP or cluster, pass --other-cluster.',
-      },
-    );
+    const message = `The backup of ${providerName} is from ${backupAddress}, but this command is connected to ${currentAddress}. Nothing was changed.`;
+    const fix =
+      'If only the address has changed, and it is still the same BIG-IP or cluster, pass --other-cluster.';
+    throw new CliError(message, { fix });
   }
 }
 
 function createOtherNetworkError(backup: BackupDocument, mismatch: string): CliError {
-  return new CliError(
-    `The backup is from another flannel network (${mismatch}). Nothing was changed.`,
-    {
-      fix: `Check --endpoints, --etcd-api and --prefix: the backup is from ${backup.store}. To restore it into this network anyway, pass --other-cluster.`,
-    },
-  );
+  const message = `The backup is from another flannel network (${mismatch}). Nothing was changed.`;
+  const fix = `Check --endpoints, --etcd-api and --prefix: the backup is from ${backup.store}. To restore it into this network anyway, pass --other-cluster.`;
+  return new CliError(message, { fix });
 }

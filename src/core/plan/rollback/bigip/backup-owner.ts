@@ -32,12 +32,9 @@ export function assertSameSite(
   for (const { record, names } of backups) {
     const otherSite = names.find((name) => !ownNames.has(name));
     if (otherSite === undefined) continue;
-    throw new CliError(
-      `The backup of ${record.place} belongs to the site ${otherSite}, but the site file is for ${siteName}. Nothing was changed.`,
-      {
-        fix: `Use --file to select the site file of ${otherSite}. If ${otherSite} is another name of this site, pass --other-cluster.`,
-      },
-    );
+    const message = `The backup of ${record.place} belongs to the site ${otherSite}, but the site file is for ${siteName}. Nothing was changed.`;
+    const fix = `Use --file to select the site file of ${otherSite}. If ${otherSite} is another name of this site, pass --other-cluster.`;
+    throw new CliError(message, { fix });
   }
 }
 
