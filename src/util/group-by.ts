@@ -1,6 +1,8 @@
+export type Group<T> = [T, ...T[]];
+
 /** Groups items by a key. Groups appear in the order in which their keys first occur. */
-export function groupBy<T, K>(items: readonly T[], getKey: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>();
+export function groupBy<T, K>(items: readonly T[], getKey: (item: T) => K): Map<K, Group<T>> {
+  const groups = new Map<K, Group<T>>();
   for (const item of items) {
     const key = getKey(item);
     const group = groups.get(key);
@@ -9,6 +11,7 @@ export function groupBy<T, K>(items: readonly T[], getKey: (item: T) => K): Map<
   }
 
   // An array that has grown reserves room for at least 17 items, and a large cluster has thousands of small groups. A copy has no spare room.
-  for (const [key, group] of groups) if (group.length > 1) groups.set(key, group.slice());
+  for (const [key, group] of groups)
+    if (group.length > 1) groups.set(key, group.slice() as Group<T>);
   return groups;
 }

@@ -3,7 +3,7 @@
 
 import type { Application } from '../../../../core/traffic/applications.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
-import { groupBy } from '../../../../util/group-by.ts';
+import { type Group, groupBy } from '../../../../util/group-by.ts';
 import { withFullStop } from '../../../../util/wording.ts';
 import { type Check, POOL_CHECKS } from '../check.ts';
 import type { Diagnosis } from '../diagnose.ts';
@@ -70,11 +70,11 @@ export function groupByCause(diagnosis: Diagnosis): GroupedReport | null {
 
   const resourceGroups = [...groupBy(resources, identifyCause).values()]
     .flatMap((group) => splitByEffect(group, pools))
-    .flatMap((group) => describeResources(group, pools, diagnosis));
+    .map((group) => describeResources(group, pools, diagnosis));
   const identifyPoolCause = (pool: AffectedPool) =>
     findPoolFailure(pool, diagnosis) ??
     `${pool.application.problem} ${classifyServiceOfEmptyPool(pool.application, pool.traffic)} ${findEffect(pool)}`;
-  const poolGroups = [...groupBy(unexplainedPools, identifyPoolCause).values()].flatMap((group) =>
+  const poolGroups = [...groupBy(unexplainedPools, identifyPoolCause).values()].map((group) =>
     describePools(group, diagnosis),
   );
   const groups = [...resourceGroups, ...poolGroups].toSorted(
@@ -152,34 +152,30 @@ function findWorstEffect(
 function splitByEffect(
   results: readonly AffectedResource[],
   pools: readonly AffectedPool[],
-): AffectedResource[][] {
+): Group<AffectedResource>[] {
   const resources = [...groupBy(results, ({ publication }) => publication.resource).values()];
   const groups = groupBy(resources, (resource) => findWorstEffect(resource, pools));
-  return [...groups.values()].map((group) => group.flat());
+  return [...groups.values()].map(([first, ...others]) => [...first, ...others.flat()]);
 }
 
 function describeResources(
-  [first, ...others]: readonly AffectedResource[],
+  results: Group<AffectedResource>,
   pools: readonly AffectedPool[],
   diagnosis: Diagnosis,
-): CauseGroup[] {
-  if (first === undefined) return [];
-  const { message, advice } = describeSharedCause([first, ...others]);
-  const results = [first, ...others];
+): CauseGroup {
+  const { message, advice } = describeSharedCause(results);
   const emptyPools = listEmptyPools(results, pools);
   const losesTraffic = emptyPools.some(({ application }) => application.loss !== null);
-  return [
-    {
-      id: losesTraffic ? 'bigip-pools' : 'cis-publications',
-      status: losesTraffic ? 'fail' : 'warn',
-      effect: findWorstEffect(results, pools),
-      rank: rankProblem(emptyPools[0]?.application.problem ?? null),
-      names: listResourceNames(results),
-      pools: emptyPools.map(({ application }) => application.pool.path),
-      message,
-      advice: addKubectlFlags(advice, diagnosis),
-    },
-  ];
+  return {
+    id: losesTraffic ? 'bigip-pools' : 'cis-publications',
+    status: losesTraffic ? 'fail' : 'warn',
+    effect: findWorstEffect(results, pools),
+    rank: rankProblem(emptyPools[0]?.application.problem ?? null),
+    names: listResourceNames(results),
+    pools: emptyPools.map(({ application }) => application.pool.path),
+    message,
+    advice: addKubectlFlags(advice, diagnosis),
+  };
 }
 
 /** Finds the failure of a pool check that reports a pool's loss, unless a failure of the paths causes the loss. */
@@ -193,9 +189,8 @@ function findPoolFailure(
   return failure && POOL_CHECKS.includes(failure.id) ? failure : undefined;
 }
 
-function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): CauseGroup[] {
+function describePools(group: Group<AffectedPool>, diagnosis: Diagnosis): CauseGroup {
   const [first] = group;
-  if (first === undefined) return [];
   const { application, traffic } = first;
   const summary = {
     effect: findEffect(first),
@@ -206,7 +201,7 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
   const poolFailure = findPoolFailure(first, diagnosis);
   if (poolFailure) {
     const { id, message, advice } = poolFailure;
-    return [{ ...summary, id, status: 'fail', message, advice, failure: poolFailure }];
+    return { ...summary, id, status: 'fail', message, advice, failure: poolFailure };
   }
 
   const applications = group
@@ -222,13 +217,11 @@ function describePools(group: readonly AffectedPool[], diagnosis: Diagnosis): Ca
   const failure = checks.find(({ status }) => status === 'fail');
   const warning = checks.find(({ status, advice }) => status === 'warn' && advice);
   const pointer = failure ? ` See the failed check ${failure.id}.` : '';
-  return [
-    {
-      ...summary,
-      id: warning && !failure ? warning.id : 'bigip-pools',
-      status: application.loss === null ? 'warn' : 'fail',
-      message: `${withFullStop(describePoolProblem(combined, traffic) ?? '')}${pointer}`,
-      advice: warning?.advice,
-    },
-  ];
+  return {
+    ...summary,
+    id: warning && !failure ? warning.id : 'bigip-pools',
+    status: application.loss === null ? 'warn' : 'fail',
+    message: `${withFullStop(describePoolProblem(combined, traffic) ?? '')}${pointer}`,
+    advice: warning?.advice,
+  };
 }

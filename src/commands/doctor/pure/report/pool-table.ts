@@ -89,9 +89,8 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence & IgnoreI
   const groups = [
     ...groupBy(listPoolRows(diagnosis).toSorted(bySeverity), ({ pool }) => pool).values(),
   ];
-  const allRows = groups.flatMap((group) => {
+  const allRows = groups.map((group) => {
     const [worst] = group;
-    if (worst === undefined) return [];
     const affected = group
       .filter(({ problem, serving }) => problem === worst.problem && serving === worst.serving)
       .map(({ bigip }) => bigip);
@@ -110,7 +109,7 @@ export function buildPoolTable(diagnosis: TableInput & ClusterEvidence & IgnoreI
   });
 
   const rows = allRows.filter(({ state }) => state !== 'ok');
-  const healthyGroups = groups.filter(([worst]) => worst?.state === 'ok');
+  const healthyGroups = groups.filter(([worst]) => worst.state === 'ok');
   return {
     rows: [...rows, ...listUnpublishedRows(diagnosis)],
     healthyRows: allRows.filter(({ state }) => state === 'ok'),
@@ -127,9 +126,8 @@ function listUnpublishedRows(diagnosis: TableInput): PoolTableRow[] {
     diagnosis.publications.filter((result) => result.bigip !== null && isUnpublished(result)),
     ({ publication: { resource, service } }) => `${formatResource(resource)} ${service}`,
   );
-  return [...groups.values()].flatMap((results) => {
-    const publication = results[0]?.publication;
-    if (publication === undefined) return [];
+  return [...groups.values()].map((results) => {
+    const { publication } = results[0];
     const addresses = new Set(
       results.flatMap((result) => formatPublishedAddress(result.publication) ?? []),
     );

@@ -3,6 +3,7 @@
 import type { PublicationCause } from '../../../../core/cis/causes.ts';
 import { formatDeploymentName } from '../../../../core/cis/deployment.ts';
 import { extractNamespace, type Publication } from '../../../../core/cis/publication.ts';
+import type { Group } from '../../../../util/group-by.ts';
 import { describeCause } from '../publications/cause-wording.ts';
 import type { CauseWording } from '../publications/exclusion-wording.ts';
 
@@ -51,9 +52,7 @@ export function identifyCause({ cause, publication: { resource } }: AffectedPubl
 }
 
 /** The fix of the first resource serves as an example for the others. */
-export function describeSharedCause(
-  group: readonly [AffectedPublication, ...AffectedPublication[]],
-): CauseWording {
+export function describeSharedCause(group: Group<AffectedPublication>): CauseWording {
   const [first] = group;
   const example = describeBriefly(first);
   const wordings = group.map(describeBriefly);

@@ -96,7 +96,7 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
 
   return [...groups.values()].flatMap((group) => {
     const [first] = group;
-    if (first === undefined || first.status === 'pass') return group;
+    if (first.status === 'pass') return group;
 
     const subjects = [...new Set(group.flatMap((check) => check.subjects))];
     const message = group.some((check) => check.message !== first.message)
@@ -111,14 +111,12 @@ function mergeAcrossBigips(checks: readonly Check[], bigips: readonly BigIp[]): 
     );
     // The same problem loses traffic only on the active unit.
     const effect = findFirstFailure(group)?.effect;
-    return [
-      {
-        ...first,
-        subjects,
-        effect,
-        message: prefix.length ? `${prefix.join(', ')}: ${message}` : message,
-      },
-    ];
+    return {
+      ...first,
+      subjects,
+      effect,
+      message: prefix.length ? `${prefix.join(', ')}: ${message}` : message,
+    };
   });
 }
 

@@ -67,7 +67,7 @@ export function traceInCluster(diagnosis: Diagnosis, targetText: string): Cluste
   return {
     subject,
     requests,
-    backends: traceBackends(requests, readings, diagnosis),
+    backends: traceBackends(requests, readings),
     notes: [
       ...(hasIngressLink ? ['Without a BIG-IP, the trace ends at the ingress controller.'] : []),
       ...describeUnreadResources(diagnosis.cisResources),
@@ -86,20 +86,19 @@ function addDeclaredListener(request: ClusterRequest) {
 
 function traceBackends(
   requests: readonly ClusterRequest[],
-  readings: ClusterReadings,
-  { publications }: Diagnosis,
+  readings: ClusterReadings & Diagnosis,
 ): TracedBackend[] {
   const groups = groupBy(
     requests.map(({ result }) => result),
     ({ publication: { resource, service, servicePort } }) =>
       `${formatResource(resource)} ${service} ${servicePort}`,
   );
-  return [...groups.values()].flatMap(([first, ...others]) => {
-    if (first === undefined) return [];
+  return [...groups.values()].map((results) => {
+    const [first] = results;
     const { resource, service } = first.publication;
 
     // The iRule of an A/B split skips an empty pool.
-    const hasServingSibling = publications.some(
+    const hasServingSibling = readings.publications.some(
       ({ publication }) =>
         isInSameSplit(first.publication, publication) &&
         publication.weight !== 0 &&
@@ -107,7 +106,7 @@ function traceBackends(
     );
     const isExcused = ({ label, status }: ClusterHop) =>
       hasServingSibling && status === 'fail' && (label === 'Service' || label === 'Pods');
-    const hops = listClusterHops([first, ...others], readings).map(
+    const hops = listClusterHops(results, readings).map(
       (hop): ClusterHop => (isExcused(hop) ? { ...hop, status: 'warn' } : hop),
     );
     return { resource: formatResource(resource), service, hops };

@@ -104,9 +104,9 @@ export function planProbesOf(entryPoints: readonly EntryPoint[]): Probe[] {
     ({ listener, request }) =>
       `${listener.destination} ${listener.protocol} ${request && formatWebTarget(request)}`,
   );
-  const probes = [...entryPointsByTarget.values()].flatMap((group) => {
+  const probes = [...entryPointsByTarget.values()].map((group) => {
     const serverCounts = new Map(group.flatMap((entryPoint) => [...entryPoint.serverCounts]));
-    return group[0] ? buildProbe({ ...group[0], serverCounts }) : [];
+    return buildProbe({ ...group[0], serverCounts });
   });
   return limitTotal(probes);
 }
