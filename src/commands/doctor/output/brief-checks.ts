@@ -33,32 +33,22 @@ export function listBriefLines(
   const describe = (check: Check) => describeResult(check, hasFailure, checkedIds.has(check.id));
   const checksByStatus = groupBy(listedChecks, getDisplayedStatus);
   const statusOrder = ['fail', 'warn', 'inconclusive', 'skip', 'pass'] as const;
-  return [
-    ...statusOrder.flatMap((status) =>
-      describeChecks(status, checksByStatus.get(status) ?? [], describe),
-    ),
-    ...countPassedChecks(checks.filter(isFolded)),
-  ];
+  const lines = statusOrder.flatMap((status) => {
+    // Checks share a line if the rest of their lines would be identical.
+    const checksByResult = groupBy(checksByStatus.get(status) ?? [], describe);
+    return [...checksByResult].map(([result, group]) => ({
+      status,
+      text: `${nameChecks(group)}: ${result}`,
+      isMinor: status === 'skip' || group.every(({ because }) => because),
+    }));
+  });
+  return [...lines, ...countPassedChecks(checks.filter(isFolded))];
 }
 
 function countPassedChecks(checks: readonly Check[]): BriefLine[] {
   if (checks.length === 0) return [];
   const text = `${pluralize(checks.length, 'check')} passed. Use --verbose for every check's result.`;
   return [{ status: 'pass', text, isMinor: false }];
-}
-
-/** Checks share a line if the rest of their lines would be identical. */
-function describeChecks(
-  status: DisplayedStatus,
-  checks: readonly Check[],
-  describe: (check: Check) => string,
-): BriefLine[] {
-  const checksByResult = groupBy(checks, describe);
-  return [...checksByResult].map(([result, group]) => ({
-    status,
-    text: `${nameChecks(group)}: ${result}`,
-    isMinor: status === 'skip' || group.every(({ because }) => because),
-  }));
 }
 
 function nameChecks(checks: readonly Check[]): string {

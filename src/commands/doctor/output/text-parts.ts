@@ -45,15 +45,10 @@ export function formatValues(explanation: Explanation, style: Style): string[] {
     return [wrapLine(`  ${explanation.effect}: ${names}`, style, 2)];
   }
 
-  const { expected, found: actual } = explanation;
-  const lines: string[] = [];
-  if (expected !== undefined) {
-    lines.push(wrapAfterLabel('  expected: ', escapeUnprintable(expected), style));
-  }
-  if (actual !== undefined) {
-    lines.push(wrapAfterLabel('  found:    ', escapeUnprintable(actual), style));
-  }
-  return lines;
+  const formatValue = (label: string, value: string | undefined) =>
+    value === undefined ? [] : [wrapAfterLabel(label, escapeUnprintable(value), style)];
+  const { expected, found } = explanation;
+  return [...formatValue('  expected: ', expected), ...formatValue('  found:    ', found)];
 }
 
 /** Formats a problem with its fix, as an item of the abridged report. */

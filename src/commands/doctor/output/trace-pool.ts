@@ -61,6 +61,7 @@ function nameVirtualServer({ name, destination }: VirtualServerHop): string {
 }
 
 function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
+  const label = 'SNAT';
   const isOneWay = members.some(
     ({ problem, losesTraffic }) => problem === 'one-way' && losesTraffic,
   );
@@ -69,15 +70,11 @@ function listSnatHops({ virtualServers, members }: PoolHops): Hop[] {
     const names = truncatedList(servers.map(({ name }) => name));
     const text = `${SNAT_LABELS[snat]}${serversBySnat.size > 1 ? ` on ${names}` : ''}`;
     if (snat === 'pool' && isOneWay)
-      return {
-        status: 'fail',
-        label: 'SNAT',
-        text: `${text}. Replies to its addresses do not return`,
-      };
-    if (snat !== 'none') return { status: 'pass', label: 'SNAT', text };
+      return { status: 'fail', label, text: `${text}. Replies to its addresses do not return` };
+    if (snat !== 'none') return { status: 'pass', label, text };
     return {
       status: isOneWay ? 'fail' : 'skip',
-      label: 'SNAT',
+      label,
       text: `${text}. With address translation, the nodes must route replies to clients through the BIG-IP`,
     };
   });

@@ -71,11 +71,8 @@ function formatUnservedRequests(trace: Trace, style: Style): string[] {
     .map((request) => {
       const publication = request.result?.publication;
       const name = publication?.service ?? publication?.resource.name ?? request.host;
-      return formatHops(
-        `${name} on ${request.traffic.bigip.name}`,
-        listUnservedHops(request, trace),
-        style,
-      );
+      const title = `${name} on ${request.traffic.bigip.name}`;
+      return formatHops(title, listUnservedHops(request, trace), style);
     });
 }
 
@@ -95,16 +92,8 @@ function formatResourceProblem(
   diagnosis: Diagnosis,
   style: Style,
 ): string {
-  return formatCheckDetails(
-    {
-      message,
-      advice: addKubectlFlags(advice, diagnosis),
-      id: 'cis-publications',
-      status: 'warn',
-      subjects: [],
-    },
-    style,
-  );
+  const warning = { id: 'cis-publications', status: 'warn', subjects: [], message } as const;
+  return formatCheckDetails({ ...warning, advice: addKubectlFlags(advice, diagnosis) }, style);
 }
 
 function formatConclusion(

@@ -89,13 +89,10 @@ function renderProblem(problem: Problem, otherResults: readonly Check[]): Markup
     comparison.length > 0 ? plainElement('dl', comparison) : null,
     remediation ? renderRemediationHtml(remediation) : null,
     advice ? renderAdviceHtml(advice) : null,
-    otherResults.map(({ message, because }) =>
-      renderNote(
-        because
-          ? `This check also reported, as a symptom of ${because}: ${message}`
-          : `This check also reported: ${message}`,
-      ),
-    ),
+    otherResults.map(({ message, because }) => {
+      const symptom = because ? `, as a symptom of ${because}` : '';
+      return renderNote(`This check also reported${symptom}: ${message}`);
+    }),
     renderNote(renderDocsLink(problem)),
   );
 }

@@ -27,11 +27,8 @@ export function describeCause(cause: PublicationCause, publication: Publication)
   const { resource, service, servicePort } = publication;
   switch (cause.id) {
     case 'not-watched': {
-      const { message, advice } = describeExclusions(
-        cause.exclusions,
-        resource,
-        extractNamespace(resource.name),
-      );
+      const namespace = extractNamespace(resource.name);
+      const { message, advice } = describeExclusions(cause.exclusions, resource, namespace);
       if (cause.isCertain)
         return { message: `No CIS watches this ${resource.kind}. ${message}`, advice };
       return {
@@ -54,11 +51,8 @@ export function describeCause(cause: PublicationCause, publication: Publication)
       };
     }
     case 'service-not-watched': {
-      const { message, advice } = describeExclusions(
-        cause.exclusions,
-        resource,
-        extractNamespace(service ?? resource.name),
-      );
+      const namespace = extractNamespace(service ?? resource.name);
+      const { message, advice } = describeExclusions(cause.exclusions, resource, namespace);
       return { message: `The Service ${service} is not watched. ${message}`, advice };
     }
     case 'no-node-port':

@@ -1,18 +1,12 @@
 // Lists the names that `doctor trace` accepts, both to resolve a target and to suggest one.
 
-import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
-import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import type { Diagnosis } from '../diagnose.ts';
 
 export interface NamedObject {
   readonly path: string;
   readonly destination?: string;
-}
-
-export function listVirtualServers(units: readonly Traffic[]): NamedObject[] {
-  return units.flatMap(({ device }) => listAllVirtualServers(device));
 }
 
 export function listServiceNames({ services, serviceSlices }: ObservedState): string[] {

@@ -2,6 +2,7 @@
 
 import { formatResource, isNameOfResource } from '../../../../core/cis/publication.ts';
 import { formatRoute } from '../../../../core/ingress/attachments.ts';
+import { listAllVirtualServers } from '../../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import { getReadValue } from '../../../../core/model/reading.ts';
@@ -16,7 +17,6 @@ import { evaluatePublications } from '../publications/results.ts';
 import {
   listPaths,
   listServiceNames,
-  listVirtualServers,
   type NamedObject,
   type TargetSources,
 } from './known-targets.ts';
@@ -46,7 +46,7 @@ export function resolveTarget(
   sources: TargetSources,
 ): ResolvedTarget {
   const pools = units.flatMap((traffic) => traffic.pools);
-  const servers = listVirtualServers(units);
+  const servers = units.flatMap(({ device }) => listAllVirtualServers(device));
   const declared = units.flatMap((traffic) => listDeclaredRequests(traffic, sources));
 
   const findNamedObject = () =>

@@ -9,6 +9,7 @@ import {
   describePoolProblem,
   ONCE_PODS_STOP,
 } from '../report/application-wording.ts';
+import { listNames } from '../verdict/verdict-wording.ts';
 import { describeUnservedRequest } from './request-wording.ts';
 import { isMissingOnBigip, type TracedRequest } from './requests.ts';
 import { nameSubject, startsFromRequests, type TraceSubject } from './subject.ts';
@@ -208,8 +209,4 @@ function suggestTracingVirtualServers(pools: readonly Pool[]): string {
     virtualServers.length > 0 ? virtualServers.map((server) => server.path) : path,
   );
   return `If a pool has the pods' host ports, pass the name or address of its virtual server to doctor trace, such as ${truncatedList([...new Set(targets)])}. Otherwise, check that a resource for CIS names the Service.`;
-}
-
-function listNames(units: readonly Traffic[]): string {
-  return truncatedList([...new Set(units.map(({ bigip }) => bigip.name))]);
 }

@@ -17,12 +17,7 @@ export function listTraceableUnits(diagnosis: Diagnosis): Traffic[] {
   );
   if (units.length === 0) throw createUnreadError(diagnosis);
 
-  requireVirtualServers(units);
-  return units;
-}
-
-/** Without the virtual servers, every application would seem to have none. */
-function requireVirtualServers(units: readonly Traffic[]): void {
+  // Without the virtual servers, every application would seem to have none.
   for (const { bigip, device } of units) {
     const unread = findUnreadPart(device, 'virtual-servers');
     if (unread === undefined) continue;
@@ -31,6 +26,7 @@ function requireVirtualServers(units: readonly Traffic[]): void {
       fix: unread.fix,
     });
   }
+  return units;
 }
 
 function createUnreadError({ checks, observed }: Diagnosis): CliError {

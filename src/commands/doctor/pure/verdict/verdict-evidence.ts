@@ -123,7 +123,8 @@ export function listUnreadBigips({ site, trafficByBigip, isSelected }: VerdictIn
 }
 
 export function hasEvidence(traffic: Traffic): boolean {
-  return listVerifiedNodes(traffic).length > 0 || hasLoadBalancerUp(traffic);
+  const hasLoadBalancerUp = !traffic.needsPodPaths && traffic.clusterMembers.some(isMarkedUp);
+  return hasLoadBalancerUp || listVerifiedNodes(traffic).length > 0;
 }
 
 export function hasDownMemberThatReplies({ clusterMembers, options }: Traffic): boolean {
@@ -145,10 +146,6 @@ export function listVerifiedNodes({ needsPodPaths, nodes, pools }: Traffic): str
     return members.filter(isMarkedUp).flatMap(({ node }) => node ?? []);
   }
   return [...nodes.values()].filter(({ state }) => state === 'verified').map(({ node }) => node);
-}
-
-function hasLoadBalancerUp({ needsPodPaths, clusterMembers }: Traffic): boolean {
-  return !needsPodPaths && clusterMembers.some(isMarkedUp);
 }
 
 export function countServingPools(units: readonly Traffic[], input: VerdictInput): number {

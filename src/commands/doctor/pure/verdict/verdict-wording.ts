@@ -319,5 +319,5 @@ export function describeRisk(
 }
 
 export function listNames(units: readonly Traffic[]): string {
-  return truncatedList(units.map(({ bigip }) => bigip.name));
+  return truncatedList([...new Set(units.map(({ bigip }) => bigip.name))]);
 }

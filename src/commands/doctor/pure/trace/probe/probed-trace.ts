@@ -13,19 +13,16 @@ import {
 
 /** Adds the results of `--probe` to a trace. If the trace has already failed, its verdict keeps the cause. */
 export function addProbeResults(plainTrace: Trace, probes: readonly ProbeResult[]): Trace {
-  const trace = { ...plainTrace, notes: [...plainTrace.notes, ...describeLimitsOfAnswers(probes)] };
-  if (!trace.ok) return { ...trace, probes };
+  const notes = [...plainTrace.notes, ...describeLimitsOfAnswers(probes)];
+  const trace = { ...plainTrace, notes, probes };
+  if (!trace.ok) return trace;
 
   const failedProbes = probes.filter(({ status }) => status === 'fail');
   if (failedProbes.length === 0)
-    return {
-      ...trace,
-      probes,
-      message: [trace.message, ...describeProbeCaveats(probes)].join(' '),
-    };
+    return { ...trace, message: [trace.message, ...describeProbeCaveats(probes)].join(' ') };
 
   const message = `${nameSubject(trace.subject)} has no broken hop in its configuration, but ${describeFailedProbes(failedProbes)}.`;
-  return { ...trace, probes, ok: false, message };
+  return { ...trace, ok: false, message };
 }
 
 /** Says what the answers do not prove. Requests that all failed need no such note. */

@@ -32,12 +32,10 @@ export function followRoutes(
   const { webTarget } = target;
   const requests = webTarget ? listForwardedRequests(webTarget, pools) : [];
   const routes = traceRoutes(requests, sources);
-  if (routes.length > 0)
-    return {
-      ...(verdict.ok ? addRouteResults(verdict, target, routes) : verdict),
-      routes,
-      notes: [],
-    };
+  if (routes.length > 0) {
+    const fullVerdict = verdict.ok ? addRouteResults(verdict, target, routes) : verdict;
+    return { ...fullVerdict, routes, notes: [] };
+  }
 
   const notes = webTarget ? explainMissingRoute(target, webTarget.host, requests, sources) : [];
   if (!verdict.ok || !hasPoolOfIngressLink(pools, sources)) return { ...verdict, routes, notes };
