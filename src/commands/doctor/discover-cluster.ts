@@ -61,12 +61,8 @@ export async function discoverCluster(
   }
 
   const etcdFacts = await readEtcd(etcd, clusterReader.failureReason);
-  const annotatedCluster = await new AnnotatedClusterResolver(
-    flags,
-    cwd,
-    runtime,
-    providers,
-  ).getSection(new Map());
+  const resolver = new AnnotatedClusterResolver(flags, cwd, runtime, providers);
+  const annotatedCluster = await resolver.getSection(new Map());
   return {
     facts: { ...baseFacts, ...etcdFacts, cluster: null, annotatedCluster },
     unroutable: null,

@@ -62,7 +62,9 @@ export class ExistingBigips {
 
   /** True if a BIG-IP has rejected the credentials. The caller must then stop retrying, because that could lock the account. */
   get isLoginRefused(): boolean {
-    return [...this.#errors.values()].some(isLoginRefusal);
+    return [...this.#errors.values()].some(
+      (error) => error instanceof DeviceError && error.kind === 'refused-login',
+    );
   }
 
   /** Reads the BIG-IPs in parallel, and returns those that could be read, by management URL. */
@@ -191,10 +193,6 @@ async function findUntrustedCertificate(
 function explainPinning({ url, fingerprint, pinnedFlagValue }: UntrustedCertificate): string {
   const flag = formatShellOption('bigip', pinnedFlagValue);
   return `${describeUntrustedCertificate(url, fingerprint)}\nIf they match, pass:\n  ${flag}`;
-}
-
-function isLoginRefusal(error: CliError): boolean {
-  return error instanceof DeviceError && error.kind === 'refused-login';
 }
 
 function parseEndpoint(flagValue: string): ManagementEndpoint {

@@ -5,7 +5,6 @@ import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { checkDocument } from '../../core/validate/document.ts';
 import { resolveEtcdConnection } from '../../engine/connect/etcd-connection.ts';
-import type { ConnectionFlags } from '../../engine/connect/providers.ts';
 import type { SiteWithFindings } from '../../engine/connect/site-file.ts';
 import { EXCLUDED_PROVIDER } from '../../engine/providers.ts';
 import type { CommandContext } from '../../io/command-line/define-command.ts';
@@ -132,13 +131,8 @@ function createSiteDeriver(
     const derivation = describeHowSiteWasDerived(flags, setup, unroutable);
 
     const connectionFlags = { ...flags, knownEtcdPassword: etcdPassword };
-    const probeContext = createContextForGeneratedSite(
-      connectionFlags,
-      loaded,
-      derivation,
-      bigips,
-      context,
-    );
+    const siteContext = createProbeContext(connectionFlags, loaded, context);
+    const probeContext = adaptToGeneratedSite(siteContext, derivation, bigips);
     const { isLoginRefused } = bigips;
     return { probeContext, derivation, siteText: loaded.text, etcdPassword, isLoginRefused };
   };
@@ -199,16 +193,13 @@ function describeHowSiteWasDerived(
   };
 }
 
-/** Creates the context for `doctor --bigip`. It reuses the BIG-IP credentials that were already entered, and accepts unsupported clusters. */
-function createContextForGeneratedSite(
-  flags: ConnectionFlags,
-  loaded: SiteWithFindings,
+/** Adapts the context for `doctor --bigip`, so that it reuses the BIG-IP credentials that were already entered, and accepts unsupported clusters. */
+function adaptToGeneratedSite(
+  probeContext: ProbeContext,
   derivation: Derivation,
   bigips: ExistingBigips,
-  context: CommandContext,
 ): ProbeContext {
-  const { site } = loaded;
-  const probeContext = createProbeContext(flags, loaded, context);
+  const { site } = probeContext;
   return {
     ...probeContext,
     derivation,

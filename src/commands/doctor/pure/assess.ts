@@ -10,8 +10,7 @@ import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { withFullStop } from '../../../util/wording.ts';
 import { concernsBigip, type Failure, findCause } from './causes/causes.ts';
-import type { Check } from './check.ts';
-import { CHECKS, type CheckStatus, type Effect } from './check.ts';
+import { CHECKS, type Check, type CheckStatus, type Effect } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import { filterSelectedChecks } from './check-selection.ts';
 import { BREAKS_NOTHING, type CheckFinding, type Problem } from './findings.ts';
@@ -112,15 +111,10 @@ function weighAgainstTraffic(finding: CheckFinding, input: AssessmentInput): Che
 
   if (finding.kind !== 'problem') {
     const isUnverified = input.observed.unread?.includes(id) && !finding.causedBy?.length;
-    return isUnverified
-      ? {
-          id,
-          subjects,
-          kind: 'skip',
-          message: 'The data that this check needs was not read',
-          isDefault: true,
-        }
-      : finding;
+    if (!isUnverified) return finding;
+
+    const message = 'The data that this check needs was not read';
+    return { id, subjects, kind: 'skip', message, isDefault: true };
   }
 
   if (finding.impact.length === 0) return finding;
@@ -167,10 +161,8 @@ function dropDefaults(items: readonly Explained[]): Explained[] {
   const isDefault = ({ finding }: Explained) => finding.isDefault === true;
   const kept = items.filter((item) => !isDefault(item));
   for (const item of items.filter(isDefault)) {
-    const {
-      id,
-      subjects: [subject],
-    } = item.finding;
+    const { id, subjects } = item.finding;
+    const [subject] = subjects;
     const isAboutSameThing = ({ finding }: Explained) =>
       finding.id === id &&
       !finding.isAside &&
@@ -244,14 +236,8 @@ function toCheck(
     requiresRoot: finding.requiresRoot,
     nodes: nodes?.size ? [...nodes] : undefined,
   };
-  const outcome = (
-    {
-      problem: problemStatus,
-      inconclusive: 'inconclusive',
-      skip: undefined,
-      pass: undefined,
-    } as const
-  )[kind];
+  const skipOutcome = kind === 'inconclusive' ? kind : undefined;
+  const outcome = kind === 'problem' ? problemStatus : skipOutcome;
   if (cause) return { ...base, status: 'skip', because: cause.finding.id, outcome };
 
   const details = {
@@ -269,19 +255,11 @@ function toCheck(
 function sortForReport(results: readonly Check<Advice>[]): Check<Advice>[] {
   const resultsById = groupBy(results, ({ id }) => id);
   return CHECKS.flatMap(({ id }): Check<Advice>[] => {
-    const checkResults = resultsById
-      .get(id)
-      ?.toSorted((a, b) => STATUS_ORDER[a.status] - STATUS_ORDER[b.status]);
-    return (
-      checkResults ?? [
-        {
-          id,
-          status: 'skip',
-          message: 'Not applicable to this site',
-          subjects: [],
-          isNotApplicable: true,
-        },
-      ]
-    );
+    const checkResults = resultsById.get(id);
+    if (checkResults)
+      return checkResults.toSorted((a, b) => STATUS_ORDER[a.status] - STATUS_ORDER[b.status]);
+
+    const message = 'Not applicable to this site';
+    return [{ id, status: 'skip', message, subjects: [], isNotApplicable: true }];
   });
 }

@@ -60,12 +60,8 @@ export function diagnose(input: Observations, options: DiagnosisOptions = {}): D
   // `watch` retains its last diagnosis, which must not keep the plan in memory.
   const { comparison, leases: _, extent: __, ...diagnosed } = basis;
   const applyImpact = comparison ? predictCutOffs(comparison.plan, basis) : NO_CUT_OFFS;
-  return concludeDiagnosis(
-    diagnosed,
-    accountForUnusedLeases(reported, basis),
-    options,
-    applyImpact,
-  );
+  const findings = accountForUnusedLeases(reported, basis);
+  return concludeDiagnosis(diagnosed, findings, options, applyImpact);
 }
 
 /** Completes a diagnosis with the results that follow from the findings of its checks. */

@@ -117,14 +117,10 @@ export function describeUnknownLeases(...subjects: readonly string[]): CheckDeta
 
 /** Takes the findings of the checks. It offers no way to read them. */
 export class Report {
-  readonly #add: (finding: CheckFinding) => void;
-
-  constructor(add: (finding: CheckFinding) => void) {
-    this.#add = add;
-  }
+  constructor(private readonly add: (finding: CheckFinding) => void) {}
 
   problem(id: CheckId, details: ProblemDetails): void {
-    this.#add({ subjects: [], ...details, id, kind: 'problem' });
+    this.add({ subjects: [], ...details, id, kind: 'problem' });
   }
 
   /** Reports a problem that breaks nothing. */
@@ -151,33 +147,33 @@ export class Report {
 
   /** Reports that a check has passed, unless it finds something else about the same BIG-IP or node. */
   pass(id: CheckId, message: string, ...subjects: readonly string[]): void {
-    this.#add({ id, kind: 'pass', message, subjects, isDefault: true });
+    this.add({ id, kind: 'pass', message, subjects, isDefault: true });
   }
 
   /** Reports something that works, even if the check also finds problems. */
   confirm(id: CheckId, details: CheckDetails): void {
-    this.#add({ subjects: [], ...details, id, kind: 'pass' });
+    this.add({ subjects: [], ...details, id, kind: 'pass' });
   }
 
   /** Reports that a check ran, but could neither confirm nor rule out a problem. */
   inconclusive(id: CheckId, details: CheckDetails): void {
-    this.#add({ subjects: [], ...details, id, kind: 'inconclusive' });
+    this.add({ subjects: [], ...details, id, kind: 'inconclusive' });
   }
 
   /** Reports that one or more checks did not run, or did not cover something. */
   skip(ids: CheckId | readonly CheckId[], details: string | SkipDetails): void {
     const fields = typeof details === 'string' ? { message: details } : details;
-    for (const id of [ids].flat()) this.#add({ subjects: [], ...fields, id, kind: 'skip' });
+    for (const id of [ids].flat()) this.add({ subjects: [], ...fields, id, kind: 'skip' });
   }
 
   /** Reports that a check had no objects to examine, unless it finds something else about the same BIG-IP or node. */
   skipIfNoResult(id: CheckId, message: Advice, ...subjects: readonly string[]): void {
-    this.#add({ id, kind: 'skip', message, subjects, isDefault: true });
+    this.add({ id, kind: 'skip', message, subjects, isDefault: true });
   }
 
   /** Reports checks that do not apply to the site. The text and HTML reports hide them. */
   skipNotApplicable(ids: readonly CheckId[], message: string): void {
-    for (const id of ids) this.#add({ id, kind: 'not-applicable', message, subjects: [] });
+    for (const id of ids) this.add({ id, kind: 'not-applicable', message, subjects: [] });
   }
 
   /** Skips the part of a check that needs the leases. `check-table.ts` skips whole checks. */

@@ -14,7 +14,6 @@ import { isUnallocatedSubnet } from '../../../core/site/allocated-subnet.ts';
 import type { BigIp, Site } from '../../../core/site/site.ts';
 import { ClusterView } from '../../../core/traffic/cluster-view.ts';
 import { listPeerRouteFamilies } from '../../../core/traffic/paths/route-doubts.ts';
-import type { PoolMemory } from '../../../core/traffic/pools/pool-memory.ts';
 import type { Member } from '../../../core/traffic/pools/pools.ts';
 import { Traffic } from '../../../core/traffic/traffic.ts';
 import type { Observations } from './check.ts';
@@ -27,28 +26,19 @@ export type SiteTraffic = ReadonlyMap<string, Traffic>;
 interface TrafficInput
   extends Pick<
     Observations,
-    'cisDeployments' | 'cisResources' | 'ignoredNames' | 'trafficBeforePings'
+    'cisDeployments' | 'cisResources' | 'ignoredNames' | 'poolMemories' | 'trafficBeforePings'
   > {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly pings?: ReadonlyMap<string, BigipPingResults>;
-  readonly poolMemories?: ReadonlyMap<string, PoolMemory>;
 }
 
 export function modelSiteTraffic(
-  {
-    site,
-    observed,
-    cisDeployments,
-    cisResources,
-    ignoredNames,
-    pings,
-    poolMemories,
-    trafficBeforePings,
-  }: TrafficInput,
+  input: TrafficInput,
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
+  const { site, observed, cisDeployments, cisResources, ignoredNames } = input;
   const deployments =
     cisDeployments.state === 'read' ? { cisDeployments: cisDeployments.value } : {};
   const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
@@ -58,25 +48,19 @@ export function modelSiteTraffic(
       const device = getObservedDevice(observed, bigip.name);
       if (device === null) return [];
       const options = {
-        pings: pings?.get(bigip.name),
-        ...poolMemories?.get(bigip.name),
+        pings: input.pings?.get(bigip.name),
+        ...input.poolMemories?.get(bigip.name),
         publications,
         ignoredNames,
         areRoutesIrrelevant,
         peerRouteFamilies: listPeerRouteFamilies(device, cluster, observed),
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };
-      const earlierModel = trafficBeforePings?.get(bigip.name);
+      const earlierModel = input.trafficBeforePings?.get(bigip.name);
       const isReusable =
         earlierModel && differsOnlyInPings(earlierModel, { device, cluster, options });
-      const traffic = new Traffic(
-        bigip,
-        device,
-        cluster,
-        options,
-        isReusable ? earlierModel : undefined,
-      );
-      return [[bigip.name, traffic]];
+      const reusedModel = isReusable ? earlierModel : undefined;
+      return [[bigip.name, new Traffic(bigip, device, cluster, options, reusedModel)]];
     }),
   );
 }

@@ -89,11 +89,9 @@ export function deriveSiteFromLiveState(
   const idleIndex = findUnitWithoutOwnTunnel(bigips, devicesByUrl);
   if (idleIndex >= 0) {
     const otherFlags = { ...flags, bigip: (flags.bigip ?? []).toSpliced(idleIndex, 1) };
-    return deriveSiteFromLiveState(
-      replaceBigipAnswers(facts, otherFlags),
-      devicesByUrl,
-      otherFlags,
-    );
+    const siteAnswers = [...facts.flagAnswers].filter(([id]) => !id.startsWith('bigips.'));
+    const flagAnswers = new Map([...convertFlagsToAnswers(otherFlags), ...siteAnswers]);
+    return deriveSiteFromLiveState({ ...facts, flagAnswers }, devicesByUrl, otherFlags);
   }
 
   const presets = new Map(bigips.flatMap(({ values }) => values));
@@ -142,11 +140,6 @@ function findUnitWithoutOwnTunnel(
       (other) => other.url !== url && other.floatingAddress === floatingAddress && isPeer(other),
     );
   });
-}
-
-function replaceBigipAnswers(facts: InitFacts, flags: InitOptions): InitFacts {
-  const siteAnswers = [...facts.flagAnswers].filter(([id]) => !id.startsWith('bigips.'));
-  return { ...facts, flagAnswers: new Map([...convertFlagsToAnswers(flags), ...siteAnswers]) };
 }
 
 function inspectBigip(

@@ -140,12 +140,8 @@ function suggestManualRoutes(
 ): Fix {
   const { device, paths } = traffic;
   const { routeDomain } = resolveDeviceNames(bigip);
-  const finder = new GatewayFinder(
-    [...new Set(paths.map(({ lease }) => lease))],
-    bigip,
-    site,
-    device,
-  );
+  const leases = [...new Set(paths.map(({ lease }) => lease))];
+  const finder = new GatewayFinder(leases, bigip, site, device);
   const usedPaths = new Set(paths.flatMap(({ viaObjects }) => viaObjects));
   const example = device.routes.find(({ path }) => usedPaths.has(path));
   const folder = example ? getParentFolder(example.path) : '/Common';

@@ -14,8 +14,7 @@ import type { Member } from '../../../../core/traffic/pools/pools.ts';
 import { toCanonicalIP } from '../../../../core/traffic/pools/service-index.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { collectClosedNodePorts, findPingAnswer } from '../causes/silent-targets.ts';
-import type { ProbeTarget } from './probe-targets.ts';
-import { MAX_PODS_PER_NODE } from './probe-targets.ts';
+import { MAX_PODS_PER_NODE, type ProbeTarget } from './probe-targets.ts';
 
 /**
  * Selects the addresses for a BIG-IP's first round of pings. A node with a healthy pool member needs no ping, unless the BIG-IP seems to

@@ -19,14 +19,11 @@ export function describeWrongGateway(
   const route = device.routes.find((candidate) => candidate.network === network);
   if (route === undefined || viaObjects.some((path) => path !== route.path)) return null;
 
-  const gateway =
+  const finder =
     bigip.mode === 'static-routes'
-      ? new GatewayFinder(cluster.leases, bigip, cluster.site, device).findGateway(
-          lease,
-          subnet,
-          null,
-        )
+      ? new GatewayFinder(cluster.leases, bigip, cluster.site, device)
       : null;
+  const gateway = finder?.findGateway(lease, subnet, null);
   const expected = gateway && isGatewayAddress(gateway) ? addressToString(gateway) : lease.name;
   const { nextHop, owners } = missing;
   const ownerNote = owners.length > 0 ? ` (${truncatedList([...new Set(owners)])})` : '';
