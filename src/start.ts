@@ -1,6 +1,8 @@
 import { main } from './cli/main.ts';
 import { EXIT, fileAccessError } from './core/model/errors.ts';
 import { closeTrackedSockets, trackAnnouncedSockets } from './io/files/client-sockets.ts';
+import { tolerateClosedTerminal } from './io/files/closed-terminal.ts';
+import { isHangUpIgnored } from './io/files/ignored-signals.ts';
 import { optimizeForLowMemory, optimizeForShortRun } from './io/files/runtime.ts';
 import { openStandardStream } from './io/files/standard-stream.ts';
 import { clearProgress } from './io/output/terminal/progress.ts';
@@ -33,6 +35,7 @@ export async function start(): Promise<void> {
   };
   const stdout = openStandardStream(process.stdout, reportOutputError);
   const stderr = openStandardStream(process.stderr, reportOutputError);
+  tolerateClosedTerminal();
 
   const interrupt = new AbortController();
   let isWriting = false;
@@ -47,21 +50,29 @@ export async function start(): Promise<void> {
     void Promise.allSettled(cleanups).then(() => process.exit(EXIT.interrupted));
   };
 
-  for (const signalName of ['SIGINT', 'SIGTERM'] as const) {
-    process.on(signalName, () => {
-      // If no write is in progress, the process exits immediately. A write in progress is finished first,
-      // unless a second signal arrives.
-      const stopsGracefully = (isWriting || isServing) && !interrupt.signal.aborted;
-      if (!stopsGracefully) {
-        cleanUpAndExit();
-        return;
-      }
-      interrupt.abort();
-      if (isServing) return;
-      clearProgress();
-      stderr.write('Stopping after the current write. Press Ctrl-C again to stop immediately.\n');
-    });
-  }
+  const stop = () => {
+    // If no write is in progress, the process exits immediately. A write in progress is finished first,
+    // unless a second signal arrives.
+    const stopsGracefully = (isWriting || isServing) && !interrupt.signal.aborted;
+    if (!stopsGracefully) {
+      cleanUpAndExit();
+      return;
+    }
+    interrupt.abort();
+    if (isServing) return;
+    clearProgress();
+    stderr.write('Stopping after the current write. Press Ctrl-C again to stop immediately.\n');
+  };
+  process.on('SIGINT', stop);
+  process.on('SIGTERM', stop);
+
+  // The listener is needed even under `nohup`. Without it, the one that signal-exit adds during a file write would end the process.
+  const ignoresHangUp = isHangUpIgnored();
+  process.on('SIGHUP', () => {
+    // A closed terminal sends SIGHUP twice, so SIGHUP never cuts a stop short. A service reloads instead of stopping.
+    const isStopping = interrupt.signal.aborted || isExiting;
+    if (!ignoresHangUp && !isStopping && !isServing) stop();
+  });
 
   const args = process.argv.slice(2);
   if (args[0] === 'doctor') optimizeForShortRun();

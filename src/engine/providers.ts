@@ -235,10 +235,11 @@ export class ProviderSet {
   }
 
   async close(): Promise<void> {
-    this.#removeExitHandler();
     const { etcd, bigips, nodes, host } = this.access;
     const slots: ProviderSlot<Provider>[] = [etcd, nodes, host, ...bigips.values()];
     await Promise.all(slots.map(({ provider }) => provider?.close?.()));
+    // The handler is removed last, so that a signal during the logout waits for it.
+    this.#removeExitHandler();
   }
 }
 

@@ -6,6 +6,7 @@ import { unsavedMarkerPath } from '../../src/io/files/unsaved-device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { defineHangUpTests, sendHangUp } from '../support/cli/hang-up-tests.ts';
 import { type CliRunOptions, runCli, startCli, temporaryFolder } from '../support/cli/process.ts';
 import { openTerminalWithCommand } from '../support/cli/terminal.ts';
 import type { Etcd } from '../support/etcd/server.ts';
@@ -197,6 +198,21 @@ exec setpriv --no-new-privs --inh-caps=-all --bounding-set=-all,+dac_read_search
       await waitUntil('the signal to be heard', () => running.stderr().includes('Stopping'));
     });
     expect(await running.result).toEndWith(130, { stderr: ['1 of 4 changes was applied'] });
+    expect([...bigip.tokens]).toEqual([]);
+  });
+});
+
+describe('the executable and a dropped session', () => {
+  const startDevice = useBigipSimulators();
+  defineHangUpTests([PROGRAM]);
+
+  it('ignores SIGHUP under nohup, from the login to the logout', async () => {
+    const bigip = await startDevice();
+    const running = new BigIpSite([bigip]).start(['apply', '--only', 'bigip', '--yes'], {
+      command: ['nohup', PROGRAM],
+    });
+    bigip.before(() => sendHangUp(running.child.pid));
+    expect(await running.result).toEndWith(0, { stdout: ['Applied and verified'], stderr: '' });
     expect([...bigip.tokens]).toEqual([]);
   });
 });

@@ -191,7 +191,7 @@ async function runSession(
       monitorOtherStore(session),
       poolMonitor.run(),
       ...pollers.map(({ pools }) => pools.run()),
-      nodeFeed?.run(),
+      nodeFeed && session.waitForRead(nodeFeed.run()),
       ...reconcilers.map((reconciler) => session.reconcile(reconciler)),
       new DiagnosisLoop(session, diagnoser, page, poolMonitor).run(),
     ]).finally(async () => {

@@ -28,7 +28,7 @@ export interface Runtime {
   readonly stdin: Readable & Terminal;
   readonly stdout: Writable & Terminal;
   readonly stderr: Writable & Terminal;
-  /** Aborts on the first SIGINT or SIGTERM that arrives during `whileWriting`. */
+  /** Aborts on the first SIGINT, SIGTERM or SIGHUP that arrives during `whileWriting`. */
   readonly signal: AbortSignal;
   /** Runs work that must not be killed halfway. An interrupt aborts `signal` instead of exiting the process. */
   whileWriting<T>(work: () => Promise<T>): Promise<T>;
@@ -40,7 +40,7 @@ export interface Runtime {
    * @returns a function that unregisters the task
    */
   beforeExit(work: () => Promise<void>): () => void;
-  /** Calls the listener on each SIGHUP, instead of letting the signal terminate the process. */
+  /** Calls the listener on each SIGHUP. That signal does not stop a service that `serve` runs. */
   onHangUp(listener: () => void): void;
   readonly clock: Clock;
   /** Renders advice for printing. Its commands repeat the flags of the current run that select the site and its connections. */

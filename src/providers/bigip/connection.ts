@@ -1,11 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, rootCertificates, type TLSSocket } from 'node:tls';
-import { Agent, buildConnector } from 'undici';
+import { Agent } from 'undici';
 import { fileAccessError } from '../../core/model/errors.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { buildTlsOptions, readSystemCas } from '../tls/client-options.ts';
+import { createTrackedConnector } from '../tls/http-connection.ts';
 import { DeviceError } from './errors.ts';
 
 /** The address, TLS settings and credentials for connecting to one BIG-IP. */
@@ -50,7 +51,7 @@ export function createDeviceAgent(access: DeviceAccess): Agent {
   // A pinned certificate is verified after the handshake instead, by `checkPinnedCertificate`.
   const skipsVerification = fingerprint !== null || insecure;
   const material = skipsVerification ? {} : { ca: loadTrustedCas(access.ca) };
-  const connector = buildConnector({
+  const connector = createTrackedConnector({
     ...buildTlsOptions(material, { skipsVerification }),
     // A resumed TLS session presents no certificate to compare with the fingerprint.
     maxCachedSessions: 0,

@@ -1,22 +1,25 @@
-import type { Socket } from 'node:net';
+import { createConnection, type Socket } from 'node:net';
 import { SocksClient } from 'socks';
-import { Agent, buildConnector, type Dispatcher, ProxyAgent } from 'undici';
+import { Agent, type buildConnector, type Dispatcher } from 'undici';
+import { trackSocket } from '../../io/files/client-sockets.ts';
 import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
+import { createProxyAgent, createTrackedConnector } from '../tls/http-connection.ts';
+
+type ConnectOptions = TlsOptions & { readonly timeout: number };
 
 /**
  * Creates the connection pool for an API server.
  *
  * @param proxy an `http:`, `https:` or `socks5:` URL, or null to connect directly
  */
-export function createKubeDispatcher(tlsOptions: TlsOptions, proxy: string | null): Dispatcher {
-  const connect = { ...tlsOptions, keepAliveInitialDelay: 30_000 };
+export function createKubeDispatcher(options: ConnectOptions, proxy: string | null): Dispatcher {
+  const connect = { ...options, keepAliveInitialDelay: 30_000 };
   if (proxy === null) return new Agent({ connect: createConnector(connect) });
 
   const url = new URL(proxy);
   if (url.protocol.startsWith('socks'))
     return new Agent({ connect: createSocksConnector(url, connect) });
-  const proxyTls = url.protocol === 'https:' ? { proxyTls: buildTlsOptions({}) } : {};
-  return new ProxyAgent({ uri: proxy, requestTls: connect, ...proxyTls });
+  return createProxyAgent(proxy, connect, url.protocol === 'https:' ? buildTlsOptions({}) : {});
 }
 
 /**
@@ -24,7 +27,7 @@ export function createKubeDispatcher(tlsOptions: TlsOptions, proxy: string | nul
  * instead, and Bun would send `hostname`, so TLS starts on an open socket, with only its IP address.
  */
 function createConnector(tlsOptions: TlsOptions): buildConnector.connector {
-  const connect = buildConnector(tlsOptions);
+  const connect = createTrackedConnector(tlsOptions);
   if (tlsOptions.servername !== '') return connect;
 
   return (options, callback) => {
@@ -45,17 +48,24 @@ function createConnector(tlsOptions: TlsOptions): buildConnector.connector {
  * Connects through a SOCKS5 proxy, which also resolves the server's name, as it does for kubectl.
  * undici's built-in SOCKS client is not used because it prints a warning.
  */
-function createSocksConnector(proxy: URL, tlsOptions: TlsOptions): buildConnector.connector {
+function createSocksConnector(proxy: URL, tlsOptions: ConnectOptions): buildConnector.connector {
   const connectTls = createConnector(tlsOptions);
   const [userId, password] = [proxy.username, proxy.password].map(decodeURIComponent);
   const credentials = userId ? { userId, password: password ?? '' } : {};
-  const host = proxy.hostname.replace(/^\[|\]$/g, '');
+  const address = {
+    host: proxy.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(proxy.port || 1080),
+  };
 
   return (options, callback) => {
     const isHttps = options.protocol === 'https:';
     const port = Number(options.port || (isHttps ? 443 : 80));
+    const proxySocket = createConnection(address);
+    trackSocket(proxySocket);
     SocksClient.createConnection({
-      proxy: { host, port: Number(proxy.port || 1080), type: 5, ...credentials },
+      proxy: { ...address, type: 5, ...credentials },
+      existing_socket: proxySocket,
+      timeout: tlsOptions.timeout,
       command: 'connect',
       destination: { host: options.hostname, port },
     }).then(

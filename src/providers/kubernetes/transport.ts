@@ -1,8 +1,9 @@
 import type { RequestOptions } from 'node:https';
-import { type Dispatcher, request } from 'undici';
+import type { Dispatcher } from 'undici';
 import type { HttpResponse, Transport } from '../../core/model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import { buildServerNameOptions, buildTlsOptions } from '../tls/client-options.ts';
+import { sendRequest } from '../tls/http-connection.ts';
 import type { LoadedKubeconfig } from './credentials/kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';
 
@@ -42,6 +43,7 @@ export class KubeTransport {
 
   constructor(
     readonly kubeconfig: LoadedKubeconfig,
+    readonly connectTimeoutMs: number,
     readonly transport?: Transport,
   ) {}
 
@@ -60,7 +62,7 @@ export class KubeTransport {
     await config.applyToHTTPSOptions(options);
     const credentialsGeneration = plugin?.generation ?? 0;
 
-    const send = this.transport?.sendHttpRequest ?? request;
+    const send = this.transport?.sendHttpRequest ?? sendRequest;
     const { statusCode, headers, body } = await send(`${server}${path}`, {
       method,
       dispatcher: this.getDispatcher(options),
@@ -107,7 +109,10 @@ export class KubeTransport {
         ...buildTlsOptions({ ca, cert, key, pfx, passphrase }, { skipsVerification }),
         ...(servername && buildServerNameOptions(servername)),
       };
-      const dispatcher = createKubeDispatcher(tlsOptions, this.kubeconfig.proxy);
+      const dispatcher = createKubeDispatcher(
+        { ...tlsOptions, timeout: this.connectTimeoutMs },
+        this.kubeconfig.proxy,
+      );
       void this.#pool?.dispatcher.close();
       this.#pool = { tlsKey, dispatcher };
     }

@@ -1,4 +1,5 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { stripVTControlCharacters } from 'node:util';
 import { cleanEnvironment } from '../etcd/server.ts';
 import { waitUntil } from '../wait.ts';
@@ -13,6 +14,8 @@ export interface Terminal {
    */
   waitForText(text: string, after?: number): Promise<number>;
   sendKeys(keys: string): void;
+  /** Closes the terminal, as a dropped ssh session does. Writes to it fail afterwards. */
+  close(): Promise<void>;
   /** Resolves on exit to the exit code and the output without control sequences. */
   ended: Promise<{ readonly code: number | null; readonly screen: string }>;
 }
@@ -64,6 +67,10 @@ export function openTerminalWithCommand(
       return findText() + compactText.length;
     },
     sendKeys: (keys) => void child.stdin.write(keys),
+    async close() {
+      child.kill('SIGKILL');
+      await once(child, 'exit');
+    },
     ended: new Promise((resolve) => {
       child.once('close', (code) => resolve({ code, screen: screen() }));
     }),

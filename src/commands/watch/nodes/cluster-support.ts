@@ -13,7 +13,14 @@ import { SUPPORT_CHECK_INTERVAL_MS } from '../timing.ts';
 
 type ClusterSupportContext = Pick<
   WatchSession,
-  'clock' | 'getStateForDisplay' | 'observed' | 'service' | 'wake' | 'watched'
+  | 'clock'
+  | 'getStateForDisplay'
+  | 'hasEnded'
+  | 'observed'
+  | 'service'
+  | 'waitForRead'
+  | 'wake'
+  | 'watched'
 >;
 
 /**
@@ -54,9 +61,10 @@ export class ClusterSupportMonitor implements Reconciler {
     }
   }
 
-  /** Returns false if the cluster is certainly unsupported. If that check is still running, waits for its result. */
+  /** Waits for a check in progress. Returns false if the cluster is certainly unsupported, or if the session has ended. */
   async mayWriteRoutes(): Promise<boolean> {
-    return !(await this.getVerdict(true))?.isCertain;
+    const verdict = await this.getVerdict(true);
+    return !verdict?.isCertain && !this.session.hasEnded;
   }
 
   private async getVerdict(isBeforeWrite: boolean): Promise<UnsupportedClusterVerdict | null> {
@@ -86,7 +94,7 @@ export class ClusterSupportMonitor implements Reconciler {
   /** Checks again whether the cluster is supported. If the cluster cannot be read, the previous verdict remains. */
   private async readEvidenceAndUpdateVerdict(): Promise<void> {
     const { session, provider } = this;
-    const evidence = await readClusterEvidence(provider, session.observed);
+    const evidence = await session.waitForRead(readClusterEvidence(provider, session.observed));
     if (evidence === null) return;
 
     const hadVerdict = this.#verdict !== null;

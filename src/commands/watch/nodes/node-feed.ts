@@ -50,6 +50,8 @@ export class NodeFeed {
         // A list may come from another cluster. No plan may see its Nodes with the previous ID, or the previous Nodes with its ID.
         if (batch.some(({ kind }) => kind === 'all'))
           publishClusterId(this.session, await readClusterId(this.session));
+        // A list can outlast its session, and must not change the conditions of the next one.
+        if (sessionSignal.aborted) return;
         this.handleEvents(batch);
       }
     }
@@ -68,7 +70,8 @@ export class NodeFeed {
     const eventAgeMs = this.session.clock.monotonicMs() - this.#lastEventAt;
     if (eventAgeMs < FRESHNESS_MS + listDurationMs) return true;
 
-    const listed = await attemptRead(this.provider);
+    const listed = await this.session.waitForRead(attemptRead(this.provider));
+    if (listed === null) return false;
     if (listed.state !== 'read') return this.haveChangedInEvents(subnets);
 
     const overlapsSubnets = createOverlapTest([...subnets].map(parseRange));

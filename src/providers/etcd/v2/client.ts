@@ -1,8 +1,10 @@
-import type net from 'node:net';
-import { Agent, buildConnector, type Dispatcher, ProxyAgent, request } from 'undici';
-import { trackSocket } from '../../../io/files/client-sockets.ts';
+import { Agent, type Dispatcher } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
-import type { TlsOptions } from '../../tls/client-options.ts';
+import {
+  createProxyAgent,
+  createTrackedConnector,
+  sendRequest,
+} from '../../tls/http-connection.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
 import { etcdPermissionError, MAX_ETCD_REPLY_BYTES, noLeaderError, StoreError } from '../errors.ts';
@@ -21,7 +23,7 @@ const ETCD_2_VERSION = /^etcd 2\.|"(etcdserver|releaseVersion)":\s*"2\./;
 export class V2Client {
   readonly endpoints: EndpointPool;
   readonly #directAgent: Agent;
-  readonly #proxyAgent: ProxyAgent | null;
+  readonly #proxyAgent: Dispatcher | null;
   readonly #headers: Record<string, string>;
   /** The first key that etcd let this user read. */
   #readableKey: string | undefined;
@@ -30,9 +32,8 @@ export class V2Client {
     const tls = loadTlsOptions(connection);
     const { credentials, proxy, timeout } = connection;
     this.endpoints = new EndpointPool(connection, tls);
-    this.#directAgent = new Agent({ connect: createConnector(tls, timeout) });
-    const requestTls = { ...tls, timeout };
-    this.#proxyAgent = proxy && new ProxyAgent({ uri: proxy.url, proxyTunnel: true, requestTls });
+    this.#directAgent = new Agent({ connect: createTrackedConnector({ ...tls, timeout }) });
+    this.#proxyAgent = proxy && createProxyAgent(proxy.url, { ...tls, timeout });
 
     const userAndPassword =
       credentials && Buffer.from(`${credentials.user}:${credentials.password}`);
@@ -84,7 +85,7 @@ export class V2Client {
   async waitForChange(key: string, signal: AbortSignal): Promise<boolean> {
     const endpoint = this.endpoints.preferred;
     const options = { dispatcher: this.selectDispatcher(endpoint), headers: this.#headers, signal };
-    return request(`${keyUrl(endpoint, key)}?wait=true&recursive=true`, options)
+    return sendRequest(`${keyUrl(endpoint, key)}?wait=true&recursive=true`, options)
       .then(
         async ({ body, statusCode }) =>
           statusCode === 200 && (await readBoundedReply(body, MAX_ETCD_REPLY_BYTES)) !== '',
@@ -102,7 +103,7 @@ export class V2Client {
       signal: AbortSignal.any([clock.timeoutSignal(timeout), ...(signal ? [signal] : [])]),
     };
     try {
-      const { body } = await request(`${endpoint}/version`, options);
+      const { body } = await sendRequest(`${endpoint}/version`, options);
       return ETCD_2_VERSION.test(await readBoundedReply(body, MAX_ETCD_REPLY_BYTES));
     } catch {
       return false;
@@ -129,7 +130,7 @@ export class V2Client {
     ]);
     try {
       const response = await Promise.race([
-        request(`${keyUrl(endpoint, key)}${query}`, {
+        sendRequest(`${keyUrl(endpoint, key)}${query}`, {
           method,
           dispatcher: this.selectDispatcher(endpoint),
           headers: {
@@ -162,7 +163,7 @@ export class V2Client {
   private async isPasswordAccepted(endpoint: string, signal: AbortSignal): Promise<boolean> {
     if (this.#readableKey === undefined || this.connection.credentials === null) return false;
     const options = { dispatcher: this.selectDispatcher(endpoint), headers: this.#headers, signal };
-    const { statusCode, body } = await request(keyUrl(endpoint, this.#readableKey), options);
+    const { statusCode, body } = await sendRequest(keyUrl(endpoint, this.#readableKey), options);
     await body.dump();
     return statusCode === 200 || statusCode === 404;
   }
@@ -184,7 +185,7 @@ export class V2Client {
   private async isLeaderless(endpoint: string, signal: AbortSignal): Promise<boolean> {
     const options = { dispatcher: this.selectDispatcher(endpoint), signal };
     try {
-      const { statusCode, body } = await request(`${endpoint}/v2/members/leader`, options);
+      const { statusCode, body } = await sendRequest(`${endpoint}/v2/members/leader`, options);
       await body.dump();
       return statusCode === 503;
     } catch {
@@ -196,18 +197,4 @@ export class V2Client {
 function keyUrl(endpoint: string, key: string): string {
   const path = key.split('/').map(encodeURIComponent).join('/');
   return `${endpoint}/v2/keys${path}`;
-}
-
-/**
- * Creates a connector whose sockets are closed when the command ends, because neither aborting a request nor closing the
- * agent ends a TLS handshake with an unresponsive host.
- */
-function createConnector(tls: TlsOptions | null, timeout: number): buildConnector.connector {
-  const dial = buildConnector({ ...tls, timeout });
-  return (options, callback) => {
-    // undici's connector returns the socket, although its type declares no return value.
-    const socket: unknown = dial(options, callback);
-    trackSocket(socket as net.Socket);
-    return socket;
-  };
 }

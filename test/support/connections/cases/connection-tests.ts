@@ -10,6 +10,7 @@ import { DEFAULT_SITE_YAML } from '../../sites.ts';
 import { requireOldEtcd } from '../../vitest/required-programs.ts';
 import { waitUntil } from '../../wait.ts';
 import { type CliRunner, useBigipTarget, useKubernetesTarget } from '../servers.ts';
+import { defineDroppedPacketTests } from './dropped-packet-tests.ts';
 import { defineExitTests } from './exit-tests.ts';
 import { defineHttpProxyTests } from './http-proxy-tests.ts';
 import { defineStatusPageTests } from './status-page-tests.ts';
@@ -42,6 +43,7 @@ export function defineConnectionTests(form: Form): void {
     defineWizardTests(form, hosts);
     defineExitTests(form, hosts);
   });
+  defineDroppedPacketTests(form);
   defineHttpProxyTests(form);
   defineStatusPageTests(form);
 }

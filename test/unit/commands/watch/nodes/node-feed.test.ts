@@ -56,6 +56,7 @@ it.each([
       ledger: new Ledger(site, clock),
       recordConnectionStatus: vi.fn(),
       updateObserved: vi.fn(),
+      waitForRead: <T>(read: Promise<T>) => read,
     } as unknown as WatchSession;
     const nodes = Array.from({ length: nodeCount }, (_, index) => ({
       ...kubeNode(1),
