@@ -53,7 +53,7 @@ describe('the next step that is suggested on a terminal', () => {
     [['apply', '-f', 's.yaml', '--yes'], null],
     [
       ['apply', '-f', 's.yaml', '--only', 'etcd', '--yes'],
-      'flannel-bigip diff --tmsh --file s.yaml   # print the remaining commands for 负载均衡',
+      'ssh root@BIGIP-ADDRESS "tmsh -q list net tunnels vxlan; tmsh -q list net tunnels tunnel; tmsh -q list net self" | flannel-bigip diff --tmsh --file s.yaml   # print the remaining commands for 负载均衡',
     ],
     [['list', '--endpoints', 'file:broken.yaml'], null],
   ])('after %j is %s', async (args, step) => {
@@ -65,7 +65,7 @@ describe('the next step that is suggested on a terminal', () => {
     const bigip = 'bigips: [{ name: f5, mode: static-routes, publicIP: 10.1.10.245 }]\n';
     const cwd = temporaryFolder({ 's.yaml': site + bigip });
     expect(await suggested(['apply', '-f', 's.yaml', '--yes'], cwd)).toBe(
-      'flannel-bigip diff --tmsh --file s.yaml   # print the remaining commands for f5',
+      'ssh root@BIGIP-ADDRESS "tmsh -q list net route" | flannel-bigip diff --tmsh --file s.yaml   # print the remaining commands for f5',
     );
   });
 

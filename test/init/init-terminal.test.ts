@@ -134,7 +134,9 @@ describe('init at a terminal', () => {
       [`Write ${FILE}?`, ENTER],
     ]);
 
-    expect(screen).toContain('Next: flannel-bigip diff --tmsh ');
+    expect(screen).toContain(
+      'Next: ssh root@BIGIP-ADDRESS "tmsh -q list net route" | flannel-bigip diff --tmsh ',
+    );
   });
 
   it.each([0, 4, 8, 14, 15])('writes no file after Ctrl-C at prompt %i', async (questionIndex) => {

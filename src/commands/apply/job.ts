@@ -1,6 +1,6 @@
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
-import { type AdvisedCommand, advise } from '../../core/model/advice.ts';
+import { type Advice, advise, asCommandLine, mapCommands } from '../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
@@ -25,7 +25,7 @@ import { executeJob } from '../../engine/run.ts';
 import { printNextStep } from '../../io/output/next-step.ts';
 import type { RunReport } from '../../io/output/plan/plan-json.ts';
 import {
-  chooseStepAfterApply,
+  listStepsAfterApply,
   printSiteRenameReminder,
   warnAboutStaleMacs,
 } from './output/next-step.ts';
@@ -73,9 +73,14 @@ function createApplyJob(
       : [];
   const hasPrintedSteps = (report: RunReport) =>
     report.outcome === 'applied' && listRemainingSteps(report).length > 0;
-  const printLastLine = ({ outcome, plan }: RunReport, command: AdvisedCommand, reason: string) => {
+  const printLastLine = ({ outcome, plan }: RunReport, command: Advice, reason: string) => {
     if (outcome !== 'applied' || !warnsAboutStaleArpEntries(plan))
-      return printNextStep(runtime, options.output, command, reason);
+      return printNextStep(
+        runtime,
+        options.output,
+        runtime.formatAdvice(mapCommands(command, asCommandLine)),
+        reason,
+      );
     const restartFirst = advise`restart CIS as described above, and then run ${command}`;
     printNextStep(runtime, options.output, runtime.formatAdvice(restartFirst));
   };
@@ -116,8 +121,8 @@ function createApplyJob(
         printSiteRenameReminder(planOptions.adopt, runtime);
       }
       if (canAdviseCommands && !hasPrintedSteps(report)) {
-        const [command, reason] = chooseStepAfterApply(site, changedBigips);
-        printLastLine(report, command, reason);
+        for (const [command, reason] of listStepsAfterApply(site, changedBigips))
+          printLastLine(report, command, reason);
       }
       return EXIT.done;
     },

@@ -1,5 +1,6 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
-import { renderAdviceIn } from '../../core/model/advice.ts';
+import { resolveSite } from '../../core/leases/resolve-site.ts';
+import { type Advice, advise, renderAdviceIn } from '../../core/model/advice.ts';
 import type { DeviceState } from '../../core/model/bigip/device-state.ts';
 import { filterDeviceChanges, isInSync, type Plan } from '../../core/model/change.ts';
 import { type CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
@@ -11,7 +12,9 @@ import { previewWrites } from '../../core/plan/gate/gate.ts';
 import { assessCutOffs } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
-import { type BigIp, routedBigips, type Site } from '../../core/site/site.ts';
+import { isUnallocatedSubnet } from '../../core/site/allocated-subnet.ts';
+import { type BigIp, routedBigips, type Site, vxlanBigips } from '../../core/site/site.ts';
+import { suggestSelfIpEdit } from '../../core/site/snippets.ts';
 import { summarizeReadFailures } from '../../engine/failures.ts';
 import type { ProviderAccess, ProviderSet } from '../../engine/providers.ts';
 import { chooseDiffOutcome } from '../../engine/run.ts';
@@ -27,6 +30,7 @@ import {
   parseListingFromStdin,
 } from '../../providers/bigip/tmsh/listing.ts';
 import { EMPTY_LISTING, type TmshListing } from '../../providers/bigip/tmsh/parse.ts';
+import { addressToString } from '../../util/net/address.ts';
 import {
   suggestDetectedObjectNames,
   warnThatTmshCannotAdoptOnHaPairs,
@@ -143,6 +147,9 @@ export async function showTmshDiff(
   if (listedBigip !== undefined && listing !== null) {
     const changes = filterDeviceChanges(plan.changes, listedBigip.name);
     notes.get(listedBigip.name)?.push(...describeKindsAssumedEmpty(changes, listing, listCommand));
+    notes
+      .get(listedBigip.name)
+      ?.push(...suggestListedSelfIp(listedBigip, plan, site, observed).map(runtime.formatAdvice));
   }
   const tmshFindings = findings.map((finding) =>
     adaptAdviceToTmsh(finding, !notes.has(finding.place ?? '')),
@@ -152,6 +159,32 @@ export async function showTmshDiff(
   if (readError !== null) throw readError;
   const tmshPlan = { ...plan, findings: tmshFindings, risks };
   return writeTmshScript(observed, tmshPlan, site.name, notes, runtime);
+}
+
+/** `apply` does not see the listing, so a new Node gets the subnet of a listed self IP only if the site file names that self IP. */
+function suggestListedSelfIp(
+  { name }: BigIp,
+  { changes }: Plan,
+  site: Site,
+  observed: ObservedState,
+): Advice[] {
+  const getsNode = changes.some(
+    ({ kind, action, about }) => kind === 'node' && action === 'create' && about === name,
+  );
+  const bigip = vxlanBigips(resolveSite(site, observed)).find((other) => other.name === name);
+  if (
+    !getsNode ||
+    !bigip?.ipv4.selfIP ||
+    bigip.entry.subnet ||
+    isUnallocatedSubnet(bigip.ipv4.subnet)
+  )
+    return [];
+
+  const selfIP = addressToString(bigip.ipv4.selfIP);
+  if (selfIP === bigip.entry.selfIP) return [];
+  return [
+    advise`This output assumes that the new Node gets the subnet of the tunnel's self IP. ${suggestSelfIpEdit(bigip, selfIP)}`,
+  ];
 }
 
 function useObjectNamesFromTmsh(site: Site, devices: ReadonlyMap<string, ListedBigip>): Site {

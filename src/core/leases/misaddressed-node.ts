@@ -2,7 +2,7 @@
 // and subnet then identify it, or the tunnel's self IP if the Node has no annotations. That evidence is weaker than `findBigipNode`'s,
 // so `guardNodeCorrection` decides whether such a Node may be changed.
 
-import { sameSubnet } from '../../util/net/address.ts';
+import { containsAddress, sameSubnet } from '../../util/net/address.ts';
 import { BACKEND_DATA, PUBLIC_IP } from '../flannel/annotations.ts';
 import { parseBackendData } from '../flannel/lease.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
@@ -13,9 +13,10 @@ import { getKnownNodes, getObservedDevice, type ObservedState } from '../model/s
 import {
   findBigipNode,
   isUnallocatedSubnet,
+  listKnownSelfIPs,
   resolveAllocatedSubnets,
 } from '../site/allocated-subnet.ts';
-import type { Site, TunnelBigIp } from '../site/site.ts';
+import type { BigIp, Site, TunnelBigIp } from '../site/site.ts';
 import { isMachineNode } from './from-nodes.ts';
 
 type NodesAndBigips = Pick<ObservedState, 'nodes' | 'bigips'>;
@@ -35,8 +36,7 @@ export function findMisaddressedNode(
     const subnet = parseIpv4PodSubnet(node);
     if (subnet === null) return false;
     if (!isUnallocatedSubnet(bigip.ipv4.subnet)) return sameSubnet(subnet, bigip.ipv4.subnet);
-    const selfIps = device ? listTunnelSelfIps(device) : [];
-    return selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
+    return listKnownSelfIPs(bigip, observed).some(({ value }) => containsAddress(subnet, value));
   };
   const candidates = nodes.filter(
     (node) =>
@@ -45,7 +45,7 @@ export function findMisaddressedNode(
       site.bigips.every((otherBigip) => findBigipNode(otherBigip, nodes) !== node),
   );
   const isSoleUser = (node: KubeNode): boolean => {
-    const users = site.bigips.filter(({ name }) => hasOwnSelfIpIn(node, name, observed));
+    const users = site.bigips.filter((user) => hasOwnSelfIpIn(node, user, observed));
     return users.length === 1 && users[0]?.name === bigip.name;
   };
   return (
@@ -64,11 +64,13 @@ function getAnnotatedMac({ annotations }: KubeNode): string | null {
 }
 
 /** Returns whether a BIG-IP's tunnel has a self IP in a Node's subnet. A floating one does not count, because the HA peer has it too. */
-function hasOwnSelfIpIn(node: KubeNode, bigipName: string, observed: NodesAndBigips): boolean {
-  const device = getObservedDevice(observed, bigipName);
-  const selfIps = device ? listTunnelSelfIps(device) : [];
-  return selfIps.some(
-    (selfIp) => !isFloating(selfIp) && isAddressInSubnet(selfIp.address, parseIpv4PodSubnet(node)),
+function hasOwnSelfIpIn(node: KubeNode, { name, entry }: BigIp, observed: NodesAndBigips): boolean {
+  const subnet = parseIpv4PodSubnet(node);
+  const device = getObservedDevice(observed, name);
+  if (device === null)
+    return entry.subnet === undefined && isAddressInSubnet(entry.selfIP ?? '', subnet);
+  return listTunnelSelfIps(device).some(
+    (selfIp) => !isFloating(selfIp) && isAddressInSubnet(selfIp.address, subnet),
   );
 }
 

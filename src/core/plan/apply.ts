@@ -2,7 +2,7 @@ import type { Lease } from '../flannel/lease.ts';
 import { checkClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { areLeasesUnknown, getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
 import { checkUnconfirmedSubnets } from '../leases/unconfirmed-subnet.ts';
-import { advise, citeCommand } from '../model/advice.ts';
+import { advise } from '../model/advice.ts';
 import { isAddressInSubnet } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { type Change, EMPTY_PLAN, mergePlans, type Plan } from '../model/change.ts';
@@ -19,6 +19,7 @@ import {
 } from './bigip/routes/adoption.ts';
 import { checkFormerSiteNameInUse } from './bigip/routes/former-name.ts';
 import { checkPublicIpsNearNodes } from './bigip/routes/off-link-nodes.ts';
+import { citePipedTmshDiffs } from './bigip/tmsh-list-command.ts';
 import { checkAssumedPort } from './bigip/vxlan/assumed-port.ts';
 import { splitChangesAwaitingSubnet } from './bigip/vxlan/awaited-subnet.ts';
 import { rejectsBackend } from './bigip/vxlan/rejected-backend.ts';
@@ -79,7 +80,7 @@ export function planApply(
   const findings = [
     ...unreadBigips
       .filter(({ name, management }) => only(name) && !management)
-      .map(createUncheckedRoutesWarning),
+      .map((bigip) => createUncheckedRoutesWarning(bigip, site)),
     ...reportUnwritableBigipLeases(effective, leasePlans, only),
     ...(only('etcd')
       ? checkUnconfirmedSubnets({ ...site, bigips: declaredSite.bigips }, observed)
@@ -287,8 +288,9 @@ function createUncheckedRoutesRisk(bigips: readonly RoutedBigIp[], site: Site): 
   return { id: 'routes-unknown', place: getLeaseProviderName(site), objects: [], message };
 }
 
-function createUncheckedRoutesWarning({ name }: RoutedBigIp): Finding {
+function createUncheckedRoutesWarning(bigip: RoutedBigIp, site: Site): Finding {
+  const { name } = bigip;
   const message = `The routes on ${name} were not checked, because the site file has no management URL for this BIG-IP.`;
-  const fix = advise`Add management.url to the site file. Alternatively, run ${citeCommand('diff', '--tmsh')} and paste its output into tmsh.`;
+  const fix = advise`Add management.url to the site file. Alternatively, run this command, and paste its output into tmsh:${citePipedTmshDiffs([bigip], site)}`;
   return { ...liveWarning('device-without-management', undefined, message, fix), place: name };
 }

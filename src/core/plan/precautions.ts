@@ -9,6 +9,7 @@ import { type Advice, advise, joinAdvice, nameCommand } from '../model/advice.ts
 import { addsFirstAnnotations, type Change } from '../model/change.ts';
 import type { ObservedState } from '../model/state.ts';
 import { type BigIp, hasPodRoutes, type Site, vxlanBigips } from '../site/site.ts';
+import { citePipedTmshDiffs } from './bigip/tmsh-list-command.ts';
 import { listLeaseWrites } from './cut-off/lease-writes.ts';
 import { parseWrittenConfig } from './etcd/restart.ts';
 import { citePinMacCommands } from './nodes/annotations.ts';
@@ -38,7 +39,7 @@ export function describePrecautions(run: FinishedRun, site: Site | null): Advice
 
   const paragraphs = [
     needsPinnedMacs(run, site) ? PIN_MACS : null,
-    adviseOnRebootsWithoutCis(newBigips.filter(hasPodRoutes)),
+    site && adviseOnRebootsWithoutCis(newBigips.filter(hasPodRoutes), site),
     movesRangeOffBigip(changes, run.observed, site) ? BOOT_SCRIPT_WARNING : null,
   ].filter((paragraph) => paragraph !== null);
   return paragraphs.length === 0 ? null : joinAdvice(paragraphs, '\n');
@@ -59,13 +60,14 @@ export function hasNewLease({ name }: BigIp, changes: readonly Change[]): boolea
 }
 
 /** @param bigips BIG-IPs that get the nodes' MACs from flannel-bigip, and not from CIS */
-function adviseOnRebootsWithoutCis(bigips: readonly BigIp[]): string | null {
+function adviseOnRebootsWithoutCis(bigips: readonly BigIp[], site: Site): Advice | null {
   if (bigips.length === 0) return null;
 
   const names = bigips.map(({ name }) => name).join(' and ');
   const advice = `A reboot gives a node a new MAC, unless the MAC is pinned. ${names} then cannot reach that node's pods. Keep ${nameCommand('watch')} running, or run ${nameCommand('apply')} after each reboot.`;
-  if (bigips.every(({ management }) => management !== null)) return advice;
-  return `${advice} For a BIG-IP without management.url, run the commands from ${nameCommand('diff', '--tmsh')} instead.`;
+  const manualBigips = bigips.filter(({ management }) => management === null);
+  if (manualBigips.length === 0) return advice;
+  return advise`${advice} For a BIG-IP without management.url, run this command instead, and paste its output into tmsh:${citePipedTmshDiffs(manualBigips, site)}`;
 }
 
 /** Returns whether changes replace a network config whose range includes a BIG-IP's subnet with one whose range does not. */

@@ -17,7 +17,13 @@ import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { type BigIp, listBigipPublicIPs, type Site, type TunnelBigIp } from './site.ts';
+import {
+  type BigIp,
+  listBigipPublicIPs,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from './site.ts';
 
 /**
  * The placeholder for a subnet that Kubernetes has not allocated yet. It cannot collide with a real
@@ -66,14 +72,16 @@ export function resolveAllocatedSubnets(
   const { nodes } = observed;
   if (nodes.state !== 'read') return site;
 
+  const bigipSubnets = vxlanBigips(site).map(({ ipv4 }) => ipv4.subnet);
   const bigips = site.bigips.map((bigip) => {
     if (bigip.mode !== 'vxlan' || !isUnallocatedSubnet(bigip.ipv4.subnet)) return bigip;
-    const currentSelfIPs = listIpv4AddressesOnTunnel(bigip, observed.bigips);
+    const currentSelfIPs = listKnownSelfIPs(bigip, observed);
     const node = findBigipNode(bigip, nodes.value) ?? findFallbackNode?.(bigip);
     const subnet = node
       ? parseIpv4PodSubnet(node)
-      : inferPreviousSubnet(currentSelfIPs, nodes.value, site);
+      : inferSubnetFromSelfIP(currentSelfIPs, nodes.value, bigipSubnets, site);
     if (subnet === null) return bigip;
+    bigipSubnets.push(subnet);
 
     // Prefer the tunnel's current self IP to the default one, because a route may already use the default address as its next hop.
     const selfIP =
@@ -85,35 +93,39 @@ export function resolveAllocatedSubnets(
 }
 
 /**
- * Recovers a BIG-IP's pod subnet from its tunnel self IP, after the Node that represented the BIG-IP was deleted. The BIG-IP's
- * routes and next hops still depend on that subnet.
+ * Derives the pod subnet of a BIG-IP that has no Node from the self IP on its tunnel. Replies reach that self IP only if the new
+ * Node gets this subnet.
  *
- * @returns null if there is no self IP in the pod network, or if the subnet now belongs to another Node
+ * @returns null if there is no self IP in the pod network, or if the subnet belongs to a Node or another BIG-IP
  */
-function inferPreviousSubnet(
+function inferSubnetFromSelfIP(
   selfIPs: readonly Address[],
   nodes: readonly KubeNode[],
+  bigipSubnets: readonly Subnet[],
   { network }: Site,
 ): Subnet | null {
   const podNetwork = network.config.ipv4?.network;
   const selfIP = selfIPs.find(({ value }) => podNetwork && containsAddress(podNetwork, value));
   if (selfIP === undefined) return null;
+
+  // A manually created Node may have any prefix length, so the Nodes with a kubelet come first.
   const nodeSubnets = nodes
-    .map((node) => parseIpv4PodSubnet(node))
-    .filter((subnet) => subnet !== null);
+    .toSorted((a, b) => Number(a.kubelet === undefined) - Number(b.kubelet === undefined))
+    .flatMap((node) => parseIpv4PodSubnet(node) ?? []);
   const [sampleSubnet = UNALLOCATED_SUBNET] = nodeSubnets;
-  const previous = clearHostBits({ ...sampleSubnet, base: selfIP.value });
-  return nodeSubnets.some((subnet) => subnetsOverlap(subnet, previous)) ? null : previous;
+  const subnet = clearHostBits({ ...sampleSubnet, base: selfIP.value });
+  const isTaken = [...nodeSubnets, ...bigipSubnets].some((other) => subnetsOverlap(other, subnet));
+  return isTaken ? null : subnet;
 }
 
-function listIpv4AddressesOnTunnel(
-  { name }: TunnelBigIp,
-  bigips: ObservedState['bigips'],
+/** Lists the IPv4 self IPs that were read from a BIG-IP's tunnel, followed by the `selfIP` in the site file. */
+export function listKnownSelfIPs(
+  { name, entry }: TunnelBigIp,
+  observed: Pick<ObservedState, 'bigips'>,
 ): readonly Address[] {
-  const device = getObservedDevice({ bigips }, name);
+  const device = getObservedDevice(observed, name);
   const selfIps = device ? listTunnelSelfIps(device) : [];
-  const addresses = selfIps.flatMap(
-    ({ address }) => parseAddress(stripRouteDomainAndMask(address)) ?? [],
-  );
-  return addresses.filter(({ family }) => family === 4);
+  return [...selfIps.map(({ address }) => stripRouteDomainAndMask(address)), entry.selfIP ?? '']
+    .flatMap((text) => parseAddress(text) ?? [])
+    .filter(({ family }) => family === 4);
 }

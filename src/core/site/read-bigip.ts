@@ -14,7 +14,7 @@ import { formatPointerSegment, type SourceNode, toPlainValue } from '../../util/
 import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
 import type { NetworkConfig } from '../flannel/network-config.ts';
 import { advise, citeCommand } from '../model/advice.ts';
-import { type FileFinding, fileError, fileWarning } from '../model/finding.ts';
+import { type FileFinding, fileError } from '../model/finding.ts';
 import { defaultTunnelSelfIP, UNALLOCATED_SUBNET } from './allocated-subnet.ts';
 import { readManagementSection } from './read-management.ts';
 import {
@@ -162,11 +162,6 @@ export class BigipEntryReader {
     const selfIP = this.readAddress(getTextField(entry, path, keys.selfIP), family);
     if (subnet === null || publicIP === null || vtepMAC === null) return null;
 
-    if (isAllocatedByKubernetes && selfIP !== null) {
-      const message = `${keys.selfIP} is ignored because subnet is not set. Kubernetes allocates the subnet, and flannel-bigip chooses a self IP in it.`;
-      const fix = `Remove ${keys.selfIP}, or set subnet.`;
-      this.findings.push(fileWarning('key-unread', `${path}/${keys.selfIP}`, message, fix));
-    }
     return {
       subnet,
       publicIP,

@@ -1,6 +1,7 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
-import { type Advice, advise, citeCommand } from '../../core/model/advice.ts';
+import { type Advice, advise } from '../../core/model/advice.ts';
 import { CliError, EXIT, type ExitCode, usageError } from '../../core/model/errors.ts';
+import { citePipedTmshDiffs } from '../../core/plan/bigip/tmsh-list-command.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import { resolveDeviceNames } from '../../core/site/route-domain.ts';
 import {
@@ -235,23 +236,21 @@ function formatBigipNamesHint(names: readonly string[]): string {
     : 'Add the BIG-IP under bigips in the site file.';
 }
 
-/** Completes the sentence "Alternatively, ..." in the error for a BIG-IP that has no management URL. */
-const USE_TMSH_DIFF = advise`run ${citeCommand('diff', '--tmsh')}, which does not connect to the BIG-IP.`;
-
 /**
  * Throws if `--only` names only BIG-IPs in VXLAN mode that have no management URL, because the command would then have
  * nothing to connect to.
  *
  * @throws CliError (exit 3)
  */
-export function requireConnectableTarget({ bigips }: Site, only: ProviderFilter): void {
-  const selectedBigips = bigips.filter(({ name }) => only(name));
+export function requireConnectableTarget(site: Site, only: ProviderFilter): void {
+  const selectedBigips = site.bigips.filter(({ name }) => only(name));
   const [first] = selectedBigips;
   const areAllUnmanaged = selectedBigips.every(
     ({ mode, management }) => mode === 'vxlan' && !management,
   );
   if (first === undefined || !areAllUnmanaged || only('etcd') || only('nodes')) return;
-  throw createNoManagementUrlError(first.name, USE_TMSH_DIFF);
+  const alternative = advise`print the changes as tmsh commands:${citePipedTmshDiffs(selectedBigips, site)}`;
+  throw createNoManagementUrlError(first.name, alternative);
 }
 
 /**

@@ -1,9 +1,5 @@
-import {
-  type AdvisedCommand,
-  advise,
-  citeCommand,
-  nameCommand,
-} from '../../../core/model/advice.ts';
+import { type Advice, advise, citeCommand, nameCommand } from '../../../core/model/advice.ts';
+import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
@@ -32,26 +28,25 @@ export function printSiteRenameReminder(formerName: string, { stderr }: Runtime)
 }
 
 /**
- * Chooses the command to suggest after `apply` has written changes.
+ * Lists the commands to suggest after `apply` has written changes.
  *
  * @param changedBigips the names of the BIG-IPs that the changes affect; null stands for any other change
  */
-export function chooseStepAfterApply(
-  { bigips }: Site,
+export function listStepsAfterApply(
+  site: Site,
   changedBigips: ReadonlySet<string | null>,
-): [command: AdvisedCommand, purpose: string] {
+): [command: Advice, purpose: string][] {
   // A BIG-IP without `management.url` must be configured manually. In VXLAN mode, a change of its lease suggests that it needs a new tunnel.
   // With static routes, any change may require new routes.
-  const bigipsWithManualSteps = bigips
+  const bigipsWithManualSteps = site.bigips
     .filter(({ management }) => management === null)
     .filter(({ name, mode }) =>
       mode === 'vxlan' ? changedBigips.has(name) : changedBigips.size > 0,
-    )
-    .map(({ name }) => name);
-  return bigipsWithManualSteps.length === 0
-    ? [citeCommand('doctor'), 'verify connectivity']
-    : [
-        citeCommand('diff', '--tmsh'),
-        `print the remaining commands for ${bigipsWithManualSteps.join(', ')}`,
-      ];
+    );
+  if (bigipsWithManualSteps.length === 0)
+    return [[advise`${citeCommand('doctor')}`, 'verify connectivity']];
+  return bigipsWithManualSteps.map((bigip) => [
+    citePipedTmshDiff(bigip, site),
+    `print the remaining commands for ${bigip.name}`,
+  ]);
 }

@@ -22,6 +22,8 @@ import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 
+const APPLY_FIRST = advise`Some commands are omitted, because they need the podCIDR that Kubernetes has yet to allocate to this BIG-IP's Node. Run ${citeCommand('apply')} first, which creates the Node. Then print the commands again.`;
+
 /**
  * Prints a plan as tmsh commands that the user can paste into each BIG-IP. Findings, risks and
  * rollback commands are included as comments.
@@ -53,15 +55,17 @@ export function writeTmshScript(
   const bigipLines = bigipResults.flatMap(([name, result]) => {
     if (result.state !== 'read') return [`# Failed to read ${name}.`];
     const bigipPlan = extractProviderPlan(plan, name);
+    const readyChanges = bigipPlan.changes.filter(({ awaitsSubnet }) => !awaitsSubnet);
     const { make: commands, undo: rollbackCommands } = renderTmshCommands(
-      bigipPlan.changes,
+      readyChanges,
       result.value.device.routeDomains,
     );
     const title = `${name}, ${result.at}${isInSync(bigipPlan) ? noChangesNote : ''}`;
     const notes = [
       ...(notesByBigip.get(name) ?? []),
       ...bigipPlan.findings.map(formatFindingWithFix),
-      ...explainTemporaryRoutes(bigipPlan.changes),
+      ...explainTemporaryRoutes(readyChanges),
+      ...(readyChanges.length < bigipPlan.changes.length ? [formatAdvice(APPLY_FIRST)] : []),
     ];
     const rollback = commands.length === 0 ? [] : ['To roll back, run:', ...rollbackCommands];
     return [...toComments([title, ...notes]), ...commands, ...toComments(rollback)];

@@ -64,13 +64,13 @@ export function reviewNewSiteFile(
   return { isValid: site !== null, text: messages.map((message) => `${message}\n`).join('') };
 }
 
-/**
- * Suggests running `diff` on a site file that was just written.
- *
- * @param args pass `--tmsh` if a plain `diff` cannot detect what is missing on the BIG-IP
- */
-export function suggestDiff(file: string, runtime: Runtime, args: readonly string[] = []): void {
-  const command = formatAdviceForNewFile(asCommandLine(citeCommand('diff', ...args)), file);
+/** Suggests running `diff`, or another command that previews the changes, on a site file that was just written. */
+export function suggestDiff(
+  file: string,
+  runtime: Runtime,
+  diff = asCommandLine(citeCommand('diff')),
+): void {
+  const command = formatAdviceForNewFile(diff, file);
   printNextStep(runtime, 'table', command, 'preview the changes');
 }
 

@@ -38,8 +38,16 @@ export interface FieldUpdate {
 }
 
 /** Computes the updates that make a BIG-IP's site file entry match the tunnel on the device. */
-export function computeFieldUpdates(entry: SourceNode, device: DeviceState): FieldUpdate[] {
-  const deviceValues = readTunnelValues(device, findStringValue(entry, 'subnet'));
+export function computeFieldUpdates(
+  entry: SourceNode,
+  device: DeviceState,
+  source: 'account' | 'listing',
+): FieldUpdate[] {
+  const deviceValues = {
+    publicIP: device.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress),
+    vtepMAC: device.mac,
+    selfIP: chooseSelfIP(device, findStringValue(entry, 'subnet'), source),
+  };
   return FILLABLE_KEYS.flatMap((key): FieldUpdate[] => {
     const after = deviceValues[key];
     if (!after) return [];
@@ -52,25 +60,23 @@ export function computeFieldUpdates(entry: SourceNode, device: DeviceState): Fie
 }
 
 /**
- * Reads the local address, MAC and self IP of a BIG-IP's tunnel. Of several self IPs, it prefers
- * the one in the BIG-IP's pod subnet.
+ * Chooses among the self IPs of a BIG-IP's tunnel, and prefers the one in the BIG-IP's pod subnet.
  *
- * @param subnetText null if Kubernetes allocates the subnet. The entry then gets no self IP, because `apply` would ignore it.
+ * @param subnetText null if Kubernetes allocates the subnet. `selfIP` then selects the subnet, so it must be unambiguous, and is
+ *   needed only if `apply` has no account with which to read it.
  */
-function readTunnelValues(
+function chooseSelfIP(
   device: DeviceState,
   subnetText: string | null,
-): Partial<Record<FillableKey, string | null>> {
-  const { tunnel, mac } = device;
-  const subnet = parseSubnet(subnetText ?? '');
-  const selfIPs = listTunnelSelfIps(device).map(({ address }) => stripRouteDomainAndMask(address));
-  const selfIP =
-    selfIPs.find((address) => isAddressInSubnet(address, subnet)) ?? selfIPs[0] ?? null;
-  return {
-    publicIP: tunnel && stripRouteDomainAndMask(tunnel.localAddress),
-    vtepMAC: mac,
-    selfIP: subnetText === null ? null : selfIP,
-  };
+  source: 'account' | 'listing',
+): string | undefined {
+  const selfIPs = listTunnelSelfIps(device)
+    .map(({ address }) => stripRouteDomainAndMask(address))
+    .filter((address) => parseAddress(address)?.family === 4);
+  if (subnetText === null)
+    return source === 'listing' && selfIPs.length === 1 ? selfIPs[0] : undefined;
+  const subnet = parseSubnet(subnetText);
+  return selfIPs.find((address) => isAddressInSubnet(address, subnet)) ?? selfIPs[0];
 }
 
 function matchesDeviceValue(declared: string, deviceValue: string): boolean {

@@ -1,26 +1,32 @@
 import path from 'node:path';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
+import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import type { BigIp } from '../../../core/site/site.ts';
 import { canPrompt } from '../../../io/output/runtime.ts';
 import { askConfirmation } from '../../../io/output/terminal/ask.ts';
 import { suggestDiff } from '../output/new-site-file.ts';
 import type { InitOptions } from '../pure/options.ts';
-import type { SiteDraft } from '../pure/site-draft.ts';
+import { type SiteDraft, validateDraft } from '../pure/site-draft.ts';
 import type { WizardContext } from './context.ts';
 
 /** Offers `apply` for a valid new site file, or suggests `diff` if the run is not interactive. */
 export async function continueWithNewSite(
-  { bigips, etcd, kubernetes }: SiteDraft,
+  draft: SiteDraft,
   file: string,
   flags: InitOptions,
   context: WizardContext,
 ): Promise<ExitCode> {
   const { runtime, providers } = context;
+  const { etcd, kubernetes } = draft;
+  const site = validateDraft(draft).parsedSite;
   // `apply` can do nothing for BIG-IPs with static routes and no management URL.
-  const isManualSetup =
-    bigips.length > 0 &&
-    bigips.every(({ mode, management }) => mode === 'static-routes' && !management?.url);
-  if (isManualSetup || flags.yes || !canPrompt(runtime)) {
-    suggestDiff(file, runtime, isManualSetup ? ['--tmsh'] : []);
+  const isManual = ({ mode, management }: BigIp) => mode === 'static-routes' && !management;
+  if (site && site.bigips.length > 0 && site.bigips.every(isManual)) {
+    for (const bigip of site.bigips) suggestDiff(file, runtime, citePipedTmshDiff(bigip, site));
+    return EXIT.done;
+  }
+  if (flags.yes || !canPrompt(runtime)) {
+    suggestDiff(file, runtime);
     return EXIT.done;
   }
 

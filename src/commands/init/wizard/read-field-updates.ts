@@ -171,7 +171,7 @@ async function readFromDevices(
       }
       const { device } = unwrapReadResult(result);
       assertTunnelExists(device, entry);
-      const fills = [...computeFieldUpdates(entry.node, device), ...fingerprintUpdates];
+      const fills = [...computeFieldUpdates(entry.node, device, 'account'), ...fingerprintUpdates];
       return { ...entry, fills, error: null };
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
@@ -227,7 +227,7 @@ async function readFromTmshFile(
     const publicIP = findStringValue(entry.node, 'publicIP') ?? undefined;
     const device = await providers.parseTmshOutput(text, names, publicIP);
     if (device === null) throw createInputError(`does not contain the tunnel ${names.tunnel}.`);
-    return { ...entry, fills: computeFieldUpdates(entry.node, device), error: null };
+    return { ...entry, fills: computeFieldUpdates(entry.node, device, 'listing'), error: null };
   } catch (error) {
     if (!(error instanceof InvalidListingError)) throw error;
     throw createInputError(`is not valid tmsh output: ${withFullStop(error.message)}`);

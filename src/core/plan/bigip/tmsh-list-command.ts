@@ -8,17 +8,17 @@ import { type BigIp, hasPodRoutes, type Site } from '../../site/site.ts';
 
 /** Cites for each BIG-IP, on a new indented line, the command that pipes its configuration into `diff --tmsh`. */
 export function citePipedTmshDiffs(bigips: readonly BigIp[], site: Site): Advice {
-  return joinAdvice(bigips.map((bigip) => citePipedTmshDiff(bigip, site)));
+  return joinAdvice(bigips.map((bigip) => advise`\n  ${citePipedTmshDiff(bigip, site)}`));
 }
 
-function citePipedTmshDiff(bigip: BigIp, site: Site): Advice {
+export function citePipedTmshDiff(bigip: BigIp, site: Site): Advice {
   const listCommand = buildTmshListCommand(bigip, site);
   const quotedCommand = listCommand.includes('"')
     ? quoteShellWord(listCommand)
     : `"${listCommand}"`;
   const selection = site.bigips.length > 1 ? [formatShellOption('only', bigip.name)] : [];
   const diff = asCommandLine(citeCommand('diff', '--tmsh', ...selection));
-  return advise`\n  ssh root@BIGIP-ADDRESS ${quotedCommand} | ${diff}`;
+  return advise`ssh root@BIGIP-ADDRESS ${quotedCommand} | ${diff}`;
 }
 
 /**

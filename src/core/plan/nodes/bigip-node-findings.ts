@@ -74,11 +74,12 @@ const NODE_PRESERVING_PROVIDERS = /^(k3s|rke2|kind|metal3):/;
  * @param bigipNode the BIG-IP's existing Node, if any
  */
 export function checkBigipNodeAllowed(
-  { name, ipv4, entry }: TunnelBigIp,
+  bigip: TunnelBigIp,
   nodes: readonly KubeNode[],
   bigipNode: KubeNode | undefined,
   { clusterCidr }: ObservedState,
 ): Finding | null {
+  const { name, ipv4, entry } = bigip;
   const toError = (
     rule: Finding['rule'],
     message: string,
@@ -111,18 +112,17 @@ export function checkBigipNodeAllowed(
 
   if (isUnallocatedSubnet(ipv4.subnet)) return null;
   const subnet = formatSubnet(ipv4.subnet);
-  const isAutoAllocated = entry.subnet === undefined;
+  const keys = nameKeysThatSetSubnet(bigip);
   // A Node's podCIDR is immutable, so a Node that already has the unusable subnet must be deleted.
   const currentSubnet = bigipNode && parseIpv4PodSubnet(bigipNode);
-  const mustDeleteNode =
-    isAutoAllocated || (currentSubnet && sameSubnet(currentSubnet, ipv4.subnet));
+  const mustDeleteNode = keys === null || (currentSubnet && sameSubnet(currentSubnet, ipv4.subnet));
   const adviseNewSubnet = (removeFlags: readonly string[], nextSteps: Advice) => {
     const omitSubnet = asSiteEdit(
-      'Remove the subnet key from the site file, so that Kubernetes allocates a free subnet.',
+      `Remove ${keys} from the site file, so that Kubernetes allocates a free subnet.`,
     );
     if (!mustDeleteNode) return omitSubnet;
     const removeCommand = citeCommand('remove', name, ...removeFlags);
-    if (isAutoAllocated) return advise`Run ${removeCommand}. ${nextSteps}`;
+    if (keys === null) return advise`Run ${removeCommand}. ${nextSteps}`;
     return advise`${omitSubnet} Next, run ${removeCommand}. ${nextSteps}`;
   };
 
@@ -165,6 +165,24 @@ export function checkBigipNodeAllowed(
   return toError('subnet-held-by-node', message, fix, conflictingNode.name);
 }
 
+/** Names the keys of the site file from which a new Node gets the BIG-IP's subnet. Returns null if no key sets that subnet. */
+function nameKeysThatSetSubnet({ entry, ipv4 }: TunnelBigIp): string | null {
+  const hasSelfIP = isAddressInSubnet(entry.selfIP ?? '', ipv4.subnet);
+  if (entry.subnet === undefined) return hasSelfIP ? 'the selfIP key' : null;
+  return hasSelfIP ? 'the subnet and selfIP keys' : 'the subnet key';
+}
+
+/** Warns if a BIG-IP's new Node does not get the subnet of `selfIP`. */
+export function warnIfSelfIpUnusable({ name, entry, ipv4 }: TunnelBigIp): Finding[] {
+  if (entry.selfIP === undefined || isAddressInSubnet(entry.selfIP, ipv4.subnet)) return [];
+
+  const message = `The Node of ${name} does not get the subnet of selfIP ${entry.selfIP}, so replies from pods cannot reach that address. The subnet must be in the pod network, and belong to no Node or other BIG-IP.`;
+  const fix = asSiteEdit(
+    "Remove selfIP from the site file. Unless the tunnel has a self IP in the Node's subnet, it needs a new self IP.",
+  );
+  return [liveWarning('self-ip-undeclared', name, message, fix)];
+}
+
 function listProviderIds(nodes: readonly KubeNode[]): string[] {
   return nodes.flatMap(({ providerID }) => providerID ?? []);
 }
@@ -188,16 +206,26 @@ export function checkUnknownCloudProvider(
 
 /** Warns if a BIG-IP's subnet cannot be checked against `--cluster-cidr`, because the account may not read that setting. */
 export function warnIfClusterCidrUnreadable(
-  { name, ipv4 }: TunnelBigIp,
+  bigip: TunnelBigIp,
   { clusterCidr }: ObservedState,
 ): Finding[] {
+  const { name, ipv4 } = bigip;
   const isUnreadable = clusterCidr.state !== 'not-requested' && getReadValue(clusterCidr) === null;
   if (!isUnreadable || isUnallocatedSubnet(ipv4.subnet)) return [];
 
   const subnet = formatSubnet(ipv4.subnet);
   const message = `Cannot verify that subnet ${subnet} of ${name} is inside the cluster CIDR, because this account cannot read --cluster-cidr. If the subnet is outside, kube-controller-manager cannot restart.`;
+  const keys = nameKeysThatSetSubnet(bigip);
   const fix = asSiteEdit(
-    'Compare the subnet with --cluster-cidr first. Alternatively, remove the subnet key from the site file, so that Kubernetes allocates a free subnet. In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.',
+    [
+      'Compare the subnet with --cluster-cidr first.',
+      ...(keys
+        ? [
+            `Alternatively, remove ${keys} from the site file, so that Kubernetes allocates a free subnet.`,
+          ]
+        : []),
+      'In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.',
+    ].join(' '),
   );
   return [liveWarning('outside-cluster-cidr', name, message, fix)];
 }

@@ -42,6 +42,7 @@ import {
   reportUnknownTunnelMac,
   reportUnusableTunnelMac,
   warnIfClusterCidrUnreadable,
+  warnIfSelfIpUnusable,
   warnNodeNeverReady,
 } from './bigip-node-findings.ts';
 import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
@@ -65,7 +66,6 @@ export function planBigipNodes(
   if (observed.nodes.state !== 'read') return EMPTY_PLAN;
   const nodes = observed.nodes.value;
   const site = resolveSubnetsWithMisaddressedNodes(declaredSite, observed);
-  const declaredBigips = vxlanBigips(declaredSite);
 
   const plans = vxlanBigips(site).map((bigip) => {
     const { name } = bigip;
@@ -77,7 +77,7 @@ export function planBigipNodes(
   });
   const changes = plans.flatMap((plan) => plan.changes);
 
-  const bigipsWithNewNode = declaredBigips.filter(({ name }) =>
+  const bigipsWithNewNode = vxlanBigips(site).filter(({ name }) =>
     changes.some((change) => change.action === 'create' && change.about === name),
   );
   const findings = [
@@ -134,6 +134,7 @@ function planBigipNode(
   const creation = { ...buildNodeCreation(bigip, mac, config), ...bigipFields };
   if (node === undefined) {
     const findings = [
+      ...warnIfSelfIpUnusable(bigip),
       ...checkUnknownCloudProvider(bigip, nodes),
       ...warnNodeNeverReady(bigip, observed),
     ];

@@ -7,10 +7,11 @@ import { adaptRangeFindingToLeases } from '../../../../core/leases/site-range.ts
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
 import { keepRangeAroundEnclosedSubnets } from '../existing/enclosed-subnets.ts';
 import { describePodCidrConflict } from '../pod-cidr-conflict.ts';
+import { findSelfIpProblem } from '../self-ip-problems.ts';
 import { formatFindingWithFix, parseDraftNetworkConfig, validateDraft } from '../site-draft.ts';
 import type { Question } from './question.ts';
 
-/** Returns the error that a BIG-IP's mode or subnet would cause. Returns null if there is none, and for all other prompts. */
+/** Returns the error that a BIG-IP's mode, self IP or subnet would cause. Returns null if there is none, and for all other prompts. */
 export function findAnswerConflict(
   { id, initial }: Question,
   input: string,
@@ -18,6 +19,10 @@ export function findAnswerConflict(
   facts: InitFacts,
 ): string | null {
   if (id.endsWith('.mode')) return input === 'vxlan' ? findVxlanModeError(answers, facts) : null;
+  if (id.endsWith('.selfIP') && input !== '' && !answers.has(id.replace('selfIP', 'subnet'))) {
+    const range = facts.cluster && parseDraftNetworkConfig(buildSiteDraft(answers, facts))?.ipv4;
+    return range ? findSelfIpProblem(input, range) : null;
+  }
   if (!/\.(subnet|ipv6Subnet)$/.test(id) || initial === undefined) return null;
 
   const findError = (subnet: string) => findSubnetError(new Map(answers).set(id, subnet), facts);

@@ -81,6 +81,11 @@ const NO_FREE_SUBNET_WARNING =
 const EXISTING_SELF_IP_NOTE =
   'If the tunnel already has a self IP, reserve the subnet that contains it.\nTo see the self IPs, run on the BIG-IP:\n  tmsh list net self address vlan';
 
+const EXISTING_SELF_IP_HINTS = {
+  note: 'To see whether the tunnel already has a self IP, run on the BIG-IP:\n  tmsh list net self address vlan',
+  enterHint: 'none yet',
+};
+
 /** The prompt for each field of a BIG-IP entry, in the order in which the fields are asked for. */
 const FIELD_PROMPTS = {
   name: 'name',
@@ -200,7 +205,9 @@ function listFieldsToAsk(
   const hasFlag = (field: BigipField) => facts.flagAnswers.has(`bigips.${index}.${field}`);
   const fields = ['name', 'publicIP', 'vtepMAC'] as const;
   if (hasFlag('subnet')) return [...fields, 'subnet', 'selfIP'];
-  return hasFlag('selfIP') ? [...fields, 'selfIP'] : fields;
+  // Without an account, only `selfIP` tells `apply` which subnet the tunnel already uses.
+  const hasAccount = Boolean(getAnsweredManagementUrl(index, answers));
+  return hasFlag('selfIP') || !hasAccount ? [...fields, 'selfIP'] : fields;
 }
 
 /**
@@ -334,6 +341,7 @@ function* generateFieldQuestion(
     ...(isNetworkFull && { warning: NO_FREE_SUBNET_WARNING }),
     isOptional: /^selfIP/.test(field) || isOptionalIpv6,
     ...(isOptionalIpv6 && { enterHint: 'none' }),
+    ...(field === 'selfIP' && bigip.subnet === undefined && EXISTING_SELF_IP_HINTS),
   };
 }
 

@@ -24,6 +24,7 @@ import {
   type StaticRoute,
 } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { UNALLOCATED_SUBNET } from '../../../site/allocated-subnet.ts';
 import type { RoutedBigIp, Site } from '../../../site/site.ts';
 import { canRunWatch } from '../../../site/site.ts';
 import { suggestCniEdit } from '../../../site/snippets.ts';
@@ -205,9 +206,11 @@ export function checkConflictingRoute(
   const isFromCis = isCisRoute(existing);
   const otherSite = findRouteSite(existing);
   const origin = otherSite ? `belongs to a site named ${otherSite}` : 'was created by another user';
+  const awaitsSubnet = isAddressInSubnet(gateway, UNALLOCATED_SUBNET);
+  const nextHop = awaitsSubnet ? "an address in the BIG-IP's future subnet" : gateway;
   const mismatch = hasCorrectGateway
     ? ''
-    : ` It points to ${existing.gateway ?? describeNonGatewayNextHop(existing)} instead of ${gateway}.`;
+    : ` It points to ${existing.gateway ?? describeNonGatewayNextHop(existing)} instead of ${nextHop}.`;
   const message = `The existing route to ${network} (${existing.path}) ${origin}.${mismatch}`;
 
   if (isFromCis) {
@@ -227,9 +230,11 @@ export function checkConflictingRoute(
     message,
   );
   if (existing.gateway === null) {
-    const fix = `A route without a gateway cannot be adopted. If the route is no longer needed, set its gateway to ${gateway} or delete it.`;
+    const fix = `A route without a gateway cannot be adopted. If the route is no longer needed, set its gateway to ${nextHop} or delete it.`;
     return [{ ...finding, fix }];
   }
+  if (bigip.management === null && awaitsSubnet)
+    return [{ ...finding, fix: 'The route can be corrected once that subnet is allocated.' }];
   if (bigip.management === null)
     return [{ ...finding, ...planManualCorrection(existing, gateway, site) }];
 

@@ -197,6 +197,28 @@ describe('the placeholder Node of a BIG-IP', () => {
     expect(rules[0]).toBe(`${severity} outside-cluster-cidr`);
   });
 
+  it("gets the subnet of selfIP, with the prefix length of the machines' podCIDRs", () => {
+    const otherDevice = buildManualNode({ annotations: {} });
+    const node = machine(11, { podCIDR: '10.244.11.0/25', podCIDRs: ['10.244.11.0/25'] });
+    const { fields } = plan([otherDevice, node], { selfIP: '10.244.254.254' });
+    expect(fields[0]).toMatchObject({ field: 'podCIDR', after: '10.244.254.128/25' });
+  });
+
+  it.each(['10.244.99.7', '10.244.254.254'])('keeps its podCIDR with the selfIP %s', (selfIP) => {
+    expect(plan([machine(11), buildManualNode()], { selfIP }).changes).toEqual(['update f5']);
+  });
+
+  it.each([
+    [{ selfIP: '10.244.100.1' }, 'selfIP key'],
+    [{ subnet: '10.244.100.0/24', selfIP: '10.244.100.1' }, 'subnet and selfIP keys'],
+    [{ subnet: '10.244.100.0/24' }, 'subnet key'],
+  ])('with %j outside the cluster CIDR advises removing the %s', (keys, text) => {
+    expect(plan([machine(11)], keys, NETWORK, '10.244.0.0/18').fixes.map(String)).toEqual([
+      `Remove the ${text} from the site file, so that Kubernetes allocates a free subnet.`,
+    ]);
+    expect(String(plan([machine(11)], keys, NETWORK, null).fixes[0])).toContain(text);
+  });
+
   it('is not created when another tunnel has its MAC, which nodes could not tell apart', () => {
     const twin = buildManualNode({
       annotations: buildFlannelAnnotations('10.1.10.246', UNCONFIGURED_DEVICE.mac ?? MAC),
