@@ -1,8 +1,7 @@
 import { checkClusterId } from '../../core/leases/cluster-id.ts';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
-import type { Finding } from '../../core/model/finding.ts';
 import { getKubernetesProvider } from '../../engine/providers.ts';
-import type { Condition } from './log.ts';
+import { describeAsWarning } from './log.ts';
 import type { Reconciler, WatchSession } from './session.ts';
 import { SLICE_READ_PATIENCE_MS } from './timing.ts';
 
@@ -39,19 +38,10 @@ export function createClusterIdReporter(
     async runRound() {
       const mismatches = checkClusterId(session.watched.site, session.observed);
       session.metrics.hasOtherClusterId.set(mismatches.length);
-      return { conditions: mismatches.map(describeMismatch), isDone: true };
+      const conditions = mismatches.map((finding) =>
+        describeAsWarning('cluster ID', 'The cluster ID differs from the site file', finding),
+      );
+      return { conditions, isDone: true };
     },
-  };
-}
-
-function describeMismatch({ rule, message, fix }: Finding): Condition {
-  return {
-    about: 'cluster ID',
-    message: 'The cluster ID differs from the site file',
-    reason: message,
-    fix,
-    level: 'warn',
-    isHarmless: true,
-    logFields: { rule },
   };
 }

@@ -1,6 +1,7 @@
 import type { Writable } from 'node:stream';
 import { type Advice, type AdviceFormatter, renderAdviceIn } from '../../core/model/advice.ts';
 import type { SkippedTarget } from '../../core/model/coverage.ts';
+import type { Finding } from '../../core/model/finding.ts';
 import type { ActiveCondition } from '../../core/model/watch-status.ts';
 import type { Clock } from '../../util/clock.ts';
 import { escapeUnprintable, escapeUnprintableLines } from '../../util/printable.ts';
@@ -58,6 +59,12 @@ export interface Condition extends Pick<ActiveCondition, 'about' | 'isHarmless' 
   /** The log level, by default `error`. Null if the code that reports the condition writes its own log record. */
   readonly level?: Level | null;
   readonly logFields?: Fields;
+}
+
+/** Converts a finding to a warning that leaves `watch` ready. The finding's message becomes the reason. */
+export function describeAsWarning(about: string, message: string, finding: Finding): Condition {
+  const { rule, message: reason, fix } = finding;
+  return { about, message, reason, fix, level: 'warn', isHarmless: true, logFields: { rule } };
 }
 
 /** Joins the parts of a condition into sentences for the status page and `/readyz`. */

@@ -2,7 +2,7 @@ import { checkStoresAgree } from '../../../core/leases/other-store.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { getRequiredProvider } from '../../../engine/providers.ts';
-import type { Condition } from '../log.ts';
+import { type Condition, describeAsWarning } from '../log.ts';
 import type { WatchSession } from '../session.ts';
 import { RESYNC_INTERVAL_MS, RETRY_INTERVAL_MS } from '../timing.ts';
 
@@ -30,14 +30,10 @@ export async function monitorOtherStore(session: OtherStoreContext): Promise<voi
   }
 }
 
-function describeOtherStore({ rule, message, fix }: Finding): Condition {
-  return {
-    about: CONDITION_KEYS.otherStore,
-    message: 'Nodes may use the other etcd store',
-    reason: message,
-    fix,
-    level: 'warn',
-    isHarmless: true,
-    logFields: { rule },
-  };
+function describeOtherStore(finding: Finding): Condition {
+  return describeAsWarning(
+    CONDITION_KEYS.otherStore,
+    'Nodes may use the other etcd store',
+    finding,
+  );
 }

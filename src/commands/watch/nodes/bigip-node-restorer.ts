@@ -115,7 +115,8 @@ export class BigipNodeRestorer {
   private planAgain(earlierPlan: Plan, observed: ObservedState): BigipNodeTask {
     const { service, watched } = this.session;
     service.matchedEntries.record(watched.site, observed);
-    const plan = this.isUnreadable()
+    const isUnreadable = observed.bigips.get(this.bigip.name)?.state === 'failed';
+    const plan = isUnreadable
       ? earlierPlan
       : planApply(watched.site, observed, (providerName) => providerName === 'nodes');
     return this.createTask(plan, observed);
@@ -139,10 +140,6 @@ export class BigipNodeRestorer {
       objection: 'The Node was deleted three times in ten minutes.',
       fix: 'Find and stop the client that deletes the Node, then send SIGHUP to watch.',
     };
-  }
-
-  private isUnreadable(): boolean {
-    return this.session.observed.bigips.get(this.bigip.name)?.state === 'failed';
   }
 
   private findNode(): KubeNode | undefined {

@@ -8,7 +8,7 @@ import type { WatchLogger } from '../log.ts';
 import type { PoolFailure } from './pool-failures.ts';
 import type { PoolStatus } from './pool-status.ts';
 
-const RUN_DOCTOR = advise`Run ${citeCommand('doctor')} to find the cause.`;
+export const RUN_DOCTOR = advise`Run ${citeCommand('doctor')} to find the cause.`;
 
 export function logNodeChanges(
   log: WatchLogger,

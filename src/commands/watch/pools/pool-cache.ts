@@ -10,12 +10,8 @@ import {
 } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { groupBy } from '../../../util/group-by.ts';
-import {
-  createOverlapTest,
-  type FamilyRange,
-  type OverlapTest,
-  parseRange,
-} from '../../../util/net/overlap.ts';
+import { createOverlapTest, type OverlapTest, parseRange } from '../../../util/net/overlap.ts';
+import { oncePerObject } from '../../../util/once-per-object.ts';
 
 /**
  * The pools of one BIG-IP as last read. Reads may overlap, so each is numbered when it starts, and no result replaces that of a read
@@ -107,26 +103,23 @@ export function mayOmitPartitions(pools: PoolListing | null): boolean {
 }
 
 /** Several decisions use the same read of the pools, and parsing thousands of members takes longer than the rest of a decision. */
-const addressesByMembers = new WeakMap<readonly PoolMember[], readonly (FamilyRange | null)[]>();
+const parseMemberAddresses = oncePerObject((members: readonly PoolMember[]) =>
+  members.map(({ address }) => parseAddressAsRange(address)),
+);
 
 /**
  * Returns whether the address of a pool member passes a test. Unlike `groupMembersByNetwork`, it ignores route domains and nested
  * subnets, because it serves as a quick check that no member can be affected.
  */
 export function hasMemberIn(pools: PoolListing, overlaps: OverlapTest): boolean {
-  return parseMemberAddresses(pools).some(overlaps);
+  return parseMemberAddresses(pools.members).some(overlaps);
 }
 
 export function omitSubnetsWithMembers(subnets: readonly string[], pools: PoolListing): string[] {
   if (subnets.length === 0) return [];
   const overlapsSubnet = createOverlapTest(subnets.map(parseRange));
-  const containsMember = createOverlapTest(parseMemberAddresses(pools).filter(overlapsSubnet));
+  const containsMember = createOverlapTest(
+    parseMemberAddresses(pools.members).filter(overlapsSubnet),
+  );
   return subnets.filter((subnet) => !containsMember(parseRange(subnet)));
-}
-
-function parseMemberAddresses({ members }: PoolListing): readonly (FamilyRange | null)[] {
-  const addresses =
-    addressesByMembers.get(members) ?? members.map(({ address }) => parseAddressAsRange(address));
-  addressesByMembers.set(members, addresses);
-  return addresses;
 }

@@ -36,7 +36,6 @@ import { parseSubnet } from '../../../util/net/address.ts';
 import {
   createOverlapTest,
   type FamilyRange,
-  type OverlapTest,
   parseRange,
   subnetToRange,
 } from '../../../util/net/overlap.ts';
@@ -99,16 +98,6 @@ export function listSubnetsAwaitingPoolRead(decision: WriteDecision): string[] {
     ({ risk }) => risk.awaitsPoolRead || endsOnlyWithSuccessfulRead(risk),
   );
   return [...new Set(awaitingRead.flatMap(({ objects }) => objects))];
-}
-
-/** Returns whether a routing protocol, or any route but the default route, may already take a BIG-IP's traffic to the subnets. */
-export function mayHavePathBesidesDefaultRoute(
-  bigip: BigIp,
-  observed: ObservedState,
-  overlapsSubnets: OverlapTest,
-): boolean {
-  const otherPaths = listOtherPaths(bigip, observed);
-  return otherPaths === 'unknown' || otherPaths.some(overlapsSubnets);
 }
 
 /** Lists the destinations of all routes but the default route. They are unknown if the BIG-IP may run a routing protocol. */

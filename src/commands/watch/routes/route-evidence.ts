@@ -7,6 +7,7 @@ import {
   type ObservedState,
 } from '../../../core/model/state.ts';
 import type { WriteDecision } from '../../../core/plan/gate/gate.ts';
+import type { BigIp } from '../../../core/site/site.ts';
 import { isMarkedUp, isUntested } from '../../../core/traffic/member-state.ts';
 import { createOverlapTest, parseRange } from '../../../util/net/overlap.ts';
 import { collectLongDownMembers } from '../ledger/down-members.ts';
@@ -26,11 +27,11 @@ import {
 } from '../timing.ts';
 import {
   groupSiteMembersBySubnet,
+  listOtherPaths,
   listSubnetsAwaitingPoolRead,
   listSubnetsWithheldOnlyBy,
   listSuspicions,
   listWithheldSubnets,
-  mayHavePathBesidesDefaultRoute,
   requiresSuccessfulRead,
 } from './route-decision.ts';
 import type { RoutedUnit } from './routed-unit.ts';
@@ -178,6 +179,10 @@ export class RouteEvidence {
     const hasJustJoined = (subnet: string) =>
       getTimeSinceJoinMs(ledger, this.firstUnitName, subnet) <= service.intervalMs;
     const overlapsSubnets = createOverlapTest(subnets.map(parseRange));
+    const mayHaveOtherPath = (bigip: BigIp) => {
+      const otherPaths = listOtherPaths(bigip, observed);
+      return otherPaths === 'unknown' || otherPaths.some(overlapsSubnets);
+    };
     const bigips = watched.site.bigips.filter(({ name }) =>
       units.some((unit) => unit.name === name),
     );
@@ -185,7 +190,7 @@ export class RouteEvidence {
       onlyCreates(decision) &&
       subnets.every(hasJustJoined) &&
       units.every(({ pools: { recent } }) => recent && !hasMemberIn(recent, overlapsSubnets)) &&
-      !bigips.some((bigip) => mayHavePathBesidesDefaultRoute(bigip, observed, overlapsSubnets))
+      !bigips.some(mayHaveOtherPath)
     );
   }
 

@@ -15,6 +15,7 @@ import type { Condition } from '../log.ts';
 import type { PoolReader } from '../pools/pool-reader.ts';
 import { RestoreHistory } from '../restore-history.ts';
 import {
+  describeDuplicateNodes,
   describeMissingCisRoutes,
   describePlanErrors,
   describeRevertedObjects,
@@ -25,7 +26,6 @@ import {
 } from '../route-conditions.ts';
 import type { WatchSession } from '../session.ts';
 import { describeTaskFailure, findWriteError } from '../writer.ts';
-import { describeDuplicateNodes } from './duplicate-nodes.ts';
 import { listRoutesOfDepartedNodes, listStaleRoutes } from './stale-routes.ts';
 
 type RoutedUnitContext = Pick<

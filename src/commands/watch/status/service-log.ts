@@ -5,10 +5,7 @@ import type { WatchLogger } from '../log.ts';
  * Creates a replacement for standard error that logs each distinct message once as a warning, until
  * `forgetWarnings` is called. The stream is not a terminal, so it also disables prompts.
  */
-export function createWarningStream(log: WatchLogger): {
-  stderr: Writable;
-  forgetWarnings(): void;
-} {
+export function createWarningStream(log: WatchLogger) {
   // An invalid site file is reloaded until it is fixed, and would log the same errors each time.
   const loggedMessages = new Set<string>();
   const stderr = new Writable({

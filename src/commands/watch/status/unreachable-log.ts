@@ -1,7 +1,7 @@
-import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Clock } from '../../../util/clock.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import type { ConditionTracker } from '../log.ts';
+import { RUN_DOCTOR } from '../pools/outage-log.ts';
 import { UNREACHABLE_LOG_DELAY_MS } from '../timing.ts';
 
 /** Logs each node that stays in the metric `node_unreachable`. The cause may be one that no reconciler reports, such as a missing flanneld. */
@@ -30,15 +30,11 @@ export class UnreachableNodeLog {
       const dueNodes = [...logTimes].filter(([, time]) => time <= now).map(([node]) => node);
       for (const node of dueNodes) logTimes.set(node, Number.POSITIVE_INFINITY);
       this.#logTimesByBigip.set(bigip, logTimes);
-      if (dueNodes.length > 0) this.log(bigip, dueNodes);
-    }
-  }
+      if (dueNodes.length === 0) continue;
 
-  private log(bigip: string, nodes: readonly string[]): void {
-    this.conditions.log('warn', `${bigip} has no path to the pods on ${truncatedList(nodes)}`, {
-      source: bigip,
-      nodes: nodes.join(),
-      fix: advise`Run ${citeCommand('doctor')} to find the cause.`,
-    });
+      const message = `${bigip} has no path to the pods on ${truncatedList(dueNodes)}`;
+      const fields = { source: bigip, nodes: dueNodes.join(), fix: RUN_DOCTOR };
+      this.conditions.log('warn', message, fields);
+    }
   }
 }

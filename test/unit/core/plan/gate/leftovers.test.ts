@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { describeDuplicateNodes } from '../../../../../src/commands/watch/routes/duplicate-nodes.ts';
+import { describeDuplicateNodes } from '../../../../../src/commands/watch/route-conditions.ts';
 import { planBigips } from '../../../../../src/commands/watch/routes/route-decision.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
 import { filterDeviceChanges } from '../../../../../src/core/model/change.ts';
