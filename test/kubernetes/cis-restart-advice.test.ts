@@ -92,7 +92,7 @@ it('the warning about a new MAC replaces the advice, and names the Nodes that st
 });
 
 it.each([
-  ['a new MAC', rebootedNode(22), '', /^Next: restart CIS .*flannel-bigip doctor/],
+  ['a new MAC', rebootedNode(22), '', /^Next: restart CIS, .*flannel-bigip doctor/],
   ['a new MAC without CIS', rebootedNode(22), '    cis: false\n', /^Next: flannel-bigip doctor/],
   ['no change', annotatedNode(22), '', /^Next: flannel-bigip doctor/],
 ])('the last line of apply after %s', async (_, node, setting, lastLine) => {

@@ -1,17 +1,12 @@
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
-import { type Advice, advise, asCommandLine, mapCommands } from '../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
-import {
-  adviseOnNewAnnotations,
-  type FinishedRun,
-  warnsAboutStaleArpEntries,
-} from '../../core/plan/nodes/cis-restart.ts';
+import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -22,11 +17,10 @@ import type { Job } from '../../engine/job.ts';
 import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { executeJob } from '../../engine/run.ts';
-import { printNextStep } from '../../io/output/next-step.ts';
 import type { RunReport } from '../../io/output/plan/plan-json.ts';
 import {
-  listStepsAfterApply,
   printSiteRenameReminder,
+  printStepsAfterApply,
   warnAboutStaleMacs,
 } from './output/next-step.ts';
 import { listFirstSetupSteps } from './pure/first-setup.ts';
@@ -73,17 +67,6 @@ function createApplyJob(
       : [];
   const hasPrintedSteps = (report: RunReport) =>
     report.outcome === 'applied' && listRemainingSteps(report).length > 0;
-  const printLastLine = ({ outcome, plan }: RunReport, command: Advice, reason: string) => {
-    if (outcome !== 'applied' || !warnsAboutStaleArpEntries(plan))
-      return printNextStep(
-        runtime,
-        options.output,
-        runtime.formatAdvice(mapCommands(command, asCommandLine)),
-        reason,
-      );
-    const restartFirst = advise`restart CIS as described above, and then run ${command}`;
-    printNextStep(runtime, options.output, runtime.formatAdvice(restartFirst));
-  };
   return {
     getDesiredState: () => site,
     siteName: site.name,
@@ -121,8 +104,7 @@ function createApplyJob(
         printSiteRenameReminder(planOptions.adopt, runtime);
       }
       if (canAdviseCommands && !hasPrintedSteps(report)) {
-        for (const [command, reason] of listStepsAfterApply(site, changedBigips))
-          printLastLine(report, command, reason);
+        printStepsAfterApply(site, changedBigips, report, options.output, runtime);
       }
       return EXIT.done;
     },

@@ -1,6 +1,15 @@
-import { type Advice, advise, citeCommand, nameCommand } from '../../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  asCommandLine,
+  citeCommand,
+  nameCommand,
+} from '../../../core/model/advice.ts';
 import { citePipedTmshDiff } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import { warnsAboutStaleArpEntries } from '../../../core/plan/nodes/cis-restart.ts';
 import type { Site } from '../../../core/site/site.ts';
+import { printNextStep } from '../../../io/output/next-step.ts';
+import type { RunReport } from '../../../io/output/plan/plan-json.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 
@@ -28,25 +37,32 @@ export function printSiteRenameReminder(formerName: string, { stderr }: Runtime)
 }
 
 /**
- * Lists the commands to suggest after `apply` has written changes.
+ * Prints the commands to run after `apply` has written changes.
  *
  * @param changedBigips the names of the BIG-IPs that the changes affect; null stands for any other change
  */
-export function listStepsAfterApply(
+export function printStepsAfterApply(
   site: Site,
   changedBigips: ReadonlySet<string | null>,
-): [command: Advice, purpose: string][] {
+  { outcome, plan }: RunReport,
+  output: string,
+  runtime: Runtime,
+): void {
+  const needsCisRestart = outcome === 'applied' && warnsAboutStaleArpEntries(plan);
+  const printStep = (command: Advice, purpose: string) => {
+    const step = needsCisRestart ? advise`restart CIS, and then run: ${command}` : command;
+    printNextStep(runtime, output, runtime.formatAdvice(step), purpose);
+  };
+
   // A BIG-IP without `management.url` must be configured manually. In VXLAN mode, a change of its lease suggests that it needs a new tunnel.
   // With static routes, any change may require new routes.
-  const bigipsWithManualSteps = site.bigips
+  const manualBigips = site.bigips
     .filter(({ management }) => management === null)
     .filter(({ name, mode }) =>
       mode === 'vxlan' ? changedBigips.has(name) : changedBigips.size > 0,
     );
-  if (bigipsWithManualSteps.length === 0)
-    return [[advise`${citeCommand('doctor')}`, 'verify connectivity']];
-  return bigipsWithManualSteps.map((bigip) => [
-    citePipedTmshDiff(bigip, site),
-    `print the remaining commands for ${bigip.name}`,
-  ]);
+  for (const bigip of manualBigips)
+    printStep(citePipedTmshDiff(bigip, site), `print the remaining commands for ${bigip.name}`);
+  if (manualBigips.length === 0)
+    printStep(asCommandLine(citeCommand('doctor')), 'verify connectivity');
 }
