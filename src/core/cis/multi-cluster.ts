@@ -4,20 +4,18 @@
 import { getPartition } from '../model/bigip/full-paths.ts';
 import type { CisDeployment } from '../model/cis.ts';
 import { collectCisPartitions } from './partitions.ts';
+import type { Publication } from './publication.ts';
 
 /** Whose pods a pool holds. `shared`: they may run in any of the clusters. */
 export type PoolScope = 'local' | 'other-cluster' | 'shared';
 
-/**
- * Tells the scope of each pool in the partition of a multi-cluster CIS. Other pools have no entry.
- *
- * @param declaredClusters the clusters that resources name for their Services
- */
+/** Tells the scope of each pool in the partition of a multi-cluster CIS. Other pools have no entry. */
 export function classifyMultiClusterPools(
   poolPaths: readonly string[],
   deployments: readonly CisDeployment[],
-  declaredClusters: readonly string[],
+  publications: readonly Publication[],
 ): ReadonlyMap<string, PoolScope> {
+  const declaredClusters = [...new Set(publications.flatMap(({ cluster }) => cluster ?? []))];
   const scopes = new Map<string, PoolScope>();
   for (const cis of deployments.filter(({ multiCluster }) => multiCluster)) {
     const partitions = collectCisPartitions([cis]);

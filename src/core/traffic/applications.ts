@@ -13,8 +13,7 @@ import {
 } from './pools/member-service.ts';
 import type { PodNode } from './pools/pool-memory.ts';
 import type { Member } from './pools/pools.ts';
-import type { ServicePod } from './pools/service-index.ts';
-import { toCanonicalIP } from './pools/service-index.ts';
+import { type ServicePod, toCanonicalIP } from './pools/service-index.ts';
 import { excuseUnusedBackends } from './splits.ts';
 import type { Traffic } from './traffic.ts';
 

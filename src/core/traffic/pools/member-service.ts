@@ -1,7 +1,7 @@
 // Decides whether one pool member serves clients, and what is wrong with it otherwise.
 
 import { parseRouteDomain } from '../../model/bigip/addresses.ts';
-import { type DeviceState, mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
+import { mayRunRoutingProtocol } from '../../model/bigip/device-state.ts';
 import { isFromExport } from '../../model/reading.ts';
 import {
   hasAnsweredMonitor,
@@ -13,8 +13,7 @@ import {
 import type { AddressPath } from '../paths/address-paths.ts';
 import { createUntestedCarrierLookup } from '../paths/untested-paths.ts';
 import { getResolver, type Resolver } from '../routing/resolver.ts';
-import type { Traffic } from '../traffic.ts';
-import { listDownNodes } from '../traffic.ts';
+import { listDownNodes, type Traffic } from '../traffic.ts';
 import { createEvidenceLookup, type MemberEvidence } from './member-evidence.ts';
 import type { Member, Pool } from './pools.ts';
 import { type ServicePod, toCanonicalIP } from './service-index.ts';
@@ -157,7 +156,7 @@ export class MemberEvaluator {
     const notServing = { member, isServing: false };
     if (member.isDisabled || member.isForcedOffline)
       return { ...notServing, problem: 'disabled', losesTraffic: false };
-    if (!answersAtAddress && isUnroutable(member.address, this.#resolver, this.traffic.device))
+    if (!answersAtAddress && this.isUnroutable(member))
       return { ...notServing, problem: 'no-path', losesTraffic: true };
     if (isMarkedDown(member))
       return { ...notServing, problem: 'monitor-down', losesTraffic: false };
@@ -235,7 +234,7 @@ export class MemberEvaluator {
     if (member.kind !== 'node' || answersAtAddress !== false) return false;
     const { cluster, options } = this.traffic;
     return Object.entries(options.pings?.answers ?? {}).some(
-      ([ip, hasReplied]) => hasReplied && cluster.findNodeByAddress(ip) !== undefined,
+      ([ip, hasReplied]) => hasReplied && cluster.isNodeAddress(ip),
     );
   }
 
@@ -264,11 +263,8 @@ export class MemberEvaluator {
     const { member, answersAtAddress } = observed;
     const { cluster } = this.traffic;
     const ip = toCanonicalIP(member.address);
-    if (!cluster.isPodNetworkAddress(ip)) {
-      if (!isMarkedDown(member)) return null;
-      const isInUse = cluster.isListedByService(ip);
-      return isInUse ? null : 'stale';
-    }
+    if (!cluster.isPodNetworkAddress(ip))
+      return isMarkedDown(member) && !cluster.isListedByService(ip) ? 'stale' : null;
     if (cluster.isNodeReady(member.node ?? '') !== false || answersAtAddress) return null;
     const losesClients = isSelectable(member) && this.findBreakage(observed) !== null;
     return losesClients ? null : 'node-not-ready';
@@ -345,10 +341,7 @@ export class MemberEvaluator {
     if (member.kind === 'node') return this.#addressPaths.get(ip)?.cause !== 'no-path';
 
     const path = traffic.findPath(ip);
-    if (path === undefined)
-      return (
-        hasAnsweredMonitor(member) || !isUnroutable(member.address, this.#resolver, traffic.device)
-      );
+    if (path === undefined) return hasAnsweredMonitor(member) || !this.isUnroutable(member);
     if (path.cause !== 'no-path') return true;
 
     // A single neighbour that is down may be broken itself, so it does not test a path that only monitors can show.
@@ -359,6 +352,13 @@ export class MemberEvaluator {
       path.reaches === 'some' &&
       (hasAnsweredMonitor(member) || (!isMarkedDown(member) && traffic.reachesAddress(path, ip)))
     );
+  }
+
+  /** Returns whether no route and no self IP takes packets to a member, and no routing protocol can have supplied a route. */
+  private isUnroutable({ address }: Member): boolean {
+    const egress = this.#resolver.resolveAddress(address);
+    if (egress !== null) return egress.target === null && !egress.isInTunnel;
+    return !mayRunRoutingProtocol(this.traffic.device, parseRouteDomain(address));
   }
 }
 
@@ -415,11 +415,4 @@ export function hasLowerPriority(member: Member, other: Member): boolean {
 
 export function hasOnlyDisabledVirtualServers({ virtualServers }: Pool): boolean {
   return virtualServers.length > 0 && virtualServers.every(({ isEnabled }) => !isEnabled);
-}
-
-/** Returns whether no route and no self IP takes packets to an address, and no routing protocol can have supplied a route. */
-function isUnroutable(address: string, resolver: Resolver, device: DeviceState): boolean {
-  const egress = resolver.resolveAddress(address);
-  if (egress !== null) return egress.target === null && !egress.isInTunnel;
-  return !mayRunRoutingProtocol(device, parseRouteDomain(address));
 }

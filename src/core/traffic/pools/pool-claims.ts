@@ -10,7 +10,6 @@ import type { PoolMember } from '../../model/bigip/objects.ts';
 import { isMarkedDown } from '../member-state.ts';
 import { isDeclaredOutsideMember } from './outside-members.ts';
 import type { PoolClaim, PoolOwnershipRules } from './pool-ownership.ts';
-import { toCanonicalIP } from './service-index.ts';
 
 interface ClaimInput {
   /** The pools that their members or their partition show to be ours. */
@@ -70,15 +69,9 @@ export class PoolClaims {
       directory.hasCisPoolName(poolPath) ||
       this.input.publicationsByPool.has(poolPath) ||
       members.some(({ port = 0 }) => directory.isNodePort(port)) ||
-      members.some((member) => this.isPodOnTargetPort(member)) ||
+      members.some((member) => this.rules.isPodOnTargetPort(member)) ||
       this.hasDnsNameOfService(poolPath)
     );
-  }
-
-  private isPodOnTargetPort({ address, port }: PoolMember): boolean {
-    const { cluster } = this.rules;
-    const ip = toCanonicalIP(address);
-    return cluster.isEndpoint(ip) && cluster.getEndpoints()?.isWrongPort(ip, port) === false;
   }
 
   private hasDnsNameOfService(poolPath: string): boolean {

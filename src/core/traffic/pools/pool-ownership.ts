@@ -123,7 +123,7 @@ export class PoolOwnershipRules {
       return isOldPod || this.isMisplaced(member) ? 'misplaced' : 'foreign';
     }
 
-    if (cluster.findNodeByAddress(ip) !== undefined) return 'node';
+    if (cluster.isNodeAddress(ip)) return 'node';
     if (cluster.isEndpoint(ip)) return 'pod';
     if (cluster.getServiceDirectory().isLoadBalancerIP(ip)) return 'load-balancer';
     if (this.isRespondingElsewhere(member)) return 'foreign';
@@ -147,6 +147,12 @@ export class PoolOwnershipRules {
     const ip = toCanonicalIP(member.address);
     const isInUse = cluster.isListedByService(ip);
     return cluster.areEndpointsCurrent && !isInUse && this.isFormerPodAddress(member);
+  }
+
+  isPodOnTargetPort({ address, port }: PoolMember): boolean {
+    const { cluster } = this;
+    const ip = toCanonicalIP(address);
+    return cluster.isEndpoint(ip) && cluster.getEndpoints()?.isWrongPort(ip, port) === false;
   }
 
   hasPassedDirectMonitor(member: PoolMember): boolean {
@@ -181,7 +187,7 @@ export class PoolOwnershipRules {
   ): ReasonForOurs | null {
     const { cluster } = this;
     const ips = members.map(({ address }) => toCanonicalIP(address));
-    if (ips.some((ip) => cluster.findNodeByAddress(ip) !== undefined)) return 'node-address';
+    if (ips.some(cluster.isNodeAddress)) return 'node-address';
     if (ips.some((ip) => cluster.getServiceDirectory().isLoadBalancerIP(ip)))
       return 'load-balancer-address';
     if (members.some((member) => this.isBehindSiteRoute(member))) return 'behind-site-route';
@@ -205,10 +211,8 @@ export class PoolOwnershipRules {
     const isEndpoint = ({ address }: PoolMember) => cluster.isEndpoint(toCanonicalIP(address));
     if (isMajority(members, isEndpoint)) return true;
 
-    const hasTargetPort = ({ address, port }: PoolMember) =>
-      cluster.getEndpoints()?.isWrongPort(toCanonicalIP(address), port) === false;
     const membersInCidr = members.filter(({ address }) => cluster.isInClusterCidr(address));
-    return isMajority(membersInCidr, (member) => isEndpoint(member) && hasTargetPort(member));
+    return isMajority(membersInCidr, (member) => this.isPodOnTargetPort(member));
   }
 
   private isInSiteRouteDomain({ address }: PoolMember): boolean {
@@ -220,8 +224,7 @@ export class PoolOwnershipRules {
     const isPod = this.cluster.isEndpoint(ip) && this.cluster.isPodNetworkAddress(ip);
     // A default route often leads to the nodes, but rarely to their pods.
     const isUnroutedNode =
-      this.cluster.findNodeByAddress(ip) !== undefined &&
-      this.#resolver.resolveAddress(member.address) === null;
+      this.cluster.isNodeAddress(ip) && this.#resolver.resolveAddress(member.address) === null;
     return (isPod || isUnroutedNode) && !this.hasPathInOwnRouteDomain(member);
   }
 
@@ -255,7 +258,7 @@ export class PoolOwnershipRules {
     if (!this.cluster.areEndpointsCurrent || !this.hasPassedDirectMonitor(member)) return false;
     const target = this.#resolver.resolveAddress(member.address)?.target ?? '';
     const leadsToCluster =
-      this.cluster.findNodeByAddress(target) !== undefined ||
+      this.cluster.isNodeAddress(target) ||
       this.isBehindSiteRoute(member) ||
       this.hasPathToItsNode(member);
     return !leadsToCluster;

@@ -97,12 +97,7 @@ export function evaluatePools(
 
   const { cisDeployments = [] } = cluster.state;
   const publications = [...publicationsByPool.values()].flat();
-  const declaredClusters = new Set(
-    publications.flatMap((publication) => publication.cluster ?? []),
-  );
-  const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments, [
-    ...declaredClusters,
-  ]);
+  const multiClusterScopes = classifyMultiClusterPools(paths, cisDeployments, publications);
   const rules = new PoolOwnershipRules(bigip, device, cluster, multiClusterScopes, monitors);
   const observedPools = paths
     .toSorted((a, b) => a.localeCompare(b))

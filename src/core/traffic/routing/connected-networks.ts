@@ -3,13 +3,12 @@
 
 import {
   type Address,
-  type AddressRange,
   addressToString,
   clearHostBits,
   type Family,
   formatSubnet,
 } from '../../../util/net/address.ts';
-import { subnetToRange } from '../../../util/net/overlap.ts';
+import { type FamilyRange, subnetToRange } from '../../../util/net/overlap.ts';
 import { oncePerObjectAndSettings } from '../../../util/once-per-object.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
@@ -48,7 +47,7 @@ export function listConnectedNetworks({
   ];
 }
 
-type AddressRanges = readonly (AddressRange & { readonly family: Family })[];
+type AddressRanges = readonly FamilyRange[];
 
 export type DeviceNetworking = Pick<DeviceState, 'selfIps' | 'routes' | 'tunnel' | 'otherTunnels'>;
 

@@ -1,7 +1,8 @@
 // A floating self IP belongs to a traffic group, and moves to the unit of an HA pair on which that group is active.
 
 import { parseRouteDomain, stripMask } from '../../model/bigip/addresses.ts';
-import { isFloating, type Named, type SelfIp, type Tunnel } from '../../model/bigip/objects.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { isFloating, type Named, type SelfIp } from '../../model/bigip/objects.ts';
 
 /**
  * Lists the floating self IPs among which SNAT automap chooses, sorted by path: those on the egress VLAN, or else those on any other VLAN
@@ -37,10 +38,7 @@ export function findAutomapSuccessor(
 export function hasFloatingTunnel({
   tunnel,
   selfIps,
-}: {
-  readonly tunnel: Tunnel | null;
-  readonly selfIps: readonly SelfIp[];
-}): boolean {
+}: Pick<DeviceState, 'tunnel' | 'selfIps'>): boolean {
   return selfIps.some(
     (selfIp) => isFloating(selfIp) && stripMask(selfIp.address) === tunnel?.localAddress,
   );

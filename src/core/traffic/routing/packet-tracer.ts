@@ -61,7 +61,6 @@ export class PacketTracer {
   readonly #routeDomain: number;
   readonly #table: ForwardingTable;
   readonly #nodeAddresses: NodeAddressIndex;
-  #allNodeAddresses: ReadonlySet<string> | null = null;
 
   /** @param readyDownPods the addresses of the members that are marked down although their pods are ready */
   constructor(
@@ -107,19 +106,12 @@ export class PacketTracer {
     const [onlyTrace, secondTrace] = traces;
     if (onlyTrace && !secondTrace) return { lease, subnet: leasedSubnet, ...onlyTrace };
 
-    const [worst] = ['none', 'some', 'listed', 'all'].flatMap(
-      (level) => traces.find(({ reaches }) => reaches === level) ?? [],
-    );
+    const rank = ({ reaches }: Trace) => ['none', 'some', 'listed', 'all'].indexOf(reaches);
+    const worst = traces.reduce((first, next) => (rank(next) < rank(first) ? next : first));
     const viaObjects = [...new Set(traces.flatMap((trace) => trace.viaObjects))];
-    const isPartial = worst?.reaches === 'none' && traces.some(({ reaches }) => reaches !== 'none');
-    return {
-      lease,
-      subnet: leasedSubnet,
-      missing: null,
-      ...worst,
-      reaches: isPartial ? 'some' : (worst?.reaches ?? 'none'),
-      viaObjects,
-    };
+    const isPartial = worst.reaches === 'none' && traces.some(({ reaches }) => reaches !== 'none');
+    const reaches = isPartial ? 'some' : worst.reaches;
+    return { lease, subnet: leasedSubnet, ...worst, reaches, viaObjects };
   }
 
   private traceAddress(
@@ -259,20 +251,16 @@ export class PacketTracer {
       return { reaches: 'all', viaObjects, missing: null };
 
     const owners = this.#nodeAddresses.findOtherNodesAt(address, lease);
-    const isViaOtherNode = this.listAllNodeAddresses().has(addressToString(address));
+    const isViaOtherNode = this.#getAllNodeAddresses().has(addressToString(address));
     const reason = isViaOtherNode ? 'via-other-node' : 'wrong-next-hop';
     return buildUnreachableTrace({ target: 'route', reason, nextHop, owners }, viaObjects);
   }
 
   /** Returns the addresses of all nodes. They are collected on first use, because only a route with a wrong gateway needs them. */
-  private listAllNodeAddresses(): ReadonlySet<string> {
-    this.#allNodeAddresses ??= new Set(
-      this.leases
-        .flatMap((lease) => [lease, ...(lease.leftoverNodes ?? [])])
-        .flatMap(listLeaseNodeIps),
-    );
-    return this.#allNodeAddresses;
-  }
+  readonly #getAllNodeAddresses = once(() => {
+    const nodes = this.leases.flatMap((lease) => [lease, ...(lease.leftoverNodes ?? [])]);
+    return new Set(nodes.flatMap(listLeaseNodeIps));
+  });
 
   private traceThroughTunnel(mac: string, lease: Lease, viaObjects: readonly string[]): Trace {
     const { value } = lease;
