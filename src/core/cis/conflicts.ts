@@ -1,4 +1,5 @@
 import { groupBy } from '../../util/group-by.ts';
+import { oncePerObject } from '../../util/once-per-object.ts';
 import type { CisResource } from '../model/cis-resource.ts';
 import { extractNamespace, formatResource, type Publication } from './publication.ts';
 
@@ -45,7 +46,6 @@ export class ConflictIndex {
     groupsBySubject: ReadonlyMap<string | null, ReadonlyMap<string, Publication[]>>;
   }[];
   readonly #publicationsByResource: ReadonlyMap<CisResource, Publication[]>;
-  readonly #conflictsByResource = new Map<CisResource, Conflict | null>();
 
   constructor(publications: readonly Publication[]) {
     this.#publicationsByResource = groupBy(publications, ({ resource }) => resource);
@@ -61,23 +61,17 @@ export class ConflictIndex {
   }
 
   find(publication: Publication): Conflict | null {
-    return this.#findDirectConflict(publication) ?? this.#findDuplicatePath(publication.resource);
+    const conflict = this.#findDirectConflict(publication);
+    return conflict ?? this.#listDuplicatePaths(publication.resource)[0] ?? null;
   }
 
   /** CIS discards a whole VirtualServer if one of its paths is taken. */
-  #findDuplicatePath(resource: CisResource): Conflict | null {
-    if (resource.kind !== 'VirtualServer') return null;
-    if (!this.#conflictsByResource.has(resource)) {
-      const conflicts = this.#publicationsByResource
-        .get(resource)
-        ?.map((publication) => this.#findDirectConflict(publication));
-      this.#conflictsByResource.set(
-        resource,
-        conflicts?.find((conflict) => conflict?.over === 'path') ?? null,
-      );
-    }
-    return this.#conflictsByResource.get(resource) ?? null;
-  }
+  readonly #listDuplicatePaths = oncePerObject((resource: CisResource): Conflict[] => {
+    if (resource.kind !== 'VirtualServer') return [];
+    return (this.#publicationsByResource.get(resource) ?? [])
+      .flatMap((publication) => this.#findDirectConflict(publication) ?? [])
+      .filter(({ over }) => over === 'path');
+  });
 
   #findDirectConflict(publication: Publication): Conflict | null {
     for (const { rule, groupsBySubject } of this.#indexes) {

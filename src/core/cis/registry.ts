@@ -9,7 +9,6 @@ import { readTransportServer } from './readers/transport-server.ts';
 import { readVirtualServer } from './readers/virtual-server.ts';
 
 interface KindDefinition {
-  readonly kind: ResourceKind;
   readonly apiVersion: string;
   /** The API group of the kind in older clusters. */
   readonly formerGroup?: string;
@@ -18,53 +17,40 @@ interface KindDefinition {
   readonly read: ResourceReader;
 }
 
-const KINDS: readonly KindDefinition[] = [
-  {
-    kind: 'VirtualServer',
-    apiVersion: 'cis.f5.com/v1',
-    resource: 'virtualservers',
-    read: readVirtualServer,
-  },
-  {
-    kind: 'TransportServer',
-    apiVersion: 'cis.f5.com/v1',
-    resource: 'transportservers',
-    read: readTransportServer,
-  },
-  {
-    kind: 'IngressLink',
-    apiVersion: 'cis.f5.com/v1',
-    resource: 'ingresslinks',
-    read: readIngressLink,
-  },
-  {
-    kind: 'Ingress',
+const CIS_API = 'cis.f5.com/v1';
+
+const KINDS: Readonly<Record<ResourceKind, KindDefinition>> = {
+  VirtualServer: { apiVersion: CIS_API, resource: 'virtualservers', read: readVirtualServer },
+  TransportServer: { apiVersion: CIS_API, resource: 'transportservers', read: readTransportServer },
+  IngressLink: { apiVersion: CIS_API, resource: 'ingresslinks', read: readIngressLink },
+  Ingress: {
     apiVersion: 'networking.k8s.io/v1',
     formerGroup: 'extensions',
     resource: 'ingresses',
     read: readIngress,
   },
-  { kind: 'Route', apiVersion: 'route.openshift.io/v1', resource: 'routes', read: readRoute },
-  { kind: 'Service', apiVersion: 'v1', resource: 'services', read: readLoadBalancer },
-];
+  Route: { apiVersion: 'route.openshift.io/v1', resource: 'routes', read: readRoute },
+  Service: { apiVersion: 'v1', resource: 'services', read: readLoadBalancer },
+};
 
 /** Services are already listed for the traffic model, and carry their resource in `KubeService`. */
-const KINDS_EXCEPT_SERVICE = KINDS.filter(({ kind }) => kind !== 'Service');
+const KINDS_EXCEPT_SERVICE = Object.keys(KINDS).filter(
+  (kind) => kind !== 'Service',
+) as ResourceKind[];
 
 /** The kinds to list, each with the URL path that covers all namespaces. */
 export const LISTED_KINDS: readonly { kind: ResourceKind; path: string; resource: string }[] =
-  KINDS_EXCEPT_SERVICE.map(({ kind, apiVersion, resource }) => ({
-    kind,
-    resource,
-    path: `/apis/${apiVersion}/${resource}`,
-  }));
+  KINDS_EXCEPT_SERVICE.map((kind) => {
+    const { apiVersion, resource } = KINDS[kind];
+    return { kind, resource, path: `/apis/${apiVersion}/${resource}` };
+  });
 
 /** Reduces a Kubernetes object to the fields in use. Returns null if it has no name, or asks nothing of CIS. */
 export function readCisResource(kind: ResourceKind, object: unknown): CisResource | null {
   if (readText(object, 'metadata', 'name') === undefined) return null;
 
   const { name, namespace } = readQualifiedName(object);
-  const fields = findDefinition(kind)?.read({
+  const fields = KINDS[kind].read({
     name,
     namespace,
     labels: readLabels(object, 'metadata', 'labels'),
@@ -80,22 +66,18 @@ export function findResourceKind(object: {
   apiVersion?: unknown;
   kind?: unknown;
 }): ResourceKind | null {
-  const definition = KINDS_EXCEPT_SERVICE.find(({ kind }) => kind === object.kind);
-  if (definition === undefined || typeof object.apiVersion !== 'string') return null;
+  const kind = KINDS_EXCEPT_SERVICE.find((candidate) => candidate === object.kind);
+  if (kind === undefined || typeof object.apiVersion !== 'string') return null;
 
   const [group] = object.apiVersion.split('/');
-  const isKnownGroup =
-    definition.apiVersion.startsWith(`${group}/`) || group === definition.formerGroup;
-  return isKnownGroup ? definition.kind : null;
+  const { apiVersion, formerGroup } = KINDS[kind];
+  return apiVersion.startsWith(`${group}/`) || group === formerGroup ? kind : null;
 }
 
 /** Formats a kind unambiguously for kubectl, as in `virtualservers.cis.f5.com`. */
 export function formatKubectlKind(kind: ResourceKind): string {
-  const { resource = kind, apiVersion = '' } = findDefinition(kind) ?? {};
+  // A support bundle may name a kind that this release does not know.
+  const { resource = kind, apiVersion = '' } = KINDS[kind] ?? {};
   const [group, version] = apiVersion.split('/');
   return version === undefined ? resource : `${resource}.${group}`;
-}
-
-function findDefinition(kind: ResourceKind): KindDefinition | undefined {
-  return KINDS.find((definition) => definition.kind === kind);
 }
