@@ -210,7 +210,7 @@ function checkConfigs(
   const [firstConfig] = configs;
   const isStandalone = configs.length === 1 && firstConfig?.isWholeDocument;
   const isUnchecked = results.every((result) => result.isUnchecked);
-  const uncheckedParts = listUncheckedParts(configs, results);
+  const uncheckedParts = listUncheckedParts(results);
   const uncheckedErrors = uncheckedParts.slice(0, 1).map(({ span, reason }) => ({
     ...createNoConfigError(`Nothing in this file could be checked. ${reason}`, uncheckedFix),
     span,
@@ -225,7 +225,7 @@ function checkConfigs(
     isRecognised: true,
     inKubernetes: configs.every(({ inKubernetes }) => inKubernetes),
     isUnchecked,
-    omittedChecks: listOmittedChecks(configs, results, options),
+    omittedChecks: listOmittedChecks(results, options),
     uncheckedParts,
     findings: isUnchecked && findings.length === 0 ? uncheckedErrors : findings,
     ignored: results.flatMap(({ ignored }) => ignored),
@@ -293,7 +293,6 @@ function checkPossibleNetworkConfig(
     parsed: { ok: true, root },
     excerpt: { ...createWholeTextExcerpt(text), edit: () => null },
     isWholeDocument: true,
-    mustBeText: false,
     inKubernetes: false,
   };
   return checkConfigs([config], options);

@@ -47,7 +47,7 @@ export interface EmbeddedConfig {
   /** The text that was parsed, and its mapping to positions in the file. */
   readonly excerpt: Excerpt;
   /** True if the config is not a string although it is in a ConfigMap's `data`, where Kubernetes accepts only strings. */
-  readonly mustBeText: boolean;
+  readonly mustBeText?: boolean;
   /** True if the flannel that reads this config stores its leases in Kubernetes. */
   readonly inKubernetes: boolean;
   /** True if the config is known to be for flannel v0.20 or later, as when it comes from flannel's Helm chart. */
@@ -325,7 +325,6 @@ function createConfigFromJsonText(excerpt: Excerpt, scope: Scope): EmbeddedConfi
     parsed: parseJsonText(excerpt.text),
     excerpt,
     isWholeDocument: false,
-    mustBeText: false,
     inKubernetes: scope.inKubernetes ?? false,
   };
 }
@@ -337,7 +336,6 @@ function createConfigFromChartValues(values: ObjectNode, { source }: Scope): Emb
     parsed,
     excerpt: chainExcerptMappings(source, excerpt),
     isWholeDocument: false,
-    mustBeText: false,
     inKubernetes: true,
     isForRecentFlannel: true,
   };

@@ -219,8 +219,7 @@ function attachEdits(
   return findings.map((finding) => {
     const { correction } = finding;
     if (correction === undefined || (hasAmbiguousKeys && 'fields' in correction)) return finding;
-    const edits = computeCorrectionEdits(finding, document);
-    return edits.length > 0 ? { ...finding, edits } : finding;
+    return { ...finding, edits: computeCorrectionEdits(finding, document) };
   });
 }
 

@@ -1,7 +1,8 @@
 import type { Span } from '../../util/syntax/ast.ts';
+import type { CheckedConfig } from './document.ts';
 import { DOUBTS } from './doubts.ts';
 import type { EmbeddedConfig } from './embedded-configs.ts';
-import type { LintOptions, LintResult } from './lint.ts';
+import type { LintOptions } from './lint.ts';
 
 /** The reason why a file's configs were not compared with a BIG-IP's subnet. */
 export type OmittedCheck =
@@ -18,26 +19,23 @@ export interface UncheckedPart {
 
 /** Lists the checks that the validation of one file's configs left out. */
 export function listOmittedChecks(
-  configs: readonly EmbeddedConfig[],
-  results: readonly LintResult[],
+  configs: readonly CheckedConfig[],
   { reserved = [] }: LintOptions,
 ): OmittedCheck[] {
-  return configs.flatMap(({ kind, inKubernetes, leaseSubnets = [] }, index): OmittedCheck[] => {
+  return configs.flatMap(({ source, isUnchecked }): OmittedCheck[] => {
+    const { kind, inKubernetes, leaseSubnets = [] } = source;
     // A site file lists the subnets of its BIG-IPs.
-    if (results[index]?.isUnchecked || kind === 'site') return [];
+    if (isUnchecked || kind === 'site') return [];
     if (inKubernetes) return ['subnet-in-kubernetes'];
     return reserved.length + leaseSubnets.length === 0 ? ['subnet-not-given'] : [];
   });
 }
 
 /** Lists the configs that could not be checked, and those that are valid as written but may be changed before flannel gets them. */
-export function listUncheckedParts(
-  configs: readonly EmbeddedConfig[],
-  results: readonly LintResult[],
-): UncheckedPart[] {
-  const parts = configs.flatMap((config, index) => {
-    if (config.doubt === undefined && !results[index]?.isUnchecked) return [];
-    return { span: findConfigStart(config), reason: DOUBTS[config.doubt ?? 'placeholders'] };
+export function listUncheckedParts(configs: readonly CheckedConfig[]): UncheckedPart[] {
+  const parts = configs.flatMap(({ source, isUnchecked }) => {
+    if (source.doubt === undefined && !isUnchecked) return [];
+    return { span: findConfigStart(source), reason: DOUBTS[source.doubt ?? 'placeholders'] };
   });
   return parts.toSorted((a, b) => a.span.start - b.span.start);
 }

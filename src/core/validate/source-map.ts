@@ -3,6 +3,7 @@
  * This module maps positions and edits in that decoded text back to the enclosing source.
  */
 
+import { once } from '../../util/once.ts';
 import type { Span } from '../../util/syntax/ast.ts';
 import type { TextEdit } from '../site/text-edits.ts';
 
@@ -153,16 +154,9 @@ export function createExcerpt(
   quoting: Quoting,
   source: string,
 ): Excerpt {
+  const encodedValue = source.slice(sourceSpan.start, sourceSpan.end);
   // The alignment is computed lazily, because only values with findings need it.
-  let cachedAlignment: Alignment | null | undefined;
-  const getAlignment = () => {
-    cachedAlignment ??= alignWithEncodedText(
-      source.slice(sourceSpan.start, sourceSpan.end),
-      value,
-      quoting,
-    );
-    return cachedAlignment;
-  };
+  const getAlignment = once(() => alignWithEncodedText(encodedValue, value, quoting));
 
   const mapSpan = ({ start, end }: Span): Span => {
     const alignment = value.trim() === '' ? null : getAlignment();
@@ -179,7 +173,7 @@ export function createExcerpt(
     if (getAlignment() === null) return null;
     const encoded =
       quoting === 'block'
-        ? indentForBlockScalar(text, value, sourceSpan, source)
+        ? indentForBlockScalar(text, value, encodedValue)
         : encodeInline(text, quoting);
     if (encoded === null) return null;
     const hasCrlf = source.includes('\r\n');
@@ -261,14 +255,8 @@ function encodeInline(text: string, quoting: Exclude<Quoting, 'block'>): string 
 }
 
 /** Adapts the indentation of `text` for insertion into a YAML block scalar, whose content is `value`. */
-function indentForBlockScalar(
-  text: string,
-  value: string,
-  sourceSpan: Span,
-  source: string,
-): string {
+function indentForBlockScalar(text: string, value: string, encodedValue: string): string {
   const measureIndent = (lines: string) => /^(?:[ \t]*\r?\n)*( *)/.exec(lines)?.[1]?.length ?? 0;
-  const indent =
-    measureIndent(source.slice(sourceSpan.start, sourceSpan.end)) - measureIndent(value);
+  const indent = measureIndent(encodedValue) - measureIndent(value);
   return text.replaceAll('\n', `\n${' '.repeat(Math.max(indent, 0))}`);
 }

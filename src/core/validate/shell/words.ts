@@ -89,13 +89,7 @@ export function readHereDoc({ body, delimiter }: HereDoc, script: Script): Shell
   const { source, variables } = script;
   if (delimiter?.quoted) return sliceExcerpt(source, body.pos, body.end);
 
-  const readLiteral = ({
-    pos,
-    text,
-  }: {
-    readonly pos: number;
-    readonly text: string;
-  }): Excerpt[] => {
+  const readLiteral = ({ pos, text }: Pick<WordPart, 'pos' | 'text'>): Excerpt[] => {
     const pieces: Excerpt[] = [];
     let start = 0;
     for (const { 0: escaped, index } of text.matchAll(/\\[\\$`\n]/g)) {
@@ -154,11 +148,9 @@ function readPart(part: WordPart, script: Script, isQuoted = false): Excerpt {
       const content = parts
         ? joinExcerpts(parts.map((child) => readPart(child, script)))
         : decode(text.slice(1, -1).replace(/\\(.)/gs, '$1'), 'shell', pos + 1, end - 1);
-      const braces = [
-        sliceExcerpt(source, pos, pos + 1),
-        sliceExcerpt(source, end - 1, end),
-      ] as const;
-      return allowEdits(joinExcerpts([braces[0], content, braces[1]]), () => false);
+      const openingBrace = sliceExcerpt(source, pos, pos + 1);
+      const closingBrace = sliceExcerpt(source, end - 1, end);
+      return allowEdits(joinExcerpts([openingBrace, content, closingBrace]), () => false);
     }
     default: {
       const variable = variables.expand(part);
