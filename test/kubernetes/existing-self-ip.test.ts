@@ -47,8 +47,10 @@ net self internal {\n address 10.1.10.245/24\n vlan internal\n}
 ${objects.join('')}`;
 }
 
-const getPodCidr = (name = 'bigip-1') =>
-  api.store.all().find(({ metadata }) => metadata.name === name)?.spec?.podCIDR;
+function getPodCidr(name = 'bigip-1') {
+  const spec = api.store.all().find(({ metadata }) => metadata.name === name)?.['spec'];
+  return (spec as { podCIDR?: string } | undefined)?.podCIDR;
+}
 const readEntry = ({ folder }: BigIpSite) =>
   parse(readFileSync(path.join(folder, FILE), 'utf8')).bigips[0];
 

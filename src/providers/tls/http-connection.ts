@@ -11,7 +11,7 @@ type RequestOptions = Parameters<typeof request>[1] & { readonly signal: AbortSi
 export function sendRequest(
   url: string,
   options: RequestOptions,
-): Promise<Dispatcher.ResponseData> {
+): Promise<Dispatcher.ResponseData<unknown>> {
   const { signal } = options;
   return new Promise((resolve, reject) => {
     signal.throwIfAborted();
