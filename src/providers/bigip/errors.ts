@@ -77,6 +77,12 @@ export function isDeviceRejection(error: unknown): error is DeviceError {
   return error instanceof DeviceError && ['role', 'refused', 'truncated-list'].includes(error.kind);
 }
 
+/** Returns null for a rejected request, as in `promise.catch(ignoreDeviceRejection)`. Any other error is rethrown. */
+export function ignoreDeviceRejection(error: unknown): null {
+  if (isDeviceRejection(error)) return null;
+  throw error;
+}
+
 export function isDeniedToRole(error: unknown): boolean {
   return error instanceof DeviceError && error.kind === 'role';
 }

@@ -1,7 +1,5 @@
 import type { OptionalPart, UnreadPart } from '../../core/model/bigip/restricted-access.ts';
-import type { DeviceReader } from './client.ts';
 import { isDeviceRejection } from './errors.ts';
-import type { RestObject } from './reply.ts';
 
 /** Makes the requests that a read of a BIG-IP can do without, and records those that are denied. */
 export class OptionalReads {
@@ -17,18 +15,5 @@ export class OptionalReads {
       this.unreadParts.push({ part, reason, ...(fix === undefined ? {} : { fix }) });
       return null;
     }
-  }
-}
-
-/** Reads an object. Returns null if it does not exist, or if the BIG-IP rejects the request. */
-export async function getIfPermitted(
-  client: Pick<DeviceReader, 'get'>,
-  url: string,
-): Promise<RestObject | null> {
-  try {
-    return await client.get(url);
-  } catch (error) {
-    if (!isDeviceRejection(error)) throw error;
-    return null;
   }
 }

@@ -7,8 +7,8 @@ import type { PoolListing } from '../../core/model/bigip/device-state.ts';
 import { getPartition } from '../../core/model/bigip/full-paths.ts';
 import type { PartitionAccess } from '../../core/model/bigip/restricted-access.ts';
 import type { DeviceClient } from './client.ts';
+import { ignoreDeviceRejection } from './errors.ts';
 import { getStringField } from './objects.ts';
-import { getIfPermitted } from './optional-reads.ts';
 import type { RestObject } from './reply.ts';
 import { userUrl } from './urls.ts';
 
@@ -37,7 +37,7 @@ export class PartitionAccessReader {
 
 /** Returns null if the account has access to all partitions. */
 async function readPartitionAccess(client: AccountReader): Promise<PartitionAccess | null> {
-  const account = await getIfPermitted(client, userUrl(client.access.user));
+  const account = await client.get(userUrl(client.access.user)).catch(ignoreDeviceRejection);
   const grants = account?.['partitionAccess'];
   if (!Array.isArray(grants))
     return { partitions: await client.listPartitions(), isLimited: false };

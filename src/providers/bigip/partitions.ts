@@ -4,15 +4,11 @@
  * are therefore read in one list instead of individually.
  */
 
-import { isDeviceRejection } from './errors.ts';
+import type { DeviceReader } from './client.ts';
+import { ignoreDeviceRejection, isDeviceRejection } from './errors.ts';
 import { getStringField } from './objects.ts';
 import type { RestObject } from './reply.ts';
 import { PARTITIONS_URL, partitionUrl, ROUTE_DOMAINS_URL } from './urls.ts';
-
-interface PartitionReader {
-  get(path: string): Promise<RestObject | null>;
-  list(path: string): Promise<RestObject[]>;
-}
 
 /** Reads and caches the default route domains of one BIG-IP's partitions. */
 export class DefaultRouteDomainCache {
@@ -20,7 +16,7 @@ export class DefaultRouteDomainCache {
   #listedPartitions: string[] = [];
   #hasOnlyRouteDomainZero = false;
 
-  constructor(private readonly client: PartitionReader) {}
+  constructor(private readonly client: Pick<DeviceReader, 'get' | 'list'>) {}
 
   /** Returns the default route domain of a partition, or 0 if the partition does not exist. */
   async lookUp(partition: string): Promise<number> {
@@ -66,15 +62,10 @@ export class DefaultRouteDomainCache {
 
   /** Maps each partition to its default route domain. The map is empty if the user may not list partitions. */
   private async listRouteDomains(): Promise<Map<string, number>> {
-    try {
-      const partitions = await this.client.list(PARTITIONS_URL);
-      return new Map(
-        partitions.map((body) => [getStringField(body, 'name'), parseDefaultRouteDomain(body)]),
-      );
-    } catch (error) {
-      if (!isDeviceRejection(error)) throw error;
-      return new Map();
-    }
+    const partitions = await this.client.list(PARTITIONS_URL).catch(ignoreDeviceRejection);
+    return new Map(
+      partitions?.map((body) => [getStringField(body, 'name'), parseDefaultRouteDomain(body)]),
+    );
   }
 }
 

@@ -19,7 +19,7 @@ import {
 import { isOlderRelease } from '../../core/model/bigip/release.ts';
 import type { DeviceNames } from '../../core/site/site.ts';
 import type { DeviceReader } from './client.ts';
-import { isDeviceRejection } from './errors.ts';
+import { ignoreDeviceRejection } from './errors.ts';
 import { LtmAddresses } from './ltm/ltm-addresses.ts';
 import type { MonitorCache } from './ltm/monitors.ts';
 import { readPoolDataGroups } from './ltm/read-data-groups.ts';
@@ -145,7 +145,7 @@ export async function readDevice(
     ? await readPoolsIfPermitted(client, optional, monitorCache)
     : { members: [] };
   const withPolicies = Boolean(pools.policies?.length);
-  const virtualServers = await readVirtualServers(client, { addresses, optional, withPolicies });
+  const virtualServers = await readVirtualServers(client, optional, addresses, withPolicies);
   const dataGroupPaths = listAllVirtualServers(virtualServers).flatMap(listPoolDataGroupPaths);
   const { unreadParts } = optional;
   return {
@@ -240,12 +240,8 @@ async function readDefaultRouteDomains(
 }
 
 async function readMacIfPermitted(client: DeviceReader, tunnel: string, isRequired: boolean) {
-  try {
-    return await readTunnelMac(client, tunnel);
-  } catch (error) {
-    if (isRequired || !isDeviceRejection(error)) throw error;
-    return null;
-  }
+  const mac = readTunnelMac(client, tunnel);
+  return isRequired ? mac : mac.catch(ignoreDeviceRejection);
 }
 
 /** Reads this BIG-IP and its failover peers. Devices that only share configuration are omitted. */
@@ -264,15 +260,11 @@ async function readFailoverUnits(
   const selfName = getUnitName(self);
   const peerNames = groups
     .filter((group) => getStringField(group, 'type') === 'sync-failover')
-    .map(listGroupMembers)
+    .map((group) => getSubcollectionItems(group, 'devices').map(getUnitName))
     .filter((members) => members.includes(selfName))
     .flat();
   const unitNames = new Set([selfName, ...peerNames]);
   return units.filter((unit) => unitNames.has(getUnitName(unit)));
-}
-
-function listGroupMembers(deviceGroup: RestObject): string[] {
-  return getSubcollectionItems(deviceGroup, 'devices').map(getUnitName);
 }
 
 function parseFailoverUnits(

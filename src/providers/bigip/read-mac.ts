@@ -3,8 +3,7 @@ import type { DeviceState } from '../../core/model/bigip/device-state.ts';
 import { parseMac } from '../../util/net/mac.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { DeviceReader } from './client.ts';
-import { DeviceError, isDeviceRejection } from './errors.ts';
-import { getIfPermitted } from './optional-reads.ts';
+import { DeviceError, ignoreDeviceRejection, isDeviceRejection } from './errors.ts';
 import { BASH_URL, objectUrl, tunnelStatsUrl } from './urls.ts';
 
 /** A new tunnel gets its MAC address only after a short delay, so the address is read up to this many times. */
@@ -87,11 +86,12 @@ async function readMacOnce(
   } catch (error) {
     if (!isDeviceRejection(error)) throw error;
 
-    const stats = JSON.stringify(await getIfPermitted(client, tunnelStatsUrl(tunnel)));
-    const [mac] = /(?<=")[\da-f]{2}(:[\da-f]{2}){5}(?=")/i.exec(stats) ?? [];
+    const stats = await client.get(tunnelStatsUrl(tunnel)).catch(ignoreDeviceRejection);
+    const [mac] = /(?<=")[\da-f]{2}(:[\da-f]{2}){5}(?=")/i.exec(JSON.stringify(stats)) ?? [];
     if (mac !== undefined) return parseMac(mac);
 
-    const setting = await getIfPermitted(client, objectUrl('db', DISABLE_BASH_VARIABLE));
+    const settingUrl = objectUrl('db', DISABLE_BASH_VARIABLE);
+    const setting = await client.get(settingUrl).catch(ignoreDeviceRejection);
     const isShellDisabled = setting?.['value'] === 'true';
     const reason = isShellDisabled
       ? ` The sys db variable ${DISABLE_BASH_VARIABLE} is true, which disables the shell even for Administrators.`

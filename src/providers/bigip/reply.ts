@@ -128,13 +128,12 @@ function classifyByMessage(
       `${bigipAtHost} did not recognize the request's authentication header.`,
     );
   }
-  if (/^Authorization failed|Authorization failed: user=/.test(deviceMessage)) {
-    const message = `${bigipAtHost} does not allow ${operation} for this user's role.`;
-    return permanentFailure('role', message, chooseRoleFix(operation));
-  }
-  if (/^01070822:/.test(deviceMessage)) {
-    const message = `${bigipAtHost} does not allow ${operation} for this user's role.${quoteResponse(deviceMessage)}`;
-    return permanentFailure('role', message, chooseRoleFix(operation));
+  const isPlainDenial = /^Authorization failed|Authorization failed: user=/.test(deviceMessage);
+  if (isPlainDenial || deviceMessage.startsWith('01070822:')) {
+    const detail = isPlainDenial ? '' : quoteResponse(deviceMessage);
+    const message = `${bigipAtHost} does not allow ${operation} for this user's role.${detail}`;
+    const fix = operation.startsWith('GET ') ? READ_ROLE_FIX : WRITE_ROLE_FIX;
+    return permanentFailure('role', message, fix);
   }
   if (/maximum active login tokens/.test(deviceMessage)) {
     const message = `${bigipAtHost} has reached its limit of 100 active login tokens for this user.`;
@@ -151,10 +150,6 @@ function classifyByMessage(
   // Some BIG-IP 11.6 releases reject the token login. Treat the login URL as absent, so that the client falls back to
   // basic authentication, which these releases need for writes anyway.
   return /loginProviderName is invalid/.test(deviceMessage) ? { kind: 'absent' } : null;
-}
-
-function chooseRoleFix(operation: string): string {
-  return operation.startsWith('GET ') ? READ_ROLE_FIX : WRITE_ROLE_FIX;
 }
 
 function classifyUnauthorized(

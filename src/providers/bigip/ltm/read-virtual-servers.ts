@@ -10,20 +10,16 @@ import type { RestObject } from '../reply.ts';
 import { ATTACHED_POLICIES_URL, SNAT_POOLS_URL, VIRTUAL_SERVERS_URL } from '../urls.ts';
 import type { LtmAddresses, VirtualAddress } from './ltm-addresses.ts';
 
-interface VirtualServerInputs {
-  readonly addresses: LtmAddresses;
-  readonly optional: OptionalReads;
-  /** Whether to read the LTM policies of each virtual server, which takes a second list. */
-  readonly withPolicies: boolean;
-}
-
 /** The virtual addresses by their full path. Null if they could not be read. */
 type VirtualAddressIndex = ReadonlyMap<string, VirtualAddress> | null;
 
 /** Reads the virtual servers, and the SNAT settings that determine the source address of their traffic to pods. */
 export async function readVirtualServers(
   client: DeviceReader,
-  { addresses, optional, withPolicies }: VirtualServerInputs,
+  optional: OptionalReads,
+  addresses: LtmAddresses,
+  /** Whether to read the LTM policies of each virtual server, which takes a second list. */
+  withPolicies: boolean,
 ): Promise<Pick<DeviceState, 'automap' | 'otherVirtuals' | 'snatPools'>> {
   const allServers =
     (await optional.attempt('virtual-servers', () => client.list(VIRTUAL_SERVERS_URL))) ?? [];
