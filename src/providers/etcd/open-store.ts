@@ -88,13 +88,14 @@ export async function openAvailableStores(
   api: EtcdApi,
   apiSource = '--etcd-api',
 ): Promise<readonly OpenStore[]> {
-  const { transport, endpoints, prefix } = connection;
+  const { transport, endpoints, prefix, timeout, clock } = connection;
   if (transport) return [await readStore(transport.openKeyStore(endpoints, prefix))];
 
   const file = endpoints.find((endpoint) => endpoint.startsWith('file:'));
   if (file !== undefined) {
     const path = file.slice('file:'.length);
-    const opened = await readStore(await createFileStore(path, connection));
+    const { FileStore } = await import('./file-store.ts');
+    const opened = await readStore(new FileStore(path, prefix, timeout, clock));
     return [rejectDumpOfOtherApi(opened, api, apiSource)];
   }
   if (api === 'v2') return [await openV2Store(connection)];
@@ -138,13 +139,6 @@ function rejectDumpOfOtherApi(opened: OpenStore, api: EtcdApi, apiSource: string
     `The ${opened.store.description} is an etcd ${dumpApi} dump, but ${apiSource} selects ${api}.`,
     { fix: `Use a dump of etcd's ${api} store, or pass --etcd-api auto.` },
   );
-}
-
-async function createFileStore(
-  path: string,
-  { prefix, timeout, clock }: EtcdConnection,
-): Promise<KeyStore> {
-  return new (await import('./file-store.ts')).FileStore(path, prefix, timeout, clock);
 }
 
 async function createV2Store(connection: EtcdConnection): Promise<KeyStore> {
@@ -259,10 +253,8 @@ async function selectStoreWithKeys(
   { newNetworkFix = NEW_NETWORK_FIX }: StoreChoiceOptions,
 ): Promise<OpenStore | Error> {
   const versionHint = 'flannel uses the v2 store up to v0.17, and the v3 store since v0.18.';
-  const [hasV2Keys, hasV3Keys] = [
-    hasFlannelKeys(v2Store.snapshot),
-    hasFlannelKeys(v3Store.snapshot),
-  ];
+  const hasV2Keys = hasFlannelKeys(v2Store.snapshot);
+  const hasV3Keys = hasFlannelKeys(v3Store.snapshot);
   if (hasV2Keys && hasV3Keys) {
     return new CliError(
       `Both etcd's v2 store and its v3 store contain flannel's keys under ${prefix}. ${describeStoresWithNodeLeases([v2Store, v3Store])} ${versionHint}`,

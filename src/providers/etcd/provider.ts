@@ -241,7 +241,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     const { store } = this;
     for (const [index, change] of (changes as readonly EtcdChange[]).entries()) {
       if (index % WRITES_PER_DELAY_CHECK === 0) await this.skipWriteDelayIfStoreIsUnused(store);
-      const result = await this.writeKey(store, change, signal);
+      const result = await this.writeKey(change, signal);
       if (result === null) return;
       yield result;
       if (result.status !== 'done') return;
@@ -274,12 +274,8 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   }
 
   /** Returns null if the signal was aborted before the request was sent. */
-  private async writeKey(
-    store: KeyStore,
-    change: EtcdChange,
-    signal: AbortSignal,
-  ): Promise<WriteResult | null> {
-    const rejection = checkFlannelCanParseLease(change, store.prefix);
+  private async writeKey(change: EtcdChange, signal: AbortSignal): Promise<WriteResult | null> {
+    const rejection = checkFlannelCanParseLease(change, this.store.prefix);
     if (rejection !== null) return { change, status: 'failed', error: rejection };
 
     const { object: key, value, ttl, liveValue, revision } = change;
@@ -288,7 +284,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
         ? change.configRevision
         : this.#writtenConfigRevision;
     try {
-      const result = await store.write(
+      const result = await this.store.write(
         { key, value, ttl, liveValue, revision, configRevision },
         signal,
       );
@@ -317,9 +313,8 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     this.#abortController.abort(new CliError('The request to etcd was aborted.'));
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
     this.#store?.close();
-    return Promise.resolve();
   }
 }
 

@@ -189,11 +189,6 @@ async function listLocalPods(
   return pods.length === 0 && hasUnreadNamespace ? { pods, failedIn: 'nsenter' } : { pods };
 }
 
-function runInNamespace(nsenterPrefix: readonly string[], ...command: readonly string[]) {
-  const [program = '', ...args] = [...nsenterPrefix, ...command];
-  return runHostProgram(program, args);
-}
-
 async function traceTarget(
   { selfIP, publicIP }: TraceTarget,
   { senders, gatewayAddress, flannelDevice, kernel, port, count, clock }: TraceContext,
@@ -246,7 +241,8 @@ async function ping(
   const interval = process.getuid?.() === 0 ? '0.01' : '0.2';
   const options = `-n -M do -c ${count} -i ${interval} -W ${PING_TIMEOUT_SECONDS} -s ${size - PING_HEADER_BYTES}`;
   const command = ['ping', ...options.split(' '), '-I', address, destination];
-  const { stdout, stderr } = await runInNamespace(nsenterPrefix, ...command);
+  const [program = '', ...args] = [...nsenterPrefix, ...command];
+  const { stdout, stderr } = await runHostProgram(program, args);
 
   const output = `${stdout}\n${stderr}`;
   const counts = /(\d+) packets transmitted, (\d+) (?:packets )?received/.exec(output);

@@ -132,8 +132,9 @@ export class V3Store implements KeyStore {
     });
 
     if (isLeaseKey) this.#lastSubnetWrite = this.clock.monotonicMs();
-    if (result.succeeded) return { outcome: 'done', revision: result.revision };
-    return this.classifyFailedCompareAndSwap(change, result, wasRetried);
+    const { succeeded, revision, currentKeys } = result;
+    if (succeeded) return { outcome: 'done', revision };
+    return this.classifyFailedCompareAndSwap(change, revision, currentKeys, wasRetried);
   }
 
   readDaemonSets(): Promise<readonly StoredKey[]> {
@@ -142,10 +143,13 @@ export class V3Store implements KeyStore {
 
   readKeys(path: string): Promise<readonly StoredKey[]> {
     const request_range = path.endsWith('/') ? buildFolderRange(path) : { key: Buffer.from(path) };
-    return this.withFailover(async (client, deadline) => {
-      const response = await client.kv.txn({ success: [{ request_range }] }, { deadline });
-      return parseRangeResponses(response).flat();
-    });
+    return this.readRanges([{ request_range }]);
+  }
+
+  private readRanges(success: IRequestOp[]): Promise<StoredKey[]> {
+    return this.withFailover(async (client, deadline) =>
+      parseRangeResponses(await client.kv.txn({ success }, { deadline })).flat(),
+    );
   }
 
   async listNetworkConfigKeys(): Promise<readonly string[]> {
@@ -154,21 +158,15 @@ export class V3Store implements KeyStore {
       ZERO_KEY,
       ...skippedRanges.map(({ range_end }) => range_end),
     ].map((key, index) => ({ key, range_end: skippedRanges[index]?.key ?? ZERO_KEY }));
-    const read = async (success: IRequestOp[]) =>
-      this.withFailover(async (client, deadline) =>
-        parseRangeResponses(await client.kv.txn({ success }, { deadline })).flat(),
-      );
 
-    const allKeys = await read(
+    const allKeys = await this.readRanges(
       rangesAroundKubernetes.map((range) => ({ request_range: { ...range, keys_only: true } })),
     );
     const candidates = allKeys
       .filter(({ key }) => mayBeConfigKey(key))
       .slice(0, MAX_CONFIG_CANDIDATES);
-    return findNetworkConfigKeys(
-      await read(candidates.map(({ key }) => buildRangeRequest(key))),
-      this.api,
-    );
+    const keys = await this.readRanges(candidates.map(({ key }) => buildRangeRequest(key)));
+    return findNetworkConfigKeys(keys, this.api);
   }
 
   async listen(onChange: () => void, signal: AbortSignal): Promise<void> {
@@ -230,10 +228,8 @@ export class V3Store implements KeyStore {
    */
   private classifyFailedCompareAndSwap(
     change: GuardedWrite,
-    {
-      revision,
-      currentKeys,
-    }: { readonly revision: string; readonly currentKeys: readonly StoredKey[][] },
+    revision: string,
+    currentKeys: readonly StoredKey[][],
     mayHaveRun: boolean,
   ): KeyWriteResult {
     const [currentKey, config] = currentKeys.map(([first]) => first);
