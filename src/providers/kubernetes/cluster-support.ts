@@ -11,12 +11,7 @@ import { type KubernetesClient, NODES_PATH, parseKubeNode } from './client.ts';
 import { KubeApiError } from './errors.ts';
 import { buildCniEvidence } from './evidence.ts';
 
-const HOST_SUBNETS = {
-  kind: 'HostSubnet',
-  resource: 'hostsubnets',
-  apis: ['network.openshift.io/v1'],
-  parseAssignment: () => ({ name: '', node: '', subnets: [] }),
-};
+const HOST_SUBNETS_PATH = '/apis/network.openshift.io/v1/hostsubnets';
 
 /**
  * Reads the Nodes, pods and custom resources that identify a cluster's CNI plugin. It ignores `cni` in the site file.
@@ -46,8 +41,8 @@ export async function addHostSubnetEvidence(
 ): Promise<CniEvidence> {
   if (!mayUseOpenShiftSdn(evidence.nodes)) return evidence;
   try {
-    await client.discoverCollectionPath(HOST_SUBNETS);
-    return { ...evidence, hasHostSubnets: true };
+    const hasHostSubnets = await client.servesCollection(HOST_SUBNETS_PATH, 'HostSubnet');
+    return hasHostSubnets ? { ...evidence, hasHostSubnets } : evidence;
   } catch (error) {
     if (error instanceof KubeApiError) return evidence;
     throw error;
