@@ -4,12 +4,17 @@
 import { listBackendPoolNames, listPoolNameForms } from '../cis/pool-names.ts';
 import type { Publication } from '../cis/publication.ts';
 import { getObjectName } from '../model/bigip/full-paths.ts';
-import type { Application } from './applications.ts';
 import { isSelectable } from './member-state.ts';
 import type { Pool } from './pools/pools.ts';
 import type { PublicationMatch } from './requests/publication-match.ts';
 import type { Selection } from './requests/selection.ts';
 import type { Traffic } from './traffic.ts';
+
+interface EvaluatedPool {
+  readonly pool: Pool;
+  readonly servingCount: number;
+  readonly problem: string | null;
+}
 
 export function listWeightedPools({ pools }: Selection): string[] {
   return pools.filter(({ share }) => share !== 0).map(({ path }) => path);
@@ -17,7 +22,7 @@ export function listWeightedPools({ pools }: Selection): string[] {
 
 export function isSplitServed(
   selection: Selection,
-  applications: readonly Application[],
+  applications: readonly EvaluatedPool[],
   traffic: Traffic,
 ): boolean {
   return listWeightedPools(selection).some((poolPath) => {
@@ -44,7 +49,7 @@ export function listDownPoolsOfOtherClusters({ path }: Pool, traffic: Traffic): 
  * Clears the problem of each pool that is empty on purpose: its backend has no weight, or its Service runs only in other clusters. A pool
  * without weight gets no request, so its pods need not be ready, and its other problems lose no traffic.
  */
-export function excuseUnusedBackends(
+export function excuseUnusedBackends<Application extends EvaluatedPool>(
   applications: readonly Application[],
   traffic: Traffic,
 ): Application[] {

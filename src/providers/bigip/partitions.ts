@@ -4,11 +4,15 @@
  * are therefore read in one list instead of individually.
  */
 
-import type { DeviceReader } from './client.ts';
 import { ignoreDeviceRejection, isDeviceRejection } from './errors.ts';
 import { getStringField } from './objects.ts';
 import type { RestObject } from './reply.ts';
 import { PARTITIONS_URL, partitionUrl, ROUTE_DOMAINS_URL } from './urls.ts';
+
+interface PartitionReader {
+  get(path: string): Promise<RestObject | null>;
+  list(path: string): Promise<RestObject[]>;
+}
 
 /** Reads and caches the default route domains of one BIG-IP's partitions. */
 export class DefaultRouteDomainCache {
@@ -16,7 +20,7 @@ export class DefaultRouteDomainCache {
   #listedPartitions: string[] = [];
   #hasOnlyRouteDomainZero = false;
 
-  constructor(private readonly client: Pick<DeviceReader, 'get' | 'list'>) {}
+  constructor(private readonly client: PartitionReader) {}
 
   /** Returns the default route domain of a partition, or 0 if the partition does not exist. */
   async lookUp(partition: string): Promise<number> {

@@ -9,12 +9,19 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { Named, StaticRoute } from '../../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { scopeToSite } from '../../site/route-domain.ts';
+import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { hasPassedDirectMonitor, isMarkedUp } from '../member-state.ts';
 import type { Member } from '../pools/pools.ts';
 import type { Reachability } from '../routing/reachability.ts';
 import { listOwnedRoutes } from '../site-objects.ts';
-import type { PathInput } from './paths.ts';
+
+interface RoutingInput {
+  readonly bigip: BigIp;
+  readonly device: DeviceState;
+  readonly cluster: ClusterView;
+  readonly options: { readonly peerRouteFamilies?: readonly Family[] };
+}
 
 /** Selects the traces whose next hop is no node of this cluster. A next hop that serves several nodes is taken for a router. */
 export function selectTracesToUnknownHosts(traces: readonly Reachability[]): Reachability[] {
@@ -71,7 +78,7 @@ export function findUnverifiedDefaultRoutes(
   traces: readonly Reachability[],
   untestedTraces: readonly Reachability[],
   showsLoss: (traces: readonly Reachability[]) => boolean,
-  { bigip, device, cluster, options }: PathInput,
+  { bigip, device, cluster, options }: RoutingInput,
 ): ReadonlyMap<Reachability, Named<StaticRoute>> {
   if (untestedTraces.length === 0 || bigip.mode !== 'static-routes') return new Map();
   const { site, state } = cluster;

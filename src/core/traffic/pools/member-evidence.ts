@@ -9,7 +9,7 @@
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { formatMemberKey, hasAnsweredMonitor, provesPort } from '../member-state.ts';
-import type { Traffic } from '../traffic.ts';
+import type { TrafficOptions } from '../paths/paths.ts';
 import { allowsDirectReturn, usesSnat } from './pool-usage.ts';
 import type { Member, Pool } from './pools.ts';
 import { toCanonicalIP } from './service-index.ts';
@@ -25,9 +25,10 @@ export interface MemberEvidence {
   readonly clientLoss: 'certain' | 'suspected' | 'contradicted' | null;
 }
 
-export function createEvidenceLookup(
-  traffic: Traffic,
-): (member: Member, pool: Pool) => MemberEvidence {
+export function createEvidenceLookup(traffic: {
+  readonly cluster: ClusterView;
+  readonly options: TrafficOptions;
+}): (member: Member, pool: Pool) => MemberEvidence {
   const { pings } = traffic.options;
   const oneWayByKey = new Map(
     pings?.oneWayMembers?.map((member) => [formatMemberKey(member), member]),

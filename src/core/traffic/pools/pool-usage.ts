@@ -2,8 +2,8 @@ import { groupBy } from '../../../util/group-by.ts';
 import { isCisRule, listPoolDataGroupPaths } from '../../cis/irules.ts';
 import { type DeviceState, findUnreadPart } from '../../model/bigip/device-state.ts';
 import { getObjectName, getPartition } from '../../model/bigip/full-paths.ts';
-import { SNAT_RULE, type VirtualServer } from '../../model/bigip/objects.ts';
-import type { Pool } from './pools.ts';
+import type { VirtualServer } from '../../model/bigip/objects.ts';
+import { SNAT_RULE } from '../../model/bigip/objects.ts';
 
 /** A virtual server that sends its clients to a pool. */
 export interface PoolFrontend
@@ -130,7 +130,10 @@ function isCustomRule(path: string): boolean {
 }
 
 /** Returns whether an enabled virtual server of a pool translates addresses, and uses a kind of SNAT. */
-export function usesSnat({ virtualServers }: Pool, kind: PoolFrontend['snat']): boolean {
+export function usesSnat(
+  { virtualServers }: { readonly virtualServers: readonly PoolFrontend[] },
+  kind: PoolFrontend['snat'],
+): boolean {
   return virtualServers.some(
     ({ snat, isEnabled, keepsDestination }) => isEnabled && !keepsDestination && snat === kind,
   );
