@@ -134,12 +134,7 @@ class ProbeConnection {
     return once(socket, event, { signal: this.timeout });
   }
 
-  private describeTls(
-    errorCode?: string,
-  ): Pick<
-    ProbeAttempt,
-    'hasHandshake' | 'alpnProtocol' | 'certificateError' | 'certificateRequest'
-  > {
+  private describeTls(errorCode?: string) {
     return { ...this.#handshake, certificateRequest: this.#findCertificateRequest(errorCode) };
   }
 

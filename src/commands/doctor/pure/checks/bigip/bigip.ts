@@ -76,7 +76,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
 
   const { device, plan, isTunnelVerified } = analysis;
   const { tunnel } = device;
-  reportUncheckedFailover(name, device, context);
+  reportUncheckedFailover(analysis.traffic, context);
   const needsReplacement =
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
@@ -238,12 +238,11 @@ function reportTunnelMustBeReplaced(
   { risks }: Plan,
   context: CheckContext,
 ): void {
-  const { report } = context;
   const remediation = {
     commands: [citeCommand('apply', '--replace')],
     interrupts: `All traffic through the tunnel of ${name} stops until the nodes learn its new MAC.`,
   };
-  report.problem('bigip-tunnel', {
+  context.report.problem('bigip-tunnel', {
     subjects: [name],
     rule,
     message,

@@ -4,6 +4,7 @@
 import type { DeviceState } from '../../../../../core/model/bigip/device-state.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { hasFloatingTunnel } from '../../../../../core/traffic/routing/floating-addresses.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import type { CheckContext } from '../../check-context.ts';
 
 export function sharesTunnelWithPeer(
@@ -25,11 +26,7 @@ export function omitFailoverFindings(
   );
 }
 
-export function reportUncheckedFailover(
-  name: string,
-  device: DeviceState,
-  context: CheckContext,
-): void {
+export function reportUncheckedFailover({ bigip, device }: Traffic, context: CheckContext): void {
   if (!sharesTunnelWithPeer(device, context)) return;
 
   const { hostname, failoverState, tunnel } = device;
@@ -40,7 +37,7 @@ export function reportUncheckedFailover(
   context.report.warn('bigip-tunnel', {
     rule: 'peer-missing',
     message: `The HA pair shares the floating tunnel address ${tunnel?.localAddress}, so doctor checked only ${hostname} (${failoverState ?? 'state unknown'}). Such a pair's failover is not checked.${standbyNote}`,
-    subjects: [name],
+    subjects: [bigip.name],
     advice:
       'Test a failover in a maintenance window. The nodes know only one tunnel MAC for both units.',
   });

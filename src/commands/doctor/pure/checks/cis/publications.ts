@@ -6,6 +6,7 @@ import { explainFailedReading, listReadItems } from '../../../../../core/model/r
 import { groupBy } from '../../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
+import type { Report } from '../../findings.ts';
 import { suggestGrantingReads } from '../../fixes/grant-reads.ts';
 import { describeCause } from '../../publications/cause-wording.ts';
 import {
@@ -42,16 +43,13 @@ export function checkPublications(cisResources: CisResources, context: CheckCont
 
   const problems = results.filter(({ cause }) => cause !== null);
   for (const group of groupBy(problems, ({ cause }) => cause?.id).values())
-    reportResultsWithSameCause(group, context);
-  reportUncheckedResults(results, context);
+    reportResultsWithSameCause(group, report);
+  reportUncheckedResults(results, report);
   reportRemainingResults(results, cisResources, context);
   reportProblemsOfOtherBigips(context);
 }
 
-function reportResultsWithSameCause(
-  results: readonly PublicationResult[],
-  { report }: CheckContext,
-): void {
+function reportResultsWithSameCause(results: readonly PublicationResult[], report: Report): void {
   const groups = [
     ...groupBy(omitMirroredConflicts(results), ({ publication }) =>
       formatResource(publication.resource),
@@ -59,7 +57,7 @@ function reportResultsWithSameCause(
   ];
   for (const group of groups.slice(0, MAX_WARNINGS_PER_CAUSE)) {
     const result = group.find(isUnpublished) ?? group[0];
-    if (!result?.cause) continue;
+    if (!result.cause) continue;
     const subjects = listBigipNames(
       group.filter(({ match }) => match?.state === result.match?.state),
     );
@@ -106,10 +104,7 @@ function describeEffect(result: PublicationResult, bigipNames: readonly string[]
     : `The last change of ${resource} may not be applied on ${bigips}.`;
 }
 
-function reportUncheckedResults(
-  results: readonly PublicationResult[],
-  { report }: CheckContext,
-): void {
+function reportUncheckedResults(results: readonly PublicationResult[], report: Report): void {
   const unchecked = results.filter(
     (result) => result.match?.state === 'not-checked' && !isUnpublished(result),
   );

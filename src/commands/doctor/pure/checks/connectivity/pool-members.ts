@@ -64,7 +64,7 @@ export function checkPoolMembers(context: CheckContext): void {
     const differences =
       traffic.poolDifferences?.filter(({ pool }) => !retiredPools.has(pool)) ?? null;
     if (differences === null) {
-      reportUnreadEndpointSlices([...trafficByBigip.keys()], context);
+      reportUnreadEndpointSlices(context);
       return;
     }
     for (const outcome of describePoolComparison(traffic, differences, context))
@@ -72,9 +72,7 @@ export function checkPoolMembers(context: CheckContext): void {
   }
 
   for (const group of groupBy(outcomes, ({ outcome }) => outcome.message).values()) {
-    const [first] = group;
-    if (first === undefined) continue;
-    const { status, message, advice, pools } = first.outcome;
+    const { status, message, advice, pools } = group[0].outcome;
     const subjects = group.map(({ name }) => name);
     const details = { message: `${subjects.join(', ')}: ${message}`, subjects, advice, pools };
     if (status === 'warn') report.warn(CHECK_ID, details);
@@ -83,10 +81,7 @@ export function checkPoolMembers(context: CheckContext): void {
   }
 }
 
-function reportUnreadEndpointSlices(
-  bigipNames: readonly string[],
-  { observed, report }: CheckContext,
-): void {
+function reportUnreadEndpointSlices({ observed, trafficByBigip, report }: CheckContext): void {
   const { nodes, serviceSlices } = observed;
   const reason = isFromExport(serviceSlices)
     ? 'the Nodes were read from a file, which may be out of date'
@@ -95,7 +90,7 @@ function reportUnreadEndpointSlices(
   const message = `EndpointSlices were not read from the API server${hasReason ? `: ${reason}` : ''}`;
   report.skip(CHECK_ID, {
     message,
-    subjects: [...bigipNames],
+    subjects: [...trafficByBigip.keys()],
     causedBy: [failureOf(['nodes-reachable'])],
   });
 }
@@ -252,7 +247,7 @@ function describeDifferences(differences: readonly PoolDifference[]): string {
 
   const sentences = groups
     .slice(0, MAX_DESCRIBED_DIFFERENCES)
-    .flatMap((group) => (group[0] ? describeDifference(group[0], listPools(group)) : []));
+    .flatMap((group) => describeDifference(group[0], listPools(group)));
   const otherPools = listPools(groups.slice(MAX_DESCRIBED_DIFFERENCES).flat());
   if (otherPools.length > 0)
     sentences.push(`There are also differences in ${formatPools(otherPools)}.`);

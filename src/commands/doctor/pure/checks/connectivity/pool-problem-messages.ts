@@ -41,6 +41,8 @@ import {
 import { suggestIgnoringPools } from './possible-pools.ts';
 import { describeUnansweredClients } from './unanswered-clients.ts';
 
+type Wording = Pick<CheckDetails, 'message' | 'advice'>;
+
 interface AffectedPools {
   readonly applications: readonly Application[];
   /** The members that have the problem. The list is empty for a problem of whole pools. */
@@ -49,10 +51,7 @@ interface AffectedPools {
   readonly context: CheckContext;
 }
 
-export function describeProblem(
-  problem: PoolProblem,
-  affected: AffectedPools,
-): Pick<CheckDetails, 'message' | 'advice'> {
+export function describeProblem(problem: PoolProblem, affected: AffectedPools): Wording {
   const { applications, members, traffic, context } = affected;
   const { name } = traffic.bigip;
   const pools = formatPoolsOf(applications);
@@ -146,7 +145,7 @@ export function describeProblem(
         advice:
           describeUnitWithRightMembers(affectedPools, traffic, context) ??
           adviseFromPublication(affected) ??
-          adviseOnEmptyPools(applications, traffic, context),
+          adviseOnEmptyPools(affected),
       };
     case 'empty-without-service':
       return describePoolsWithUnknownPods(`${name} has ${noMember} in ${pools}`, affected);
@@ -183,10 +182,7 @@ export function describeProblem(
 }
 
 /** @param emptiness the start of the message, which says that the pools have no member */
-function describePoolsWithUnknownPods(
-  emptiness: string,
-  affected: AffectedPools,
-): Pick<CheckDetails, 'message' | 'advice'> {
+function describePoolsWithUnknownPods(emptiness: string, affected: AffectedPools): Wording {
   const { applications, traffic } = affected;
   const [first] = applications;
   const serviceState = first && classifyServiceOfEmptyPool(first, traffic);
@@ -264,7 +260,7 @@ function describeMisplacedPools(
   pools: string,
   members: readonly Member[],
   { bigip }: Traffic,
-): Pick<CheckDetails, 'message' | 'advice'> {
+): Wording {
   const siteDomain = resolveDeviceNames(bigip).routeDomain;
   const domains = [...new Set(members.map(({ address }) => parseRouteDomain(address)))].join(
     ' and ',
@@ -304,11 +300,7 @@ function adviseFromPublication({
 }
 
 /** In NodePort mode, CIS leaves the pool of a Service without node ports empty. */
-function adviseOnEmptyPools(
-  applications: readonly Application[],
-  traffic: Traffic,
-  context: CheckContext,
-): string {
+function adviseOnEmptyPools({ applications, traffic, context }: AffectedPools): string {
   const { cluster } = traffic;
   const deployments = listReadItems(context.cisDeployments);
   const pools = applications.map(({ pool }) => pool);
@@ -328,11 +320,7 @@ function adviseOnEmptyPools(
   return `Check that the resource which declares the pool names a port of the Service. ${adviseOnOutdatedPools(pools, traffic, context)}`;
 }
 
-function describeRetiredPools({
-  applications,
-  traffic,
-  context,
-}: AffectedPools): Pick<CheckDetails, 'message' | 'advice'> {
+function describeRetiredPools({ applications, traffic, context }: AffectedPools): Wording {
   if (applications.some(({ pool }) => pool.mayBeRetired))
     return {
       message: `${traffic.bigip.name}: no member works in ${formatPoolsOf(applications)}, which no Service uses. The account cannot see whether a virtual server sends clients there.`,
@@ -355,7 +343,7 @@ function describeRetiredPools({
 function describePoolsServedElsewhere(
   affected: AffectedPools,
   adviseOnIdleMembers: () => Advice,
-): Pick<CheckDetails, 'message' | 'advice'> {
+): Wording {
   const { applications, traffic } = affected;
   const isStatic = applications.every(isServedByStaticMembers);
   const servers = isStatic

@@ -216,7 +216,7 @@ function suspectStoppedCis(applications: readonly Application[], traffic: Traffi
   return applications.every(isOutdated) ? [failureOf(['cis-running'], traffic.bigip.name)] : [];
 }
 
-function listNodes(members: readonly Member[]): string[] {
+export function listNodes(members: readonly Member[]): string[] {
   return [...new Set(members.flatMap(({ node }) => node ?? []))];
 }
 

@@ -11,7 +11,7 @@ import {
   type MemberState,
 } from '../../../../../core/traffic/member-state.ts';
 import type { NodePaths } from '../../../../../core/traffic/paths/paths.ts';
-import type { Member, Pool, PoolState } from '../../../../../core/traffic/pools/pools.ts';
+import type { PoolState } from '../../../../../core/traffic/pools/pools.ts';
 import { listDownNodes, type Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
@@ -21,7 +21,7 @@ import { BREAKS_NOTHING, packetLossOn } from '../../findings.ts';
 import { reportUnmatchedNodeMembers } from './node-members.ts';
 import { suggestFixForDownMembers } from './pool-advice.ts';
 import { formatPools, formatPoolsOfMembers } from './pool-members.ts';
-import { isEveryMemberDown, reportPoolProblems } from './pool-problems.ts';
+import { isEveryMemberDown, listNodes, reportPoolProblems } from './pool-problems.ts';
 import { reportPossiblePools, reportUnreadServices } from './possible-pools.ts';
 
 const CHECK_ID = 'bigip-pools';
@@ -114,7 +114,7 @@ function reportUnknownStates({ bigip, clusterMembers }: Traffic, { report }: Che
       message: `${bigip.name} reports the state "${state}" for ${addresses} in ${formatPoolsOfMembers(members)}. flannel-bigip does not know this state, and counts such members as unmonitored.`,
       subjects: [bigip.name],
       pools: [...new Set(members.map(({ pool }) => pool))],
-      advice: `To see whether the members are available, run this on ${bigip.name}:\n  tmsh show ltm pool ${quoteShellWord(members[0]?.pool ?? '')} members`,
+      advice: `To see whether the members are available, run this on ${bigip.name}:\n  tmsh show ltm pool ${quoteShellWord(members[0].pool)} members`,
     });
   }
 }
@@ -169,10 +169,10 @@ function describeDownNodePorts({ clusterPools, cluster }: Traffic): string {
       ({ state, service }) =>
         state === 'up' && !cluster.getServiceDirectory().get(service?.name ?? ''),
     )
-    .flatMap(listDownMembers)
+    .flatMap(({ clusterMembers }) => clusterMembers.filter(isMarkedDown))
     .filter(({ kind, endpoint }) => kind === 'node' && endpoint === 'unknown');
   if (members.length === 0) return '';
-  return `. Node ports are down on ${truncatedList(listNodeNames(members))}. Unless the Service has externalTrafficPolicy: Local, check kube-proxy and packet forwarding there`;
+  return `. Node ports are down on ${truncatedList(listNodes(members))}. Unless the Service has externalTrafficPolicy: Local, check kube-proxy and packet forwarding there`;
 }
 
 function describeIgnoredPools({ pools }: Traffic): string {
@@ -185,12 +185,4 @@ function listPoolNames({ clusterPools }: Traffic, state: PoolState): string[] {
     .filter((pool) => pool.state === state && !pool.isRetired)
     .filter(({ clusterMembers }) => !clusterMembers.some(({ unknownState }) => unknownState))
     .map(({ path }) => path);
-}
-
-function listDownMembers({ clusterMembers }: Pool): Member[] {
-  return clusterMembers.filter(isMarkedDown);
-}
-
-function listNodeNames(members: readonly Member[]): string[] {
-  return [...new Set(members.flatMap(({ node }) => node ?? []))];
 }

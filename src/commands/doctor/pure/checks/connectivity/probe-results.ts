@@ -1,9 +1,9 @@
 /** Reports the results of a BIG-IP's pings, monitors and connection statistics. */
 
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
-import type { BigipPingResults, ObservedState } from '../../../../../core/model/state.ts';
+import type { BigipPingResults } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
-import { type Site, vxlanBigips } from '../../../../../core/site/site.ts';
+import { vxlanBigips } from '../../../../../core/site/site.ts';
 import { hasAnyResponse, PROOFS } from '../../../../../core/traffic/paths/evidence.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
@@ -28,7 +28,7 @@ const NO_PINGS: BigipPingResults = {
 
 /** Reports whether a BIG-IP reaches the pods on each node, based on its client traffic, monitors and pings. */
 export function checkBigipToPods(traffic: Traffic, context: CheckContext): void {
-  const { site, observed, report } = context;
+  const { observed, report } = context;
   const { name: bigipName } = traffic.bigip;
   const pings = context.pings.get(bigipName) ?? NO_PINGS;
   const targets = selectProbeTargets(traffic, observed);
@@ -74,20 +74,26 @@ export function checkBigipToPods(traffic: Traffic, context: CheckContext): void 
     reportLoss(
       silent,
       describeTotalLoss(bigipName, silent, pings),
-      prependAssumedPortNote(advice, bigipName, site, observed),
+      prependAssumedPortNote(advice, bigipName, context),
     );
   }
 
   if (silent.length > 0 && reachable.length + lost.length + unattributed.length > 0) {
-    reportInconclusivePings(bigipName, silent, report);
+    // No pod of the same Service replied on another node, so a network policy may be blocking the pings.
+    const message = `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}. The result is inconclusive, because a network policy may block pings`;
+    const supersededBy = [failureOf(['bigip-way-back'], bigipName)];
+    report.inconclusive('bigip-to-pods', { message, subjects, supersededBy });
   }
   if (untested.length > 0) reportUntestedNodes(bigipName, untested, pings, report);
-  reportUnattributedReplies(bigipName, unattributed, report);
+  if (unattributed.length > 0) {
+    const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
+    report.inconclusive('bigip-to-pods', { message, subjects });
+  }
 
   const unconfirmed = targets.filter(({ evidence }) => evidence.unansweredPing === 'unconfirmed');
   if (unconfirmed.length > 0) {
     const message = `Pods on ${formatNodeNames(unconfirmed)} do not reply to pings from ${bigipName}. Either pings are blocked, or the path is broken, even if a monitor is still up`;
-    report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
+    report.inconclusive('bigip-to-pods', { message, subjects });
   }
 }
 
@@ -137,40 +143,13 @@ function adviseOnSilentNodeNetwork(traffic: Traffic): string {
 function prependAssumedPortNote(
   advice: Advice,
   bigipName: string,
-  site: Site,
-  observed: ObservedState,
+  { site, observed }: CheckContext,
 ): Advice {
   const hasTunnel = vxlanBigips(site).some(({ name }) => name === bigipName);
   const assumedPort = hasTunnel ? describeAssumedPort(site, observed) : null;
   return assumedPort === null
     ? advice
     : advise`${assumedPort}\nIf the port is correct, look for another cause. ${advice}`;
-}
-
-/**
- * Reports unanswered pings as inconclusive. No pod of the same Service replied on another node, so
- * a network policy may be blocking the pings.
- */
-function reportInconclusivePings(
-  bigipName: string,
-  silent: readonly ProbeTarget[],
-  report: Report,
-): void {
-  report.inconclusive('bigip-to-pods', {
-    message: `Pods on ${formatNodeNames(silent)} do not reply to pings from ${bigipName}. The result is inconclusive, because a network policy may block pings`,
-    subjects: [bigipName],
-    supersededBy: [failureOf(['bigip-way-back'], bigipName)],
-  });
-}
-
-function reportUnattributedReplies(
-  bigipName: string,
-  unattributed: readonly ProbeTarget[],
-  report: Report,
-): void {
-  if (unattributed.length === 0) return;
-  const message = `Pings from ${bigipName} to the pods on ${formatNodeNames(unattributed)} get replies, but through a gateway that is no node of this cluster. The replies may come from another cluster with the same pod network`;
-  report.inconclusive('bigip-to-pods', { message, subjects: [bigipName] });
 }
 
 function reportUntestedNodes(

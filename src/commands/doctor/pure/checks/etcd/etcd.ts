@@ -28,11 +28,7 @@ import type { Finding, RuleId } from '../../../../../core/model/finding.ts';
 import { findLink } from '../../../../../core/model/host.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
-import {
-  getObservedDevice,
-  type ObservedEtcd,
-  type ObservedState,
-} from '../../../../../core/model/state.ts';
+import { getObservedDevice, type ObservedEtcd } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
 import { needsRestart } from '../../../../../core/plan/etcd/restart.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
@@ -44,7 +40,7 @@ import {
   type TunnelBigIp,
   vxlanBigips,
 } from '../../../../../core/site/site.ts';
-import { groupBy } from '../../../../../util/group-by.ts';
+import { type Group, groupBy } from '../../../../../util/group-by.ts';
 import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -182,14 +178,11 @@ function checkBigipLeasesExist(
 }
 
 /** Returns whether the local flanneld has already started with a VNI from etcd that differs from the site file. */
-function hasStartedWithWrongVni(
-  { config }: DecodedSnapshot,
-  { host }: ObservedState,
-  { network }: Site,
-): boolean {
+function hasStartedWithWrongVni({ config }: DecodedSnapshot, context: CheckContext): boolean {
+  const { host } = context.observed;
   if (host.state !== 'read' || config === null) return false;
   const { vni } = config.vxlan;
-  const differs = vni !== network.config.vxlan.vni;
+  const differs = vni !== context.site.network.config.vxlan.vni;
   return differs && findLink(host.value, formatFlannelDeviceName('ipv4', vni)) !== undefined;
 }
 
@@ -199,7 +192,7 @@ function reportConfigDrift(
   plan: Plan,
   context: CheckContext,
 ): void {
-  const { site, observed, report } = context;
+  const { report } = context;
   const { fields, liveValue } = change;
   const currentBackend = fields.find(({ field }) => field === 'Backend.Type')?.before;
   const runsOtherBackend = currentBackend !== undefined && currentBackend !== 'vxlan';
@@ -216,7 +209,7 @@ function reportConfigDrift(
 
   const applyFix = suggestApply(plan);
   const fix =
-    applyFix.remediation && hasStartedWithWrongVni(keys, observed, site)
+    applyFix.remediation && hasStartedWithWrongVni(keys, context)
       ? { remediation: appendFlanneldRestart(applyFix.remediation) }
       : applyFix;
   if (liveValue === null) {
@@ -232,7 +225,7 @@ function reportConfigDrift(
     ? ' Whichever config you keep, restart each flanneld that started with the other one. Skip any node that the kept config excludes.'
     : '';
   // A running flanneld keeps its subnet, and the settings with which it started.
-  const impact = hasStartedWithWrongVni(keys, observed, site) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
+  const impact = hasStartedWithWrongVni(keys, context) ? MAY_BREAK_ALL_PATHS : BREAKS_LATER;
   report.problem('etcd-config', {
     impact: isConfigDriftHarmless(fields, keys, context) ? BREAKS_NOTHING : impact,
     message:
@@ -403,13 +396,12 @@ const SUPERSEDING_CHECKS: Partial<Record<RuleId, CheckId>> = {
 
 /** Reports all findings of one rule as a single check result with a single fix. */
 function reportRuleViolations(
-  findings: readonly Finding[],
+  findings: Group<Finding>,
   keys: DecodedSnapshot,
   pruneFix: Remediation | undefined,
   report: Report,
 ): void {
   const [firstFinding] = findings;
-  if (firstFinding === undefined) return;
   const { rule, message } = firstFinding;
   const { topic } = getRuleTraits(rule);
 

@@ -32,7 +32,7 @@ export function checkRangeExhaustion(
   const [range] = config ? listFullRanges(leases, config) : [];
   if (range === undefined) return;
 
-  const rule = 'range-nearly-exhausted';
+  const failure = { rule: 'range-nearly-exhausted', impact: BREAKS_LATER } as const;
   const exclusion = warnOfNodesOutsideSite(context);
   const restart = `After enlarging the network, restart flanneld on ${exclusion ? 'all other nodes' : 'each node'}, one at a time.`;
   const nextStep = ifSiteFile(
@@ -45,7 +45,7 @@ export function checkRangeExhaustion(
   // If leases are in another network than the Nodes, a Node without a matching lease may hold one of them.
   if (nodesWithoutLease.length === 0 || leasesInOtherNetwork.length > 0) {
     const message = describeFullRange(range);
-    report.problem('etcd-range', { rule, message, advice, impact: BREAKS_LATER });
+    report.problem('etcd-range', { ...failure, message, advice });
     return;
   }
 
@@ -57,13 +57,7 @@ export function checkRangeExhaustion(
       lease.subnets.some((subnet) => overlapsAllocationRange(subnet, range)),
   );
   if (removableLeases.length === 0) {
-    report.problem('etcd-range', {
-      rule,
-      message,
-      subjects: nodeNames,
-      advice,
-      impact: BREAKS_LATER,
-    });
+    report.problem('etcd-range', { ...failure, message, subjects: nodeNames, advice });
     return;
   }
 
@@ -73,8 +67,7 @@ export function checkRangeExhaustion(
   const removeCommand = citeCommand('remove', ...leaseArguments, ...forceFlag);
   const hosts = removableLeases.map((lease) => formatLeasePublicIP(lease) ?? lease.name).join(', ');
   report.problem('etcd-range', {
-    rule,
-    impact: BREAKS_LATER,
+    ...failure,
     message: `${message} Leases that match no Kubernetes Node take up ${removableLeases.length} of the ${total} subnets.`,
     subjects: nodeNames,
     remediation: addImpact(

@@ -24,7 +24,7 @@ import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
-import { BREAKS_NOTHING, failureOf, type Impact, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
+import { BREAKS_NOTHING, failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
 import { warnOfAnyRejectedDeclaration } from '../../fixes/rejected-declaration.ts';
 import {
   addImpact,
@@ -49,7 +49,7 @@ export function checkNodesAgainstEtcd(
   localNode: HostNode | null,
   context: CheckContext,
 ): void {
-  const { site, cisVersion, trafficByBigip, report } = context;
+  const { site, trafficByBigip, report } = context;
   const noLeasesFinding = plan.findings.find(({ rule }) => rule === 'no-node-leases');
   if (noLeasesFinding) {
     reportFlanneldNotStarted(noLeasesFinding, report);
@@ -76,15 +76,9 @@ export function checkNodesAgainstEtcd(
       ];
   for (const finding of findings) {
     if (!isCurrentProblem(finding, context) || alreadyReported.has(finding.object ?? '')) continue;
-    const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [finding.object ?? '']);
-    reportNodeFinding(
-      addDeclarationWarning(finding, context),
-      impact,
-      finding.object === localNodeName,
-      snapshot,
-      unmatched,
-      report,
-    );
+    const isLocalNode = finding.object === localNodeName;
+    const warnedFinding = addDeclarationWarning(finding, context);
+    reportNodeFinding(warnedFinding, isLocalNode, snapshot, unmatched, context);
   }
 
   if (nodes.length === 0) {
@@ -95,7 +89,7 @@ export function checkNodesAgainstEtcd(
   const scope = managedCount < nodes.length ? 'Every Node that is not ignored' : 'Every Node';
   report.pass('nodes-lease', `${scope} has a flannel lease (${managedCount} in total)`);
   if (needsAnnotations) {
-    checkAnnotations(plan, unmatched, cisVersion, report);
+    checkAnnotations(plan, unmatched, context);
     checkNodesIgnoredByCis(omitIgnoredNodesWithoutLease(nodes, context), context);
   } else if (hasTunnel) {
     report.skipNotApplicable(
@@ -140,7 +134,6 @@ function doesCisReadAnnotations({ site, cisDeployments, trafficByBigip }: CheckC
 
 /** Reports once, instead of for each Node, that no node has a lease. A check of etcd has usually failed for the same reason. */
 function reportFlanneldNotStarted(finding: Finding, report: Report): void {
-  const reason = 'No node has a lease yet';
   const etcdChecks = ['etcd-store', 'etcd-config', 'etcd-leases'] as const;
   report.planFinding(
     'nodes-lease',
@@ -148,7 +141,7 @@ function reportFlanneldNotStarted(finding: Finding, report: Report): void {
     { impact: MAY_BREAK_ALL_PATHS, causedBy: [failureOf(etcdChecks)] },
   );
   report.skip(['nodes-annotations', 'nodes-cis'], {
-    message: reason,
+    message: 'No node has a lease yet',
     causedBy: [failureOf([...etcdChecks, 'nodes-lease'])],
   });
 }
@@ -162,11 +155,10 @@ function addDeclarationWarning(finding: Finding, context: CheckContext): Finding
 
 function reportNodeFinding(
   finding: Finding,
-  impact: Impact,
   isLocalNode: boolean,
   snapshot: Snapshot,
   { nodesWithoutLease, orphanedLeases }: UnmatchedNodes,
-  report: Report,
+  { trafficByBigip, report }: CheckContext,
 ): void {
   const { rule, object: nodeName = '' } = finding;
   const isLeaseMissing = rule === 'node-without-lease';
@@ -186,6 +178,7 @@ function reportNodeFinding(
   const advice = mayUseWrongInterface
     ? advise`${usualAdvice}\n${suggestUsingNodeIp(node)}`
     : usualAdvice;
+  const impact = assessImpactOnNodes(trafficByBigip, finding.nodes ?? [nodeName]);
   const details = { subjects: [nodeName], impact, causedBy, ...fix, advice };
   report.planFinding('nodes-lease', finding, details);
 }
@@ -213,8 +206,7 @@ function createMissingLeaseError({ name }: KubeNode): Finding {
 function checkAnnotations(
   plan: Plan,
   { nodesWithoutLease }: UnmatchedNodes,
-  cisVersion: string | null,
-  report: Report,
+  { cisVersion, report }: CheckContext,
 ): void {
   const changes = plan.changes as readonly NodeChange[];
   const fix = suggestApply(plan);

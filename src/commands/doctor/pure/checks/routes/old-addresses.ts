@@ -25,7 +25,6 @@ import { scopeToSite } from '../../../../../core/site/route-domain.ts';
 import type { Site } from '../../../../../core/site/site.ts';
 import { isMarkedUp, mayCarryTraffic } from '../../../../../core/traffic/member-state.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
-import type { Member } from '../../../../../core/traffic/pools/pools.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
 import { groupBy } from '../../../../../util/group-by.ts';
 import { parseAddress } from '../../../../../util/net/address.ts';
@@ -87,18 +86,18 @@ function findNodesOutsidePodNetwork(context: CheckContextWithLeases): StrayPodGr
 
   const podsByNode = groupBy(knownPods, ({ node }) => node);
   return [...groupBy(strayPods, ({ lease }) => lease)].flatMap(([lease, pods]) =>
-    areAllOutsidePodNetwork(podsByNode.get(pods[0]?.node ?? '') ?? [], lease, site)
+    areAllOutsidePodNetwork(podsByNode.get(pods[0].node) ?? [], lease, site)
       ? [{ lease, pods, isOutsideNetwork: true }]
       : [],
   );
 }
 
 function findNodesWithStrayPods(context: CheckContextWithLeases): StrayPodGroup[] {
-  const { observed, trafficByBigip } = context;
+  const { observed } = context;
   const strayPods =
     observed.pods.state === 'read'
       ? findPodsOutsideNodeSubnet(observed.pods.value, context)
-      : findMembersInFormerSubnets(context, listClusterMembers(trafficByBigip));
+      : findMembersInFormerSubnets(context);
   const podsByLease = groupBy(strayPods, ({ lease }) => lease);
   return [...podsByLease].map(([lease, pods]) => ({ lease, pods, isOutsideNetwork: false }));
 }
@@ -192,10 +191,9 @@ function findPodsOutsideNodeSubnet(
 }
 
 /** Finds the pool members that are outside all pod subnets, but whose route points to a current node. It is the fallback if pods cannot be listed. */
-function findMembersInFormerSubnets(
-  { site, observed, leases }: CheckContextWithLeases,
-  members: readonly Member[],
-): StrayPod[] {
+function findMembersInFormerSubnets(context: CheckContextWithLeases): StrayPod[] {
+  const { site, observed, leases, trafficByBigip } = context;
+  const members = listClusterMembers(trafficByBigip);
   const unplacedMembers = members.filter(({ kind, node }) => kind === 'pod' && node === null);
   if (unplacedMembers.length === 0) return [];
 
