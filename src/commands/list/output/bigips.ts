@@ -12,6 +12,7 @@ import { type CliError, formatErrorWithFix } from '../../../core/model/errors.ts
 import { escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
 import { formatTable } from '../../../io/output/terminal/table.ts';
 import { wrapAfterLabel, wrapLine } from '../../../io/output/terminal/width.ts';
+import { valueOrDash } from './leases.ts';
 
 interface ReadBigip {
   readonly name: string;
@@ -95,10 +96,6 @@ function findTunnelProfile({ tunnel, profile, tunnelProfile }: DeviceState) {
 
 function formatEnabled(isEnabled: boolean): string {
   return isEnabled ? 'enable' : 'disable';
-}
-
-function valueOrDash(value: string | number | null | undefined): string {
-  return String(value ?? '-');
 }
 
 /** Formats the text output of `list bigip`. BIG-IPs that could not be read are omitted. */

@@ -25,15 +25,12 @@ export function formatListChangesAsJsonLines(
   changes: readonly ListChange[],
   formatAdvice: AdviceFormatter,
 ): string {
-  const lines = changes.map((change) =>
+  const events = changes.map((change) =>
     change.event === 'config'
-      ? formatJson({ event: change.event, config: change.config })
-      : formatJson({
-          event: change.event,
-          lease: renderAdviceIn(listedLeaseToJson(change.lease), formatAdvice),
-        }),
+      ? { event: change.event, config: change.config }
+      : { ...change, lease: renderAdviceIn(listedLeaseToJson(change.lease), formatAdvice) },
   );
-  return lines.join('\n');
+  return events.map((event) => formatJson(event)).join('\n');
 }
 
 /** Returns a function that formats lease changes as table rows for `list --watch`. Only the first call also returns the header. */

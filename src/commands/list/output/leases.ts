@@ -22,10 +22,7 @@ const COLUMNS: readonly Column[] = [
   ['KIND', (lease) => lease.kind],
   ['NAME', (lease) => valueOrDash(lease.name ?? lease.node)],
   ['IN RANGE', (lease) => formatBoolean(lease.inAllocationRange, 'no')],
-  [
-    'PROBLEMS',
-    ({ problems }) => (problems.length === 0 ? '-' : problems.map(({ rule }) => rule).join(', ')),
-  ],
+  ['PROBLEMS', ({ problems }) => problems.map(({ rule }) => rule).join(', ') || '-'],
 ];
 
 const TTL_COLUMN: Column = [
@@ -92,8 +89,8 @@ function formatDualStack(
   return ipv4 === null && subnet === null ? ipv6 : `${valueOrDash(ipv4)} ${ipv6}`;
 }
 
-function valueOrDash(value: string | number | null): string {
-  return value === null ? '-' : String(value);
+export function valueOrDash(value: string | number | null | undefined): string {
+  return String(value ?? '-');
 }
 
 /** Outside a terminal, the cell remains `yes`, because scripts match that word and split the rows at spaces. */

@@ -62,9 +62,7 @@ export function addRoutesToRows(
   site: Site,
 ): readonly RoutedLease[] {
   const cluster = viewCluster(observed, site);
-  const routes = routedBigips(site).flatMap((bigip) => {
-    return listRoutes(cluster, observed, bigip);
-  });
+  const routes = routedBigips(site).flatMap((bigip) => listRoutes(cluster, observed, bigip));
 
   // Two Nodes may have the same subnet, so the routes are indexed by both lease and subnet.
   const routesByKey = groupBy(routes, ({ lease, route }) => `${lease.object} ${route.subnet}`);

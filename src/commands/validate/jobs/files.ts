@@ -133,7 +133,14 @@ async function checkFile(
   runtime: Runtime,
 ): Promise<FileOutcome> {
   const { file } = foundFile;
-  if ('problem' in foundFile) return reportLookupProblem(foundFile, runtime);
+  if ('problem' in foundFile) {
+    const explanation =
+      foundFile.problem === 'nothing-in-folder'
+        ? explainUncheckedFiles(await findTemplatesAndMarkdownFiles([file], runtime))
+        : null;
+    const finding = { ...LOOKUP_FINDINGS[foundFile.problem](file), ...explanation };
+    return buildUnreadableResult(file, finding, runtime);
+  }
 
   const isFromFolder = foundFile.from === 'folder';
   const text = await readTextOrError(file, runtime);
@@ -175,18 +182,6 @@ async function checkText(
     options.onUncheckedRange(addFileToCommands(warnOfUncheckedRange(rangeCheck), result, options));
   const uncheckedLines = listUncheckedLines(name, checked);
   return { file: result, isChanged: fixedText !== text, uncheckedLines };
-}
-
-async function reportLookupProblem(
-  { file, problem }: Extract<FoundFile, { problem: unknown }>,
-  runtime: Runtime,
-): Promise<CheckedFile> {
-  const explanation =
-    problem === 'nothing-in-folder'
-      ? explainUncheckedFiles(await findTemplatesAndMarkdownFiles([file], runtime))
-      : null;
-  const finding = { ...LOOKUP_FINDINGS[problem](file), ...explanation };
-  return buildUnreadableResult(file, finding, runtime);
 }
 
 function listUncheckedLines(

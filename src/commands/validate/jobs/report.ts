@@ -2,11 +2,11 @@ import { advise } from '../../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import { isUnusedAllocationKeyWarning } from '../../../core/site/rules/unused-allocation-keys.ts';
+import type { LintOptions } from '../../../core/validate/lint.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectAdviceStyle, detectStyle } from '../../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
-import type { Subnet } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { REPORT_FORMATTERS } from '../output/index.ts';
 import {
@@ -28,10 +28,7 @@ interface ReportOptions extends RuleFlags {
 /** Prints the report of `validate`. Returns exit code 3 if a file or an argument has an error. */
 export async function reportValidation(
   checked: CheckedFiles,
-  {
-    reserved,
-    ignore,
-  }: { readonly reserved: readonly Subnet[]; readonly ignore: readonly RuleId[] },
+  { reserved = [], ignore = [] }: LintOptions,
   options: ReportOptions,
   runtime: Runtime,
 ): Promise<ExitCode> {

@@ -15,7 +15,7 @@ import {
 } from './report.ts';
 
 /** The file, or the command line, whose findings make up one JUnit test suite. */
-type SuiteSubject = Pick<ValidatedFile, 'path' | 'findings' | 'ignored' | 'lines'>;
+type SuiteSubject = Pick<ValidatedFile, 'path' | 'kind' | 'findings' | 'ignored' | 'lines'>;
 
 interface TestCase {
   readonly xml: string;
@@ -46,14 +46,12 @@ const RULES_BY_DOCUMENT_KIND: Record<DocumentKind, readonly RuleId[]> = {
 /** Formats the results of `validate` as JUnit XML, with a test suite for each file and a test case for each applicable rule. */
 export function formatJunitReport(validation: ValidationResult): string {
   const { files, notices } = validation;
-  const commandLine = { path: '', findings: notices, ignored: [], lines: null };
+  const commandLine = { path: '', kind: null, findings: notices, ignored: [], lines: null };
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
     '<testsuites name="flannel-bigip validate">',
-    ...files.flatMap((file) => formatTestSuite(file.file, listCheckedRules(file), file)),
-    ...(notices.length === 0
-      ? []
-      : formatTestSuite('command line', listViolatedRules(notices), commandLine)),
+    ...files.flatMap((file) => formatTestSuite(file.file, file)),
+    ...(notices.length === 0 ? [] : formatTestSuite('command line', commandLine)),
     ...formatUncheckedSuite(describeUncheckedLines(validation)),
     '</testsuites>',
     '',
@@ -71,23 +69,16 @@ function formatUncheckedSuite(notes: readonly string[]): readonly string[] {
   return wrapInTestSuite(suiteName, testCases);
 }
 
-function listViolatedRules(findings: readonly FileFinding[]): readonly RuleId[] {
-  return [...new Set(findings.map(({ rule }) => rule))];
-}
-
 /** Lists the rules that `validate` checked for a file. If the file's kind is unknown, only the rules that it violates are listed. */
-function listCheckedRules({ kind, findings, ignored }: ValidatedFile): readonly RuleId[] {
+function listCheckedRules({ kind, findings, ignored }: SuiteSubject): readonly RuleId[] {
   const applicableRules = kind === null ? [] : RULES_BY_DOCUMENT_KIND[kind];
+  const violatedRules = findings.map(({ rule }) => rule);
   const ignoredRules = ignored.map(({ finding }) => finding.rule);
-  return [...new Set([...applicableRules, ...listViolatedRules(findings), ...ignoredRules])];
+  return [...new Set([...applicableRules, ...violatedRules, ...ignoredRules])];
 }
 
-function formatTestSuite(
-  name: string,
-  rules: readonly RuleId[],
-  subject: SuiteSubject,
-): readonly string[] {
-  const testCases = rules.map((rule) => buildTestCase(name, rule, subject));
+function formatTestSuite(name: string, subject: SuiteSubject): readonly string[] {
+  const testCases = listCheckedRules(subject).map((rule) => buildTestCase(name, rule, subject));
   return wrapInTestSuite(name, testCases);
 }
 

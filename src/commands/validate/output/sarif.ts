@@ -1,4 +1,4 @@
-import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
+import type { RuleId } from '../../../core/model/finding.ts';
 import type { LocatedFinding } from '../../../core/validate/document.ts';
 import { FILE_RULES } from '../../../generated/rule-ids.ts';
 import { RULE_TEXTS } from '../../../generated/rule-texts.ts';
@@ -72,7 +72,7 @@ export function formatSarifReport(validation: ValidationResult): string {
     toolConfigurationNotifications: notices.map((notice) => ({
       level: notice.severity,
       message: { text: formatMessageWithFix(notice) },
-      associatedRule: { id: notice.rule, index: findRuleIndex(notice) },
+      associatedRule: { id: notice.rule, index: RULES.indexOf(notice.rule) },
     })),
   };
 
@@ -83,10 +83,6 @@ export function formatSarifReport(validation: ValidationResult): string {
     invocations: [invocation],
   };
   return `${formatJson({ $schema: SCHEMA_URL, version: '2.1.0', runs: [run] }, 2)}\n`;
-}
-
-function findRuleIndex({ rule }: FileFinding): number {
-  return RULES.indexOf(rule);
 }
 
 /** Converts a path to a URI reference (RFC 3986). GitHub resolves relative references against the checkout. */
@@ -103,7 +99,7 @@ function buildResult(finding: LocatedFinding, { path, lines }: ValidatedFile) {
   const region = findFindingRegion(finding, lines) ?? { startLine: 1 };
   return {
     ruleId: finding.rule,
-    ruleIndex: findRuleIndex(finding),
+    ruleIndex: RULES.indexOf(finding.rule),
     level: finding.severity,
     message: { text: formatMessageWithFix(finding) },
     locations: [{ physicalLocation: { artifactLocation: { uri }, region } }],
