@@ -6,6 +6,7 @@ import { CliError, EXIT } from '../../core/model/errors.ts';
 import { type ObservedState, unwrapReadResult } from '../../core/model/state.ts';
 import { ANNOTATE_TIMEOUT } from '../../core/plan/host/systemd-units.ts';
 import { planLocalNodeAnnotations } from '../../core/plan/nodes/local-node.ts';
+import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
 import { resolveEtcdAccess } from '../../engine/connect/providers.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -97,8 +98,8 @@ async function tryNodeAnnotate(
   runtime: Runtime,
 ): Promise<TrialResult> {
   const [etcd, nodes] = await Promise.allSettled([
-    settings.isPasswordOmitted ? null : readEtcd(settings, runtime),
-    readLocalNode(settings, runtime),
+    settings.isPasswordOmitted ? null : readEtcd(settings.etcdFlags, runtime),
+    readLocalNode(settings.kubeconfig, runtime),
   ]);
   if (etcd.status === 'fulfilled' && etcd.value !== null && nodes.status === 'fulfilled') {
     return tryAnnotationPlan({ ...nodes.value, etcd: etcd.value.etcd }, runtime);
@@ -113,10 +114,7 @@ async function tryNodeAnnotate(
   return { problems };
 }
 
-async function readEtcd(
-  { etcdFlags }: ResolvedUnitSettings,
-  runtime: Runtime,
-): Promise<ObservedState> {
+async function readEtcd(etcdFlags: EtcdFlags, runtime: Runtime): Promise<ObservedState> {
   const flags = { ...etcdFlags, timeout: ANNOTATE_TIMEOUT };
   const etcd = openForReading(new EtcdProvider(await resolveEtcdAccess(flags, null, runtime)));
   const observed = await withProviders({ ...NO_PROVIDERS, etcd }, runtime, (set) => set.read());
@@ -124,10 +122,7 @@ async function readEtcd(
   return observed;
 }
 
-async function readLocalNode(
-  { kubeconfig }: ResolvedUnitSettings,
-  runtime: Runtime,
-): Promise<ObservedState> {
+async function readLocalNode(kubeconfig: string, runtime: Runtime): Promise<ObservedState> {
   const nodes = openForReading(openLocalNode({ kubeconfig, timeout: ANNOTATE_TIMEOUT }, runtime));
   const observed = await withProviders({ ...NO_PROVIDERS, nodes }, runtime, (set) => set.read());
   if (observed.nodes.state === 'failed') throw observed.nodes.why;

@@ -22,10 +22,6 @@ const PERMISSION_FIX = 'Run the command as root, or use --state-dir to choose an
 /** The stored properties of this host's flannel VXLAN devices, by address family. */
 export type PinnedState = Readonly<Partial<Record<FamilyName, VxlanDevice>>>;
 
-/**
- * Returns the path of the state file of `node pin-mac`. That command uses the file to give this
- * host's VXLAN devices the same MACs after a reboot.
- */
 export function pinnedStatePath(folder: string): string {
   return path.join(folder, 'pinned-devices.json');
 }

@@ -1,10 +1,6 @@
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import { adviseOnNewAnnotations } from '../../../core/plan/nodes/cis-restart.ts';
-import {
-  type LocalHost,
-  type LocalVtep,
-  planLocalNodeAnnotations,
-} from '../../../core/plan/nodes/local-node.ts';
+import { type LocalVtep, planLocalNodeAnnotations } from '../../../core/plan/nodes/local-node.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import {
@@ -57,20 +53,17 @@ export function annotateLocalNode(
       vtep: ownsNode ? vtep : null,
       device: await readLocalDevice(observed),
     };
-    return executeJob(buildJob(site, host), providers, options, observed);
+    const job: Job = {
+      siteName: site?.name ?? null,
+      summaryVerb: 'Annotated',
+      commandName: 'node annotate',
+      describeNoChanges: (_, { findings }) =>
+        findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
+      plan: (state) => planLocalNodeAnnotations(state, site, host),
+      adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
+    };
+    return executeJob(job, providers, options, observed);
   });
-}
-
-function buildJob(site: Site | null, host: LocalHost): Job {
-  return {
-    siteName: site?.name ?? null,
-    summaryVerb: 'Annotated',
-    commandName: 'node annotate',
-    describeNoChanges: (_, { findings }) =>
-      findings.length > 0 ? 'See the warning above.' : "The Node's annotations match its lease.",
-    plan: (observed) => planLocalNodeAnnotations(observed, site, host),
-    adviseOnWrites: (report) => adviseOnNewAnnotations(report, site),
-  };
 }
 
 const POLL_INTERVAL_MS = 250;

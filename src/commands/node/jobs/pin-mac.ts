@@ -61,7 +61,7 @@ export async function pinMacs(
   options: RunOptions,
   runtime: Runtime,
 ): Promise<ExitCode> {
-  const { stateFile, storedState } = request;
+  const { stateFile } = request;
   const results: PinResult[] = [];
   for (const family of ['ipv4', 'ipv6'] as const) {
     const result = await planVxlanDevice(family, request, runtime.clock);
@@ -76,7 +76,7 @@ export async function pinMacs(
   if (!isDryRun && rejection === undefined) {
     const isConfirmed = options.yes || (await confirmMacChange(results, runtime));
     if (!isConfirmed) return reportDeclined('pinned', runtime);
-    await saveStateAndChangeDevices(stateFile, storedState, results);
+    await saveStateAndChangeDevices(request, results);
   }
 
   if (options.output === 'table') writeLine(runtime.stdout, formatPinResults(results, isDryRun));
@@ -194,8 +194,7 @@ async function confirmMacChange(results: readonly PinResult[], runtime: Runtime)
  * next run can finish the work from the state file.
  */
 async function saveStateAndChangeDevices(
-  stateFile: string,
-  storedState: PinnedState,
+  { stateFile, storedState }: PinRequest,
   results: readonly PinResult[],
 ): Promise<void> {
   const newState = { ...storedState };
