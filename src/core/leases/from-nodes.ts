@@ -1,12 +1,7 @@
 /** Represents Kubernetes Nodes as leases, so that planning works the same way wherever the pod subnets are stored. */
 
 import { filterCompactly } from '../../util/filter-compactly.ts';
-import {
-  type Address,
-  containsAddress,
-  parseAddress,
-  type Subnet,
-} from '../../util/net/address.ts';
+import { type Address, isInSubnet, parseAddress, type Subnet } from '../../util/net/address.ts';
 import { oncePerObjectAndSettings } from '../../util/once-per-object.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import {
@@ -105,10 +100,7 @@ function readSecondaryAddresses(
 
 function parseRoutableAddresses({ internalIPs }: KubeNode): readonly Address[] {
   const addresses = [...new Set(internalIPs)].flatMap((ip) => parseAddress(ip) ?? []);
-  return filterCompactly(
-    addresses,
-    ({ family, value }) => family === 4 || !containsAddress(LINK_LOCAL, value),
-  );
+  return filterCompactly(addresses, (address) => !isInSubnet(address, LINK_LOCAL));
 }
 
 /** Returns the Nodes that the site file's `kubernetes.ignoreNodes` selector does not exclude. */

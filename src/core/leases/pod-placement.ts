@@ -3,9 +3,9 @@
 import { groupBy } from '../../util/group-by.ts';
 import {
   clearHostBits,
-  containsAddress,
   formatSubnet,
   hasHostBits,
+  isInSubnet,
   parseAddress,
   type Subnet,
 } from '../../util/net/address.ts';
@@ -93,9 +93,7 @@ function hasEquallySpecificSubnet(node: NodeSubnets, routeTarget: NodeSubnets, p
 /** Returns the prefix length of the node's most specific subnet that contains the pod's IP, or -1 if none does. */
 function findLongestMatchingPrefix({ subnets }: NodeSubnets, { ip }: Pod): number {
   const address = parseAddress(ip);
-  const matches = subnets.filter(
-    (subnet) => subnet.family === address?.family && containsAddress(subnet, address.value),
-  );
+  const matches = subnets.filter((subnet) => isInSubnet(address, subnet));
   return Math.max(-1, ...matches.map(({ length }) => length));
 }
 
@@ -172,33 +170,23 @@ export function findOwnersOfSharedSubnets(
   // Return early, because `watch` plans often and always plans without pods.
   if (pods.length === 0) return [];
 
-  const claims = nodes.flatMap((node) =>
-    node.subnets.map((subnet) => ({ subnet: formatSubnet(subnet), node })),
-  );
-  const disputed = [...groupBy(claims, ({ subnet }) => subnet)].filter(
+  const claims = nodes.flatMap((node) => node.subnets.map((subnet) => ({ subnet, node })));
+  const disputed = [...groupBy(claims, ({ subnet }) => formatSubnet(subnet))].filter(
     ([, subnetClaims]) => subnetClaims.length > 1,
   );
 
-  return disputed.flatMap(([subnet, subnetClaims]) => {
-    const claimants = subnetClaims.map(({ node }) => ({
-      name: node.object,
-      podCount: pods.filter((pod) => pod.node === node.object && isPodInSubnet(subnet, node, pod))
-        .length,
-    }));
+  return disputed.flatMap(([cidr, subnetClaims]) => {
+    const claimants = subnetClaims.map(({ subnet, node }) => {
+      const nodePods = pods.filter((pod) => pod.node === node.object);
+      const podCount = nodePods.filter(({ ip }) => isInSubnet(parseAddress(ip), subnet)).length;
+      return { name: node.object, podCount };
+    });
     const [owner, ...otherOwners] = claimants.filter(({ podCount }) => podCount > 0);
     if (owner === undefined || otherOwners.length > 0) return [];
 
     const staleNodes = claimants.filter((claimant) => claimant !== owner).map(({ name }) => name);
-    return [{ subnet, owner: owner.name, podCount: owner.podCount, staleNodes }];
+    return [{ subnet: cidr, owner: owner.name, podCount: owner.podCount, staleNodes }];
   });
-}
-
-/** Returns whether a pod's IP is in the node's subnet that `cidr` names. */
-function isPodInSubnet(cidr: string, { subnets }: NodeSubnets, { ip }: Pod): boolean {
-  const subnet = subnets.find((candidate) => formatSubnet(candidate) === cidr);
-  const address = parseAddress(ip);
-  if (subnet === undefined || address === null) return false;
-  return subnet.family === address.family && containsAddress(subnet, address.value);
 }
 
 /** If a subnet is assigned to several nodes and only one of them runs pods in it, removes the subnet from the other nodes' leases. */

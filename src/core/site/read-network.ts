@@ -1,8 +1,8 @@
 import {
   clearHostBits,
-  containsAddress,
   findByFamily,
   formatSubnet,
+  isInSubnet,
   parseAddress,
   parseSubnet,
   type Subnet,
@@ -105,9 +105,7 @@ export function inferClusterCidrs(
     node.internalIPs.flatMap((text) => parseAddress(text) ?? []),
   );
   const containsNodeAddress = (cidr: Subnet) =>
-    nodeAddresses.some(
-      ({ family, value }) => family === cidr.family && containsAddress(cidr, value),
-    );
+    nodeAddresses.some((address) => isInSubnet(address, cidr));
 
   const cidrs: Subnet[] = [];
   for (const subnet of nodes.flatMap(parsePodSubnets)) {

@@ -162,6 +162,11 @@ export function containsAddress(subnet: Subnet, value: bigint): boolean {
   return value >= first && value <= last;
 }
 
+/** Returns whether an address is in a subnet. Null, or an address of the other family, never is. */
+export function isInSubnet(address: Address | null, subnet: Subnet): boolean {
+  return address?.family === subnet.family && containsAddress(subnet, address.value);
+}
+
 export function rangesOverlap(a: AddressRange, b: AddressRange): boolean {
   return a.first <= b.last && b.first <= a.last;
 }

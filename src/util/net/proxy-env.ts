@@ -1,10 +1,4 @@
-import {
-  type Address,
-  containsAddress,
-  parseAddress,
-  parseSubnet,
-  sameAddress,
-} from './address.ts';
+import { type Address, isInSubnet, parseAddress, parseSubnet, sameAddress } from './address.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -53,8 +47,7 @@ function matchesNoProxyEntry(entry: string, { host, address, port }: Target): bo
   if (entry === '') return false;
   if (entry === '*') return true;
   const subnet = parseSubnet(entry);
-  if (subnet !== null)
-    return subnet.family === address?.family && containsAddress(subnet, address.value);
+  if (subnet !== null) return isInSubnet(address, subnet);
 
   // The last group of an IPv6 address without brackets must not be mistaken for a port.
   const hostAndPort = parseAddress(entry) === null ? /^(.+):(\d+)$/.exec(entry) : null;

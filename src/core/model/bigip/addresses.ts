@@ -1,11 +1,6 @@
 /** Helpers for addresses in the BIG-IP's notation, which may include a route domain: `10.0.0.1%2/24`. */
 
-import {
-  containsAddress,
-  parseAddress,
-  parseSubnet,
-  type Subnet,
-} from '../../../util/net/address.ts';
+import { isInSubnet, parseAddress, parseSubnet, type Subnet } from '../../../util/net/address.ts';
 import { addressToRange, type FamilyRange } from '../../../util/net/overlap.ts';
 
 /** Strips the route domain and the prefix length from an address: `10.0.0.1%2/24` becomes `10.0.0.1`. */
@@ -57,8 +52,7 @@ export function parseRouteDomain(address: string): number {
 /** Returns whether a subnet contains an address. The address's route domain and prefix length are ignored. */
 export function isAddressInSubnet(address: string, network: Subnet | null): boolean {
   const parsed = parseAddress(stripRouteDomainAndMask(address));
-  if (parsed === null || parsed.family !== network?.family) return false;
-  return containsAddress(network, parsed.value);
+  return network !== null && isInSubnet(parsed, network);
 }
 
 /** Returns whether an address lies in the network and the route domain of a self IP, such as `10.0.0.1%2/24`. */

@@ -1,7 +1,7 @@
 import {
   addressToString,
-  containsAddress,
   formatSubnet,
+  isInSubnet,
   type Subnet,
   subnetRange,
 } from '../../../util/net/address.ts';
@@ -203,10 +203,7 @@ function checkMacsAreUnique(vteps: readonly Vtep[]): FileFinding[] {
 function checkVtepAddress(vtep: Vtep, range: AllocationRange): FileFinding[] {
   const path = getFieldPointer(vtep, 'publicIP');
   const address = addressToString(vtep.publicIP);
-  const { family, value } = vtep.publicIP;
-  const isUnusable = UNUSABLE_VTEP_NETWORKS.some(
-    (network) => network.family === family && containsAddress(network, value),
-  );
+  const isUnusable = UNUSABLE_VTEP_NETWORKS.some((network) => isInSubnet(vtep.publicIP, network));
   if (isUnusable)
     // RFC 6890 and RFC 4291, sections 2.5 and 2.7, define the special-purpose addresses.
     return [
@@ -217,7 +214,7 @@ function checkVtepAddress(vtep: Vtep, range: AllocationRange): FileFinding[] {
       ),
     ];
 
-  if (!containsAddress(range.network, value)) return [];
+  if (!isInSubnet(vtep.publicIP, range.network)) return [];
   const message = `The VTEP address ${address} is inside the pod network ${formatSubnet(range.network)}. The tunnel's own packets would be routed into the tunnel.`;
   // A VTEP address must be in the underlay network, not in the overlay (RFC 7348, section 4).
   return [

@@ -1,17 +1,14 @@
-import { addressToString, containsAddress, formatSubnet } from '../../../util/net/address.ts';
+import { addressToString, formatSubnet, isInSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
-import type { NetworkConfig } from '../../flannel/network-config.ts';
+import { listRanges, type NetworkConfig } from '../../flannel/network-config.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 
 /** Warns about nodes whose own IP is inside flannel's pod network, once for each address family. */
 export function checkNodeAddresses(leases: readonly Lease[], config: NetworkConfig): Finding[] {
-  return [config.ipv4, config.ipv6].flatMap((range) => {
-    if (range === null) return [];
+  return listRanges(config).flatMap((range) => {
     const affectedNodes = leases.filter(isNodeLease).flatMap((lease) => {
-      const address = leasePublicIPs(lease).find(
-        ({ family, value }) => family === range.family && containsAddress(range.network, value),
-      );
+      const address = leasePublicIPs(lease).find((ip) => isInSubnet(ip, range.network));
       return address ? [{ lease, address }] : [];
     });
     const [firstNode] = affectedNodes;

@@ -1,7 +1,7 @@
 import {
-  containsAddress,
+  addressToString,
   findByFamily,
-  formatAddress,
+  isInSubnet,
   type Subnet,
 } from '../../../util/net/address.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
@@ -15,12 +15,9 @@ export function checkRoutedSelfIps(
   podNetworks: readonly Subnet[],
 ): FileFinding[] {
   const findings: FileFinding[] = [];
-  for (const [index, { family, value }] of publicIPs.entries()) {
-    const isPodAddress = podNetworks.some(
-      (network) => network.family === family && containsAddress(network, value),
-    );
-    if (!isPodAddress) continue;
-    const message = `The self IP ${formatAddress(family, value)} is inside the pod network.`;
+  for (const [index, address] of publicIPs.entries()) {
+    if (!podNetworks.some((network) => isInSubnet(address, network))) continue;
+    const message = `The self IP ${addressToString(address)} is inside the pod network.`;
     const fix =
       "Use the BIG-IP's self IP in the nodes' network. If pods get their IPs from that network, as with the AWS VPC CNI or Azure CNI, flannel-bigip is not needed.";
     const key = index === 0 ? 'publicIP' : 'publicIPv6';
