@@ -149,8 +149,8 @@ function parseNonCanonicalLease(text: string): LeaseValue | string {
       ...toAddressList(6, getEffectiveValue(fields.PublicIPv6)),
     ],
     backendType: getEffectiveValue(fields.BackendType) ?? null,
-    vtepMAC: ipv4Data.mac,
-    vtepMACv6: ipv6Data.mac,
+    vtepMAC: ipv4Data.vtepMAC,
+    vtepMACv6: ipv6Data.vtepMAC,
     vni: ipv4Data.vni,
   };
 }
@@ -163,8 +163,7 @@ function toAddressList(family: Family, value: bigint | undefined): Address[] {
 export function parseBackendData(text: string): Pick<LeaseValue, 'vtepMAC' | 'vni'> {
   const exceedsLimit = findExceededParseLimit(text) !== null;
   const parsed = parseJsonText(exceedsLimit ? omitNestedFields(text) : text);
-  const { mac, vni } = decodeVxlanData(parsed.ok ? parsed.root : undefined);
-  return { vtepMAC: mac, vni };
+  return decodeVxlanData(parsed.ok ? parsed.root : undefined);
 }
 
 /** Kubernetes limits the annotations of one object to 256 KiB in total. */
@@ -188,12 +187,12 @@ export function parseLeaseDocument(text: string): unknown {
   return parsed.ok ? toPlainValue(parsed.root) : text;
 }
 
-function decodeVxlanData(node: SourceNode | undefined): { mac: string | null; vni: number | null } {
-  if (node?.kind !== 'object') return { mac: null, vni: null };
+function decodeVxlanData(node: SourceNode | undefined): Pick<LeaseValue, 'vtepMAC' | 'vni'> {
+  if (node?.kind !== 'object') return { vtepMAC: null, vni: null };
   const fields = decodeStruct(node.entries, VXLAN_DATA_FIELDS);
   const vni = getEffectiveValue(fields.VNI);
   return {
-    mac: parseMac(getEffectiveValue(fields.VtepMAC) ?? ''),
+    vtepMAC: parseMac(getEffectiveValue(fields.VtepMAC) ?? ''),
     vni: vni === undefined ? null : Number(vni),
   };
 }

@@ -26,7 +26,6 @@ import {
   type Span,
 } from '../../util/syntax/ast.ts';
 import {
-  type ConfigField,
   type DecodedConfig,
   decodeBackendType,
   decodeConfig,
@@ -130,21 +129,19 @@ export function getRangeBoundKeys(family: Family) {
 
 class ConfigEvaluator {
   readonly #rejections: Rejection[] = [];
-  readonly #supportedFields: readonly ConfigField[];
 
   constructor(
     readonly decoded: DecodedConfig,
     readonly root: SourceNode,
     readonly version: FlannelVersion,
-  ) {
-    this.#supportedFields = version === 'v0.12.0' ? V0_12_FIELDS : V0_20_FIELDS;
-  }
+  ) {}
 
   evaluate(): ConfigEvaluation {
-    for (const name of this.#supportedFields) this.rejectDecodeErrors(this.decoded[name]);
+    const isV012 = this.version === 'v0.12.0';
+    const supportedFields = isV012 ? V0_12_FIELDS : V0_20_FIELDS;
+    for (const name of supportedFields) this.rejectDecodeErrors(this.decoded[name]);
     const backendType = this.readBackendType();
 
-    const isV012 = this.version === 'v0.12.0';
     const { EnableIPv4, EnableIPv6, Network } = this.decoded;
     const isIpv4Enabled = isV012 || (getEffectiveValue(EnableIPv4) ?? true);
     const isIpv6Enabled = !isV012 && (getEffectiveValue(EnableIPv6) ?? false);

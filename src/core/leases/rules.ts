@@ -81,12 +81,8 @@ export function checkLeases(store: DecodedSnapshot): Map<string, Finding[]> {
 export function filterFindingsThatNeedRestart(findings: readonly Finding[]): Finding[] {
   return findings.flatMap((finding) => {
     if (!finding.restarts) return [];
-    return [
-      {
-        ...finding,
-        fix: `After this change, restart flanneld ${RESTART_SCOPE_TEXT[finding.restarts]}.`,
-      },
-    ];
+    const fix = `After this change, restart flanneld ${RESTART_SCOPE_TEXT[finding.restarts]}.`;
+    return [{ ...finding, fix }];
   });
 }
 

@@ -19,6 +19,7 @@ import {
   type ConfigEvaluation,
   evaluateNetworkConfig,
   type FlannelVersion,
+  listRanges,
   type NetworkConfig,
 } from '../flannel/network-config.ts';
 import type { EtcdApi } from '../flannel/snapshot.ts';
@@ -30,7 +31,7 @@ import {
   type VxlanCheckOptions,
 } from './rules/backend.ts';
 import { checkConfigKeys, checkIPv6Enabled, warnIfUnsupportedKeyIsSet } from './rules/keys.ts';
-import { checkAllocationRanges, checkAnyFamilyEnabled, checkClusterCidrs } from './rules/range.ts';
+import { checkAllocationRange, checkAnyFamilyEnabled, checkClusterCidrs } from './rules/range.ts';
 import { checkReservedSubnets } from './rules/reserved-subnets.ts';
 
 /**
@@ -94,7 +95,7 @@ export function checkNetworkConfig(root: SourceNode, options: CheckNetworkOption
     ...(versionsMissingNetwork > 0 ? [reportMissingNetwork(base, isIPv6Only, isUsable)] : []),
     ...checkConfigKeys(root, decoded, base),
     ...checkClusterCidrs(decoded, base),
-    ...checkBackend(decoded, base, { release, newest }),
+    ...checkBackend(decoded, base, release, newest),
     ...checkNFTablesIsBoolean(decoded, newest, base),
     ...checkKeysNewerThanRelease(decoded, options),
     ...(config ? checkAcceptedConfig(config, decoded, root, options) : []),
@@ -115,7 +116,7 @@ function checkAcceptedConfig(
     ...checkIPv6Enabled(decoded, base),
   ];
   const etcdFindings = [
-    ...checkAllocationRanges(config, decoded, base),
+    ...listRanges(config).flatMap((range) => checkAllocationRange(range, decoded, base)),
     ...checkBackendIsVxlan(config, decoded, options),
     ...(hasVxlanBigip ? checkVxlanSettings(config, decoded, base) : []),
     ...checkReservedSubnets(reserved, config, createConfigLocation(root, base)),

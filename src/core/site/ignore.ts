@@ -39,17 +39,11 @@ export function parseIgnorableRule(
   const rule = IGNORABLE_RULES.find(hasName);
   if (rule !== undefined) return { rule };
 
-  if (FILE_RULES.some(hasName)) {
-    return {
-      objection: `The rule ${name} cannot be ignored.`,
-      fix: 'Fix the problem that the rule reports.',
-    };
-  }
-  if ([...LIVE_RULES, ...DEVICE_RULES].some(hasName)) {
-    return {
-      objection: `The rule ${name} cannot be ignored.`,
-      fix: 'This rule checks the running cluster or a BIG-IP. Only rules that check files can be ignored.',
-    };
+  if ([...FILE_RULES, ...LIVE_RULES, ...DEVICE_RULES].some(hasName)) {
+    const fix = FILE_RULES.some(hasName)
+      ? 'Fix the problem that the rule reports.'
+      : 'This rule checks the running cluster or a BIG-IP. Only rules that check files can be ignored.';
+    return { objection: `The rule ${name} cannot be ignored.`, fix };
   }
   const fix =
     didYouMean(name, IGNORABLE_RULES) ?? 'See docs/reference/rules.md for the list of rules.';

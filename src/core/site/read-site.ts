@@ -2,6 +2,7 @@ import type { BigipDocument, SiteDocument } from '../../generated/documents.ts';
 import type { Subnet } from '../../util/net/address.ts';
 import {
   findLastEntry,
+  findStringValue,
   type ObjectEntry,
   type SourceNode,
   toPlainValue,
@@ -80,18 +81,19 @@ export function readSiteDocument(
 
   const bigipList = findLastEntry(root, 'bigips')?.value;
   const bigipNodes = bigipList?.kind === 'array' ? bigipList.items : [];
-  const vxlanNodes = bigipNodes.filter((node) => !hasStaticRoutesMode(node));
+  const vxlanNodes = bigipNodes.filter((node) => findStringValue(node, 'mode') !== 'static-routes');
   const cni = document.cni ?? 'flannel';
   const hasLeasesInKubernetes = cni !== 'flannel' || document.subnetManager === 'kubernetes';
   const hasOnlyRoutedBigips = bigipNodes.length > 0 && vxlanNodes.length === 0;
   const scope = { hasLeasesInKubernetes, hasOnlyRoutedBigips };
 
+  const namedVxlanNodes = vxlanNodes.filter((node) => findStringValue(node, 'name') !== null);
   const networkNode = normalizeConfigNetworks(declaredNetwork);
   const network = readNetworkSection(networkNode, cni, {
     api: api ?? parseEtcdApi(document.etcd?.api),
     release,
     withBigip: vxlanNodes.length > 0,
-    tunnelled: vxlanNodes.filter(hasBigipName).map((node) => toPlainValue(node) as BigipDocument),
+    tunnelled: namedVxlanNodes.map((node) => toPlainValue(node) as BigipDocument),
     base: '/network',
   });
   const { config, pods } = network;
@@ -208,15 +210,6 @@ function reportUnusedIgnore({ rule, place: scope, path }: IgnoreEntry): FileFind
 
 function hasError(findings: readonly FileFinding[]): boolean {
   return findings.some(({ severity }) => severity === 'error');
-}
-
-function hasBigipName(bigipNode: SourceNode): boolean {
-  return findLastEntry(bigipNode, 'name')?.value.kind === 'string';
-}
-
-function hasStaticRoutesMode(bigipNode: SourceNode): boolean {
-  const mode = findLastEntry(bigipNode, 'mode')?.value;
-  return mode?.kind === 'string' && mode.value === 'static-routes';
 }
 
 function parseEtcdApi(value: unknown): EtcdApi {

@@ -27,13 +27,6 @@ import { warnIfUnsupportedKeyIsSet } from './keys.ts';
 const BACKEND_TYPES = Object.keys(BACKEND_KEYS);
 const MAX_PORT = 65_535;
 
-interface TargetReleases {
-  /** The flannel release that the user specified, if any. */
-  readonly release: FlannelRelease | undefined;
-  /** The newest release that can read this config, or undefined if there is no upper limit. */
-  readonly newest: FlannelRelease | undefined;
-}
-
 interface BackendContext {
   readonly type: string;
   /** The JSON pointer of the `Backend` object. */
@@ -55,11 +48,14 @@ export interface VxlanCheckOptions {
  * flannel validates the backend only after it has accepted the network config, and then retries forever.
  *
  * @param configPath the JSON pointer of the network config
+ * @param release the flannel release that the user specified, if any
+ * @param newest the newest release that can read this config, or undefined if there is no upper limit
  */
 export function checkBackend(
   decoded: DecodedConfig,
   configPath: string,
-  { release, newest }: TargetReleases,
+  release: FlannelRelease | undefined,
+  newest: FlannelRelease | undefined,
 ): FileFinding[] {
   const backend = decoded.Backend.at(-1)?.entry;
   if (backend === undefined || !['object', 'null'].includes(backend.value.kind)) return [];

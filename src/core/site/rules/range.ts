@@ -12,7 +12,6 @@ import {
   type AllocationRange,
   countAllocatableSubnets,
   getRangeBoundKeys,
-  listRanges,
   type NetworkConfig,
 } from '../../flannel/network-config.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
@@ -56,16 +55,8 @@ export function checkAnyFamilyEnabled(
   return [fileError('range-empty', configPath, message)];
 }
 
-/** Checks that each allocation range, after applying flannel's defaults, contains enough subnets. */
-export function checkAllocationRanges(
-  config: NetworkConfig,
-  decoded: DecodedConfig,
-  configPath: string,
-): FileFinding[] {
-  return listRanges(config).flatMap((range) => checkAllocationRange(range, decoded, configPath));
-}
-
-function checkAllocationRange(
+/** Checks that an allocation range, after applying flannel's defaults, contains enough subnets. */
+export function checkAllocationRange(
   range: AllocationRange,
   decoded: DecodedConfig,
   configPath: string,
