@@ -53,6 +53,15 @@ export type ParsedText =
   | { readonly ok: true; readonly root: SourceNode }
   | { readonly ok: false; readonly problems: readonly SyntaxProblem[] };
 
+export function createParseFailure(problem: SyntaxProblem) {
+  return { ok: false, problems: [problem] } as const;
+}
+
+export const EMPTY_DOCUMENT: SyntaxProblem = {
+  span: { start: 0, end: 0 },
+  message: 'The document is empty.',
+};
+
 /**
  * The nesting limit for parsed documents. It is far above what any config needs, and far below what overflows the
  * stack.

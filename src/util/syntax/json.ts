@@ -4,6 +4,8 @@ import { findClosingQuote, findExceededJsonLimit, formatLimit } from '../input-l
 import { findSpecialSpace } from '../typographic.ts';
 import {
   arrayNode,
+  createParseFailure,
+  EMPTY_DOCUMENT,
   MAX_NESTING_DEPTH,
   MAX_PARSED_VALUES,
   objectNode,
@@ -41,11 +43,6 @@ export function parseJsonText(text: string): ParsedText {
   return { ok: true, root: toSourceNode(tree, text) };
 }
 
-const EMPTY_DOCUMENT: SyntaxProblem = {
-  span: { start: 0, end: 0 },
-  message: 'The document is empty.',
-};
-
 /** If a text is too deeply nested or too large for `parseJsonText`, returns a phrase such as "has more than 200,000 values". */
 export function findExceededParseLimit(text: string): string | null {
   const exceeded = findExceededJsonLimit(text, MAX_NESTING_DEPTH, MAX_PARSED_VALUES);
@@ -72,10 +69,6 @@ export function findFirstJsonError(text: string): ParseError | null {
     if (error instanceof FirstErrorFound) return error.parseError;
     throw error;
   }
-}
-
-function createParseFailure(problem: SyntaxProblem): ParsedText {
-  return { ok: false, problems: [problem] };
 }
 
 /**

@@ -19,6 +19,8 @@ import { findSpecialSpaceInYamlSyntax } from '../typographic.ts';
 import { withFullStop } from '../wording.ts';
 import {
   arrayNode,
+  createParseFailure,
+  EMPTY_DOCUMENT,
   MAX_CONFIG_VALUES,
   MAX_NESTING_DEPTH,
   type ObjectEntry,
@@ -53,9 +55,8 @@ export type ParsedDocuments =
  */
 export function parseYamlDocuments(text: string): ParsedDocuments {
   const controlIndex = text.search(FORBIDDEN_CONTROL_CHARACTER);
-  if (controlIndex >= 0)
-    return { ok: false, problems: [explainControlCharacter(text, controlIndex)] };
-  if (hasTooManyYamlTokens(text)) return { ok: false, problems: [TOO_MANY_VALUES] };
+  if (controlIndex >= 0) return createParseFailure(explainControlCharacter(text, controlIndex));
+  if (hasTooManyYamlTokens(text)) return createParseFailure(TOO_MANY_VALUES);
   try {
     const documents = composeDocuments(text);
     // The library only warns about an unknown tag, but the resulting value is wrong, so treat that as an error.
@@ -66,10 +67,9 @@ export function parseYamlDocuments(text: string): ParsedDocuments {
     // Report only the first error, because later ones are usually its consequences.
     const [firstError] = errors;
     if (firstError !== undefined) {
-      return {
-        ok: false,
-        problems: [findSpecialSpaceProblem(text) ?? explainYamlError(text, firstError)],
-      };
+      return createParseFailure(
+        findSpecialSpaceProblem(text) ?? explainYamlError(text, firstError),
+      );
     }
 
     const [root, ...laterRoots] = documents.flatMap((document) =>
@@ -79,14 +79,11 @@ export function parseYamlDocuments(text: string): ParsedDocuments {
     );
     // If the colons are followed by special spaces instead of plain ones, the whole document parses as one string.
     const separatorProblem = root?.kind === 'string' ? findSpecialSpaceProblem(text) : null;
-    if (separatorProblem !== null) return { ok: false, problems: [separatorProblem] };
+    if (separatorProblem !== null) return createParseFailure(separatorProblem);
     if (root !== undefined) return { ok: true, roots: [root, ...laterRoots] };
-    return {
-      ok: false,
-      problems: [{ span: { start: 0, end: 0 }, message: 'The document is empty.' }],
-    };
+    return createParseFailure(EMPTY_DOCUMENT);
   } catch (error) {
-    if (error instanceof YamlProblemError) return { ok: false, problems: [error.problem] };
+    if (error instanceof YamlProblemError) return createParseFailure(error.problem);
     throw error;
   }
 }
@@ -124,12 +121,11 @@ export function requireSingleDocument([root, second]: readonly [
 ]): ParsedText {
   if (second === undefined) return { ok: true, root };
   const { start, end } = second.span;
-  const problem = {
+  return createParseFailure({
     span: { start, end: Math.max(end, start + 1) },
     message: 'The file has more than one YAML document.',
     fix: 'Put each document in its own file.',
-  };
-  return { ok: false, problems: [problem] };
+  });
 }
 
 function isEmptyDocument({ contents, range }: Document.Parsed, text: string): boolean {
