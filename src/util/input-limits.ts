@@ -71,23 +71,12 @@ export function findClosingQuote(text: string, openingQuote: number): number {
   return text.length;
 }
 
-type JsonLimit = 'depth' | 'values';
-
-/** Scans JSON text without parsing it, and returns the first limit that it exceeds, or null. */
-export function findExceededJsonLimit(
+/** Counts values, without parsing, by the commas and opening brackets before them. The scan stops at the first exceeded limit. */
+export function countJsonValues(
   text: string,
   maxDepth: number,
   maxValues: number,
-): JsonLimit | null {
-  return countJsonValues(text, maxDepth, maxValues).exceeded;
-}
-
-/** Counts values by the commas and opening brackets that precede them. The scan stops at the first limit that the text exceeds. */
-function countJsonValues(
-  text: string,
-  maxDepth: number,
-  maxValues: number,
-): { readonly values: number; readonly exceeded: JsonLimit | null } {
+): { readonly values: number; readonly exceeded: 'depth' | 'values' | null } {
   const delimiters = /["[\]{},]/g;
   let depth = 0;
   let values = 0;

@@ -1,6 +1,6 @@
 import type { ErrorObject } from 'ajv';
 import { type Node, type ParseError, parseTree, printParseErrorCode, visit } from 'jsonc-parser';
-import { findClosingQuote, findExceededJsonLimit, formatLimit } from '../input-limits.ts';
+import { countJsonValues, findClosingQuote, formatLimit } from '../input-limits.ts';
 import { findSpecialSpace } from '../typographic.ts';
 import {
   arrayNode,
@@ -22,7 +22,7 @@ import {
  * a byte-order mark and trailing text.
  */
 export function parseJsonText(text: string): ParsedText {
-  const exceeded = findExceededJsonLimit(text, MAX_NESTING_DEPTH, MAX_PARSED_VALUES);
+  const { exceeded } = countJsonValues(text, MAX_NESTING_DEPTH, MAX_PARSED_VALUES);
   if (exceeded === 'values') return createParseFailure(TOO_MANY_VALUES);
   if (exceeded === 'depth') {
     return createParseFailure({
@@ -45,7 +45,7 @@ export function parseJsonText(text: string): ParsedText {
 
 /** If a text is too deeply nested or too large for `parseJsonText`, returns a phrase such as "has more than 200,000 values". */
 export function findExceededParseLimit(text: string): string | null {
-  const exceeded = findExceededJsonLimit(text, MAX_NESTING_DEPTH, MAX_PARSED_VALUES);
+  const { exceeded } = countJsonValues(text, MAX_NESTING_DEPTH, MAX_PARSED_VALUES);
   if (exceeded === 'depth') return `is nested more than ${MAX_NESTING_DEPTH} levels deep`;
   return exceeded === 'values' ? `has more than ${formatLimit(MAX_PARSED_VALUES)} values` : null;
 }
