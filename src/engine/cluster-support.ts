@@ -9,7 +9,7 @@ import {
   findUnsupportedCluster,
   mayBeUnsupportedCluster,
 } from '../core/leases/unsupported-clusters.ts';
-import { CliError } from '../core/model/errors.ts';
+import { ignoreCliError } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import { listReadItems } from '../core/model/reading.ts';
 import type { ObservedState } from '../core/model/state.ts';
@@ -71,7 +71,6 @@ export async function readClusterEvidence(
     );
     return await readEvidenceForCniDetection(await cluster.client(), pods);
   } catch (error) {
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }

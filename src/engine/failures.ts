@@ -72,6 +72,41 @@ export function listReasonsNotToWrite(
   return rejections;
 }
 
+const PLAN_REFERENCE = 'See the errors in the plan above.';
+
+/**
+ * Builds the error for a plan that cannot be applied completely. Returns null if the whole plan can be applied.
+ *
+ * A printed plan already contains its errors and their fixes. If the user sees the plan next to the error that ends
+ * the run, that error only refers to the plan. Otherwise, as with `-o json` or `> plan.txt`, it gives the reasons.
+ *
+ * @param isPlanVisible true if the plan is printed to the same destination as the error
+ */
+export function buildUnappliablePlanError(
+  plan: Plan,
+  rejections: readonly Rejection[],
+  readError: CliError | null,
+  isPlanVisible: boolean,
+): CliError | null {
+  const reasons = isPlanVisible ? replaceReasonsShownInPlan(rejections) : rejections;
+  const error = combineRejectionsAndReadError(reasons, readError);
+  if (error !== null) return error;
+
+  const incompletePlanError = findIncompletePlanError(plan);
+  if (incompletePlanError === null || !isPlanVisible) return incompletePlanError;
+  return new CliError(`Some changes cannot be made. ${PLAN_REFERENCE}`);
+}
+
+/** Replaces the reasons that the printed plan already shows with one "see the plan above" for each provider. */
+function replaceReasonsShownInPlan(rejections: readonly Rejection[]): readonly Rejection[] {
+  const shownRejections = rejections.filter(({ isInPlan }) => isInPlan);
+  const providerNames = new Set(shownRejections.map(({ place }) => place));
+  return [
+    ...rejections.filter(({ isInPlan }) => !isInPlan),
+    ...[...providerNames].map((place) => ({ place, why: PLAN_REFERENCE })),
+  ];
+}
+
 /** Merges the reasons for rejecting a plan with the error of a failed read. Returns null if there is neither. */
 export function combineRejectionsAndReadError(
   rejections: readonly Rejection[],
@@ -98,7 +133,7 @@ function joinFixes(fixes: readonly (Advice | undefined)[]): Advice | undefined {
 }
 
 /** Returns an error if drift will remain even after the plan is applied, or null otherwise. */
-export function findIncompletePlanError({ findings }: Plan): CliError | null {
+function findIncompletePlanError({ findings }: Plan): CliError | null {
   const [first, ...otherFindings] = findings.filter(leavesPlanIncomplete);
   if (first === undefined) return null;
   const suffix =

@@ -110,7 +110,7 @@ export function findBigipsRestoredFromThisHost(
   const folder = resolveBackupFolder(undefined, env, cwd);
   const isRestoredSince = ({ place, at, createdAt }: RollbackRecord) =>
     listDeviceBackups(folder, place, at).some(
-      ({ record }) => record.origin?.command === 'restore' && record.createdAt > createdAt,
+      (record) => record.origin?.command === 'restore' && record.createdAt > createdAt,
     );
   const recordsByProvider = [...groupBy(records, ({ place }) => place)];
   return new Set(
@@ -121,11 +121,10 @@ export function findBigipsRestoredFromThisHost(
 /** Lists the backups of the BIG-IP with this name and address, oldest first. Returns none if the folder cannot be listed. */
 function listDeviceBackups(folder: string, name: string, address: string) {
   try {
-    return listBackups(folder, name).flatMap(({ file, backup }) =>
-      backup?.kind === 'ReplacedObjects' && backup.place === name && backup.at === address
-        ? [{ file, record: backup }]
-        : [],
-    );
+    return listBackups(folder, name)
+      .map(({ backup }) => backup)
+      .filter((backup) => backup?.kind === 'ReplacedObjects')
+      .filter(({ place, at }) => place === name && at === address);
   } catch (error) {
     if (error instanceof CliError) return [];
     throw error;

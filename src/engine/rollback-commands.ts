@@ -26,12 +26,23 @@ export async function describeRollback(
   backupDir: string | undefined,
 ): Promise<string[]> {
   if (formatRollback === undefined) return [];
-  if (recordingError) return [`\`restore\` cannot roll back this run. ${recordingError.message}`];
 
-  const { env, cwd } = providers.runtime;
-  const folder = resolveBackupFolder(backupDir, env, cwd);
+  const { access, runtime } = providers;
+  const folder = resolveBackupFolder(backupDir, runtime.env, runtime.cwd);
   const origin = { site: siteName, command: commandName, run: runId };
   const changes = written.filter(({ status }) => status === 'done').map(({ change }) => change);
+
+  // If all writes failed, only the earlier runs that this run tried to continue can be rolled back. Those runs may have written
+  // nothing either, so there are no lines unless a BIG-IP has unsaved changes.
+  if (changes.length === 0) {
+    const attempts = written.map(({ change }) => change).filter(isNotConfigSave);
+    if (!attempts.some(({ place }) => hasUnsavedChanges(before, place))) return [];
+    const runIds = findContinuedRuns(origin, attempts, before, folder);
+    if (runIds.length === 0) return [];
+    return [EARLIER_RUN_NOTE, await formatRollback({ runIds, access, needsSiteFile: true })];
+  }
+
+  if (recordingError) return [`\`restore\` cannot roll back this run. ${recordingError.message}`];
   const continuedRuns = findContinuedRuns(origin, changes, before, folder);
   const runIds = [...continuedRuns, ...(runId === null ? [] : [runId])];
   const hasChangeToRevert =
@@ -43,44 +54,17 @@ export async function describeRollback(
   const mayHaveContinuedOnBigip =
     continuedRuns.length > 0 && [...before.bigips.values()].some(({ state }) => state === 'read');
   const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
-  const instruction = await formatRollback({ runIds, access: providers.access, needsSiteFile });
+  const instruction = await formatRollback({ runIds, access, needsSiteFile });
   return continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE, instruction] : [instruction];
 }
 
-/**
- * For a run whose writes all failed, returns the lines that say how to roll back the earlier runs that it tried to continue. Those runs
- * may have written nothing either, so there are no lines unless a BIG-IP has unsaved changes.
- */
-export async function describeRollbackOfEarlierRuns(
-  { siteName, commandName = 'apply', formatRollback }: Job,
-  { written, runId }: RecordedWriteOutcome,
-  before: ObservedState,
-  providers: ProviderSet,
-  backupDir: string | undefined,
-): Promise<string[]> {
-  const isOnUnsavedBigip = ({ place }: Change) => {
-    const result = before.bigips.get(place);
-    return result?.state === 'read' && Boolean(result.value.unsaved);
-  };
-  const attempts = written.map(({ change }) => change).filter(isNotConfigSave);
-  if (formatRollback === undefined || !attempts.some(isOnUnsavedBigip)) return [];
-
-  const { env, cwd } = providers.runtime;
-  const origin = { site: siteName, command: commandName, run: runId };
-  const folder = resolveBackupFolder(backupDir, env, cwd);
-  const runIds = findContinuedRuns(origin, attempts, before, folder);
-  if (runIds.length === 0) return [];
-  const instruction = await formatRollback({
-    runIds,
-    access: providers.access,
-    needsSiteFile: true,
-  });
-  return [
-    '\nAn earlier run of this command stopped halfway, and its changes are still in effect.',
-    instruction,
-  ];
+function hasUnsavedChanges({ bigips }: ObservedState, bigipName: string): boolean {
+  const result = bigips.get(bigipName);
+  return result?.state === 'read' && Boolean(result.value.unsaved);
 }
 
+const EARLIER_RUN_NOTE =
+  '\nAn earlier run of this command stopped halfway, and its changes are still in effect.';
 const CONTINUED_RUN_NOTE =
   'This run continued earlier work that was interrupted. The command below rolls back that work too.';
 

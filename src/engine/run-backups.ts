@@ -116,24 +116,22 @@ export class RunBackups {
         this.#completedByPlanned.set(change, { ...completed, podCIDR });
     }
 
+    const origin = this.addPendingWrites(remainingChanges);
     const files: BackupFileRef[] = [];
     for (const [place, { file, backup }] of this.#storedByProvider) {
+      let remainingFile = file;
       try {
-        const origin = this.addPendingWrites(remainingChanges);
-        if (doneChanges.size > 0)
-          await writeBackup(
-            file,
-            recordChanges({ ...backup, origin }, this.listCompletedChanges(place)),
-          );
-        files.push({
-          place,
-          file: doneChanges.size > 0 ? file : deleteBackupIfRedundant(file, backup),
-        });
+        if (doneChanges.size === 0) {
+          remainingFile = deleteBackupIfRedundant(file, backup);
+        } else {
+          const changes = this.listCompletedChanges(place);
+          await writeBackup(file, recordChanges({ ...backup, origin }, changes));
+        }
       } catch (error) {
         // The backup is still usable, and this error must not hide the result of the run.
         if (!(error instanceof CliError)) throw error;
-        files.push({ place, file });
       }
+      files.push({ place, file: remainingFile });
     }
     // Scripts pass these files to `restore`, which would write the whole snapshot of etcd although the run replaced nothing there.
     return files.filter(({ place }) => !this.onlyCreatesKeys(place));

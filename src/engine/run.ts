@@ -43,6 +43,7 @@ import {
 } from './ask-approval.ts';
 import {
   addConflictsToWriteFailure,
+  buildUnappliablePlanError,
   listBackupsWithOldValues,
   listReasonsNotToWrite,
   summarizeReadFailures,
@@ -51,11 +52,10 @@ import {
   WriteConflictError,
 } from './failures.ts';
 import type { Job } from './job.ts';
-import { buildUnappliablePlanError } from './plan-refusal.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
 import { ResultPrinter } from './result-printer.ts';
-import { describeRollback, describeRollbackOfEarlierRuns } from './rollback-commands.ts';
+import { describeRollback } from './rollback-commands.ts';
 import { describeOrigin } from './run-backups.ts';
 import { type RecordedWriteOutcome, writeChanges } from './write.ts';
 
@@ -298,12 +298,17 @@ class JobRun {
   }
 
   private finishWithoutChanges(): ExitCode {
+    const { job, report, providers } = this;
     const error = this.findUnappliablePlanError();
-    const isRejected = listReasonsNotToWrite(this.report.plan, this.providers).length > 0;
-    if (!isRejected) this.reportNoChanges(error);
+    if (error === null) {
+      const isComplete = isInSync(report.plan) && !job.isIncomplete?.(report.plan);
+      report.outcome = isComplete ? 'in-sync' : 'differs';
+    } else if (listReasonsNotToWrite(report.plan, providers).length === 0) {
+      report.outcome = 'failed';
+    }
     this.#printer.recordResultInPlan('No changes.');
     if (error === null && !this.options.dryRun)
-      this.#printer.printNumberedSteps(this.job.listRemainingSteps?.(this.report) ?? []);
+      this.#printer.printNumberedSteps(job.listRemainingSteps?.(report) ?? []);
     return finishRun(error);
   }
 
@@ -311,14 +316,6 @@ class JobRun {
   private isPlanVisibleWithErrors(): boolean {
     const isPlanPrinted = this.options.output !== 'json' && hasSuccessfulRead(this.report.observed);
     return isPlanPrinted && doStdoutAndStderrShareDestination(this.runtime);
-  }
-
-  private reportNoChanges(error: CliError | null): void {
-    const { report, job } = this;
-    if (error !== null) report.outcome = 'failed';
-    else
-      report.outcome =
-        isInSync(report.plan) && !job.isIncomplete?.(report.plan) ? 'in-sync' : 'differs';
   }
 
   /** Prints the plan. Before a prompt, the plan also goes to stderr unless stdout already shows it on the terminal. */
@@ -366,7 +363,8 @@ class JobRun {
 
   private async write(approval: Approval): Promise<ExitCode> {
     const { report, options, runtime, job, providers } = this;
-    const { plan, changes } = this.decideAllowedWrites(report.plan, report.observed, approval);
+    const { observed } = report;
+    const { plan, changes } = this.decideAllowedWrites(report.plan, observed, approval);
     const error = this.findUnappliablePlanError();
     report.plan = plan;
     report.outcome = 'failed';
@@ -374,7 +372,7 @@ class JobRun {
     const origin = describeOrigin(job, error !== null || job.isIncomplete?.(plan) === true);
     const result = await writeChanges(
       changes,
-      report.observed,
+      observed,
       providers,
       { ...options, origin, onChangeWritten, recheck: this.createRecheck(approval) },
       runtime,
@@ -387,19 +385,22 @@ class JobRun {
 
     const successfulWrites = result.written.filter(({ status }) => status === 'done');
     const changeCount = computeNetChanges(successfulWrites.map(({ change }) => change)).length;
-    if (successfulWrites.length > 0) {
+    const hasWritten = successfulWrites.length > 0;
+    if (hasWritten) {
       report.outcome = 'partial';
       report.run = result.runId;
     }
     const writeFailure = summarizeWriteFailures(result, changes.length);
     const writeError =
       writeFailure === null
-        ? await verifyWrites(job, providers, report.observed, result)
-        : await addConflictsToWriteFailure(writeFailure, job, providers, report.observed, result);
+        ? await verifyWrites(job, providers, observed, result)
+        : await addConflictsToWriteFailure(writeFailure, job, providers, observed, result);
 
-    const hasWritten = successfulWrites.length > 0;
     if (hasWritten) this.printSummary(result, changeCount, writeError, error === null);
-    await this.printRollback(result, hasWritten);
+    if (options.output !== 'json') {
+      const lines = await describeRollback(job, result, observed, providers, options.backupDir);
+      this.#printer.printRollback(lines);
+    }
     if (writeError === null && error === null) report.outcome = 'applied';
 
     const advice = job.adviseOnWrites?.(report);
@@ -417,8 +418,12 @@ class JobRun {
     const verb = writeError === null ? `${job.summaryVerb} and verified` : job.summaryVerb;
     this.#printer.printMessage(`\n${verb}: ${pluralize(changeCount, 'change')}.`);
 
-    for (const line of result.written.flatMap(describeAllocatedSubnet))
-      this.#printer.printMessage(line);
+    for (const { change, podCIDR } of result.written) {
+      if (!podCIDR) continue;
+      this.#printer.printMessage(
+        `Kubernetes allocated the pod subnet ${podCIDR} to the placeholder Node of ${change.about}.`,
+      );
+    }
 
     for (const file of listBackupsWithOldValues(result))
       this.#printer.printMessage(`The previous values are backed up in ${file}`);
@@ -439,22 +444,6 @@ class JobRun {
     const precautions = job.describePrecautions?.(report);
     if (precautions) this.#printer.printUnlessInSteps(precautions);
   }
-
-  private async printRollback(result: RecordedWriteOutcome, hasWritten: boolean): Promise<void> {
-    const { job, report, providers, options } = this;
-    if (options.output === 'json') return;
-
-    const describe = hasWritten ? describeRollback : describeRollbackOfEarlierRuns;
-    const lines = await describe(job, result, report.observed, providers, options.backupDir);
-    this.#printer.printRollback(lines);
-  }
-}
-
-/** Reports the pod subnet that Kubernetes allocated to a BIG-IP's Node, if this write produced one. */
-function describeAllocatedSubnet({ change: { about: bigipName }, podCIDR }: WriteResult): string[] {
-  return podCIDR
-    ? [`Kubernetes allocated the pod subnet ${podCIDR} to the placeholder Node of ${bigipName}.`]
-    : [];
 }
 
 function finishRun(error: CliError | null): ExitCode {

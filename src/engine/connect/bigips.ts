@@ -305,19 +305,12 @@ function createSharedCredentials(
     }
 
     const user = BIGIP_USERNAME || (await promptForBigipUser(runtime));
-    const describeSource = (source: string) => ({
-      credentialsSource: `BIGIP_USERNAME and ${source}`,
-    });
+    const credentialsSource = `BIGIP_USERNAME and ${passwordFile ?? 'BIGIP_PASSWORD'}`;
     if (passwordFile !== undefined) {
-      return {
-        user,
-        password: readPasswordFile(passwordFile, runtime.cwd),
-        ...describeSource(passwordFile),
-      };
+      return { user, password: readPasswordFile(passwordFile, runtime.cwd), credentialsSource };
     }
     if (BIGIP_PASSWORD) {
-      const password = readBigipPasswordVariable(runtime.env);
-      return { user, password, ...describeSource('BIGIP_PASSWORD') };
+      return { user, password: readBigipPasswordVariable(runtime.env), credentialsSource };
     }
     const alternatives = '--bigip-password-file or BIGIP_PASSWORD';
     return { user, password: await promptForPassword(runtime, user, 'BIG-IPs', alternatives) };

@@ -1,7 +1,7 @@
 // A site file may set `kubernetes.context` without `kubernetes.kubeconfig`. Release 0.5 ignored such a context, so a host that runs
 // flannel-bigip may have no kubeconfig with that name. The functions here keep those hosts working.
 
-import { CliError } from '../../core/model/errors.ts';
+import { CliError, ignoreCliError } from '../../core/model/errors.ts';
 import { type Site, usesDefaultKubeconfig } from '../../core/site/site.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { MissingSiteContextError } from '../../providers/kubernetes/credentials/kubeconfig-context.ts';
@@ -64,7 +64,6 @@ export async function findSubstituteContext(
       : null;
   } catch (error) {
     // Opening the Nodes reports a missing or invalid kubeconfig.
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }

@@ -56,12 +56,9 @@ export async function loadOptionalSite(
   runtime: Runtime,
 ): Promise<LoadedSite | null> {
   const siteFile = await readSiteFile(flags, runtime);
-  return (
-    siteFile && {
-      ...siteFile,
-      site: applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime),
-    }
-  );
+  if (siteFile === null) return null;
+  const site = applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime);
+  return { ...siteFile, site };
 }
 
 /**
@@ -231,10 +228,8 @@ export async function loadPlaceholderSite(
   const { checkDocument } = await import('../../core/validate/document.ts');
   const checked = checkDocument(text, '', { api: 'v3' });
   const siteFile = { file: '', text, folder: runtime.cwd, checked };
-  return {
-    ...siteFile,
-    site: applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime),
-  };
+  const site = applyNodeListFlags(requireValidSite(siteFile, runtime), flags, runtime);
+  return { ...siteFile, site };
 }
 
 /**
