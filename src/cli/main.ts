@@ -16,25 +16,21 @@ import {
   validateCommandLine,
 } from './validate-command-line.ts';
 
-/** Runs the CLI and returns its exit code. This function never throws or exits the process. */
-export async function main(argv: readonly string[], runtime: Runtime): Promise<ExitCode> {
-  return runCommandLine(argv, runtime, (error, failedRuntime) =>
-    reportError(error, argv, failedRuntime),
-  );
-}
-
-type ErrorReporter = (error: unknown, runtime: Runtime) => Promise<ExitCode>;
-
-async function runCommandLine(
+/**
+ * Runs the CLI and returns its exit code. This function never throws or exits the process.
+ *
+ * @param typedArgv what the user typed, if one command runs another; it decides how errors are printed
+ */
+export async function main(
   argv: readonly string[],
   runtime: Runtime,
-  report: ErrorReporter,
+  typedArgv = argv,
 ): Promise<ExitCode> {
   let invocation: Invocation | GeneratedText;
   try {
     invocation = await parseCommandLine(argv, runtime);
   } catch (error) {
-    return report(error, runtime);
+    return reportError(error, typedArgv, runtime);
   }
   if ('printed' in invocation) {
     const { printed } = invocation;
@@ -53,10 +49,10 @@ async function runCommandLine(
     return await command.run(flags as never, {
       runtime: commandRuntime,
       runCommand: (name, overrides) =>
-        runCommandLine(buildCommandArguments(name, { ...flags, ...overrides }), runtime, report),
+        main(buildCommandArguments(name, { ...flags, ...overrides }), runtime, typedArgv),
     });
   } catch (error) {
-    return report(error, commandRuntime);
+    return reportError(error, typedArgv, commandRuntime);
   }
 }
 

@@ -78,7 +78,7 @@ export async function createArgumentParser(
     const { createNameCompleter } = await import('./complete.ts');
     parser.completion(COMPLETION_FLAG, false, createNameCompleter(argv, runtime));
   }
-  return addCommands(parser, commands, '', { onMatch, purpose });
+  return addCommands(parser, commands, '', purpose, onMatch);
 }
 
 /** Why the command line is parsed: to show help, to complete a word, or to run a command. */
@@ -120,10 +120,8 @@ function addCommands(
   parser: Argv,
   commands: readonly Command[],
   parentPrefix: string,
-  {
-    onMatch,
-    purpose,
-  }: { readonly onMatch: (match: MatchedCommand) => void; readonly purpose: Purpose },
+  purpose: Purpose,
+  onMatch: (match: MatchedCommand) => void,
 ): Argv {
   for (const command of commands) {
     const words = `${parentPrefix}${getCommandName(command)}`;
@@ -150,7 +148,7 @@ function addCommands(
           subparser.option(name, { group: 'Options:', global, requiresArg, ...option });
         }
         if (options.some(([, { hidden }]) => hidden)) subparser.showHidden();
-        return addCommands(subparser, command.subcommands, `${words} `, { onMatch, purpose });
+        return addCommands(subparser, command.subcommands, `${words} `, purpose, onMatch);
       },
       (parsed) => onMatch({ command, words, parsed }),
     );

@@ -93,44 +93,27 @@ function isValidOrigin(origin: Partial<RecordedOrigin> | null): boolean {
 /** Converts a BIG-IP or Node backup from release 0.1 to the current format. Returns other documents unchanged. */
 function upgradeLegacyBackup(document: unknown, file: string): unknown {
   const legacy = document as LegacyDeviceBackup | LegacyNodeBackup | null;
+  const header = { apiVersion: 'flannel-bigip/v1', kind: 'ReplacedObjects' } as const;
   try {
     if (legacy?.kind === 'DeviceObjects') {
       const objects = legacy.objects.map(({ kind, path, values }) => {
         return { object: path, before: values, target: kind };
       });
-      return buildRecordFromLegacyBackup(legacy, legacy.bigip, legacy.url, objects);
+      const { createdAt, bigip: place, url: at } = legacy;
+      return { ...header, createdAt, place, at, objects } satisfies RollbackRecord;
     }
     if (legacy?.kind === 'NodeAnnotations') {
       const objects = legacy.nodes.map(({ name, annotations }) => {
         return { object: name, before: annotations };
       });
-      return buildRecordFromLegacyBackup(
-        legacy,
-        'nodes',
-        `Kubernetes at ${legacy.server}`,
-        objects,
-      );
+      const { createdAt, server } = legacy;
+      const at = `Kubernetes at ${server}`;
+      return { ...header, createdAt, place: 'nodes', at, objects } satisfies RollbackRecord;
     }
   } catch {
     throw invalidBackupError(file, 'its content is corrupt');
   }
   return document;
-}
-
-function buildRecordFromLegacyBackup(
-  { createdAt }: Pick<RollbackRecord, 'createdAt'>,
-  providerName: string,
-  location: string,
-  objects: RollbackRecord['objects'],
-): RollbackRecord {
-  return {
-    apiVersion: 'flannel-bigip/v1',
-    kind: 'ReplacedObjects',
-    createdAt,
-    place: providerName,
-    at: location,
-    objects,
-  };
 }
 
 interface LegacyDeviceBackup {

@@ -21,7 +21,7 @@ import {
   findUnitConfigWrites,
   type UnitConfigWrite,
 } from '../../core/flannel/unit-config-writes.ts';
-import { CliError } from '../../core/model/errors.ts';
+import { ignoreCliError } from '../../core/model/errors.ts';
 import {
   findServiceUnit,
   readServiceUnit,
@@ -143,11 +143,9 @@ function parseFlanneldUnit(
 
 /** Returns null if the file does not exist or cannot be read, for example because it requires root. */
 function tryReadSettings(file: string): FlanneldSettings | null {
-  if (!existsSync(file)) return null;
   try {
     return readFlanneldEnvironment(readFileText(file, '/'));
   } catch (error) {
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }

@@ -1,7 +1,7 @@
 import { userInfo } from 'node:os';
 import path from 'node:path';
 
-type Environment = Readonly<Record<string, string | undefined>>;
+export type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Returns the user's home folder. Windows and systemd set no `HOME`, and the account of the container image has no home folder. */
 export function getHomeFolder(env: Environment): string {

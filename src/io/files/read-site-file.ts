@@ -1,4 +1,4 @@
-import { CliError } from '../../core/model/errors.ts';
+import { ignoreCliError } from '../../core/model/errors.ts';
 import type { Site } from '../../core/site/site.ts';
 import { checkDocument } from '../../core/validate/document.ts';
 import { readFileText } from './text-file.ts';
@@ -8,7 +8,6 @@ export function tryReadSiteFile(file: string, cwd: string): Site | null {
   try {
     return checkDocument(readFileText(file, cwd), file).site;
   } catch (error) {
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }

@@ -7,7 +7,7 @@ import {
   listUnitEnvironmentFiles,
 } from '../../core/flannel/flanneld-start.ts';
 import type { UnitSource } from '../../core/flannel/unit-config-writes.ts';
-import { CliError, fileAccessError } from '../../core/model/errors.ts';
+import { fileAccessError, ignoreCliError } from '../../core/model/errors.ts';
 import { readFileText } from './text-file.ts';
 
 /** The folders in which systemd looks for units, from the highest priority to the lowest (systemd.unit(5)). */
@@ -42,8 +42,7 @@ export function findServiceUnit(name: string, folders: readonly string[]): Servi
   try {
     return readServiceUnit(file, '/', folders);
   } catch (error) {
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }
 

@@ -8,22 +8,19 @@ import { existsSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import type { UnsavedRun } from '../../core/model/state.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
+import type { Environment } from './home-folder.ts';
 import { readFileIfExists, writePrivateJson } from './private-file.ts';
 import { resolveStateFolder } from './state-folder.ts';
 
 const MARKER_FOLDER = 'unsaved';
 
 /** Returns the path of the marker file that records unsaved changes on a BIG-IP. Each tunnel has its own file. */
-export function unsavedMarkerPath(
-  env: Readonly<Record<string, string | undefined>>,
-  url: string,
-  tunnel: string,
-): string {
+export function unsavedMarkerPath(env: Environment, url: string, tunnel: string): string {
   return path.join(resolveStateFolder(env), MARKER_FOLDER, toHashedFileName(`${url} ${tunnel}`));
 }
 
 /** Returns whether the folder for "unsaved changes" marker files exists, which shows that a BIG-IP was changed from this host. */
-export function hasUnsavedMarkerFolder(env: Readonly<Record<string, string | undefined>>): boolean {
+export function hasUnsavedMarkerFolder(env: Environment): boolean {
   return existsSync(path.join(resolveStateFolder(env), MARKER_FOLDER));
 }
 
@@ -31,11 +28,7 @@ export function hasUnsavedMarkerFolder(env: Readonly<Record<string, string | und
  * Returns the path of the marker file in which `watch` records a site's unsaved changes on a BIG-IP. It is separate from the
  * marker file of `apply`, which may list FDB records that only `apply` restores.
  */
-export function unsavedMarkerPathForWatch(
-  env: Readonly<Record<string, string | undefined>>,
-  url: string,
-  siteName: string,
-): string {
+export function unsavedMarkerPathForWatch(env: Environment, url: string, siteName: string): string {
   // systemd sets STATE_DIRECTORY. For flannel-bigip-watch.service, it is the only writable folder.
   const [unitFolder] = env['STATE_DIRECTORY']?.split(':') ?? [];
   const stateFolder = unitFolder || resolveStateFolder(env);

@@ -64,16 +64,15 @@ export function cleanRequest(given: PartialAddRequest): PartialAddRequest {
   };
   const fileRange = given.configFile?.config.ipv4;
   return {
+    ...given,
     name: given.name?.trim(),
     subnet: cleanAddress(given.subnet),
     publicIP: cleanAddress(given.publicIP),
     vtepMAC: given.vtepMAC?.trim(),
     selfIP: cleanAddress(given.selfIP) || undefined,
     network: fileRange ? formatSubnet(fileRange.network) : cleanAddress(given.network),
-    configFile: given.configFile,
     subnetMin: cleanAddress(given.subnetMin),
     subnetMax: cleanAddress(given.subnetMax),
-    keepRange: given.keepRange,
   };
 }
 

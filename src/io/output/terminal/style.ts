@@ -37,10 +37,7 @@ export interface StyleSource {
 }
 
 /** Detects the colours, width and character set to use for a stream. Respects NO_COLOR, FORCE_COLOR, TERM and the locale. */
-export function detectStyle(
-  stream: StyleSource,
-  env: Readonly<Record<string, string | undefined>>,
-): Style {
+export function detectStyle(stream: StyleSource, env: Runtime['env']): Style {
   const isTerminal = stream.isTTY === true;
   const forceColor = env['FORCE_COLOR'];
   const isColourForced = forceColor !== undefined && forceColor !== '0' && forceColor !== 'false';
@@ -57,7 +54,7 @@ export function detectStyle(
  * Prefers the 256-colour palette, because the 16 basic colours depend on the terminal's theme. The
  * background is unknown, so each colour has a WCAG 2 contrast of at least 3.8 on both black and white.
  */
-function choosePalette(env: Readonly<Record<string, string | undefined>>): Colours {
+function choosePalette(env: Runtime['env']): Colours {
   const forcedLevel = Number(env['FORCE_COLOR']);
   const supports256Colours =
     /256|direct/.test(env['TERM'] ?? '') || (env['COLORTERM'] ?? '') !== '';
