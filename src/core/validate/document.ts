@@ -24,6 +24,7 @@ import {
   VARIABLES_FILE_NAME,
 } from './embedded-configs.ts';
 import {
+  type CheckedConfig,
   type LintOptions,
   type LintResult,
   lintEmbeddedConfig,
@@ -45,9 +46,6 @@ export type { LintOptions, LocatedFinding } from './lint.ts';
 
 /** The kind of a validated file. `manifest` covers every file with an embedded config, from a ConfigMap to a shell script. */
 export type DocumentKind = 'site' | 'network-config' | 'manifest';
-
-/** One site or network config of a file, with its own result. */
-export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
 
 export interface CheckedDocument extends LintResult {
   readonly configs?: readonly CheckedConfig[];

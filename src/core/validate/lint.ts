@@ -65,6 +65,9 @@ export interface LintResult {
   readonly etcdNetwork?: NetworkConfig;
 }
 
+/** One site or network config of a file, with its own result. */
+export type CheckedConfig = LintResult & { readonly source: EmbeddedConfig };
+
 /**
  * Matches a Helm, Go or Jinja tag (`{{ x }}` or `{% x`) outside a comment. Braces that contain a
  * colon are YAML flow mappings, and do not match.

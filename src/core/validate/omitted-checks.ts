@@ -1,8 +1,7 @@
 import type { Span } from '../../util/syntax/ast.ts';
-import type { CheckedConfig } from './document.ts';
 import { DOUBTS } from './doubts.ts';
 import type { EmbeddedConfig } from './embedded-configs.ts';
-import type { LintOptions } from './lint.ts';
+import type { CheckedConfig, LintOptions } from './lint.ts';
 
 /** The reason why a file's configs were not compared with a BIG-IP's subnet. */
 export type OmittedCheck =

@@ -4,11 +4,8 @@ import { listNetworks, type NetworkConfig } from '../../../../core/flannel/netwo
 import { describeLease } from '../../../../core/leases/rules.ts';
 import type { EtcdRead } from '../../../../core/model/state.ts';
 import { listOtherPrefixes } from '../../../../core/validate/config-keys.ts';
-import type {
-  CheckedConfig,
-  CheckedDocument,
-  LintOptions,
-} from '../../../../core/validate/document.ts';
+import type { CheckedDocument, LintOptions } from '../../../../core/validate/document.ts';
+import type { CheckedConfig } from '../../../../core/validate/lint.ts';
 import { type Subnet, subnetsOverlap } from '../../../../util/net/address.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 

@@ -2,8 +2,8 @@
 
 import { advise } from '../../../../core/model/advice.ts';
 import { type FileFinding, fileError } from '../../../../core/model/finding.ts';
-import type { CheckedConfig, CheckedDocument } from '../../../../core/validate/document.ts';
-import type { LocatedFinding, ValidConfig } from '../../../../core/validate/lint.ts';
+import type { CheckedDocument } from '../../../../core/validate/document.ts';
+import type { CheckedConfig, LocatedFinding, ValidConfig } from '../../../../core/validate/lint.ts';
 import { findConfigStart, type UncheckedPart } from '../../../../core/validate/omitted-checks.ts';
 import type { Cluster } from './cluster.ts';
 import { compareConfig } from './compare-config.ts';
