@@ -20,7 +20,6 @@ import { loadSite } from '../../engine/connect/site-file.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../engine/providers.ts';
 import { parseTimeout } from '../../io/command-line/duration.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { readDeviceFromPastedOutput } from '../../providers/bigip/tmsh/listed-bigip.ts';
 import {
   findDefaultKubeconfig,
   resolveKubeconfigList,
@@ -49,9 +48,8 @@ export function createFillProviders(
   runtime: Runtime,
 ): FillProviders {
   return {
-    requireValidBigipNames: requireValidBigipNames,
-    createNoManagementUrlError: createNoManagementUrlError,
-    parseTmshOutput: readDeviceFromPastedOutput,
+    requireValidBigipNames,
+    createNoManagementUrlError,
     async askAboutCertificate({ url, ca, fingerprint }) {
       if (flags.insecure || ca !== null || fingerprint !== null) return null;
       requireBigipCredentials(flags, runtime);

@@ -1,7 +1,7 @@
 // Maps the command-line flags of `init` to the ids of the questions that they answer, and back.
 
 import type { EtcdApi } from '../../../core/flannel/snapshot.ts';
-import { CliError, EXIT } from '../../../core/model/errors.ts';
+import { usageError } from '../../../core/model/errors.ts';
 import { DEFAULT_DEVICE_NAMES } from '../../../core/site/site.ts';
 import { maskPasswordInAddress } from '../../../util/redact.ts';
 import { didYouMean } from '../../../util/suggest.ts';
@@ -139,10 +139,10 @@ function parseBigipFlags(flags: InitOptions): readonly Readonly<Record<string, s
 
   const usedForms = [singleBigipFields.length > 0, bigipSpecs.length > 0, flags.withoutBigip];
   if (usedForms.filter(Boolean).length > 1) {
-    throw new CliError('--bigip, the --bigip-* flags and --without-bigip cannot be combined.', {
-      exit: EXIT.usage,
-      fix: 'To describe several BIG-IPs, pass one --bigip for each.',
-    });
+    throw usageError(
+      '--bigip, the --bigip-* flags and --without-bigip cannot be combined.',
+      'To describe several BIG-IPs, pass one --bigip for each.',
+    );
   }
 
   if (singleBigipFields.length > 0) return [Object.fromEntries(singleBigipFields)];
@@ -166,10 +166,7 @@ export function parseBigipOption(spec: string): readonly (readonly [key: string,
     if (isPair && BIGIP_OPTION_KEYS.includes(key)) return [key, value];
 
     const cause = describeInvalidPart(spec, index);
-    throw new CliError(`Invalid --bigip. ${cause}`, {
-      exit: EXIT.usage,
-      fix: suggestBigipKey(key),
-    });
+    throw usageError(`Invalid --bigip. ${cause}`, suggestBigipKey(key));
   });
 }
 

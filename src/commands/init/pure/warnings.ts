@@ -94,13 +94,11 @@ function listFloatingUrlWarnings({ bigips }: SiteDraft, facts: InitFacts): reado
 
 /** Returns a warning if CIS already maintains the routes to the nodes, because `apply` would take those routes over. */
 function listCisRouteWarnings({ bigips }: SiteDraft, facts: InitFacts): readonly Advice[] {
-  const devices = bigips.flatMap(({ name, mode, management }) => {
+  const names = bigips.flatMap(({ name, mode, management }) => {
     const device = facts.bigipsByUrl.get(management?.url ?? '')?.device;
-    return mode === 'static-routes' && device ? [{ name, device }] : [];
+    if (mode !== 'static-routes' || !device) return [];
+    return listPodRoutesViaNodes(device, listNodeLeases(facts)).some(isCisRoute) ? [name] : [];
   });
-  const names = devices
-    .filter(({ device }) => listPodRoutesViaNodes(device, listNodeLeases(facts)).some(isCisRoute))
-    .map(({ name }) => name);
   if (names.length === 0) return [];
 
   return [

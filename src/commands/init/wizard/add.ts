@@ -11,11 +11,10 @@ import type { NewSite } from '../pure/new-site.ts';
 import type { InitOptions } from '../pure/options.ts';
 import type { Question } from '../pure/questions/question.ts';
 import type { WizardContext } from './context.ts';
-import { runResumableInterview } from './continuation.ts';
 import { CHANGE_A_VALUE } from './interview.ts';
 import { offerApply } from './next-step.ts';
 import type { OpenedSite } from './open-site.ts';
-import { prepareInterview } from './script.ts';
+import { askForSite } from './script.ts';
 
 /** Prompts for additional BIG-IPs, and adds them to an existing site file after confirmation. */
 export async function addBigipsInteractively(
@@ -24,19 +23,11 @@ export async function addBigipsInteractively(
   context: WizardContext,
 ): Promise<ExitCode> {
   const { runtime } = context;
-  const { file, text, facts } = opened;
-  const { interview, buildSite } = prepareInterview(
-    flags,
-    path.resolve(runtime.cwd, file),
-    true,
-    context,
-    (site) => buildConfirmation(site, opened, runtime),
-    opened,
-  );
-  const existingCount = facts.existing.bigips.length;
-  const answers = await runResumableInterview(interview, flags, existingCount, context);
+  const { file, text } = opened;
+  const sitePath = path.resolve(runtime.cwd, file);
+  const confirm = (site: NewSite) => buildConfirmation(site, opened, runtime);
+  const site = await askForSite(flags, sitePath, true, context, confirm, opened);
 
-  const site = await buildSite(answers);
   const newText = renderExtendedFile(site, opened);
   await runtime.whileWriting(() => replaceFileIfUnchanged(file, runtime.cwd, text, newText));
   writeLine(runtime.stdout, escapeUnprintable(`Wrote ${file}`));

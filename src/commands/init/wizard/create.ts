@@ -14,11 +14,10 @@ import { renderSiteFile } from '../pure/render-site.ts';
 import type { SiteDraft } from '../pure/site-draft.ts';
 import { addBigipsInteractively } from './add.ts';
 import type { WizardContext } from './context.ts';
-import { runResumableInterview } from './continuation.ts';
 import { CHANGE_A_VALUE } from './interview.ts';
 import { continueWithNewSite } from './next-step.ts';
 import { offerToExtendSite } from './open-site.ts';
-import { prepareInterview } from './script.ts';
+import { askForSite } from './script.ts';
 
 /** Runs `init`: writes a new site file, or adds BIG-IPs to an existing one if the user chooses to. */
 export async function runWizard(flags: InitOptions, context: WizardContext): Promise<ExitCode> {
@@ -39,22 +38,15 @@ export async function runWizard(flags: InitOptions, context: WizardContext): Pro
 
   const isStdout = file === '-';
   const sitePath = path.resolve(runtime.cwd, isStdout ? DEFAULT_SITE_FILE_NAME : file);
+  const needsConfirmation = isInteractive && !isStdout;
   const confirm = (site: NewSite) =>
-    isInteractive && !isStdout ? buildConfirmation(site, file, fileExists, runtime) : null;
-  const { interview, buildSite } = prepareInterview(
-    flags,
-    sitePath,
-    isInteractive,
-    context,
-    confirm,
-  );
-  const answers = await runResumableInterview(interview, flags, 0, context);
+    needsConfirmation ? buildConfirmation(site, file, fileExists, runtime) : null;
+  const site = await askForSite(flags, sitePath, isInteractive, context, confirm);
 
-  const site = await buildSite(answers);
   const text = renderSiteFile(site.draft, site.notes);
   const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
   // If the user was asked to confirm the file, that prompt has already shown the errors and warnings.
-  if (!answers.has('write')) runtime.stderr.write(findings.text);
+  if (!needsConfirmation) runtime.stderr.write(findings.text);
   if (!findings.isValid && !isInteractive && !flags.fromLive) {
     throw new CliError('The resulting site file would be invalid. Nothing was written.', {
       exit: EXIT.invalid,

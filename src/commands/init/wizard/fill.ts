@@ -16,7 +16,6 @@ import {
 } from '../../../io/output/terminal/style.ts';
 import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
-import { fillResultsToJson } from '../output/fill.ts';
 import { applyFieldUpdates } from '../pure/fill.ts';
 import {
   type BigipFillResult,
@@ -108,12 +107,15 @@ async function reportOutcome(
       runtime,
     );
   }
-  if (output === 'json')
-    await writeDocument(
-      runtime.stdout,
-      'json',
-      renderAdviceIn(fillResultsToJson(outcome, file, results), runtime.formatAdvice),
-    );
+  if (output !== 'json') return;
+
+  const units = results.map(({ name, error, fills }) => ({
+    name,
+    ...(error === null ? {} : { error: formatErrorWithFix(error) }),
+    changes: fills,
+  }));
+  const document = renderAdviceIn({ outcome, file, units }, runtime.formatAdvice);
+  await writeDocument(runtime.stdout, 'json', document);
 }
 
 /** Prints the findings for the updated site file, and throws if the file is still invalid. */

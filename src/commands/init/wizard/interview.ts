@@ -1,4 +1,4 @@
-import { CliError, EXIT, usageError } from '../../../core/model/errors.ts';
+import { type CliError, usageError } from '../../../core/model/errors.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { askChoice, askConfirmation, askText } from '../../../io/output/terminal/ask.ts';
 import { detectStyle, escapeUnprintable, type Style } from '../../../io/output/terminal/style.ts';
@@ -8,6 +8,7 @@ import { type AnsweredQuestion, AnswerHistory } from '../pure/answer-history.ts'
 import type { Answers } from '../pure/answers.ts';
 import { findPlaceholderError } from '../pure/questions/placeholders.ts';
 import type { Offer, Question } from '../pure/questions/question.ts';
+import { normalizeSelfIp } from '../pure/questions/tmsh-input.ts';
 import { validateChoice } from '../pure/questions/validate-answer.ts';
 
 /** Supplies an `Interview` with its questions, and validates the input for them. */
@@ -16,8 +17,6 @@ export interface InterviewScript {
   findNextQuestion(answers: Answers): Promise<Question | null>;
   /** Returns an error message about the text at a prompt before it is normalized, or null if there is none. */
   validateTypedText(question: Question, text: string, answers: Answers): Promise<string | null>;
-  /** Converts the text at a prompt to the input that the methods below check, and that becomes the answer. */
-  normalizeTypedText(question: Question, text: string): string;
   /** Returns the error message for invalid input, or null if the input is valid. */
   validate(question: Question, input: string, answers: Answers): Promise<string | null>;
   /** Returns an error message if valid input would cause an error elsewhere in the site file. Only interactive runs check this. */
@@ -148,7 +147,7 @@ export class Interview {
     const error = await this.validate(question, value);
     if (error !== null && !hasReopenedQuestion) {
       const flag = this.script.formatFlag(question, value);
-      throw new CliError(`Cannot use ${flag}. ${error}`, { exit: EXIT.usage });
+      throw usageError(`Cannot use ${flag}. ${error}`);
     }
 
     const warning =
@@ -281,7 +280,7 @@ export class Interview {
     if (question.choices === undefined) {
       const check = (input: string) => this.checkPromptInput(question, input);
       const text = await askText(this.runtime, { message, initial, check });
-      return this.script.normalizeTypedText(question, text);
+      return normalizeSelfIp(question, text);
     }
 
     const choices = this.formatChoices(question.choices);
@@ -311,7 +310,7 @@ export class Interview {
     const textError = await this.script.validateTypedText(question, text, this.#answers);
     if (textError !== null) return escapeUnprintable(textError);
 
-    const input = this.script.normalizeTypedText(question, text);
+    const input = normalizeSelfIp(question, text);
     const offer = await this.findOffer(question, input);
     if (offer !== null) return offer.error && escapeUnprintable(offer.error);
 
@@ -324,21 +323,18 @@ export class Interview {
   private createMissingValuesError(): CliError {
     // If a certificate fingerprint is missing, later values are not listed, because `init` may read them from the BIG-IP
     // once it can connect.
-    const firstBlocker = this.#unanswered.findIndex(({ enablesDiscovery }) => enablesDiscovery);
+    const firstBlocker = this.#unanswered.findIndex((question) => question.confirmsCertificate);
     const required = this.#unanswered.filter(
-      ({ enablesDiscovery }, index) => firstBlocker < 0 || index < firstBlocker || enablesDiscovery,
+      (question, index) => firstBlocker < 0 || index < firstBlocker || question.confirmsCertificate,
     );
 
     const flags = required.map((question) => this.script.formatFlag(question)).join(', ');
     const isBigipMissing = required.some((question) => this.script.hasDedicatedBigipFlag(question));
     const alternative = isBigipMissing ? ' For a site without a BIG-IP, pass --without-bigip.' : '';
     const guidance = new Set(required.flatMap((question) => question.guidance ?? []));
-    return new CliError(
+    return usageError(
       `Missing required values in non-interactive mode: ${flags}. Nothing was written.`,
-      {
-        exit: EXIT.usage,
-        fix: [`Pass the missing values as flags.${alternative}`, ...guidance].join('\n'),
-      },
+      [`Pass the missing values as flags.${alternative}`, ...guidance].join('\n'),
     );
   }
 }

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { advise } from '../../../core/model/advice.ts';
-import { CliError, formatErrorWithFix } from '../../../core/model/errors.ts';
+import { CliError, formatErrorWithFix, ignoreCliError } from '../../../core/model/errors.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../core/model/state.ts';
 import { parseManagementUrl } from '../../../core/site/read-management.ts';
@@ -121,8 +121,7 @@ async function identifyCluster(flags: InitOptions, runtime: Runtime, providers: 
     const { server, context, config } = kubeconfig;
     return { server, context, ca: config.getCurrentCluster()?.caData };
   } catch (error) {
-    if (error instanceof CliError) return null;
-    throw error;
+    return ignoreCliError(error);
   }
 }
 

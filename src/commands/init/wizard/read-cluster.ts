@@ -48,7 +48,8 @@ export class ClusterReader {
   #hasWarned = false;
   /** Set when `find` throws because the cluster is unsupported. `doctor` can still diagnose that cluster. */
   rejectedCluster: RejectedCluster | null = null;
-  #failureReason: string | null = null;
+  /** Sentences that explain why no usable cluster was detected. Null if there is nothing to explain. */
+  failureReason: string | null = null;
 
   /**
    * @param etcdSelectedBy what selects an etcd: a flag (`option`), this host's settings (`host`), or nothing
@@ -79,16 +80,11 @@ export class ClusterReader {
     return this.#cluster;
   }
 
-  /** Sentences that explain why no usable cluster was detected. Null if there is nothing to explain. */
-  get failureReason(): string | null {
-    return this.#failureReason;
-  }
-
   /** Explains why `init` assumes etcd, and how to select a cluster instead. Null if no hint is needed. */
   get hint(): string | null {
     const advice =
       'Assuming that the cluster uses flannel with etcd. For any other cluster, run init with --kubeconfig. If you have no access to the cluster, ask a colleague to run this command, then pass --node-list nodes.json:';
-    return this.#failureReason && `${this.#failureReason} ${advice}\n  ${buildNodeListCommand()}`;
+    return this.failureReason && `${this.failureReason} ${advice}\n  ${buildNodeListCommand()}`;
   }
 
   /**
@@ -123,11 +119,11 @@ export class ClusterReader {
     return connected && this.inspectCluster(connected.provider, connected.evidence);
   }
 
-  /** Connects to the cluster and reads it. If that is not possible, it sets `#failureReason` and returns null. */
+  /** Connects to the cluster and reads it. If that is not possible, it sets `failureReason` and returns null. */
   private async connect(): Promise<{ provider: KubernetesProvider; evidence: CniEvidence } | null> {
     const provider = this.providers.openCluster(this.flags, this.runtime);
     if (provider === null) {
-      this.#failureReason = 'No kubeconfig was found.';
+      this.failureReason = 'No kubeconfig was found.';
       return null;
     }
 
@@ -136,12 +132,12 @@ export class ClusterReader {
       const { file, plugin } = (await provider.client()).kubeconfig;
       // A credential plugin may open a sign-in prompt, so it runs only for an explicitly selected cluster.
       if (isExplicit || !plugin) return { provider, evidence: await provider.readCniEvidence() };
-      this.#failureReason = `${file} uses a credential plugin, which init runs only if you select the cluster explicitly.`;
+      this.failureReason = `${file} uses a credential plugin, which init runs only if you select the cluster explicitly.`;
       return null;
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       if (!isExplicit) {
-        this.#failureReason = `Failed to read kubectl's current cluster. ${error.message}`;
+        this.failureReason = `Failed to read kubectl's current cluster. ${error.message}`;
         return null;
       }
       const server = await this.promptForServer(provider, error);
@@ -227,7 +223,7 @@ export class ClusterReader {
   private async confirmFlannelOnEtcd(evidence: CniEvidence, location: string): Promise<boolean> {
     if (!(await this.hasEvidenceOfFlannelOnEtcd(evidence)))
       return this.askWhetherFlannelUsesEtcd(null, evidence, location);
-    this.#failureReason = `The Nodes ${location} show no pod subnets, which is typical of flannel with etcd.`;
+    this.failureReason = `The Nodes ${location} show no pod subnets, which is typical of flannel with etcd.`;
     return true;
   }
 

@@ -14,6 +14,7 @@ import { readTextInput } from '../../../io/files/text-file.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import { type Runtime, writeLine } from '../../../io/output/runtime.ts';
 import { detectAdviceStyle } from '../../../io/output/terminal/style.ts';
+import { readDeviceFromPastedOutput } from '../../../providers/bigip/tmsh/listed-bigip.ts';
 import { InvalidListingError } from '../../../providers/bigip/tmsh/object.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { findStringValue, type SourceNode, toPlainValue } from '../../../util/syntax/ast.ts';
@@ -36,8 +37,6 @@ export interface FillProviders {
   ): void;
   /** Creates the error for a BIG-IP that has no management URL. */
   createNoManagementUrlError(name: string, alternative: string): CliError;
-  /** Parses tmsh output into a device state. Returns null if the output does not include the tunnel. */
-  parseTmshOutput(text: string, names: DeviceNames, publicIP?: string): Promise<DeviceState | null>;
   /**
    * Asks the user about a BIG-IP's certificate, if neither a CA nor a stored fingerprint can verify it. Returns the
    * fingerprint that the user accepted, otherwise null.
@@ -91,8 +90,7 @@ export async function readFieldUpdates(
     bigipNames,
     providers,
   );
-  if (tmshFile !== undefined)
-    return [await readFromTmshFile(entries, tmshFile, runtime, providers)];
+  if (tmshFile !== undefined) return [await readFromTmshFile(entries, tmshFile, runtime)];
   return readFromDevices(entries, path.dirname(path.resolve(runtime.cwd, file)), providers);
 }
 
@@ -206,7 +204,6 @@ async function readFromTmshFile(
   entries: readonly BigipEntry[],
   tmshFile: string,
   runtime: Runtime,
-  providers: FillProviders,
 ): Promise<BigipFillResult> {
   const [entry] = entries;
   if (entry === undefined || entries.length > 1) {
@@ -225,7 +222,7 @@ async function readFromTmshFile(
   try {
     const text = await readTextInput(tmshFile, runtime);
     const publicIP = findStringValue(entry.node, 'publicIP') ?? undefined;
-    const device = await providers.parseTmshOutput(text, names, publicIP);
+    const device = await readDeviceFromPastedOutput(text, names, publicIP);
     if (device === null) throw createInputError(`does not contain the tunnel ${names.tunnel}.`);
     return { ...entry, fills: computeFieldUpdates(entry.node, device, 'listing'), error: null };
   } catch (error) {

@@ -3,7 +3,6 @@
 
 import path from 'node:path';
 import { isNodeLease } from '../../../core/flannel/lease.ts';
-import type { Runtime } from '../../../io/output/runtime.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
 import {
   assignReservationsToNodes,
@@ -34,11 +33,12 @@ import {
   validateRange,
 } from '../pure/questions/range-question.ts';
 import { findSubnetOffer } from '../pure/questions/self-ip-subnet.ts';
-import { findTmshInputError, normalizeSelfIp } from '../pure/questions/tmsh-input.ts';
+import { findTmshInputError } from '../pure/questions/tmsh-input.ts';
 import { findUnlikelyPublicIPWarning, validateAnswer } from '../pure/questions/validate-answer.ts';
 import { AnnotatedClusterResolver } from './annotated-cluster.ts';
 import { excludeNodesUnusedByCis, predictNodesUnusedByCis } from './cis-node-exclusion.ts';
-import type { WizardContext, WizardProviders } from './context.ts';
+import type { WizardContext } from './context.ts';
+import { runResumableInterview } from './continuation.ts';
 import { ETCD_CONNECTION_QUESTIONS, type EtcdQuestions } from './etcd-questions.ts';
 import { Interview, type InterviewScript } from './interview.ts';
 import { createLeaseStoreReaders } from './lease-store-readers.ts';
@@ -51,34 +51,26 @@ import { toSiteFilePath } from './site-file-paths.ts';
 type ConfirmationBuilder = (site: NewSite) => Question | null;
 
 /**
- * Sets up the prompts of `init`: first the etcd connection, then the site, then a confirmation.
+ * Runs the prompts of `init`: first the etcd connection, then the site, then a confirmation.
  *
  * @param sitePath the absolute path of the site file
  * @param opened the existing site file to add BIG-IPs to, or null to create a new one
- * @returns the interview, and a function that builds the site from the interview's result
  */
-export function prepareInterview(
+export async function askForSite(
   flags: InitOptions,
   sitePath: string,
   isInteractive: boolean,
   context: WizardContext,
-  buildConfirmation: ConfirmationBuilder,
+  confirm: ConfirmationBuilder,
   opened: OpenedSite | null = null,
-) {
+): Promise<NewSite> {
   const { providers } = context;
   // In a non-interactive run, set the environment variable `CI`, which disables password prompts.
   const runtime = isInteractive
     ? context.runtime
     : { ...context.runtime, env: { ...context.runtime.env, CI: 'true' } };
-  const script = new InitScript(
-    flags,
-    sitePath,
-    isInteractive,
-    opened,
-    buildConfirmation,
-    runtime,
-    providers,
-  );
+  const scriptContext = { runtime, providers };
+  const script = new InitScript(flags, sitePath, isInteractive, opened, confirm, scriptContext);
 
   // Do not prompt for etcd settings that a flag or a variable provides. An empty preset answer skips a prompt.
   const presetAnswers = new Map(script.flagAnswers);
@@ -88,18 +80,16 @@ export function prepareInterview(
   if (!isInteractive) presetAnswers.set('without-etcd', 'yes');
   if (flags.flanneldEnv !== undefined) presetAnswers.set('flanneld', 'yes');
 
-  return {
-    interview: new Interview(script, presetAnswers, isInteractive, runtime, opened?.answers),
-    buildSite: async (answers: Answers) =>
-      script.buildSite(answers, await script.gatherFacts(answers)),
-  };
+  const interview = new Interview(script, presetAnswers, isInteractive, runtime, opened?.answers);
+  const answers = await runResumableInterview(interview, flags, script.existingCount, context);
+  return script.buildSite(answers, await script.gatherFacts(answers));
 }
 
 class InitScript implements InterviewScript {
   /** The answers that come from flags and from the existing site file, if there is one, by question id. */
   readonly flagAnswers: Answers;
   /** The number of BIG-IPs already in the site file. The first `--bigip` flag describes the BIG-IP at this index. */
-  readonly #existingCount: number;
+  readonly existingCount: number;
   readonly #etcd: EtcdQuestions;
   readonly #clusterReader: ClusterReader;
   readonly #bigips: BigipDiscovery;
@@ -111,17 +101,16 @@ class InitScript implements InterviewScript {
     readonly isInteractive: boolean,
     readonly opened: OpenedSite | null,
     readonly buildConfirmation: ConfirmationBuilder,
-    runtime: Runtime,
-    providers: WizardProviders,
+    { runtime, providers }: Pick<WizardContext, 'runtime' | 'providers'>,
   ) {
     const siteFolder = path.dirname(sitePath);
-    this.#existingCount = opened?.facts.existing.bigips.length ?? 0;
+    this.existingCount = opened?.facts.existing.bigips.length ?? 0;
     const flagAnswers = new Map(opened?.answers);
     for (const [id, value] of convertFlagsToAnswers(flags)) {
       const storedValue = id.endsWith('.ca')
         ? toSiteFilePath(path.resolve(runtime.cwd, value), value, siteFolder)
         : value;
-      flagAnswers.set(shiftBigipIndex(id, this.#existingCount), storedValue);
+      flagAnswers.set(shiftBigipIndex(id, this.existingCount), storedValue);
     }
     this.flagAnswers = flagAnswers;
 
@@ -176,10 +165,6 @@ class InitScript implements InterviewScript {
     return findTmshInputError(question, text, answers, await this.gatherFacts(answers));
   }
 
-  normalizeTypedText(question: Question, text: string): string {
-    return normalizeSelfIp(question, text);
-  }
-
   async validate(question: Question, input: string, answers: Answers): Promise<string | null> {
     if (question.id === 'kubeconfig') return this.validateKubeconfig(input, answers);
     if (ETCD_CONNECTION_QUESTIONS.some((id) => id === question.id)) {
@@ -214,14 +199,12 @@ class InitScript implements InterviewScript {
   }
 
   formatFlag(question: Question, value?: string): string {
-    const id = shiftBigipIndex(question.id, -this.#existingCount);
+    const id = shiftBigipIndex(question.id, -this.existingCount);
     return formatFlagForQuestion({ ...question, id }, this.flags, value);
   }
 
   hasDedicatedBigipFlag({ id }: Question): boolean {
-    return (
-      findDedicatedBigipFlag(shiftBigipIndex(id, -this.#existingCount), this.flags) !== undefined
-    );
+    return findDedicatedBigipFlag(id, this.flags) !== undefined;
   }
 
   /** Reads the BIG-IPs, and the cluster or etcd, as far as the values entered so far allow. */
@@ -272,7 +255,7 @@ class InitScript implements InterviewScript {
       question,
       flagAnswers,
       isInteractive,
-      this.#existingCount,
+      this.existingCount,
     );
     const adapted = isInteractive
       ? suggestHostnameAsName(restricted, answers, facts)

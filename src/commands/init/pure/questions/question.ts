@@ -18,11 +18,6 @@ export interface Question {
   readonly isOptional?: boolean;
   /** True if the default is used without prompting, unless it is invalid. The user can still change it before the file is written. */
   readonly isSettled?: boolean;
-  /**
-   * True if `init` needs this value to connect to the BIG-IP, from which it can then read the
-   * values of later prompts.
-   */
-  readonly enablesDiscovery?: boolean;
   /** True if the user can only accept or decline `initial`, which is the fingerprint of an untrusted certificate. */
   readonly confirmsCertificate?: boolean;
   /** Lines that say why the value is required and where to find it. They are shown above the prompt, or in the error if the value is missing. */

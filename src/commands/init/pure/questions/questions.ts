@@ -276,12 +276,7 @@ function buildBigipSelectionQuestion(index: number, answers: Answers, facts: Ini
     ({ subnet, publicIP, vtepMAC }) =>
       subnet === undefined || declaredSubnets.includes(subnet)
         ? []
-        : [
-            {
-              value: subnet,
-              name: `${label} ${subnet} (IP ${publicIP}, MAC ${vtepMAC})`,
-            },
-          ],
+        : { value: subnet, name: `${label} ${subnet} (IP ${publicIP}, MAC ${vtepMAC})` },
   );
   const peer = findHaPeerNotYetAdded(index, answers, facts);
   const isFirst = index === countExistingBigips(facts);
@@ -377,7 +372,6 @@ function* generateFingerprintQuestion(
     confirmsCertificate: true,
     initial: fingerprint,
     isGuess: true,
-    enablesDiscovery: true,
     // A user who passes the fingerprint as a flag has already verified it.
     ...(!facts.flagAnswers.has(id) && {
       warning: describeUntrustedCertificate(url, fingerprint),

@@ -13,7 +13,7 @@ export function suggestOtherSiteName(
   name: string,
   facts: InitFacts,
 ): { readonly initial: string; readonly warning: string } | null {
-  const nodeAddresses = collectNodeAddresses(facts);
+  const nodeAddresses = new Set(listNodeLeases(facts).flatMap(listLeaseNodeIps));
   const sites = [...facts.bigipsByUrl.values()].flatMap((bigip) => bigip.sites);
   const sitesOfThisCluster = sites.filter(({ nodes }) =>
     nodes.some((address) => nodeAddresses.has(address)),
@@ -34,9 +34,4 @@ export function suggestOtherSiteName(
   while (usedNames.has(`${name}-${suffix}`)) suffix++;
   const warning = `The BIG-IP has routes to another cluster's nodes, owned by a site named ${name}. This site needs a different name.`;
   return { initial: `${name}-${suffix}`, warning };
-}
-
-/** Collects the addresses of this cluster's nodes. The set is empty if the nodes were not read. */
-function collectNodeAddresses(facts: InitFacts): ReadonlySet<string> {
-  return new Set(listNodeLeases(facts).flatMap(listLeaseNodeIps));
 }
