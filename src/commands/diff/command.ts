@@ -117,10 +117,7 @@ export const diffCommand = defineCommand({
     requireConnectableTarget(site, only);
     const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
     const request = { site, only, planOptions, flags };
-    return diffSite(request, addClusterChecks(access, site), {
-      runtime,
-      options: flags,
-    });
+    return diffSite(request, addClusterChecks(access, site), runtime);
   },
 });
 

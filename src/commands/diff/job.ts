@@ -6,10 +6,9 @@ import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-pa
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
 import type { Job } from '../../engine/job.ts';
-import type { JobContext } from '../../engine/job-context.ts';
 import { type ProviderAccess, withProviders } from '../../engine/providers.ts';
 import { showPlan } from '../../engine/run.ts';
-import { shouldShowNextStep } from '../../io/output/next-step.ts';
+import type { Runtime } from '../../io/output/runtime.ts';
 import { type DiffFlags, printApplySuggestion } from './output/next-step.ts';
 
 interface DiffRequest {
@@ -23,7 +22,7 @@ interface DiffRequest {
 export function diffSite(
   { site, only, planOptions, flags }: DiffRequest,
   access: ProviderAccess,
-  { runtime, options }: Omit<JobContext, 'formatRollback'>,
+  runtime: Runtime,
 ): Promise<ExitCode> {
   const { save } = flags;
   const job = {
@@ -38,16 +37,14 @@ export function diffSite(
   } as const satisfies Job;
 
   return withProviders(access, runtime, async (providers) => {
-    const { code, plan, observed } = await showPlan(job, providers, options);
+    const { code, plan, observed } = await showPlan(job, providers, flags);
     if (save !== undefined) {
       const { savePlan } = await import('./save-plan.ts');
       const { prune, adopt, disableConfigsync } = planOptions;
       const savedFlags = { only: flags.only ?? null, prune, adopt, disableConfigsync };
       await savePlan(plan, { site, observed, flags: savedFlags }, save, runtime);
     }
-    if (shouldShowNextStep(runtime, options.output)) {
-      printApplySuggestion(plan, flags, site.name, runtime);
-    }
+    printApplySuggestion(plan, flags, site.name, runtime);
     return code;
   });
 }

@@ -126,15 +126,10 @@ export async function showTmshDiff(
   const risks = plan.risks.filter(
     ({ id, place }) => id !== 'leases-unknown' || !hasUnknownSelfIps(place),
   );
+  const shownPlan = { ...plan, findings, risks };
   if (output !== 'table') {
-    return writePlanReport(
-      output,
-      site,
-      observed,
-      discountNodesWithoutReturnPath({ ...plan, findings, risks }, site, observed),
-      providers.access,
-      runtime,
-    );
+    const reportedPlan = discountNodesWithoutReturnPath(shownPlan, site, observed);
+    return writePlanReport(output, site, observed, reportedPlan, providers.access, runtime);
   }
 
   const notes = new Map(
@@ -157,7 +152,7 @@ export async function showTmshDiff(
 
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
-  const tmshPlan = { ...plan, findings: tmshFindings, risks };
+  const tmshPlan = { ...shownPlan, findings: tmshFindings };
   return writeTmshScript(observed, tmshPlan, site.name, notes, runtime);
 }
 

@@ -2,11 +2,6 @@ import { type AdvisedCommand, asCommandLine } from '../../core/model/advice.ts';
 import { type Runtime, writeLine } from './runtime.ts';
 import { escapeUnprintable } from './terminal/style.ts';
 
-/** Returns whether to print a "Next:" hint. Hints appear only in table output on a terminal. */
-export function shouldShowNextStep({ stdout }: Runtime, outputFormat: string): boolean {
-  return stdout.isTTY === true && outputFormat === 'table';
-}
-
 /**
  * Prints a "Next:" hint as the last line of a command's output, if the output is a table on a terminal.
  *
@@ -18,7 +13,7 @@ export function printNextStep(
   step: string | AdvisedCommand,
   explanation = '',
 ): void {
-  if (!shouldShowNextStep(runtime, outputFormat)) return;
+  if (!runtime.stdout.isTTY || outputFormat !== 'table') return;
 
   const text = typeof step === 'string' ? step : runtime.formatAdvice(asCommandLine(step));
   const comment = explanation === '' ? '' : `   # ${explanation}`;

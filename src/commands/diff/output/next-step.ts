@@ -6,9 +6,10 @@ import { printNextStep } from '../../../io/output/next-step.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 
-/** The flags of `diff` that determine the matching `apply` command. */
+/** The flags of `diff` that determine its output, and the matching `apply` command. */
 export interface DiffFlags {
   readonly file?: string | undefined;
+  readonly output: 'table' | 'json' | 'yaml';
   readonly save: string | undefined;
   readonly only: string | undefined;
   readonly prune: boolean | undefined;
@@ -33,7 +34,7 @@ export function printApplySuggestion(
     ? 'check --prefix first: etcd has no keys there, so this creates a new network'
     : '';
   const command = citeCommand('apply', ...args, ...listConfirmationFlags(plan, siteName));
-  printNextStep(runtime, 'table', command, caution);
+  printNextStep(runtime, flags.output, command, caution);
 }
 
 /** Builds the arguments of the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */
