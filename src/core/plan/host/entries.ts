@@ -32,17 +32,15 @@ export function buildLeaseEntries(
     if (mac === null || !isAssignableMac(mac)) return [];
     const { family } = subnet;
     const dev = formatFlannelDeviceName(family === 4 ? 'ipv4' : 'ipv6', config.vxlan.vni);
-    return [
-      {
-        lease,
-        subnet: formatSubnet(subnet),
-        overlay: formatAddress(family, subnet.base),
-        dev,
-        mac,
-        publicIP,
-        direct: config.vxlan.directRouting ? findDirectInterface(publicIP, dev, host) : null,
-      },
-    ];
+    return {
+      lease,
+      subnet: formatSubnet(subnet),
+      overlay: formatAddress(family, subnet.base),
+      dev,
+      mac,
+      publicIP,
+      direct: config.vxlan.directRouting ? findDirectInterface(publicIP, dev, host) : null,
+    };
   });
 }
 

@@ -54,17 +54,13 @@ export function planHostRepair(
   const repairs = compared.flatMap(({ entries, misdirectedFdb, fdb, arp, route }): HostChange[] => {
     const bigipName = findBigipForLease(entries.lease, bigips)?.name ?? null;
     return [
-      ...misdirectedFdb.map((entry) =>
-        buildKernelEntryRemoval(buildFdbRemovalCommand(entry), bigipName),
-      ),
+      ...misdirectedFdb.map((entry) => planFdbRemoval(entry, bigipName)),
       ...planCommandUnlessCorrect(fdb, buildFdbReplaceCommand(entries), bigipName),
       ...planCommandUnlessCorrect(arp, buildArpReplaceCommand(entries), bigipName),
       ...planCommandUnlessCorrect(route, buildRouteReplaceCommand(entries), bigipName),
     ];
   });
-  const removals = stale.fdb.map((entry) =>
-    buildKernelEntryRemoval(buildFdbRemovalCommand(entry), null),
-  );
+  const removals = stale.fdb.map((entry) => planFdbRemoval(entry, null));
   const addressChanges = writesOnlyFdbEntries(node) ? [] : planDeviceAddress(node);
   const routeCommand = buildMissingNetworkRouteCommand(node);
   const networkRoute = routeCommand
@@ -197,8 +193,8 @@ function planCommandUnlessCorrect(
   return [{ ...change, before, after: change.object, fields }];
 }
 
-function buildKernelEntryRemoval(command: string, bigipName: string | null): HostChange {
-  const change = buildHostChange('delete', command, bigipName);
+function planFdbRemoval(entry: FdbEntry, bigipName: string | null): HostChange {
+  const change = buildHostChange('delete', buildFdbRemovalCommand(entry), bigipName);
   return { ...change, before: change.object };
 }
 

@@ -18,7 +18,7 @@ import {
   parseBigipSubnet,
   stripRouteDomainAndMask,
 } from '../../model/bigip/addresses.ts';
-import { type Finding, liveError, liveWarning } from '../../model/finding.ts';
+import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { getReadValue, listReadItems } from '../../model/reading.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
@@ -80,12 +80,7 @@ export function checkBigipNodeAllowed(
   { clusterCidr }: ObservedState,
 ): Finding | null {
   const { name, ipv4, entry } = bigip;
-  const toError = (
-    rule: Finding['rule'],
-    message: string,
-    fix: Advice,
-    object: string,
-  ): Finding => ({
+  const toError = (rule: RuleId, message: string, fix: Advice, object = name): Finding => ({
     ...liveError(rule, object, message, fix),
     about: name,
     leavesOut: true,
@@ -93,12 +88,7 @@ export function checkBigipNodeAllowed(
 
   if (nodes.some((node) => node.name === name && node !== bigipNode)) {
     const message = `Cannot create a placeholder Node for the BIG-IP ${name}, because a real Node with a kubelet already has this name. That Node is left unchanged.`;
-    return toError(
-      'node-name-taken',
-      message,
-      asSiteEdit('Rename the BIG-IP in the site file.'),
-      name,
-    );
+    return toError('node-name-taken', message, asSiteEdit('Rename the BIG-IP in the site file.'));
   }
 
   const cloudId = listProviderIds(nodes).find((id) =>
@@ -107,7 +97,7 @@ export function checkBigipNodeAllowed(
   if (cloudId && bigipNode === undefined) {
     const message = `Cannot create a placeholder Node for ${name}. The cluster's cloud controller (${getProviderScheme(cloudId)}) deletes any Node without a matching machine within seconds.`;
     // Kubernetes' cloud node lifecycle controller deletes a Node that has no machine (CIS issue 1817).
-    return toError('cloud-deletes-node', message, suggestStaticRoutesEdit([entry]), name);
+    return toError('cloud-deletes-node', message, suggestStaticRoutesEdit([entry]));
   }
 
   if (isUnallocatedSubnet(ipv4.subnet)) return null;
@@ -140,7 +130,7 @@ export function checkBigipNodeAllowed(
     );
     // A podCIDR outside the cluster CIDR stops kube-controller-manager 1.20 from starting (Kubernetes issues 82773 and
     // 95948; k3s issue 3967).
-    return toError('outside-cluster-cidr', message, fix, name);
+    return toError('outside-cluster-cidr', message, fix);
   }
 
   const conflictingNode = nodes.find((node) => {

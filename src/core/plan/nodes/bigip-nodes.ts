@@ -235,7 +235,7 @@ const NO_POD_CIDR = 'none';
  * to delete its route to the BIG-IP.
  */
 export function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange {
-  const { annotations, name, podCIDR } = node;
+  const { annotations, podCIDR } = node;
   const flannelAnnotations = Object.entries(annotations).filter(([key]) =>
     key.startsWith(FLANNEL_ANNOTATION_PREFIX),
   );
@@ -245,7 +245,6 @@ export function buildNodeDeletion(node: KubeNode, bigipName: string): NodeChange
     about: bigipName,
     before: Object.fromEntries(flannelAnnotations),
     fields: [{ field: 'podCIDR', before: podCIDR ?? NO_POD_CIDR, after: undefined }],
-    object: name,
   };
 }
 
