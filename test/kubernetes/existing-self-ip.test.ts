@@ -1,5 +1,5 @@
 // With leases in Kubernetes and no BIG-IP account, only `selfIP` shows in which subnet the tunnel already is.
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -112,6 +112,43 @@ describe('apply with selfIP and no subnet', () => {
     expect(getPodCidr()).toBe(FREE_SUBNET);
   });
 
+  it('creates the Node that needs the next free subnet before the one that Kubernetes allocates', async () => {
+    const site = await createSite(BIGIP, { ...PEER, selfIP: '10.244.99.5' });
+    const { changes } = JSON.parse((await site.run(['diff', '-o', 'json'])).stdout);
+    expect(changes).toMatchObject([
+      { object: 'bigip-2', podCIDR: FREE_SUBNET },
+      { object: 'bigip-1', podCIDR: null },
+    ]);
+  });
+
+  it.each([
+    ['10.244.254.254', true],
+    ['10.244.99.7', false],
+  ])('keeps the podCIDR of an existing Node, and warns about %s: %s', async (selfIP, isWarned) => {
+    const site = await createSite(BIGIP);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    const file = path.join(site.folder, FILE);
+    writeFileSync(
+      file,
+      readFileSync(file, 'utf8').replace('"name"', `"selfIP":"${selfIP}","name"`),
+    );
+
+    const result = await site.run(['diff']);
+    expect(result).toEndWith(0);
+    expect(result.stdout.includes('is outside the podCIDR')).toBe(isWarned);
+    const { stdout } = await site.run(['diff', '--tmsh'], { input: listTunnel(selfIP) });
+    expect(stdout).not.toContain('is not in the site file');
+  });
+
+  it.each(['10.244.254.0', '10.244.254.255'])(
+    'creates no Node for the reserved %s',
+    async (selfIP) => {
+      const site = await createSite({ ...BIGIP, selfIP });
+      expect(await site.run(['apply', '--yes'])).toEndWith(1, { stdout: ['[self-ip-reserved]'] });
+      expect(getPodCidr()).toBeUndefined();
+    },
+  );
+
   it.each([
     [{ selfIP: '10.244.254.253' }, ['10.244.254.0/24', FREE_SUBNET]],
     [{ selfIP: '10.244.253.1' }, ['10.244.254.0/24', '10.244.253.0/24']],
@@ -136,6 +173,15 @@ describe('diff --tmsh before the Node has a podCIDR', () => {
     const after = await site.run(['diff', '--tmsh'], { input: listTunnel() });
     expect(after).toEndWith(2, { stdout: ['create net self 10.244.99.1 '] });
     expect(after.stdout).not.toContain('apply` first');
+  });
+
+  it('does not advise apply with a node list', async () => {
+    const site = await createSite(BIGIP);
+    const list = { apiVersion: 'v1', kind: 'List', items: api.store.all() };
+    writeFileSync(path.join(site.folder, 'nodes.json'), JSON.stringify(list));
+    expect(await site.run(['diff', '--tmsh', '--node-list', 'nodes.json'])).toEndWith(2, {
+      stdout: ['Run `flannel-bigip apply` first'],
+    });
   });
 
   it('prints no commands and reports drift if only the self IP is missing', async () => {

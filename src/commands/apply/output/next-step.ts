@@ -48,10 +48,11 @@ export function printStepsAfterApply(
   output: string,
   runtime: Runtime,
 ): void {
-  const needsCisRestart = outcome === 'applied' && warnsAboutStaleArpEntries(plan);
+  let needsCisRestart = outcome === 'applied' && warnsAboutStaleArpEntries(plan);
   const printStep = (command: Advice, purpose: string) => {
     const step = needsCisRestart ? advise`restart CIS, and then run: ${command}` : command;
     printNextStep(runtime, output, runtime.formatAdvice(step), purpose);
+    needsCisRestart = false;
   };
 
   // A BIG-IP without `management.url` must be configured manually. In VXLAN mode, a change of its lease suggests that it needs a new tunnel.

@@ -22,7 +22,10 @@ import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
 
-const APPLY_FIRST = advise`Some commands are omitted, because they need the podCIDR that Kubernetes has yet to allocate to this BIG-IP's Node. Run ${citeCommand('apply')} first, which creates the Node. Then print the commands again.`;
+/** `apply` cannot create a Node in a node list. */
+const APPLY_TO_CLUSTER = { ...citeCommand('apply'), overrides: { nodeList: undefined } };
+
+const APPLY_FIRST = advise`Some commands are omitted, because they need the podCIDR that Kubernetes has yet to allocate to this BIG-IP's Node. Run ${APPLY_TO_CLUSTER} first, which creates the Node in the cluster. Then print the commands again, with the current Nodes.`;
 
 /**
  * Prints a plan as tmsh commands that the user can paste into each BIG-IP. Findings, risks and

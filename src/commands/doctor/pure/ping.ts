@@ -120,7 +120,7 @@ function createBigipDestination(bigip: TunnelBigIp): PingDestination {
     throw new CliError(`Cannot ping ${name}, because the self IP of its tunnel is unknown.`, {
       exit: EXIT.invalid,
       fix: ifSiteFile(
-        advise`In the site file, set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or ${citeCommand('diff', '--tmsh')} without REST access.`,
+        advise`In the site file, set selfIP to the self IP on the BIG-IP's tunnel. To find it, run ${citeCommand('diff')}, or \`tmsh list net self address vlan\` on the BIG-IP.`,
         'Give the tunnel a self IP in the subnet of the BIG-IP.',
       ),
     });

@@ -163,7 +163,8 @@ export class PruneReconciler implements Reconciler {
     const { session } = this;
     const { site } = session.watched;
     const names = units.map(({ name }) => name);
-    const observed = await this.readCurrentState(units);
+    const observed = await session.waitForRead(this.readCurrentState(units));
+    if (observed === null) return [];
     this.restartTimersOfReturnedNodes(units, observed);
 
     // The decision is repeated before a write if the leases change, so that the route of a node that has just returned is not deleted.

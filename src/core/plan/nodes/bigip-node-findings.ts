@@ -162,11 +162,11 @@ function nameKeysThatSetSubnet({ entry, ipv4 }: TunnelBigIp): string | null {
   return hasSelfIP ? 'the subnet and selfIP keys' : 'the subnet key';
 }
 
-/** Warns if a BIG-IP's new Node does not get the subnet of `selfIP`. */
+/** Warns if `selfIP` is outside the subnet that a BIG-IP's Node has or will get. */
 export function warnIfSelfIpUnusable({ name, entry, ipv4 }: TunnelBigIp): Finding[] {
   if (entry.selfIP === undefined || isAddressInSubnet(entry.selfIP, ipv4.subnet)) return [];
 
-  const message = `The Node of ${name} does not get the subnet of selfIP ${entry.selfIP}, so replies from pods cannot reach that address. The subnet must be in the pod network, and belong to no Node or other BIG-IP.`;
+  const message = `selfIP ${entry.selfIP} is outside the podCIDR of the Node of ${name}, so replies from pods cannot reach that address. selfIP selects the podCIDR only for a new Node, and only if its subnet is a free one of the pod network.`;
   const fix = asSiteEdit(
     "Remove selfIP from the site file. Unless the tunnel has a self IP in the Node's subnet, it needs a new self IP.",
   );

@@ -1,7 +1,12 @@
 // A BIG-IP's subnet may come from its Node or its tunnel instead of the site file. Validation has not seen such a subnet, so the
 // same rules are applied to it here.
 
-import { formatSubnet, type Subnet, subnetContains } from '../../../util/net/address.ts';
+import {
+  addressToString,
+  formatSubnet,
+  type Subnet,
+  subnetContains,
+} from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
@@ -9,17 +14,27 @@ import { type Finding, liveError } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import { checkBigipSubnet } from '../../site/rules/bigip-subnet.ts';
+import { checkTunnelSelfIp } from '../../site/rules/bigips.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
 
 /** Returns the error for a subnet that the site file could not declare for this BIG-IP, or null. */
 export function checkAllocatedSubnet(
-  { name, ipv4: { subnet } }: TunnelBigIp,
+  { name, entry, ipv4 }: TunnelBigIp,
   bigipNode: KubeNode | undefined,
   nodes: readonly KubeNode[],
   { network }: Site,
 ): Finding | null {
+  const { subnet, selfIP } = ipv4;
   const range = network.config.ipv4;
   if (range === null || isUnallocatedSubnet(subnet)) return null;
+
+  const selectsSubnet = !bigipNode && selfIP !== null && addressToString(selfIP) === entry.selfIP;
+  const [selfIpError] = selectsSubnet ? checkTunnelSelfIp(ipv4) : [];
+  if (selfIpError) {
+    const { rule, message, fix } = selfIpError;
+    return { ...liveError(rule, name, message, fix), leavesOut: true };
+  }
+
   // Unlike flannel, Kubernetes also allocates the first subnet of the pod network, and that subnet works.
   const violation = checkBigipSubnet(subnet, range, '').find(
     ({ rule, severity }) => severity === 'error' && rule !== 'bigip-first-subnet',

@@ -19,7 +19,7 @@ import {
 } from '../../leases/misaddressed-node.ts';
 import { reportWrongVni } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
-import { EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
+import { type Change, EMPTY_PLAN, type NodeChange, type Plan } from '../../model/change.ts';
 import { liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -75,7 +75,10 @@ export function planBigipNodes(
     });
     return { ...plan, findings: plan.findings.map((finding) => ({ ...finding, about: name })) };
   });
-  const changes = plans.flatMap((plan) => plan.changes);
+  // Kubernetes allocates last, so that it cannot choose the subnet that another BIG-IP's new Node needs.
+  const changes = plans
+    .flatMap((plan) => plan.changes)
+    .toSorted((a, b) => Number(awaitsAllocation(a)) - Number(awaitsAllocation(b)));
 
   const bigipsWithNewNode = vxlanBigips(site).filter(({ name }) =>
     changes.some((change) => change.action === 'create' && change.about === name),
@@ -90,6 +93,10 @@ export function planBigipNodes(
     findings: findings.map((finding) => ({ ...finding, place: 'nodes' })),
     risks: plans.flatMap((plan) => plan.risks),
   };
+}
+
+function awaitsAllocation(change: Change): boolean {
+  return change.kind === 'node' && change.action === 'create' && change.podCIDR === null;
 }
 
 function planBigipNode(
@@ -126,7 +133,7 @@ function planBigipNode(
     const update = {
       ...EMPTY_PLAN,
       changes: changes.map((change) => ({ ...change, ...bigipFields })),
-      findings,
+      findings: [...warnIfSelfIpUnusable(bigip), ...findings],
     };
     return misaddressedNode ? guardNodeCorrection(update, bigip, node, observed) : update;
   }

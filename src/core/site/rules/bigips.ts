@@ -237,7 +237,7 @@ function checkMacIsUnicast(vtep: Vtep): FileFinding[] {
   return [fileError('vtep-mac-unusable', getFieldPointer(vtep, 'vtepMAC'), message)];
 }
 
-function checkTunnelSelfIp(vtep: Vtep): FileFinding[] {
+export function checkTunnelSelfIp(vtep: Vtep): FileFinding[] {
   const { selfIP, subnet } = vtep;
   if (selfIP === null) return [];
   const path = getFieldPointer(vtep, 'selfIP');

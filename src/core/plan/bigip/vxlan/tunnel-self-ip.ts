@@ -94,7 +94,7 @@ export function checkSelfIps(
     ...undeclaredSelfIps.map((selfIp) =>
       selfIp === workingSelfIp && !isRecreated
         ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
-        : reportUndeclaredSelfIp(selfIp, device, isRecreated),
+        : reportUndeclaredSelfIp(selfIp, bigip, device, isRecreated),
     ),
   ];
 }
@@ -145,11 +145,13 @@ function reportDifferentSelfIp(
 
 function reportUndeclaredSelfIp(
   selfIp: Named<SelfIp>,
+  { entry }: DesiredDevice['bigip'],
   { selfIps }: DeviceState,
   isTunnelRecreated: boolean,
 ): Finding {
   const fact = `The tunnel has the self IP ${selfIp.path} (${selfIp.address})`;
-  const message = `${fact}, which is not in the site file.`;
+  const isDeclared = stripRouteDomainAndMask(selfIp.address) === entry.selfIP;
+  const message = `${fact}, which is ${isDeclared ? "outside the BIG-IP's subnet" : 'not in the site file'}.`;
   const successor = findAutomapSuccessor(selfIp, selfIps);
   const snatRisk = successor && describeSnatRisk(selfIp, successor);
   if (isTunnelRecreated) {
