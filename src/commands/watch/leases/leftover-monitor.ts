@@ -47,27 +47,32 @@ export class LeftoverLeaseMonitor {
       session.observed.nodes.state === 'pending' && session.isConnected('kubernetes');
     if (awaitsNodes && deviceChanges.some(({ action }) => action !== 'create')) return true;
 
-    await this.check();
+    // The reconciler of the Nodes has made this check with its own plan.
+    if (changes.some(({ kind }) => kind !== 'node')) await this.check();
     return session.observed.leftoverLeases !== undefined;
   }
 
-  /** Updates the mark in the session's observed state. The DaemonSets are listed only if a lease would replace the MAC of a Node. */
-  check(): Promise<void> {
+  /**
+   * Updates the mark in the session's observed state. The DaemonSets are listed only if a lease would replace the MAC of a Node.
+   *
+   * @param replacesMac true if the caller's plan replaces such a MAC, which saves planning the annotations again
+   */
+  check(replacesMac = false): Promise<void> {
     const { etcd, nodes } = this.session.observed;
     const now = this.session.clock.monotonicMs();
     const last = this.#lastCheck;
     const isSameState = last?.etcd === etcd && last.nodes === nodes;
     if (isSameState && now - last.startedAt < RESYNC_INTERVAL_MS) return last.finished;
 
-    const finished = Promise.resolve(last?.finished).then(() => this.updateMark());
+    const finished = Promise.resolve(last?.finished).then(() => this.updateMark(replacesMac));
     this.#lastCheck = { etcd, nodes, startedAt: now, finished };
     return finished;
   }
 
-  private async updateMark(): Promise<void> {
+  private async updateMark(replacesMac: boolean): Promise<void> {
     const { session } = this;
     const { observed, watched } = session;
-    const leftoverLeases = await this.findLeftovers(observed);
+    const leftoverLeases = await this.findLeftovers(observed, replacesMac);
     if (session.hasEnded) return;
 
     this.#leftoverEtcd = leftoverLeases ? observed.etcd : null;
@@ -80,11 +85,14 @@ export class LeftoverLeaseMonitor {
     session.service.conditions.update(this, conditions);
   }
 
-  private async findLeftovers(observed: ObservedState): Promise<ObservedState['leftoverLeases']> {
+  private async findLeftovers(
+    observed: ObservedState,
+    replacesMac: boolean,
+  ): Promise<ObservedState['leftoverLeases']> {
     const { leftoverLeases, ...unmarked } = observed;
     const { site, access } = this.session.watched;
     const cluster = getKubernetesProvider(access);
-    if (cluster === null || !wouldReplaceNodeMac(unmarked, site)) return undefined;
+    if (cluster === null || !(replacesMac || wouldReplaceNodeMac(unmarked, site))) return undefined;
     // A flanneld that returns to etcd writes its lease. Until then, a pod that is briefly not ready or a failed request changes nothing.
     if (observed.etcd === this.#leftoverEtcd) return leftoverLeases;
 

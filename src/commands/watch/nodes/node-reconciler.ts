@@ -95,8 +95,9 @@ export class NodeReconciler implements Reconciler {
     this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
     if (storesSubnetsInKubernetes(site)) return this.restoreBigipNodes(plan, observed);
 
-    if (observed.leftoverLeases || plan.changes.some(replacesNodeMac)) {
-      await session.leftoverMonitor.check();
+    const replacesMac = plan.changes.some(replacesNodeMac);
+    if (observed.leftoverLeases || replacesMac) {
+      await session.leftoverMonitor.check(replacesMac);
       if (observed.leftoverLeases || session.observed.leftoverLeases)
         return { conditions: [], isDone: true };
     }
