@@ -29,7 +29,7 @@ export function checkAllocatedSubnet(
   if (range === null || isUnallocatedSubnet(subnet)) return null;
 
   const selectsSubnet = !bigipNode && selfIP !== null && addressToString(selfIP) === entry.selfIP;
-  const [selfIpError] = selectsSubnet ? checkTunnelSelfIp(ipv4) : [];
+  const [selfIpError] = selectsSubnet ? checkTunnelSelfIp(ipv4, '') : [];
   if (selfIpError) {
     const { rule, message, fix } = selfIpError;
     return { ...liveError(rule, name, message, fix), leavesOut: true };

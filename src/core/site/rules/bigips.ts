@@ -178,7 +178,7 @@ function checkVteps(
     ...declaredSubnets.flatMap(({ subnet, path }) => checkBigipSubnet(subnet, range, path)),
     ...vteps.flatMap((vtep) => checkVtepAddress(vtep, range)),
     ...vteps.flatMap(checkMacIsUnicast),
-    ...vteps.flatMap(checkTunnelSelfIp),
+    ...vteps.flatMap((vtep) => checkTunnelSelfIp(vtep, getFieldPointer(vtep, 'selfIP'))),
     ...checkSubnetOverlaps(declaredSubnets),
     ...checkPublicIPsAreUnique(vteps),
     ...checkMacsAreUnique(vteps),
@@ -237,10 +237,8 @@ function checkMacIsUnicast(vtep: Vtep): FileFinding[] {
   return [fileError('vtep-mac-unusable', getFieldPointer(vtep, 'vtepMAC'), message)];
 }
 
-export function checkTunnelSelfIp(vtep: Vtep): FileFinding[] {
-  const { selfIP, subnet } = vtep;
+export function checkTunnelSelfIp({ selfIP, subnet }: BigIpFamily, path: string): FileFinding[] {
   if (selfIP === null) return [];
-  const path = getFieldPointer(vtep, 'selfIP');
   const address = addressToString(selfIP);
   const cidr = formatSubnet(subnet);
   const { first, last } = subnetRange(subnet);
