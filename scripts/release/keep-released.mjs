@@ -220,7 +220,7 @@ async function recordBigipAndNodeFiles() {
   await runCli(0, 'apply --yes -f all.yaml', credentials);
   // Modify the self IP, so that the next `apply` backs it up and corrects it.
   const tunnelSelfIp = device.list('net/self').find(({ vlan }) => vlan === '/Common/fl-tunnel');
-  device.put('net/self', { ...tunnelSelfIp, address: '10.244.100.10/15' });
+  device.put('net/self', { ...tunnelSelfIp, address: '10.244.100.10/24' });
   await runCli(2, 'diff --only bigip --save site-plan.json -f all.yaml', credentials);
   saveSample('site-plan.json');
   await runCli(0, 'apply --only bigip --yes -f all.yaml', credentials);

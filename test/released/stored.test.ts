@@ -136,15 +136,12 @@ describe.each(RELEASES)('the files that version %s stored', (release) => {
 
     const { changes } = planObjectRollback(backups, buildSite(), live);
 
+    // Releases up to 0.6 also managed the port lockdown, and those up to 0.16 narrowed a wider mask.
+    const minor = Number(release.split('.')[1]);
+    const oldAddress = minor <= 16 ? '10.244.100.10/15' : '10.244.100.10/24';
     expect(changes.map(({ object, after }) => [object, after])).toEqual([
       ['node-151', expect.objectContaining({ 'flannel.alpha.coreos.com/public-ip': '10.1.10.99' })],
-      // Releases up to 0.6 also managed the port lockdown.
-      [
-        '/Common/10.244.100.10',
-        Number(release.split('.')[1]) <= 6
-          ? { allowService: 'all' }
-          : { address: '10.244.100.10/15' },
-      ],
+      ['/Common/10.244.100.10', minor <= 6 ? { allowService: 'all' } : { address: oldAddress }],
       ['sys config', null],
     ]);
     for (const name of files) {
