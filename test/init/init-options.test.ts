@@ -317,6 +317,7 @@ describe("flannel's VXLAN port, with leases in Kubernetes", () => {
     const exchanges: PromptResponse[] = [
       ['BIG-IP 1: mode:', `${DOWN}${ENTER}`],
       ['VTEP MAC', `${MAC}${ENTER}`],
+      ['overlay self IP on the tunnel', ENTER],
       ["flannel's VXLAN port", `70000${ENTER}`],
       ['from 1 to 65535', `\u00154789${ENTER}`],
       ['Does F5 Container Ingress Services (CIS)', ENTER],

@@ -51,7 +51,8 @@ async function expectWarningsOnlyAfterMismatch(site: Awaited<ReturnType<typeof c
   expect(await site.readOutput('diff', '--save', 'plan.json')).not.toContain('clusterId');
 
   site.declareOtherId();
-  expect(await site.run('apply', '--plan', 'plan.json', '--yes')).toEndWith(0);
+  const confirmation = ['--confirm', path.basename(site.cwd)];
+  expect(await site.run('apply', '--plan', 'plan.json', ...confirmation)).toEndWith(0);
   for (const args of [['apply', '--yes'], ['diff']]) {
     expect(await site.readOutput(...args)).toMatch(edit);
     expect(await site.run(...args)).toEndWith(0);

@@ -318,7 +318,7 @@ bigips: ${JSON.stringify(bigips)}
 
       await applyToDeviceOnly(entries);
       poll();
-      await watch.untilLogged("must have the lease's current IP or MAC");
+      await watch.untilLogged("has the lease's current IP or MAC");
       expect(await readEndpoint()).toEqual([IP, MAC]);
 
       await applyCopy(entries);
