@@ -3,3 +3,6 @@
  * default level 6, and the result is 2% larger.
  */
 export const GZIP_LEVEL = 4;
+
+/** The npm package has no executable, so the best compression costs little time. */
+export const NPM_GZIP_LEVEL = 9;

@@ -18,7 +18,7 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { writeBundleSbom } from '../build/bundle-sbom.mjs';
 import { root } from '../lib/root.mjs';
 import { runProgram, waitForAll } from '../lib/run-program.mjs';
-import { GZIP_LEVEL } from './compression.mjs';
+import { GZIP_LEVEL, NPM_GZIP_LEVEL } from './compression.mjs';
 import { buildDebianPackage } from './deb.mjs';
 import { ARCHITECTURES, executablePath } from './executables.mjs';
 import { renderManPages } from './man-pages.mjs';
@@ -56,7 +56,7 @@ const renderTarballReadme = () =>
   );
 
 /** Creates a reproducible tarball in the release folder. File order, times, owners and modes are normalised. */
-async function createTarball(fileName, sourceFolder, ...entries) {
+async function createTarball(fileName, gzipLevel, sourceFolder, ...entries) {
   const tarFile = path.join(workFolder, `${fileName}.tar`);
   await run(
     'tar',
@@ -64,7 +64,7 @@ async function createTarball(fileName, sourceFolder, ...entries) {
     ...['--owner=0', '--group=0', '--numeric-owner', '--mode=u=rwX,go=rX'],
     ...['--file', tarFile, '--directory', sourceFolder, ...entries],
   );
-  await run('gzip', `-${GZIP_LEVEL}`, '--no-name', '--force', tarFile);
+  await run('gzip', `-${gzipLevel}`, '--no-name', '--force', tarFile);
   cpSync(`${tarFile}.gz`, path.join(releaseFolder, fileName));
 }
 
@@ -83,7 +83,7 @@ async function buildNpmPackage() {
     '--directory',
     extractedFolder,
   );
-  await createTarball(fileName, extractedFolder, 'package');
+  await createTarball(fileName, NPM_GZIP_LEVEL, extractedFolder, 'package');
 }
 
 async function buildLinuxArtifacts(arch, manPages) {
@@ -99,7 +99,7 @@ async function buildLinuxArtifacts(arch, manPages) {
   writeFileSync(path.join(stagedFolder, 'README.md'), renderTarballReadme());
   writeFileSync(path.join(stagedFolder, 'INSTALL'), INSTALL_INSTRUCTIONS);
   cpSync(path.join(root, 'LICENSE'), path.join(stagedFolder, 'LICENSE'));
-  await createTarball(`${baseName}.tar.gz`, workFolder, baseName);
+  await createTarball(`${baseName}.tar.gz`, GZIP_LEVEL, workFolder, baseName);
 
   const sbomFile = path.join(root, `${executablePath(arch)}.cdx.json`);
   cpSync(sbomFile, path.join(releaseFolder, `${baseName}.cdx.json`));
