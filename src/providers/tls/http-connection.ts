@@ -42,6 +42,9 @@ export function createProxyAgent(
   requestTls: buildConnector.BuildOptions & { readonly timeout: number },
   proxyTls: buildConnector.BuildOptions = {},
 ): ProxyAgent {
-  const connect = createTrackedConnector({ ...proxyTls, timeout: requestTls.timeout });
+  const connector = createTrackedConnector({ ...proxyTls, timeout: requestTls.timeout });
+  // undici would send a proxy's IP address as the TLS server name, which Bun rejects. Without a name, it sends only a host name.
+  const connect: buildConnector.connector = (target, callback) =>
+    connector({ ...target, servername: '' }, callback);
   return new ProxyAgent({ uri, requestTls, clientFactory: (url) => new Pool(url, { connect }) });
 }
