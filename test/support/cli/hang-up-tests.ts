@@ -15,11 +15,13 @@ function holdFirstWrite(bigip: BigIpSimulator) {
   return holdNextRequest(bigip, 'net/tunnels/vxlan', 'POST');
 }
 
-/** Sends SIGHUP, and waits until the kernel has delivered it, so that it is not merged with the next one. */
+/** Sends SIGHUP, and waits until the kernel has delivered it or the process has ended, so that it is not merged with the next one. */
 export async function sendHangUp(pid = Number.NaN): Promise<void> {
+  const statusFile = `/proc/${pid}/status`;
   process.kill(pid, 'SIGHUP');
-  await waitUntil('SIGHUP to be delivered', () =>
-    /^ShdPnd:\s+0+$/m.test(readFileSync(`/proc/${pid}/status`, 'utf8')),
+  await waitUntil(
+    'SIGHUP to be delivered',
+    () => !existsSync(statusFile) || /^ShdPnd:\s+0+$/m.test(readFileSync(statusFile, 'utf8')),
   );
 }
 
@@ -41,7 +43,10 @@ export function defineHangUpTests(command: readonly [string, ...string[]]): void
         await terminal.close();
         const pid = Number(read('pid'));
         for (const _ of ['shell', 'kernel']) {
-          if (existsSync(`/proc/${pid}`)) await sendHangUp(pid);
+          await sendHangUp(pid).catch((error) => {
+            // The command may already have stopped.
+            if (error.code !== 'ESRCH') throw error;
+          });
         }
       },
       waitForStatus: async () => Number(await waitUntil('the exit status', () => read('status'))),
