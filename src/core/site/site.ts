@@ -118,6 +118,14 @@ export function hasOnlyStaticRoutes({ bigips }: Pick<Site, 'bigips'>): boolean {
   return bigips.length > 0 && bigips.every(({ mode }) => mode === 'static-routes');
 }
 
+/**
+ * Returns whether a site with leases in etcd depends on flannel's annotations on the Nodes. CIS reads them to fill a tunnel, and a site
+ * without BIG-IPs is assumed to keep them for a CIS that it does not describe.
+ */
+export function needsNodeAnnotations(site: Pick<Site, 'bigips'>): boolean {
+  return site.bigips.length === 0 || vxlanBigips(site).some(({ cis }) => cis);
+}
+
 /** Lists the underlay self IPs through which a BIG-IP exchanges traffic with the nodes. */
 export function listBigipPublicIPs(bigip: BigIp): readonly Address[] {
   if (bigip.mode === 'static-routes') return bigip.publicIPs;
