@@ -17,7 +17,7 @@ const validate = (script: string, ...args: string[]) =>
     cwd: temporaryFolder({ 'setup.sh': `#!/bin/sh\n${script}\n` }),
   });
 
-describe('a request that does not store the config is a warning, also with --strict', () => {
+describe('a request that does not store the config is a warning, and fails --strict', () => {
   it.each([
     [WITHOUT_FIELD, 'without value='],
     [`sudo /usr/bin/curl -sSLXPUT ${KEY} -d${CONFIG}`, 'without value='],
@@ -35,8 +35,11 @@ describe('a request that does not store the config is a warning, also with --str
     [POST, 'as a POST'],
     [`${PUT} -X POST`, 'as a POST'],
   ])('%s', async (script, cause) => {
-    expect(await validate(script, '--strict')).toEndWith(0, {
+    expect(await validate(script)).toEndWith(0, {
       stdout: [cause, '[curl-request]', '1 warning'],
+    });
+    expect(await validate(script, '--strict')).toEndWith(3, {
+      stdout: [cause, '[curl-request]', '1 error'],
     });
   });
 });
@@ -108,5 +111,14 @@ describe('the warning about a request', () => {
     expect(await validate(POST, '--ignore', 'curl-request', '--strict')).toEndWith(0, {
       stdout: ['0 warnings, 1 ignored'],
     });
+  });
+});
+
+it('passes with --strict a working request beside a ConfigMap with the same SubnetMax', async () => {
+  const configMap = `apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: kube-flannel-cfg\ndata:\n  net-conf.json: |\n    ${CONFIG.slice(1, -1)}\n`;
+  const cwd = temporaryFolder({ 'setup.sh': `#!/bin/sh\n${PUT}\n`, 'flannel.yaml': configMap });
+  const args = ['setup.sh', 'flannel.yaml', '--strict', '--bigip-subnet', '10.60.100.0/24'];
+  expect(await runCliFast(['validate', ...args], { cwd })).toEndWith(0, {
+    stdout: ['[key-unread]', '[unused-option]', '2 warnings'],
   });
 });

@@ -1,5 +1,5 @@
-// Warns about each flag of `init` whose value did not end up in the new site file. These are warnings instead of
-// errors, because earlier releases accepted such command lines.
+// Warns about each flag of `init` whose value did not end up in the new site file. These are warnings instead of errors, because
+// the site file works without the value. For example, a script may pass the same flags for clusters with different CNI plugins.
 
 import { DEFAULT_DEVICE_NAMES } from '../../../core/site/site.ts';
 import type { BigipDocument } from '../../../generated/documents.ts';

@@ -34,10 +34,10 @@ export async function reportValidation(
 ): Promise<ExitCode> {
   if (options.verbose) printFileList(checked, runtime);
 
-  // The warnings about a curl request, and about SubnetMin, SubnetMax or SubnetLen in a ConfigMap, are not made errors, because
-  // earlier releases accepted such files with `--strict`.
+  // SubnetMin, SubnetMax and SubnetLen in a ConfigMap stay warnings. flannel ignores these keys there, so the cluster works, and may share
+  // its network config with a cluster that needs them for its leases in etcd.
   const applyStrictMode = <F extends FileFinding>(finding: F): F =>
-    options.strict && finding.rule !== 'curl-request' && !isUnusedAllocationKeyWarning(finding)
+    options.strict && !isUnusedAllocationKeyWarning(finding)
       ? { ...addAdviceToIgnorePort(finding), severity: 'error' }
       : finding;
   // The machine-readable formats do not add the user's flags to commands, but those of `--live` need etcd's options.
@@ -61,7 +61,7 @@ export async function reportValidation(
     })),
     notices: [
       ...checkValidateArguments(checked, reserved, neededIgnores).map(applyStrictMode),
-      // The warning that `--bigip-subnet` has no effect is not made an error, because earlier releases accepted the flag with `--strict`.
+      // That `--bigip-subnet` has no effect on a ConfigMap stays a warning, because the same run may check a config that needs the flag.
       ...(reserved.length > 0 ? checkBigipSubnetFlagApplies(checked) : []),
     ],
   };
