@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -65,6 +65,7 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
       apiVersion: 'flannel-bigip/v1',
       kind: 'Backup',
       createdAt: expect.any(String),
+      origin: { site: 'site-a', command: 'backup', run: expect.stringMatching(/^[0-9a-f]{8}$/) },
       store: `etcd ${api} at ${etcd.endpoints[0]}, prefix ${ETCD_PREFIX}`,
       api,
       prefix: ETCD_PREFIX,
@@ -77,6 +78,24 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
       ]),
     });
     expect(backup.leases).toHaveLength(2);
+  });
+
+  it('records its origin on standard output too', async () => {
+    const { stdout } = await command('backup', '-');
+    expect(JSON.parse(stdout).origin).toMatchObject({ site: 'site-a', command: 'backup' });
+  });
+
+  it('can be restored repeatedly, also after the site was renamed', async () => {
+    await command('backup', 'b.json');
+    const keysBefore = await client.all();
+    const renamedSite = DEFAULT_SITE_YAML.replace('site-a', 'site-b');
+    writeFileSync(path.join(folder, 'flannel-bigip.yaml'), renamedSite);
+
+    for (const _ of ['first', 'second']) {
+      await client.remove(LEASE);
+      expect(await command('restore', 'b.json', '--confirm', 'site-b')).toEndWith(0);
+      expect(await client.all()).toEqual(keysBefore);
+    }
   });
 
   it('restores the config and reservations exactly, and deletes nothing', async () => {

@@ -34,7 +34,10 @@ export function saveBackup(
     const observed = await providers.read();
     const { keys, ttls } = unwrapReadResult(observed.etcd);
     const location = observed.etcd.state === 'read' ? observed.etcd.at : '';
-    const document = createEtcdBackup(keys.snapshot, location, runtime.clock.now(), ttls);
+    const document = {
+      ...createEtcdBackup(keys.snapshot, location, runtime.clock.now(), ttls),
+      origin: assignRunId({ site: siteName, command: 'backup' }),
+    };
     if (file === '-') {
       await writeDocument(runtime.stdout, 'json', document);
       return EXIT.done;
@@ -48,11 +51,8 @@ export function saveBackup(
           )
         : resolveTargetFile(file, options.force, runtime);
     if (!options.dryRun && file === undefined) {
-      const origin = assignRunId({ site: siteName, command: 'backup' });
-      await writeBackup(target, { ...document, origin });
+      await writeBackup(target, document);
     } else if (!options.dryRun) {
-      // `origin` is omitted if the user chose the file name, so that the backup can be restored after a downgrade. Releases up to
-      // 0.5 reject that field.
       await writePrivateJson(target, document, 'Specify a writable file.');
     }
 
