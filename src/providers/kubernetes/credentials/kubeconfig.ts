@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { KubeConfig, type User } from '@kubernetes/client-node';
+import { type Cluster, KubeConfig, type User } from '@kubernetes/client-node';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import { findEnvironmentProxy } from '../../../util/net/proxy-env.ts';
@@ -19,6 +19,7 @@ import {
   loadKubeconfigFiles,
   mergeKubeconfigFiles,
 } from './kubeconfig-files.ts';
+import { createOidcAuthenticator } from './oidc-token.ts';
 
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
   /** Overrides the API server's URL. */
@@ -88,14 +89,14 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   const plugin = shouldRunPlugin
     ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
     : null;
-  const config = new KubeConfig();
-  config.loadFromClusterAndUser(
-    // The client library rejects an http:// URL unless `skipTLSVerify` is set.
-    { ...cluster, skipTLSVerify: cluster.skipTLSVerify || cluster.server.startsWith('http:') },
-    { ...staticCredentials, ...(tokenFile ? { token: '' } : {}) },
-  );
-  if (tokenFile) config.addAuthenticator(createTokenFileAuthenticator(tokenFile));
-  else if (plugin) config.addAuthenticator(plugin);
+  const oidc = createOidcAuthenticator(user, hasStaticCredentials(user), access.clock);
+  const config = createLibraryConfig(cluster, {
+    ...staticCredentials,
+    ...(tokenFile && { token: '' }),
+    ...(oidc && { authProvider: undefined }),
+  });
+  const authenticator = oidc ?? (tokenFile ? createTokenFileAuthenticator(tokenFile) : plugin);
+  if (authenticator) config.addAuthenticator(authenticator);
 
   return {
     config,
@@ -108,6 +109,14 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
     kubeletNodeName: findKubeletNodeName(user),
     headers: buildImpersonationHeaders(userFields),
   };
+}
+
+function createLibraryConfig(cluster: Cluster, user: User): KubeConfig {
+  // The client library rejects an http:// URL unless `skipTLSVerify` is set.
+  const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
+  const config = new KubeConfig();
+  config.loadFromClusterAndUser({ ...cluster, skipTLSVerify }, user);
+  return config;
 }
 
 /** As in kubectl, a token, user name or client certificate takes precedence over a credential plugin. */
