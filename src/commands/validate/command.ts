@@ -13,7 +13,7 @@ import {
   ETCD_OPTIONS,
   SITE_FILE_OPTION,
 } from '../../io/command-line/options.ts';
-import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { findDefaultSiteFile, suggestServiceSiteFile } from '../../io/files/site-file.ts';
 import { writeAdvice } from '../../io/output/terminal/write-wrapped.ts';
 import { formatSubnet, hasHostBits, type Subnet } from '../../util/net/address.ts';
 import { COMMAND_DESCRIPTIONS } from '../descriptions.ts';
@@ -131,7 +131,7 @@ function chooseDefaultFile(stdinFilename: string | undefined, cwd: string): stri
   if (file !== null) return file;
   throw usageError(
     'No files were specified, and the working directory has no site file.',
-    'Pass the files to validate.',
+    suggestServiceSiteFile() ?? 'Pass the files to validate.',
   );
 }
 

@@ -11,7 +11,7 @@ import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import type { FileFinding } from '../../core/model/finding.ts';
 import type { Site } from '../../core/site/site.ts';
 import type { CheckedDocument } from '../../core/validate/document.ts';
-import { findDefaultSiteFile } from '../../io/files/site-file.ts';
+import { findDefaultSiteFile, suggestServiceSiteFile } from '../../io/files/site-file.ts';
 import { readTextInput } from '../../io/files/text-file.ts';
 import { formatFileFinding } from '../../io/output/file-findings.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -121,22 +121,22 @@ export async function loadOptionalSiteWithFindings(
   return { ...siteFile, site, findings };
 }
 
-/** @param preferredAlternative is printed before the advice to pass or create a site file */
+/** @param preferredAlternative is printed before the advice to create a site file, but after a site file that this host already has */
 export function throwMissingSiteFile(
   { cwd }: Runtime,
   alternatives: readonly Advice[] = [],
   preferredAlternative?: Advice,
 ): never {
+  const preferred = preferredAlternative ? [preferredAlternative] : [];
+  const serviceFileAdvice = suggestServiceSiteFile();
+  const firstChoices =
+    serviceFileAdvice === null
+      ? [...preferred, advise`Pass --file, or run ${citeCommand('init')} to create a site file.`]
+      : [serviceFileAdvice, ...preferred];
+
   throw new CliError(`No site file was found in ${cwd}.`, {
     exit: EXIT.invalid,
-    fix: joinAdvice(
-      [
-        ...(preferredAlternative ? [preferredAlternative] : []),
-        advise`Pass --file, or run ${citeCommand('init')} to create a site file.`,
-        ...alternatives,
-      ],
-      '\n',
-    ),
+    fix: joinAdvice([...firstChoices, ...alternatives], '\n'),
   });
 }
 
