@@ -164,6 +164,7 @@ const SCENARIOS: readonly AlertScenario[] = [
     5,
   ),
   createTrafficScenario('PoolsUnknown', bigipSeries('pools_hidden'), 15),
+  createProblemScenario('FlannelBigipLeaseNotRestored', 'flannel_bigip_leases_left{job="a"}', 1, 2),
   createProblemScenario('FlannelBigipChangesWithheld', bigipSeries('withheld_changes'), 3, 15),
   createProblemScenario(
     'FlannelBigipClusterIdDiffers',
@@ -207,6 +208,12 @@ it('every alert names a command to run, and has an entry in the manual', () => {
   for (const { alert, annotations } of RULES) {
     expect(annotations['description'], alert).toMatch(/[Rr]un `(flannel-bigip|kubectl) /);
     expect(troubleshooting).toContain(`\n### ${alert}\n`);
+  }
+});
+
+it('no alert refers to /readyz, which tells a remote client no cause', () => {
+  for (const { alert, annotations } of RULES) {
+    expect(annotations['description'], alert).not.toContain('/readyz');
   }
 });
 

@@ -12,6 +12,7 @@ import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
+import { holdScrapedSamples, testAlerts } from '../support/promtool.ts';
 import { CONFIG_VALUE, nodeLease, siteFileHeader } from '../support/sites.ts';
 
 const [MAC = '', OLD_MAC = '', PEER_MAC = ''] = TUNNEL_MACS;
@@ -183,6 +184,45 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
 
     writeSite([manage(device)]);
     await untilLease(IP, MAC);
+  });
+
+  describe('the alerts', () => {
+    const LEASE_ALERT = '{alertname="FlannelBigipLeaseNotRestored",severity="warning"}';
+    const NOT_READY_ALERT = '{alertname="FlannelBigipNotReady",severity="warning"}';
+    const AT_RISK_ALERT = '{alertname="FlannelBigipTrafficAtRisk",severity="warning"}';
+    const LOST_ALERT = '{alertname="FlannelBigipTrafficLost",severity="critical"}';
+
+    async function expectAlerts(firing: Record<string, string[]>): Promise<void> {
+      const series = holdScrapedSamples(await watch.fetchMetrics());
+      const scenario = { name: store, series, firing };
+      const { status, output } = testAlerts([scenario], ['alertname', 'severity']);
+      expect(status, output).toBe(0);
+    }
+
+    it.each([
+      ['an old MAC in the lease', () => writeLease(IP, OLD_MAC)],
+      ['a typo in vtepMAC', async () => writeSite([{ vtepMAC: PEER_MAC }])],
+    ])('warn after two minutes about %s', async (_, makeMistake) => {
+      await setUp([{}]);
+      await makeMistake();
+      await start();
+      await expectWithheld();
+      await watch.until('a failed check', async () =>
+        (await watch.fetchMetrics()).includes('flannel_bigip_check_failed{'),
+      );
+
+      // With leases in Kubernetes, the failed check of the BIG-IP's Node counts as lost traffic.
+      const checkAlert = store === 'etcd' ? AT_RISK_ALERT : LOST_ALERT;
+      const laterAlerts = [LEASE_ALERT, NOT_READY_ALERT, checkAlert];
+      await expectAlerts({ '1m': [], '2m': [LEASE_ALERT], '30m': laterAlerts });
+    });
+
+    it('are silent while the lease is correct', async () => {
+      await setUp([{}]);
+      await start().then(untilReady);
+      await watch.untilLogged('In sync');
+      await expectAlerts({ '30m': [] });
+    });
   });
 
   it('puts back a lease that was deleted before it started', async () => {

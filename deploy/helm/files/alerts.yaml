@@ -12,7 +12,7 @@ groups:
           summary: flannel-bigip watch is not ready.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} is not ready, so new nodes may get no route.
-            Read its /readyz endpoint for the cause, and run `flannel-bigip diff` to see what is pending.
+            Read its log for the cause, and run `flannel-bigip diff` to see what is pending.
 
       # A job is expected to export the metric if it did so in the last day, or if it is named after flannel-bigip and has a
       # target that is down. The instance is ignored, because it changes when a pod is replaced. The namespace is retained,
@@ -41,7 +41,7 @@ groups:
           summary: flannel-bigip watch cannot read from etcd, Kubernetes or a BIG-IP.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} cannot read from {{ $labels.source }}.
-            Read its /readyz endpoint for the cause, or run `flannel-bigip doctor` with the same credentials.
+            Read its log for the cause, or run `flannel-bigip doctor` with the same credentials.
 
       - alert: FlannelBigipClusterIdDiffers
         expr: flannel_bigip_cluster_id_differs == 1
@@ -268,6 +268,18 @@ groups:
             flannel-bigip watch at {{ $labels.instance }} cannot read the pools of {{ $labels.bigip }}, so it would miss an outage.
             Read its log for the cause, or run `flannel-bigip doctor` with the same credentials.
 
+      # This is not critical, because watch cannot tell a wrong lease, which loses all traffic, from a typo in the site file, which loses none.
+      - alert: FlannelBigipLeaseNotRestored
+        expr: flannel_bigip_leases_left > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A BIG-IP may reach no pod, because its lease differs from the site file.
+          description: >-
+            flannel-bigip watch at {{ $labels.instance }} cannot restore the lease of a BIG-IP. If the lease is missing or wrong, that BIG-IP
+            may reach no pod. Read the log of watch for the cause, and run `flannel-bigip diff` to compare the lease with the site file.
+
       - alert: FlannelBigipChangesWithheld
         expr: flannel_bigip_withheld_changes > 0
         for: 15m
@@ -277,7 +289,7 @@ groups:
           summary: flannel-bigip watch withholds changes that could disrupt traffic.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} withholds changes to {{ $labels.bigip }}.
-            Read its /readyz endpoint for the risk, then run `flannel-bigip apply` to review them.
+            Read its log for the risk, then run `flannel-bigip apply` to review them.
 
       - alert: FlannelBigipPruningBlocked
         expr: flannel_bigip_pruning_blocked == 1
@@ -288,4 +300,4 @@ groups:
           summary: flannel-bigip watch cannot prune stale routes.
           description: >-
             flannel-bigip watch at {{ $labels.instance }} cannot prune the stale routes on {{ $labels.bigip }}.
-            Read its /readyz endpoint for the cause, then run `flannel-bigip apply` to review the deletions.
+            Read its log for the cause, then run `flannel-bigip apply` to review the deletions.

@@ -19,10 +19,13 @@ const LOOPBACK_ADDRESS = /^(127\.|::ffff:127\.|::1$)/;
 const PAGE_FORBIDDEN =
   'The status page is served only on loopback. To see it, use kubectl port-forward, or start watch with a host in --listen, such as 0.0.0.0:PORT.\n';
 
+const NOT_READY_WITHOUT_CAUSE = 'watch is not ready. Read its log for the cause.\n';
+
 /**
  * Serves the status page at `/`, and `/healthz`, `/readyz` and `/metrics`, until the signal is aborted.
  *
- * @param address `HOST:PORT`, or `:PORT` to listen on every address of this host and serve the status page only on loopback
+ * @param address `HOST:PORT`, or `:PORT` to listen on every address of this host and serve the status page and the details of
+ *   `/readyz` only on loopback
  * @param renderPage returns the HTML of the status page; `autoReload` is false for `/?paused`
  * @returns the address and port on which the server listens, such as `[::]:9100`
  * @throws CliError with exit status 64 if the address is invalid, or 1 if it cannot be bound
@@ -36,9 +39,16 @@ export async function serveStatusEndpoints(
 ): Promise<string> {
   const { host, port } = parseListenAddress(address);
 
+  // The details include addresses, such as a BIG-IP's management address.
+  const maySeeDetails = (socket: Socket) => host !== undefined || isLoopbackConnection(socket);
   const servePage = (socket: Socket, autoReload: boolean): HttpResponse => {
-    if (host === undefined && !isLoopbackConnection(socket)) return [403, PAGE_FORBIDDEN];
+    if (!maySeeDetails(socket)) return [403, PAGE_FORBIDDEN];
     return [200, renderPage(autoReload), 'text/html; charset=utf-8'];
+  };
+  const serveReadiness = (socket: Socket, acceptsPause: boolean): HttpResponse => {
+    const [status, details] = formatReadiness(getReadiness(), acceptsPause);
+    if (maySeeDetails(socket)) return [status, details];
+    return [status, status === 200 ? 'ok\n' : NOT_READY_WITHOUT_CAUSE];
   };
   const route = async (url: string, socket: Socket): Promise<HttpResponse> => {
     const [path, query] = url.split('?');
@@ -51,7 +61,7 @@ export async function serveStatusEndpoints(
       return [200, await renderMetrics(registry), registry.contentType];
     }
     if (path === '/healthz') return [200, 'ok\n'];
-    if (path === '/readyz') return formatReadiness(getReadiness(), query === 'paused=ok');
+    if (path === '/readyz') return serveReadiness(socket, query === 'paused=ok');
     return [404, 'not found\n'];
   };
   const server = http.createServer(async ({ url = '', socket }, response) => {

@@ -45,11 +45,11 @@ function expectEach(responses: readonly string[], pattern: RegExp): void {
 
 /** Defines the tests of which clients can read the status page of `watch`. */
 export function defineStatusPageTests({ command }: Form): void {
-  async function startWatchOnHost(listen: string): Promise<NamespaceHost> {
+  async function startWatchOnHost(listen: string, ...flags: string[]): Promise<NamespaceHost> {
     const host = await startHost({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML });
     host.exec('sh', '-ec', CLIENT_SETUP);
     const args = ['watch', '--dry-run', '--endpoints', 'file:store.json', '--listen', listen];
-    const watch = startCli(args, {
+    const watch = startCli([...args, ...flags], {
       cwd: host.folder,
       command: [...host.commandPrefix, ...command],
     });
@@ -60,6 +60,8 @@ export function defineStatusPageTests({ command }: Form): void {
 
   const PAGE = /^200 <!doctype html>/i;
   const FORBIDDEN = /^403 [^<]*kubectl port-forward[^<]*--listen[^<]*$/;
+  /** The store of these tests is empty, so `watch` is not ready. */
+  const CAUSE = /^503 .*network config/s;
 
   describe('the status page', requireNamespaces(), () => {
     it('is served only on loopback if --listen names no host', async () => {
@@ -78,6 +80,34 @@ export function defineStatusPageTests({ command }: Form): void {
       expectEach(request('/healthz'), /^200 ok/);
       expectEach(request('/readyz', '/readyz?paused=ok'), /^(200|503) /);
       expectEach(request('/metrics'), /^200 .*flannel_bigip_ready/s);
+    });
+
+    it('tells other hosts whether watch is ready, but not the cause', async () => {
+      const host = await startWatchOnHost(':9100');
+      const readLocally = () => requestLocally(host, listUrls(['127.0.0.1'], ['/readyz']));
+      await waitUntil('the cause on loopback', () => CAUSE.test(readLocally().join()));
+
+      const urls = listUrls(REMOTE_HOSTS, ['/readyz', '/readyz?paused=ok']);
+      const viaSidecar = requestLocally(host, listUrls(['10.1.10.151'], ['/readyz']), '127.0.0.6');
+      for (const response of [...requestRemotely(host, urls), ...viaSidecar]) {
+        expect(response).toMatch(/^503 .*log/);
+        expect(response).not.toMatch(CAUSE);
+      }
+    });
+
+    it('tells other hosts no details if the probe succeeds', async () => {
+      const host = await startWatchOnHost(':9100', '--pause', 'paused');
+      host.exec('touch', 'paused');
+      const paths = ['/readyz?paused=ok'];
+      const readLocally = () => requestLocally(host, listUrls(['127.0.0.1'], paths));
+      await waitUntil('the pause on loopback', () => /^200 .*paused/s.test(readLocally().join()));
+      expectEach(requestRemotely(host, listUrls(REMOTE_HOSTS, paths)), /^200 ok\n$/);
+    });
+
+    it('tells other hosts the cause if --listen names a host', async () => {
+      const host = await startWatchOnHost('0.0.0.0:9100');
+      const read = () => requestRemotely(host, listUrls(['10.1.10.151'], ['/readyz']));
+      await waitUntil('the cause', () => CAUSE.test(read().join()));
     });
 
     it.each([
