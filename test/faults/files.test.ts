@@ -71,9 +71,9 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** What a text says without the time and the folder it was made in. */
+/** What a text says without the time, the run and the folder it was made in. */
 const timeless = (text: string) =>
-  text.replace(/"(createdAt)": "[^"]*"/g, '"$1": ""').replace(/\/test-\w+/g, '');
+  text.replace(/"(createdAt|run)": "[^"]*"/g, '"$1": ""').replace(/\/test-\w+/g, '');
 
 function createFolder({ files }: Case): string {
   return temporaryFolder({ 'flannel-bigip.yaml': DEFAULT_SITE_YAML, 'etcd.json': STORE, ...files });
