@@ -4,6 +4,7 @@ import path from 'node:path';
 import { type Cluster, KubeConfig, type User } from '@kubernetes/client-node';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
+import type { Clock } from '../../../util/clock.ts';
 import { findEnvironmentProxy } from '../../../util/net/proxy-env.ts';
 import { type PodTraits, readPodTraits } from '../permission-advice.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
@@ -89,17 +90,9 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   const plugin = shouldRunPlugin
     ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
     : null;
-  const oidc = createOidcAuthenticator(user, hasStaticCredentials(user), access.clock);
-  const config = createLibraryConfig(cluster, {
-    ...staticCredentials,
-    ...(tokenFile && { token: '' }),
-    ...(oidc && { authProvider: undefined }),
-  });
-  const authenticator = oidc ?? (tokenFile ? createTokenFileAuthenticator(tokenFile) : plugin);
-  if (authenticator) config.addAuthenticator(authenticator);
 
   return {
-    config,
+    config: createLibraryConfig(cluster, staticCredentials, { tokenFile, plugin }, access.clock),
     server: cluster.server.replace(/\/$/, ''),
     context: kubeconfig === null ? '' : merged.getCurrentContext(),
     file,
@@ -111,11 +104,24 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   };
 }
 
-function createLibraryConfig(cluster: Cluster, user: User): KubeConfig {
-  // The client library rejects an http:// URL unless `skipTLSVerify` is set.
-  const skipTLSVerify = cluster.skipTLSVerify || cluster.server.startsWith('http:');
+/** Configures the client library, with authenticators of our own for an OIDC token, a token file and a credential plugin. */
+function createLibraryConfig(
+  cluster: Cluster,
+  user: User,
+  { tokenFile, plugin }: { tokenFile: string | undefined; plugin: PluginCredentials | null },
+  clock: Clock,
+): KubeConfig {
+  const oidc = createOidcAuthenticator(user, hasStaticCredentials(user), clock);
   const config = new KubeConfig();
-  config.loadFromClusterAndUser({ ...cluster, skipTLSVerify }, user);
+  config.loadFromClusterAndUser(
+    // The client library rejects an http:// URL unless `skipTLSVerify` is set.
+    { ...cluster, skipTLSVerify: cluster.skipTLSVerify || cluster.server.startsWith('http:') },
+    { ...user, ...(tokenFile ? { token: '' } : {}), ...(oidc ? { authProvider: undefined } : {}) },
+  );
+
+  if (oidc) config.addAuthenticator(oidc);
+  else if (tokenFile) config.addAuthenticator(createTokenFileAuthenticator(tokenFile));
+  else if (plugin) config.addAuthenticator(plugin);
   return config;
 }
 
