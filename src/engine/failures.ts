@@ -9,6 +9,7 @@ import {
   SHOW_STATE_COMMAND,
 } from '../core/model/advice.ts';
 import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
+import { suggestOnlyFlag } from '../core/model/coverage.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import { type Finding, isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
 import { getRuleTraits } from '../core/model/rule-traits.ts';
@@ -25,6 +26,7 @@ import {
 import { ownValue } from '../util/json-object.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Job } from './job.ts';
+import { showMissingAccessAsFailed } from './missing-access.ts';
 import { getKubernetesProvider, type ProviderAccess, type ProviderSet } from './providers.ts';
 import { isDeniedSave, type WriteOutcome } from './write.ts';
 
@@ -144,17 +146,18 @@ function findIncompletePlanError({ findings }: Plan): CliError | null {
 }
 
 /**
- * Creates one error for all providers that could not be read, with advice on how to continue.
- * Returns null if every read succeeded.
+ * Creates one error for all providers that could not be read, or that the run has no access to, with advice on how to continue.
+ * Returns null if there are none.
  *
  * @param changes the planned changes; if one depends on a failed provider, the advice is to retry
  *   instead of excluding that provider
  */
 export function summarizeReadFailures(
-  observed: ObservedState,
+  state: ObservedState,
   access: ProviderAccess,
   changes: readonly Change[] = [],
 ): CliError | null {
+  const observed = showMissingAccessAsFailed(state, access);
   const results = listActiveReadResults(observed);
   const failures = results.flatMap(([name, result]) =>
     result.state === 'failed' ? [{ name, error: result.why }] : [],
@@ -222,8 +225,7 @@ function suggestHowToContinue(
   if (selectedByBackupFile) {
     return `To roll back without ${failedProviders}, omit the corresponding backup file.`;
   }
-  const exclude = `To continue without ${failedProviders}, pass --only ${usableNames.join(',')}.`;
-  return ifAvailable('--only', exclude, retry);
+  return ifAvailable('--only', suggestOnlyFlag(failedProviders, usableNames), retry);
 }
 
 /**

@@ -1,4 +1,5 @@
 import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
+import type { MissingAccess } from '../core/model/coverage.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import type { ObservedState, Provider, ReadResult } from '../core/model/state.ts';
@@ -36,6 +37,8 @@ export type ProviderSlot<P> =
       readonly role?: undefined;
       /** Set if the Nodes are skipped because of this kubeconfig. `files` is a list as in KUBECONFIG. */
       readonly unusableKubeconfig?: { readonly files: string; readonly error: CliError };
+      /** Set if the run needs the provider, and so cannot succeed. See `missing-access.ts`. */
+      readonly missingAccess?: MissingAccess;
     };
 
 export const EXCLUDED_PROVIDER = { skipped: 'Excluded by --only' };

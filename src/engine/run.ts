@@ -52,6 +52,7 @@ import {
   WriteConflictError,
 } from './failures.ts';
 import type { Job } from './job.ts';
+import { showMissingAccessAsFailed } from './missing-access.ts';
 import type { ProviderSet } from './providers.ts';
 import { createLeaseRefresher, createRecheck, type Recheck } from './recheck.ts';
 import { ResultPrinter } from './result-printer.ts';
@@ -91,21 +92,25 @@ export async function showPlan(
   if (output !== 'table') {
     const outcome = chooseDiffOutcome(plan, readError);
     const report = { outcome, site: job.siteName, observed, plan, written: [], backups: [] };
-    await writeRunReport(report, output, runtime);
+    await writeRunReport(report, output, providers);
   } else if (hasSuccessfulRead(observed)) {
     const style = detectAdviceStyle(runtime.stdout, runtime);
-    writeLine(
-      runtime.stdout,
-      formatPlan(plan, observed, buildPlanTextOptions(job, observed, plan), style),
-    );
+    const textOptions = buildPlanTextOptions(job, observed, plan);
+    const shownState = showMissingAccessAsFailed(observed, providers.access);
+    writeLine(runtime.stdout, formatPlan(plan, shownState, textOptions, style));
   }
 
   if (readError !== null) throw readError;
   return { code: isInSync(plan) ? EXIT.done : EXIT.found, plan, observed };
 }
 
-async function writeRunReport(report: RunReport, format: 'json' | 'yaml', runtime: Runtime) {
-  const document = renderAdviceIn(runReportToJson(report), runtime.formatAdvice);
+async function writeRunReport(
+  report: RunReport,
+  format: 'json' | 'yaml',
+  { access, runtime }: ProviderSet,
+): Promise<void> {
+  const observed = showMissingAccessAsFailed(report.observed, access);
+  const document = renderAdviceIn(runReportToJson({ ...report, observed }), runtime.formatAdvice);
   await writeDocument(runtime.stdout, format, document);
 }
 
@@ -160,7 +165,7 @@ export async function executeJob(
     if (job.isKnownComplete)
       report.complete = exitCode === EXIT.done && job.isKnownComplete(report.plan);
     // The JSON report is printed even if the run failed.
-    if (options.output === 'json') await writeRunReport(report, 'json', runtime);
+    if (options.output === 'json') await writeRunReport(report, 'json', providers);
   }
   if (exitCode !== EXIT.done || report.outcome === 'declined') return exitCode;
 
@@ -332,9 +337,10 @@ class JobRun {
       showsReadErrors: hasChanges && !options.dryRun,
       passedConfirmation: flags.confirm,
     };
+    const shownState = showMissingAccessAsFailed(report.observed, this.providers.access);
     for (const stream of streams) {
       const style = detectAdviceStyle(stream, runtime);
-      writeLine(stream, formatPlan(report.plan, report.observed, textOptions, style));
+      writeLine(stream, formatPlan(report.plan, shownState, textOptions, style));
     }
     if (willPrompt) writeLine(runtime.stderr, '');
   }

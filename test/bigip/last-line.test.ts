@@ -80,12 +80,10 @@ describe('if only etcd is in sync', () => {
     );
   });
 
-  it.each(['diff', 'apply --yes'])('%s names a BIG-IP without credentials', async (command) => {
+  it.each(['diff', 'apply --yes'])('%s makes no claim without credentials', async (command) => {
     const { readLastLine, editSiteFile } = await createSiteWithLease();
     editSiteFile(/kubernetes: .*/, '');
-    expect(await readLastLine(command, 0, NO_CREDENTIALS)).toBe(
-      `Compared only etcd. ${SKIPPED_BIGIP}`,
-    );
+    expect(await readLastLine(command, 1, NO_CREDENTIALS)).toBe('2 node leases are unchanged.');
   });
 });
 
@@ -100,11 +98,12 @@ it('diff names a BIG-IP with static routes that has no management URL', async ()
 it('remove and restore make no claim about a BIG-IP that they skipped', async () => {
   const { readLastLine, run } = await createSite();
   const { backups } = JSON.parse((await run('apply --only bigip --yes -o json')).stdout);
-  for (const command of ['remove bigip-1', `restore ${backups.join(' ')}`]) {
-    expect(await readLastLine(`${command} --yes`, 0, NO_CREDENTIALS)).toBe(
-      `Compared only etcd. ${SKIPPED_BIGIP}`,
-    );
-  }
+  expect(await readLastLine('remove bigip-1 --yes', 1, NO_CREDENTIALS)).toBe(
+    '2 node leases are unchanged.',
+  );
+  expect(await readLastLine(`restore ${backups.join(' ')} --yes`, 0, NO_CREDENTIALS)).toBe(
+    `Compared only etcd. ${SKIPPED_BIGIP}`,
+  );
 });
 
 it('remove --only nodes speaks only of the named Node', async () => {

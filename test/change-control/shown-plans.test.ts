@@ -7,6 +7,7 @@ import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../suppor
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { removeOnlyFromSavedPlan } from '../support/saved-plans.ts';
 
 const startDevice = useBigipSimulators();
 const [MAC = '', NEW_MAC = ''] = TUNNEL_MACS;
@@ -66,14 +67,14 @@ describe('after the site file has named a new device with another IP', () => {
   it('diff --save without credentials does not pair the new IP with the old MAC', async () => {
     const { site } = await createSite();
     expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(1, {
-      stderr: ['Cannot save the plan', 'BIGIP_USERNAME', 'vtepMAC'],
+      stderr: ['Failed to read bigip-1', 'BIGIP_USERNAME'],
     });
     expect(existsSync(locate(site, 'plan.json'))).toBe(false);
   });
 
-  it('diff --save without credentials saves the MAC of the site file', async () => {
+  it('diff --save without credentials saves the MAC of the site file with --only etcd', async () => {
     const { site } = await createSite(NEW_MAC);
-    expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(2);
+    expect(await site.run([...SAVE, '--only', 'etcd'], NO_CREDENTIALS)).toEndWith(2);
     expect(await site.run([...APPLY, ...CONFIRM], NO_CREDENTIALS)).toEndWith(0);
     expect(readLease(site)).toMatchObject(NEW_LEASE);
   });
@@ -105,17 +106,19 @@ describe('a plan without --only', () => {
     expect(await site.run(['diff', ...kubeconfig])).toEndWith(0);
   });
 
-  it('keeps the MAC of a skipped BIG-IP whose IP stays', async () => {
+  it('needs --only etcd without credentials, and then keeps the MAC of the BIG-IP', async () => {
     const { site } = await createSite(STORE_WITH_LEASE.replace('244.99', '244.89'));
-    expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(2);
+    expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(1);
+    expect(await site.run([...SAVE, '--only', 'etcd'], NO_CREDENTIALS)).toEndWith(2);
     expect(await site.run(APPLY)).toEndWith(0);
     expect(readFile(site, 'store.json')).toContain('10.244.99.0');
   });
 
-  it('leaves out a BIG-IP that diff skipped, although apply has credentials', async () => {
+  it('leaves out a BIG-IP that release 0.17 skipped, although apply has credentials', async () => {
     const { device, site } = await createSite();
     const kubeconfig = await startCluster();
-    expect(await site.run([...SAVE, ...kubeconfig], NO_CREDENTIALS)).toEndWith(2);
+    expect(await site.run([...SAVE, ...kubeconfig, '--only', 'etcd,nodes'])).toEndWith(2);
+    removeOnlyFromSavedPlan(locate(site, 'plan.json'));
     expect(await site.run([...APPLY, ...kubeconfig])).toEndWith(0, {
       stdout: ['Applied and verified: 2 changes.'],
     });

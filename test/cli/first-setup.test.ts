@@ -212,9 +212,9 @@ describe('apply keeps its paragraphs', () => {
 
   it('if a new BIG-IP was skipped for lack of credentials', async () => {
     const site = HA_PAIR_SITE_YAML + (await createAccount()).management;
-    const result = await (await startSite({ site })).run();
+    const result = await (await startSite({ site })).run('apply --yes', 1);
     expectParagraphs(result);
-    expect(result.text).toMatch(/Next: .*Skipping bigip-2/);
+    expect(result.text).toContain('Failed to read bigip-2');
   });
 
   it('if the site has static routes too', async () => {

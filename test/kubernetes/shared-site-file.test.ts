@@ -291,11 +291,11 @@ describe('a site with leases in etcd and only a context', () => {
   it.each([
     ['is missing', () => temporaryFolder(), '.kube/config does not exist'],
     ['has another context', () => createHome({ mine: otherApi }).HOME, 'has no context with'],
-  ])('warns and skips the Nodes if the kubeconfig %s', async (_, createFolder, cause) => {
+  ])('skips the Nodes and fails if the kubeconfig %s', async (_, createFolder, cause) => {
     const env = { HOME: createFolder() };
-    const stderr = ['warning: Skipping the Node annotations', cause, 'kubernetes.context'];
-    expect(await site.run(['apply', '--yes'], { env })).toEndWith(0, { stderr });
-    expect(await diff(env)).toEndWith(0, { stderr });
+    const stderr = ['Failed to read the Kubernetes Nodes', cause, 'kubernetes.context'];
+    expect(await site.run(['apply', '--yes'], { env })).toEndWith(1, { stderr });
+    expect(await diff(env)).toEndWith(1, { stderr });
     expect((await site.run(['doctor'], { env })).stdout).toContain('kubernetes.context');
     expect(otherApi.requests).toEqual([]);
   });
@@ -316,7 +316,9 @@ describe('a site with leases in etcd and only a context', () => {
     const KUBECONFIG = path.join(temporaryFolder(), 'config');
     const watch = startWatch(['watch'], { cwd: site.folder, env: { ...site.env, KUBECONFIG } });
     await watch.clock.advanceUntil('the lease', hasLease);
-    expect(watch.stderr()).toMatch(/warn +Continuing without the Nodes.*kubernetes\.context/);
+    expect(watch.stderr()).toMatch(
+      /error +Continuing without the Kubernetes Nodes.*kubernetes\.context/,
+    );
 
     copyFileSync(api.kubeconfig('admin'), KUBECONFIG);
     await watch.clock.advanceUntil('the annotations', () => isAnnotated(api, 'node-151'));
@@ -327,7 +329,7 @@ describe('a site with leases in etcd and only a context', () => {
     expect(await diff({}, '--kubeconfig', kubeconfig)).toEndWith(64);
     const args = ['watch', '--kubeconfig', kubeconfig];
     const watch = startWatch(args, { cwd: site.folder, env: site.env });
-    await waitUntil('the warning', () => watch.stderr().includes('Continuing without the Nodes'));
+    await waitUntil('the error', () => watch.stderr().includes('without the Kubernetes Nodes'));
     expect(otherApi.requests).toEqual([]);
   });
 

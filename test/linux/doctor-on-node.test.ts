@@ -124,6 +124,44 @@ describe('doctor without a site file', () => {
   });
 });
 
+describe('doctor without BIG-IP credentials or a kubeconfig', () => {
+  const ETCD = ['--endpoints', 'file:etcd.json'];
+  const listAccessFailures = async (...args: string[]) => {
+    const { stdout } = await runDoctor('-o', 'json', ...ETCD, ...args);
+    const checks: { id: string; status: string }[] = JSON.parse(stdout).checks;
+    return checks
+      .filter(({ id, status }) => status === 'fail' && id.endsWith('-reachable'))
+      .map(({ id }) => id);
+  };
+
+  beforeEach(() => {
+    const site = `${DEFAULT_SITE_YAML}    management: { url: "https://127.0.0.1:1" }\nkubernetes: { context: prod }\n`;
+    writeFileSync(path.join(host.folder, 'flannel-bigip.yaml'), site);
+  });
+
+  it('fails for neither on a node', async () => {
+    expect(await listAccessFailures()).toEqual([]);
+  });
+
+  it('fails on a node for the target that --only asks for', async () => {
+    expect(await listAccessFailures('--only', 'host,bigip')).toEqual(['bigip-reachable']);
+    expect(await listAccessFailures('--only', 'host,nodes-lease')).toEqual(['nodes-reachable']);
+  });
+
+  it('fails on a node for the BIG-IP in --bigip', async () => {
+    expect(await listAccessFailures('--bigip', 'https://127.0.0.1:1')).toEqual(['bigip-reachable']);
+  });
+
+  it('fails for both on another host', async () => {
+    host.ip('link', 'del', 'flannel.1');
+    writeFileSync(
+      path.join(host.folder, 'etcd.json'),
+      storeWith({ config: CONFIG_VALUE, 'subnets/10.244.100.0-24': LEASE_VALUE }),
+    );
+    expect(await listAccessFailures()).toEqual(['bigip-reachable', 'nodes-reachable']);
+  });
+});
+
 describe("the flannel device's address", () => {
   const ETCD = ['--endpoints', 'file:etcd.json'];
   const repair = () => host.run('node', 'repair', '--yes', ...ETCD);

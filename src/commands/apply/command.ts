@@ -212,7 +212,9 @@ async function runSitePlan(
   const { isOpened, isPlanned } = selectSavedPlanTargets(savedPlan, site, only);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
-  const access = await openSiteProviders(planFlags, loaded, isOpened, runtime);
+  // The work is only what the plan has recorded.
+  const overrides = { onMissingAccess: 'warn' } as const;
+  const access = await openSiteProviders(planFlags, loaded, isOpened, runtime, overrides);
   const request = { site, only: isPlanned, isWholeSite: false, planOptions, restrictToSavedPlan };
   return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
 }

@@ -3,7 +3,6 @@ import type { Plan } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
 import { isBlocking } from '../../core/model/finding.ts';
 import type { ObservedState } from '../../core/model/state.ts';
-import { type Site, vxlanBigips } from '../../core/site/site.ts';
 import { buildEtcdPlanDocument } from '../../engine/saved-plans/etcd-plan.ts';
 import { buildSitePlanDocument, type SitePlanOrigin } from '../../engine/saved-plans/site-plan.ts';
 import type { PlanDocument } from '../../generated/documents.ts';
@@ -27,37 +26,20 @@ export async function savePlan(
   await writePrivateJson(path.resolve(runtime.cwd, file), document);
 }
 
-/** @throws CliError (exit 1) if a lease needs the MAC of a BIG-IP that was not read */
-function requireKnownTunnelMacs(plan: Plan, { site, observed, flags }: SitePlanOrigin): void {
-  const bigipsWithoutMac = plan.findings
+/** @throws CliError (exit 1) if a lease needs the MAC of a BIG-IP that `--only` excludes */
+function requireKnownTunnelMacs(plan: Plan, { observed }: SitePlanOrigin): void {
+  const names = plan.findings
     .filter(({ rule, severity }) => rule === 'tunnel-missing' && severity === 'error')
-    .flatMap(({ place }) => place ?? []);
-  // With `--only`, the user has chosen to change the lease without the BIG-IP.
-  const readdressedBigips = flags.only === null ? listBigipsWithNewIpAndNoMac(plan, site) : [];
-  const names = [...bigipsWithoutMac, ...readdressedBigips].filter(
-    (name) => observed.bigips.get(name)?.state === 'skipped',
-  );
+    .flatMap(({ place }) => place ?? [])
+    .filter((name) => observed.bigips.get(name)?.state === 'skipped');
   if (names.length === 0) return;
 
-  const readBigips =
-    flags.only === null
-      ? 'Set BIGIP_USERNAME and BIGIP_PASSWORD'
-      : `Add ${names.join(',')} to --only`;
   throw new CliError(
     `Cannot save the plan because it needs the MAC address of the tunnel on ${names.join(', ')}, which was not read.`,
-    { fix: `${readBigips}, or set vtepMAC in the site file to the MAC address of the tunnel.` },
+    {
+      fix: `Add ${names.join(',')} to --only, or set vtepMAC in the site file to the MAC address of the tunnel.`,
+    },
   );
-}
-
-/** Lists the BIG-IPs without `vtepMAC` whose lease gets another IP. That IP may belong to a new device, so the lease's MAC proves nothing. */
-function listBigipsWithNewIpAndNoMac({ changes }: Plan, site: Site): string[] {
-  const readdressedLeases = changes.filter(
-    ({ kind, fields }) => kind === 'lease' && fields.some(({ field }) => field === 'PublicIP'),
-  );
-  return vxlanBigips(site)
-    .filter(({ ipv4 }) => ipv4.vtepMAC === null)
-    .map(({ name }) => name)
-    .filter((name) => readdressedLeases.some(({ about }) => about === name));
 }
 
 /**

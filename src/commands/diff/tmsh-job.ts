@@ -16,6 +16,7 @@ import { isUnallocatedSubnet } from '../../core/site/allocated-subnet.ts';
 import { type BigIp, routedBigips, type Site, vxlanBigips } from '../../core/site/site.ts';
 import { suggestSelfIpEdit } from '../../core/site/snippets.ts';
 import { summarizeReadFailures } from '../../engine/failures.ts';
+import { showMissingAccessAsFailed } from '../../engine/missing-access.ts';
 import type { ProviderAccess, ProviderSet } from '../../engine/providers.ts';
 import { chooseDiffOutcome } from '../../engine/run.ts';
 import { writeDocument } from '../../io/output/formats/json-yaml.ts';
@@ -153,7 +154,11 @@ export async function showTmshDiff(
   const readError = findLeaseReadError(observed);
   if (readError !== null) throw readError;
   const tmshPlan = { ...shownPlan, findings: tmshFindings };
-  return writeTmshScript(observed, tmshPlan, site.name, notes, runtime);
+  const exitCode = writeTmshScript(observed, tmshPlan, site.name, notes, runtime);
+
+  const missingAccessError = summarizeReadFailures(observed, providers.access);
+  if (missingAccessError !== null) throw missingAccessError;
+  return exitCode;
 }
 
 /** `apply` does not see the listing, so a new Node gets the subnet of a listed self IP only if the site file names that self IP. */
@@ -230,7 +235,8 @@ async function writePlanReport(
 ): Promise<ExitCode> {
   const readError = findLeaseReadError(observed) ?? summarizeReadFailures(observed, access);
   const outcome = chooseDiffOutcome(plan, readError);
-  const report = { outcome, site: name, observed, plan, written: [], backups: [] } as const;
+  const shownState = showMissingAccessAsFailed(observed, access);
+  const report = { outcome, site: name, observed: shownState, plan, written: [], backups: [] };
   await writeDocument(stdout, format, renderAdviceIn(runReportToJson(report), formatAdvice));
   if (readError !== null) throw readError;
   return isInSync(plan) ? EXIT.done : EXIT.found;

@@ -9,7 +9,7 @@ import {
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import type { Site } from '../../core/site/site.ts';
-import { canGetBigipCredentials, NO_CREDENTIALS_REASON } from '../../engine/connect/bigips.ts';
+import { canGetBigipCredentials, skipForMissingCredentials } from '../../engine/connect/bigips.ts';
 import { isEtcdSettingOverridden } from '../../engine/connect/etcd-connection.ts';
 import {
   inheritFlanneldEtcdSettings,
@@ -173,8 +173,11 @@ export function createProbeContext(
       if (canGetBigipCredentials(flags, runtime)) return access;
 
       const bigips = [...access.bigips].map(
-        ([name, bigip]) =>
-          [name, bigip.provider ? { skipped: NO_CREDENTIALS_REASON } : bigip] as const,
+        ([name, slot]) =>
+          [
+            name,
+            slot.provider ? skipForMissingCredentials(slot.provider.at, runtime) : slot,
+          ] as const,
       );
       return { ...access, bigips: new Map(bigips) };
     },

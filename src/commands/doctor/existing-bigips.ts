@@ -13,6 +13,7 @@ import {
   canGetBigipCredentials,
   createBigipProviderFactory,
   NO_CREDENTIALS_REASON,
+  skipForMissingCredentials,
   warnAboutInsecureTls,
 } from '../../engine/connect/bigips.ts';
 import { describeProvider, openForReading, type ProviderSlot } from '../../engine/providers.ts';
@@ -97,8 +98,9 @@ export class ExistingBigips {
   /** Creates a read-only client for a BIG-IP. If the last `read` of that BIG-IP failed, the client throws the same error without connecting. */
   open(bigip: BigIp): ProviderSlot<BigipProvider> {
     const { name, mode, management } = bigip;
-    if (management === null || !canGetBigipCredentials(this.flags, this.runtime)) {
-      return { skipped: NO_CREDENTIALS_REASON };
+    if (management === null) return { skipped: NO_CREDENTIALS_REASON };
+    if (!canGetBigipCredentials(this.flags, this.runtime)) {
+      return skipForMissingCredentials(management.url, this.runtime);
     }
 
     const provider = this.createProvider(

@@ -20,7 +20,7 @@ import { rejectEtcdFlagsWithoutEtcd } from './mistaken-flags.ts';
 import type { DiagnosisFlags } from './options.ts';
 import { diagnoseLive } from './probes/collect.ts';
 import type { ProbeContext } from './probes/context.ts';
-import { isHealthy } from './pure/check.ts';
+import { canPassLater } from './pure/check.ts';
 import type { Derivation } from './pure/derived/derivation.ts';
 import { deriveSiteFromLiveState, type ExistingSetup } from './pure/derived/describe-setup.ts';
 import type { Diagnosis } from './pure/diagnose.ts';
@@ -65,7 +65,7 @@ export async function diagnoseExistingSetup(
       const limit = Math.min(remainingMs, DERIVATION_INTERVAL_MS);
       const totalWaitMs = derived.isLoginRefused ? 0 : timeLimitMs;
       const diagnosis = await diagnoseLive(flags, derived.probeContext, { limit, totalWaitMs });
-      if (isHealthy(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
+      if (!canPassLater(diagnosis.checks) || remainingMs <= DERIVATION_INTERVAL_MS)
         return { ...derived, diagnosis };
     }
   });

@@ -108,10 +108,12 @@ export const removeCommand = defineCommand({
       const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, runtime));
       return { ...NO_PROVIDERS, etcd: openForWriting(etcd) };
     };
+    // A lease must stay until its BIG-IP has shown that the tunnel is unused.
+    const overrides = { nodesRole, onMissingAccess: 'fail-read' } as const;
     const access =
       loaded === null || namedBigips.length === 0
         ? await openOnlyEtcd()
-        : await openSiteProviders(flags, loaded, only, runtime, { nodesRole });
+        : await openSiteProviders(flags, loaded, only, runtime, overrides);
 
     const { force = false, ignoreNotFound = false } = flags;
     const siteFile = loaded?.file ?? null;

@@ -106,6 +106,7 @@ async function openRestoreProviders(
     const access = await openSiteProviders(flags, loaded, isSelected, runtime, {
       ...overrides,
       mayRestoreTunnel: true,
+      onMissingAccess: 'warn',
       ...(hasCreatedConfig && { comparesStores: true }),
     });
     return { ...access, selectedByBackupFile: byFile };

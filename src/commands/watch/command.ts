@@ -116,8 +116,8 @@ export const watchCommand = defineCommand({
       const isSiteFileUnchanged = createSiteFileCheck(file, text, runtime);
       const only = parseProviderFilter(flags.only, site.bigips);
 
-      // Missing BIG-IP credentials are an error only at a terminal. As a service, `watch` logs a warning and
-      // continues.
+      // Missing BIG-IP credentials are an error only at a terminal. As a service, `watch` continues, and is
+      // not ready.
       const hasManagedBigip = site.bigips.some(({ name, management }) => management && only(name));
       if (hasManagedBigip && canPrompt(runtime)) requireBigipCredentials(flags, serviceRuntime);
 

@@ -19,6 +19,7 @@ import { reconcileLeases } from './leases/lease-reconciler.ts';
 import { MatchedEntries } from './leases/matched-entries.ts';
 import { monitorOtherStore } from './leases/other-store-monitor.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
+import { reportMissingAccess } from './missing-access.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
 import { NodeFeed } from './nodes/node-feed.ts';
 import { NodeReconciler } from './nodes/node-reconciler.ts';
@@ -181,6 +182,7 @@ async function runSession(
       ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];
 
+    service.conditions.update('missing access', reportMissingAccess(access));
     reportFirstConnections(session, pollers);
     limitWaitForFirstReads(session);
 

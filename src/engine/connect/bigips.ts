@@ -39,12 +39,16 @@ export interface BigipReadOptions {
   readonly isMacOptional?: boolean;
   /** Set by `restore`, whose backups may contain a tunnel even if the BIG-IP now uses static routes. */
   readonly mayRestoreTunnel?: boolean;
+  /**
+   * By default, a run skips a target for which it has no credentials or kubeconfig, does its other work, and fails. With `warn`, the run
+   * can succeed without the target. With `fail-read`, such a BIG-IP counts as unreachable, which blocks the changes that depend on it.
+   */
+  readonly onMissingAccess?: 'warn' | 'fail-read';
 }
 
 /**
  * Creates a client for each BIG-IP that `--only` selects, and records why the other BIG-IPs are skipped.
  *
- * @param callerReportsSkippedBigips true if the command lists skipped BIG-IPs itself, so no warning is needed
  * @returns for every BIG-IP of the site, by name, its client or the reason why it is skipped
  */
 export function openSiteBigips(
@@ -52,15 +56,15 @@ export function openSiteBigips(
   { site, folder }: LoadedSite,
   only: ProviderFilter,
   runtime: Runtime,
-  callerReportsSkippedBigips: boolean,
-  { isMacOptional = false, mayRestoreTunnel = false }: BigipReadOptions = {},
+  { isMacOptional = false, mayRestoreTunnel = false, onMissingAccess }: BigipReadOptions = {},
 ): ReadonlyMap<string, ProviderSlot<BigipProvider>> {
   const createProvider = createBigipProviderFactory(flags, folder, runtime);
+  const maySkipBigips = flags.only === undefined && onMissingAccess !== 'fail-read';
   const skippedBigips =
-    flags.only === undefined && hasNoCredentialsAndCannotPrompt(flags, runtime)
-      ? listBigipsSkippedWithoutCredentials(site)
+    maySkipBigips && hasNoCredentialsAndCannotPrompt(flags, runtime)
+      ? listBigipsSkippedWithoutCredentials(site).filter(({ name }) => only(name))
       : [];
-  if (skippedBigips.length > 0 && !callerReportsSkippedBigips) {
+  if (skippedBigips.length > 0 && onMissingAccess === 'warn') {
     const names = skippedBigips.map(({ name }) => name).join(', ');
     const warning = `warning: Skipping ${names} because ${NO_CREDENTIALS_REASON}.`;
     runtime.stderr.write(`${escapeUnprintable(warning)}\n`);
@@ -70,7 +74,11 @@ export function openSiteBigips(
     const { name, management } = bigip;
     if (management === null) return { skipped: 'management.url is not set in the site file' };
     if (!only(name)) return EXCLUDED_PROVIDER;
-    if (skippedBigips.includes(bigip)) return { skipped: NO_CREDENTIALS_REASON };
+    if (skippedBigips.includes(bigip)) {
+      return onMissingAccess === 'warn'
+        ? { skipped: NO_CREDENTIALS_REASON }
+        : skipForMissingCredentials(management.url, runtime);
+    }
 
     // The tunnel's MAC address is needed only to announce the BIG-IP to flannel, in an etcd lease or a placeholder Node.
     const writesLeaseOrNode = !isMacOptional && (only('etcd') || only('nodes'));
@@ -86,6 +94,12 @@ export function openSiteBigips(
 /** The reason to show when a BIG-IP is skipped for lack of credentials. Messages insert it after a colon or "because". */
 export const NO_CREDENTIALS_REASON =
   'no BIG-IP credentials are set (BIGIP_USERNAME, BIGIP_PASSWORD)';
+
+/** Skips a BIG-IP that the run was to cover. */
+export function skipForMissingCredentials(url: string, runtime: Runtime): ProviderSlot<never> {
+  const error = createMissingCredentialsError(runtime, EXIT.failed);
+  return { skipped: NO_CREDENTIALS_REASON, missingAccess: { at: url, error } };
+}
 
 /** Returns true if no BIG-IP user name or password is configured, and prompting is impossible. */
 function hasNoCredentialsAndCannotPrompt(flags: BigipFlags, runtime: Runtime): boolean {

@@ -5,6 +5,7 @@ import { type CliError, formatErrorWithFix, usageError } from '../../core/model/
 import type { ProviderFilter } from '../../core/plan/options.ts';
 import {
   hasPodRoutes,
+  needsNodeAnnotations,
   RESERVED_PROVIDER_NAMES,
   type Site,
   vxlanBigips,
@@ -127,14 +128,7 @@ export async function openSiteProviders(
 ): Promise<ProviderAccess> {
   const { site } = loaded;
   const host = overrides.host ?? NO_PROVIDERS.host;
-  const bigips = openSiteBigips(
-    flags,
-    loaded,
-    only,
-    runtime,
-    overrides.host !== undefined,
-    overrides,
-  );
+  const bigips = openSiteBigips(flags, loaded, only, runtime, overrides);
 
   if (storesSubnetsInKubernetes(site)) {
     if (flags.only?.split(',').includes('etcd')) throw createLeasesNotInEtcdError(site);
@@ -159,18 +153,31 @@ export async function openSiteProviders(
     ? { provider: await openEtcd(), role: etcdRole }
     : EXCLUDED_PROVIDER;
 
-  const { isService = false } = overrides;
-  const nodes = await skipNodesWithoutUsableKubeconfig(
-    openNodesForAnnotations(flags, loaded, chooseNodesAccessLevel(only), runtime),
-    flags,
-    isService,
-  );
-  // `watch` and `doctor` report skipped Nodes themselves.
-  if (!isService && overrides.host === undefined) warnAboutUnusableKubeconfig(nodes, runtime);
-
+  const nodes = await openNodesBesideEtcd(flags, loaded, only, runtime, overrides);
   const getLeaseSource = (providerName: string) =>
     chooseRole((name) => name === providerName) === 'read' ? 'etcd' : null;
   return { etcd, nodes, host, bigips, getLeaseSource };
+}
+
+/** Opens the Nodes of a site with leases in etcd, or skips them if no usable kubeconfig has the site's context. */
+async function openNodesBesideEtcd(
+  flags: ConnectionFlags,
+  loaded: LoadedSite,
+  only: ProviderFilter,
+  runtime: Runtime,
+  overrides: ProviderOverrides,
+): Promise<ProviderAccess['nodes']> {
+  const { isService = false } = overrides;
+  const areNodesNeeded = needsNodeAnnotations(loaded.site) && overrides.onMissingAccess !== 'warn';
+  const nodes = await skipNodesWithoutUsableKubeconfig(
+    openNodesForAnnotations(flags, loaded, chooseNodesAccessLevel(only), runtime),
+    flags,
+    { isService, areNodesNeeded },
+  );
+  // `watch` and `doctor` report skipped Nodes themselves, and a run that needs the Nodes ends with an error.
+  const isReportedLater = isService || overrides.host !== undefined || areNodesNeeded;
+  if (!isReportedLater) warnAboutUnusableKubeconfig(nodes, runtime);
+  return nodes;
 }
 
 function warnAboutUnusableKubeconfig(

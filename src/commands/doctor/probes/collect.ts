@@ -12,6 +12,7 @@ import {
   resolveAllocatedSubnets,
 } from '../../../core/site/allocated-subnet.ts';
 import { type BigIp, type Site, vxlanBigips } from '../../../core/site/site.ts';
+import { findMissingAccess } from '../../../engine/missing-access.ts';
 import {
   addClusterChecks,
   EXCLUDED_PROVIDER,
@@ -37,6 +38,7 @@ import {
 import { diagnoseDerivedSite } from '../pure/derived/diagnose-derived.ts';
 import { diagnoseFromLeases } from '../pure/derived/diagnose-leases.ts';
 import { addEtcdFlags, type Diagnosis, diagnose } from '../pure/diagnose.ts';
+import { findAccessErrors } from '../pure/missing-access.ts';
 import { hasLostRequestedPing } from '../pure/ping.ts';
 import { describePassedRun, offerProbe, pointToBrokenApplication } from '../pure/probe-offer.ts';
 import {
@@ -115,6 +117,15 @@ export async function diagnoseLive(
     ?.filter(({ publicIP }) => publicIP === null)
     .map(({ selfIP }) => selfIP);
 
+  // `doctor ping`, `trace` and `bundle` work with whatever they can read.
+  const isSubcommand = Boolean(pingOptions.targets || trace || flags.archive !== undefined);
+  const missingAccess = isSubcommand ? new Map() : findMissingAccess(access);
+  const request = {
+    hasOnlyFlag: flags.only !== undefined,
+    hasBigipFlag: derivation !== undefined,
+    isSelected,
+  };
+
   const observe = async (providers: ProviderSet): Promise<Observations> => {
     const withSlices = await addServicesAndSlices(providers, await providers.read(), checksCis);
     const state = checksPodAddresses ? await addPods(providers, withSlices) : withSlices;
@@ -138,9 +149,11 @@ export async function diagnoseLive(
 
     const readings = { site, observed, cisDeployments, cisResources, ignoredNames: flags.ignore };
     const pingOutcome = await pingPodsFromBigips(providers, readings, requestedPodIPs, trace);
+    const isOnNode = scopedState.host.state !== 'skipped';
     return {
       ...readings,
       ...pingOutcome,
+      accessErrors: findAccessErrors(missingAccess, observed, { ...request, isOnNode }),
       requestedPodIPs,
       findings,
       cisVersion,

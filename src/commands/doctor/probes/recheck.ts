@@ -2,7 +2,7 @@ import type { Advice } from '../../../core/model/advice.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { ProviderSet } from '../../../engine/providers.ts';
 import { readUnitsBoundToFlanneld } from '../../../providers/host/bound-units.ts';
-import { isHealthy, type Observations } from '../pure/check.ts';
+import { canPassLater, type Observations } from '../pure/check.ts';
 import type { Diagnosis } from '../pure/diagnose.ts';
 import { readNeededCisLogs } from './cis.ts';
 import { readNeededIngressPolicies } from './network-policies.ts';
@@ -19,7 +19,7 @@ interface DiagnosisSteps {
 }
 
 /**
- * Observes and checks until no check fails or the time is up. What only the advice needs, such as the logs of CIS, is read for the final
+ * Observes and checks until no check fails, waiting cannot help, or the time is up. What only the advice needs, such as the logs of CIS, is read for the final
  * result.
  */
 export async function diagnoseUntilHealthy(
@@ -31,15 +31,15 @@ export async function diagnoseUntilHealthy(
   for (;;) {
     const observations = await observe();
     const diagnosis = runChecks(observations);
-    const hasPassed = isHealthy(diagnosis.checks);
-    if (hasPassed || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
+    const isFinal = !canPassLater(diagnosis.checks);
+    if (isFinal || clock.monotonicMs() + RECHECK_INTERVAL_MS > deadline) {
       const details = await readDetailsForAdvice(
         providers,
         observations,
         diagnosis,
         mayReadCisLogs,
       );
-      const waitedMs = hasPassed ? 0 : totalWaitMs;
+      const waitedMs = isFinal ? 0 : totalWaitMs;
       if (details === null && waitedMs === 0) return diagnosis;
       return runChecks({ ...observations, ...details, waitedMs });
     }

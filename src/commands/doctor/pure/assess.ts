@@ -234,6 +234,7 @@ function toCheck(
     pools: finding.pools,
     isUnpublished: finding.isUnpublished,
     requiresRoot: finding.requiresRoot,
+    isAccessMissing: finding.isAccessMissing,
     nodes: nodes?.size ? [...nodes] : undefined,
   };
   const skipOutcome = kind === 'inconclusive' ? kind : undefined;

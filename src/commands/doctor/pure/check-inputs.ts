@@ -5,6 +5,7 @@ import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
 import { findNestedNetwork } from '../../../core/leases/nested-network.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
+import type { CliError } from '../../../core/model/errors.ts';
 import { explainFailedReading } from '../../../core/model/reading.ts';
 import type { ObservedBigip, ReadResult } from '../../../core/model/state.ts';
 import type { HostNode } from '../../../core/plan/host/host-node.ts';
@@ -40,7 +41,7 @@ export function collectCheckInputs(basis: DiagnosisBasis) {
     etcd: requireRead('etcd-reachable', observed.etcd),
     etcdInUse: requireEtcdInUse(basis),
     networkConfig: requireNetworkConfig(basis),
-    nodes: requireRead('nodes-reachable', observed.nodes),
+    nodes: requireRead('nodes-reachable', observed.nodes, basis.accessErrors?.get('nodes')),
     leases: requireLeases(leases),
     host: requireHost(basis),
     localNode: requireValue(localNode, { skip: describeUnknownLeases() }),
@@ -70,22 +71,26 @@ function markNotApplicable(message: string): MissingInput {
  * Requires that a system was read: etcd, Kubernetes, a BIG-IP or this host.
  *
  * @param id the check that reports the failed or skipped read
+ * @param accessError makes a skipped read fail the check
  */
 function requireRead<Value>(
   id: CheckId,
   result: ReadResult<Value>,
+  accessError?: CliError,
   ...subjects: readonly string[]
 ): Input<SuccessfulRead<Value>> {
   if (result.state === 'read') return { value: result };
 
   const prefix = subjects.map((subject) => `${subject}: `).join('');
-  if (result.state === 'failed') {
-    const { message, fix: advice } = result.why;
+  const error = result.state === 'failed' ? result.why : accessError;
+  if (error !== undefined) {
+    const { message, fix: advice } = error;
     const problem = {
       message: `${prefix}${message}`,
       subjects,
       advice,
       impact: BREAKS_CHECKS,
+      isAccessMissing: accessError && (true as const),
     };
     return {
       explanation: { id, report: (report) => report.problem(id, problem) },
@@ -99,10 +104,10 @@ function requireRead<Value>(
 
 export function requireBigip(
   name: string,
-  { observed }: Pick<CheckContext, 'observed'>,
+  { observed, accessErrors }: Pick<CheckContext, 'observed' | 'accessErrors'>,
 ): Input<SuccessfulRead<ObservedBigip>> {
   const result = observed.bigips.get(name) ?? { state: 'skipped', why: 'Not read' };
-  return requireRead('bigip-reachable', result, name);
+  return requireRead('bigip-reachable', result, accessErrors?.get(name), name);
 }
 
 export function requireLeases(

@@ -1,6 +1,7 @@
 import type { KnownCis } from '../../../core/cis/known-deployments.ts';
 import type { AdvisedCommand } from '../../../core/model/advice.ts';
 import type { CisLogs, CisResources } from '../../../core/model/cis-resource.ts';
+import type { CliError } from '../../../core/model/errors.ts';
 import type { FileFinding, RuleId } from '../../../core/model/finding.ts';
 import type { PingResult } from '../../../core/model/host.ts';
 import type { KubectlTarget } from '../../../core/model/kubectl-target.ts';
@@ -117,6 +118,8 @@ export interface Check<Text = string> {
   readonly isNotApplicable?: true;
   /** True if the check was skipped on a node because the user is not root. */
   readonly requiresRoot?: true | undefined;
+  /** True if the check failed only because the run has no credentials or kubeconfig for its target. */
+  readonly isAccessMissing?: true | undefined;
   /** Set for a failure or its symptom, unless the failure only keeps other checks from running. */
   readonly effect?: Effect | undefined;
   /** The nodes whose paths a failure affects, by the names of their leases. Absent if it names none. */
@@ -178,14 +181,23 @@ export function isHealthy(checks: readonly Check<unknown>[]): boolean {
   return checks.every(({ status }) => status !== 'fail');
 }
 
+/** Returns whether failed checks may pass if they are repeated. A run does not get credentials or a kubeconfig by waiting. */
+export function canPassLater(checks: readonly Check<unknown>[]): boolean {
+  return !isHealthy(checks) && !checks.some(({ isAccessMissing }) => isAccessMissing);
+}
+
 /**
  * Returns the failure to fix first, which is the first one along a packet's path among those with the worst effect. A failure that keeps
- * other checks from running is not passed over, except for an unreachable BIG-IP while another one loses traffic.
+ * other checks from running is not passed over, except for an unreachable BIG-IP while another one loses traffic. Missing access
+ * is no fault of the site, so it comes last.
  */
-export function findFirstFailure<C extends Pick<Check, 'id' | 'status' | 'effect'>>(
-  checks: readonly C[],
-): C | undefined {
-  const failures = checks.filter(({ status }) => status === 'fail');
+export function findFirstFailure<
+  C extends Pick<Check, 'id' | 'status' | 'effect' | 'isAccessMissing'>,
+>(checks: readonly C[]): C | undefined {
+  const failedChecks = checks.filter(({ status }) => status === 'fail');
+  const failures = failedChecks.filter(({ isAccessMissing }) => !isAccessMissing);
+  if (failures.length === 0) return failedChecks[0];
+
   const effects: readonly Effect[] = ['lost', 'broken', 'later'];
   const worstEffect = effects.find((candidate) =>
     failures.some(({ effect }) => effect === candidate),
@@ -225,6 +237,8 @@ export interface Observations extends KnownCis {
   readonly cisLogs?: CisLogs | undefined;
   /** The cluster that kubectl commands must use. It is absent in observations from a support bundle. */
   readonly kubectlTarget?: KubectlTarget | undefined;
+  /** Says for each requested target that was skipped which credentials or kubeconfig it needs. Support bundles never store these errors. */
+  readonly accessErrors?: ReadonlyMap<string, CliError> | undefined;
   /** The pools and resources in `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
   /** The pod IPs that the user has passed to `doctor ping`. */

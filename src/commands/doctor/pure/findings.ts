@@ -76,7 +76,14 @@ export function packetLossOn(
 export interface CheckDetails
   extends Pick<
     Check,
-    'message' | 'expected' | 'found' | 'rule' | 'pools' | 'isUnpublished' | 'requiresRoot'
+    | 'message'
+    | 'expected'
+    | 'found'
+    | 'rule'
+    | 'pools'
+    | 'isUnpublished'
+    | 'requiresRoot'
+    | 'isAccessMissing'
   > {
   readonly remediation?: Remediation | undefined;
   readonly advice?: Advice | undefined;

@@ -1,6 +1,7 @@
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { doesAnyNodeMatchSite } from '../../../core/plan/nodes/cluster-match.ts';
+import { findMissingAccess } from '../../../engine/missing-access.ts';
 import { getKubernetesProvider, getUnusableKubeconfig } from '../../../engine/providers.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import type { Condition } from '../log.ts';
@@ -31,6 +32,9 @@ export class ClusterSelection {
 
   report(): Condition[] {
     const { site, access, substituteContext } = this.session.watched;
+    // If the site needs the Nodes, `reportMissingAccess` reports the kubeconfig.
+    if (findMissingAccess(access).has('nodes')) return [];
+
     const error = getUnusableKubeconfig(access)?.error;
     if (error) {
       const message = 'Continuing without the Nodes, whose annotations are not updated';
