@@ -23,6 +23,7 @@ describe("the site file of watch's service", requireNamespaces(), () => {
   it.each([
     ['doctor', 3],
     ['doctor ping', 3],
+    ['doctor --only host', 3],
     ['doctor bundle support.tar.gz', 3],
     ['diff', 3],
     ['apply --yes', 3],

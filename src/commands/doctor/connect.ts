@@ -36,6 +36,7 @@ import {
 import type { CommandContext } from '../../io/command-line/define-command.ts';
 import { findLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { isWatchPausedInPod } from '../../io/files/pause-file.ts';
+import { suggestServiceSiteFile } from '../../io/files/site-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import { readFlanneldUnit } from '../../providers/host/processes.ts';
 import type { ProbeContext } from './probes/context.ts';
@@ -126,7 +127,9 @@ export async function openHostProbeContext(
       `No site file was found in ${runtime.cwd}. flanneld's etcd settings are unknown. This host has no readable systemd unit ${FLANNELD_UNIT_NAMES.join(' or ')}, or that unit does not use etcd.`,
       {
         exit: EXIT.invalid,
-        fix: 'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',
+        fix:
+          suggestServiceSiteFile() ??
+          'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',
       },
     );
   }
