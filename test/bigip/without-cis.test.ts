@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
@@ -142,5 +142,47 @@ describe('apply with cis: false', () => {
       stderr:
         /runs version 12\.0\.0, which cannot write individual FDB records\. 3 of 11 .*\. Upgrade the BIG-IP to 14\.1 or later\.\n$/,
     });
+  });
+});
+
+describe('after the pod network has changed', () => {
+  const listDeletions = (text: string) => [
+    ...text.matchAll(/tmsh delete net (route|arp|self) (\S+)/g),
+  ];
+
+  async function changeNetwork() {
+    const { bigip, site } = await applied();
+    for (const name of ['flannel-bigip.yaml', 'store.json']) {
+      const file = path.join(site.folder, name);
+      const text = readFileSync(file, 'utf8').replaceAll('10.244.', '10.245.');
+      writeFileSync(
+        file,
+        text.replace(NODE_1.mac, '5a:7d:2e:91:0d:01').replace(NODE_2.mac, '5a:7d:2e:91:0d:02'),
+      );
+    }
+    return { bigip, applyConfirmed: () => apply(site, '--confirm', 'site-a') };
+  }
+
+  it('the printed deletions and apply leave nothing of the old network', async () => {
+    const { bigip, applyConfirmed } = await changeNetwork();
+    let { stdout } = await applyConfirmed();
+    expect(readTables(bigip)).toMatchObject(EXPECTED_TABLES);
+
+    for (let round = 0; round < 3; round++) {
+      for (const [, kind, name] of listDeletions(stdout)) bigip.drop(`net/${kind}/~Common~${name}`);
+      ({ stdout } = await applyConfirmed());
+    }
+
+    expect(JSON.stringify([readTables(bigip), bigip.list('net/self')])).not.toContain('10.244.');
+    expect(Object.keys(readTables(bigip).fdb)).toEqual(['5a:7d:2e:91:0d:01', '5a:7d:2e:91:0d:02']);
+  });
+
+  it('no deletion is printed for an ARP entry that another route uses, or that is not ours', async () => {
+    const { bigip, applyConfirmed } = await changeNetwork();
+    bigip.put('net/route', { name: 'services', network: '10.96.0.0/12', gw: '10.244.100.1' });
+    bigip.put('net/arp', { ...bigip.list('net/arp')[1], description: 'flannel-bigip site-b' });
+
+    const deletions = listDeletions((await applyConfirmed()).stdout);
+    expect(deletions.map(([, kind]) => kind)).toEqual(['route', 'route']);
   });
 });

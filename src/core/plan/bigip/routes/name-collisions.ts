@@ -4,7 +4,7 @@
 import { groupBy } from '../../../../util/group-by.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
+import type { ArpEntry, Named, StaticRoute } from '../../../model/bigip/objects.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
@@ -87,7 +87,7 @@ export function disownRoutesOfSameNamedSite(
   return {
     device: isUnchanged ? device : { ...device, routes, arp },
     findings: [
-      ...outsideRoutes.map((route) => createRouteOutsideClusterCidrWarning(route, site)),
+      ...reportRoutesOutsideClusterCidr(outsideRoutes, device, site),
       ...routesInUse.map((route) => createRouteInUseWarning(route, site)),
     ],
   };
@@ -113,11 +113,36 @@ function findRoutesServingUnknownNodes(
   return suspectRoutes.filter(({ network }) => networksInUse.has(network));
 }
 
-function createRouteOutsideClusterCidrWarning(route: Named<StaticRoute>, site: Site): Finding {
+function reportRoutesOutsideClusterCidr(
+  routes: readonly Named<StaticRoute>[],
+  device: DeviceState,
+  site: Site,
+): Finding[] {
+  if (routes.length === 0) return [];
+  const resolver = getResolver(device);
+  const routesByGateway = groupBy(device.routes, ({ gateway }) => gateway);
+
+  return routes.map((route) => {
+    const arpEntry = route.gateway === null ? null : resolver.findArpEntry(route.gateway);
+    const isGatewayShared = routesByGateway.get(route.gateway)?.length !== 1;
+    const isDeletable = arpEntry !== null && isOwnedArpEntry(arpEntry, site) && !isGatewayShared;
+    return createRouteOutsideClusterCidrWarning(route, isDeletable ? arpEntry : null, site);
+  });
+}
+
+/** @param arpEntry the site's ARP entry that only this route uses. `apply` deletes its FDB record once the entry is gone. */
+function createRouteOutsideClusterCidrWarning(
+  route: Named<StaticRoute>,
+  arpEntry: Named<ArpEntry> | null,
+  site: Site,
+): Finding {
   const { path, network, gateway } = route;
   const siteName = findRouteSite(route) ?? site.name;
   const message = `The route to ${network} via ${gateway} is outside this site's cluster CIDR or route domain. It is kept, because it may belong to another site named ${siteName}.`;
-  const fix = `If there is no such site, delete the route:\n  ${formatDeleteCommand(route)}`;
+  const routeDeletion = formatDeleteCommand('route', path);
+  const fix = arpEntry
+    ? `If there is no such site, delete the route and the ARP entry of its gateway:\n  ${routeDeletion}\n  ${formatDeleteCommand('arp-entry', arpEntry.path)}`
+    : `If there is no such site, delete the route:\n  ${routeDeletion}`;
   return liveWarning('route-outside-network', path, message, fix);
 }
 
@@ -126,13 +151,13 @@ function createRouteInUseWarning(route: Named<StaticRoute>, site: Site): Finding
   const { ownerOfSubnet, ifInUse } = getStaleRouteWording(site);
   const siteName = findRouteSite(route) ?? site.name;
   const message = `No ${ownerOfSubnet} ${network}, but pool members in that subnet are up. The route via ${gateway} is kept.`;
-  const fix = `${ifInUse} Another cluster may own the route, if its site file also has the name ${siteName}. If the route is no longer needed, delete it:\n  ${formatDeleteCommand(route)}`;
+  const fix = `${ifInUse} Another cluster may own the route, if its site file also has the name ${siteName}. If the route is no longer needed, delete it:\n  ${formatDeleteCommand('route', path)}`;
   return liveWarning('route-in-use', path, message, fix);
 }
 
-function formatDeleteCommand({ path }: Named<StaticRoute>): string {
+function formatDeleteCommand(target: 'route' | 'arp-entry', path: string): string {
   const [command = ''] = renderTmshShellCommands([
-    { target: 'route', object: path, before: null, after: null },
+    { target, object: path, before: null, after: null },
   ]);
   return command;
 }
