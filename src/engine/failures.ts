@@ -94,9 +94,7 @@ export function buildUnappliablePlanError(
   const error = combineRejectionsAndReadError(reasons, readError);
   if (error !== null) return error;
 
-  const incompletePlanError = findIncompletePlanError(plan);
-  if (incompletePlanError === null || !isPlanVisible) return incompletePlanError;
-  return new CliError(`Some changes cannot be made. ${PLAN_REFERENCE}`);
+  return findIncompletePlanError(plan, isPlanVisible);
 }
 
 /** Replaces the reasons that the printed plan already shows with one "see the plan above" for each provider. */
@@ -134,15 +132,23 @@ function joinFixes(fixes: readonly (Advice | undefined)[]): Advice | undefined {
   return joinDistinctAdvice(fixes.filter((fix) => fix !== undefined)) || undefined;
 }
 
-/** Returns an error if drift will remain even after the plan is applied, or null otherwise. */
-function findIncompletePlanError({ findings }: Plan): CliError | null {
-  const [first, ...otherFindings] = findings.filter(leavesPlanIncomplete);
+/** Returns an error if drift or an outage will remain even after the plan is applied, or null otherwise. */
+function findIncompletePlanError({ findings }: Plan, isPlanVisible: boolean): CliError | null {
+  const [first, ...otherFindings] = [
+    ...findings.filter(({ isOutage }) => isOutage),
+    ...findings.filter((finding) => !finding.isOutage && leavesPlanIncomplete(finding)),
+  ];
   if (first === undefined) return null;
+
+  const summary = first.isOutage
+    ? 'A problem remains that you must fix manually.'
+    : 'Some changes cannot be made.';
+  if (isPlanVisible) return new CliError(`${summary} ${PLAN_REFERENCE}`);
   const suffix =
     otherFindings.length === 0
       ? ''
       : ` The plan has ${pluralize(otherFindings.length, 'more error')} of this kind.`;
-  return new CliError(`Some changes cannot be made. ${first.message}${suffix}`, { fix: first.fix });
+  return new CliError(`${summary} ${first.message}${suffix}`, { fix: first.fix });
 }
 
 /**

@@ -32,6 +32,8 @@ export interface Finding {
   readonly restarts?: FlanneldRestartScope;
   /** True if the plan omits a change because of this error. The remaining changes can still be applied. */
   readonly leavesOut?: boolean;
+  /** True if pods stay unreachable after the plan because of this error. It blocks no change, but the run fails. */
+  readonly isOutage?: boolean;
   /** The provider's name: `etcd`, `nodes`, `host` or the name of a BIG-IP. */
   readonly place?: string;
   /** The name of the BIG-IP that cannot reach its desired state because of this finding. */
@@ -68,6 +70,11 @@ export function liveError(
 /** Creates a warning about the observed state. It takes the same arguments as `liveError`. */
 export function liveWarning(...args: Parameters<typeof liveError>): Finding {
   return { ...liveError(...args), severity: 'warning' };
+}
+
+/** Turns a finding into an error that blocks no change, but makes the run fail. */
+export function toOutageError(finding: Finding): Finding {
+  return { ...finding, severity: 'error', isOutage: true };
 }
 
 /** Returns the finding with its fix as a string. Commands in the fix do not get this run's connection flags, such as --file. */

@@ -15,13 +15,14 @@ import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './
 import { needsAnnotations, planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
 import { planBigipNodes, planLeftoverBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkSiteAgainstCluster } from './nodes/cluster-checks.ts';
+import { checkAnyNodeMatches } from './nodes/no-matching-node.ts';
 import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.ts';
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
-  Pick<ApplyOptions, 'checksLeaseStore'>;
+  Pick<ApplyOptions, 'checksLeaseStore' | 'outageRules'>;
 
 /**
  * Plans the changes in etcd and on Kubernetes Nodes. If subnets are stored in Kubernetes, only the Nodes that represent BIG-IPs
@@ -93,7 +94,9 @@ function planKubernetesLeases(
 function planNodeAnnotations(site: Site, observed: ObservedState, options: LeaseOptions): Plan {
   if (needsAnnotations(site)) {
     const plan = planAnnotations(observed, site);
-    return plan.changes.length === 0 ? plan : { ...plan, risks: assessVtepChanges(site, observed) };
+    if (plan.changes.length > 0) return { ...plan, risks: assessVtepChanges(site, observed) };
+    if (!options.outageRules.includes('node-without-lease')) return plan;
+    return { ...plan, findings: [...checkAnyNodeMatches(site, observed), ...plan.findings] };
   }
   return planLeftoverAnnotations(
     observed,

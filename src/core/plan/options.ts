@@ -1,5 +1,6 @@
 import type { Lease } from '../flannel/lease.ts';
 import type { StoredLease } from '../flannel/snapshot.ts';
+import type { RuleId } from '../model/finding.ts';
 import type { Pod } from '../model/pod.ts';
 import type { ObservedBigip } from '../model/state.ts';
 import type { BigIp, Site } from '../site/site.ts';
@@ -43,7 +44,18 @@ export interface ApplyOptions {
   readonly countsReachableNodes: boolean;
   /** Plans a tunnel even if its port or VNI is rejected. Only `doctor` sets this, because it reports the changes as drift. */
   readonly includesRejectedBackend: boolean;
+  /** The rules whose findings fail the run if they show an outage. `doctor` and `watch` pass none, because they judge traffic themselves. */
+  readonly outageRules: readonly OutageRule[];
 }
+
+/** The rules that can show that pods are unreachable although the plan omits no change. */
+export const OUTAGE_RULES = [
+  'node-without-lease',
+  'gateway-unreachable',
+  'local-address-no-self-ip',
+] as const satisfies readonly RuleId[];
+
+type OutageRule = (typeof OUTAGE_RULES)[number];
 
 /** Everything that the plan for one BIG-IP depends on: its desired state, its observed state and the options. */
 export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, ObservedBigip {
@@ -76,7 +88,7 @@ export interface DevicePlanTask<B extends BigIp = BigIp> extends DevicePlanInput
   readonly leftovers: 'stays' | 'goes';
 }
 
-/** The options of `apply` when it runs without flags. */
+/** The options that no flag has changed. */
 export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   prune: false,
   rewrite: false,
@@ -90,4 +102,5 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   checksLeaseStore: true,
   countsReachableNodes: true,
   includesRejectedBackend: false,
+  outageRules: [],
 };

@@ -40,6 +40,7 @@ import { assessWiderRouteTakeovers } from './takeovers.ts';
 import { assessUnknownPaths } from './unknown-path-risks.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
 import { orderArpEntriesAroundSelfIps } from './vxlan/arp-entry-order.ts';
+import { reportDeadTunnel } from './vxlan/dead-tunnel.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 
 /**
@@ -129,7 +130,7 @@ function planAndSimulate(
   const reachabilityAfter = traffic.trace('anyone', deviceAfter);
   return {
     changes,
-    findings,
+    findings: reportDeadTunnel(findings, task, deviceAfter),
     isWaitingForPeer: modePlan.isWaitingForPeer,
     deviceAfter,
     reachabilityAfter,

@@ -13,6 +13,7 @@ import type { Traffic } from '../../traffic/traffic.ts';
 import { findNodesWithUnreachablePods } from '../nodes/pods.ts';
 import type { DevicePlanInput } from '../options.ts';
 import { describeMissingObject } from './path-wording.ts';
+import { hasDeadTunnel } from './vxlan/dead-tunnel.ts';
 
 /** Counts the nodes that a BIG-IP reaches before and after a plan. Only this cluster's pool members count as evidence. */
 export function countReachableNodes(
@@ -35,15 +36,18 @@ export function countReachableNodes(
   const tracesNow = selectServedFamilies(bigip, allTraces);
   const tracesAfter = selectServedFamilies(bigip, after.traces);
   const unexplained = findUnexplainedUnreachableNodes(tracesNow, tracesAfter, findings);
+
+  const countedNow = markOutages(tracesNow, traffic.device, findings);
+  const countedAfter = markOutages(tracesAfter, after.device, findings);
   const viaTunnel = {
-    now: countNodesBehindTunnel(tracesNow, misrouted),
-    afterwards: countNodesBehindTunnel(tracesAfter, misrouted),
+    now: countNodesBehindTunnel(countedNow, misrouted),
+    afterwards: countNodesBehindTunnel(countedAfter, misrouted),
   };
   return {
     bigip: bigip.name,
     nodes: cluster.leases.filter((lease) => isNodeLease(lease) && hasPods(lease)).length,
-    now: countNodesWhoseTracesAllMatch(isReached, tracesNow, misrouted),
-    afterwards: countNodesWhoseTracesAllMatch(isReached, tracesAfter, misrouted),
+    now: countNodesWhoseTracesAllMatch(isReached, countedNow, misrouted),
+    afterwards: countNodesWhoseTracesAllMatch(isReached, countedAfter, misrouted),
     ...(verified > 0 ? { verified } : {}),
     ...(viaTunnel.now + viaTunnel.afterwards > 0 ? { viaTunnel } : {}),
     failoverState: traffic.device.failoverState,
@@ -52,6 +56,22 @@ export function countReachableNodes(
     ...(widerRoutes.length > 0 ? { widerRoutes } : {}),
     ...(routingProtocols ? { routingProtocols } : {}),
   };
+}
+
+/** Marks the subnets as unreachable whose packets an outage loses, although the configuration leads to them. */
+function markOutages(
+  traces: readonly Reachability[],
+  device: DeviceState,
+  findings: readonly Finding[],
+): readonly Reachability[] {
+  const outages = findings.filter(({ isOutage }) => isOutage);
+  if (outages.length === 0) return traces;
+
+  const lostNodes = new Set(outages.flatMap(({ nodes = [] }) => nodes));
+  const isTunnelDead = hasDeadTunnel(device, outages);
+  const isLost = ({ lease, usesTunnel }: Reachability) =>
+    lostNodes.has(lease.name) || (isTunnelDead && usesTunnel);
+  return traces.map((trace) => (isLost(trace) ? { ...trace, reaches: 'none' } : trace));
 }
 
 /**

@@ -59,6 +59,7 @@ const EVERYTHING = {
   checksLeaseStore: true,
   countsReachableNodes: true,
   includesRejectedBackend: false,
+  outageRules: [],
   unfinishedDeletions: [],
 };
 const listSafeChanges = (observed: ObservedState) =>

@@ -24,8 +24,13 @@ import {
   parseRouteDomain,
   stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
-import { isFloating, type Named, type SelfIp } from '../../../model/bigip/objects.ts';
-import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import {
+  isFloating,
+  type Named,
+  type SelfIp,
+  type StaticRoute,
+} from '../../../model/bigip/objects.ts';
+import { type Finding, liveError, liveWarning, toOutageError } from '../../../model/finding.ts';
 import { getObservedDevice, isStateUnknown, type ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { type RoutedBigIp, routedBigips, type Site } from '../../../site/site.ts';
@@ -34,6 +39,7 @@ import { NODE_NETWORK_PREFIX_LENGTHS } from '../../../traffic/routing/connected-
 import { Traffic } from '../../../traffic/traffic.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { formatRouteWithNextHop } from '../path-wording.ts';
+import { findNodesBehindDeadRoutes } from './dead-routes.ts';
 import { suggestSecondaryInterfaces } from './secondary-interfaces.ts';
 
 /** A node that is outside all connected networks of a BIG-IP, and so cannot be the gateway of a route. */
@@ -47,14 +53,35 @@ export interface OffLinkNode {
 
 type OffLinkInput = Pick<
   DevicePlanInput<RoutedBigIp>,
-  'bigip' | 'device' | 'site' | 'leases' | 'cluster'
+  'bigip' | 'device' | 'site' | 'leases' | 'cluster' | 'unreadPools' | 'outageRules'
 >;
 
 /**
  * Reports the nodes that are outside all of a BIG-IP's connected networks, and the self IPs that it needs for them. The result has
  * one error for all unreachable nodes, and warnings for nodes that an existing route or a routing protocol may reach.
+ *
+ * @param currentRoutes the site's routes on the BIG-IP
  */
-export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkNode[]): Finding[] {
+export function reportOffLinkNodes(
+  input: OffLinkInput,
+  nodes: readonly OffLinkNode[],
+  currentRoutes: readonly StaticRoute[],
+): Finding[] {
+  const lostNodes = new Set(findNodesBehindDeadRoutes(input, nodes, currentRoutes));
+  const otherNodes = nodes.filter((node) => !lostNodes.has(node));
+  return [...reportDeadRoutes(input, [...lostNodes]), ...reportUnwritableRoutes(input, otherNodes)];
+}
+
+function reportDeadRoutes(input: OffLinkInput, nodes: readonly OffLinkNode[]): Finding[] {
+  const cutOffNodes = nodes.map((node) => ({ ...node, isCutOff: true }));
+  const describeEffect = (names: string) =>
+    `The existing routes to the pods on ${names} are kept, but no pool member behind them is up.`;
+  return createOffLinkNodeFindings(input, cutOffNodes, describeEffect).map((finding) =>
+    toOutageError(appendHints(finding, nodes, input)),
+  );
+}
+
+function reportUnwritableRoutes(input: OffLinkInput, nodes: readonly OffLinkNode[]): Finding[] {
   if (nodes.length === 0) return [];
   const traces = new Traffic(input.bigip, input.device, input.cluster).trace('cluster');
   const tracesByLease = groupBy(traces, ({ lease }) => lease.object);
@@ -68,7 +95,7 @@ export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkN
   return [...groupBy(nodes, describeWorkingPath)].flatMap(([path, group]) => {
     if (path === undefined)
       return createOffLinkNodeFindings(input, group).map((finding) =>
-        appendLeftoverLeaseHint(appendIgnoreNodesHint(finding, input), group, input),
+        appendHints(finding, group, input),
       );
 
     const reachableNodes = group.map((node) => ({ ...node, isCutOff: false }));
@@ -78,6 +105,14 @@ export function reportOffLinkNodes(input: OffLinkInput, nodes: readonly OffLinkN
       fix: advise`No action is needed while that route works. The following steps apply only if you want a route for each node. ${finding.fix ?? ''}`,
     }));
   });
+}
+
+function appendHints(
+  finding: Finding,
+  nodes: readonly OffLinkNode[],
+  input: OffLinkInput,
+): Finding {
+  return appendLeftoverLeaseHint(appendIgnoreNodesHint(finding, input), nodes, input);
 }
 
 /** Suggests `kubernetes.ignoreNodes` in a fix, unless that would exclude every node, or the leases are in etcd. */
@@ -90,7 +125,11 @@ function appendIgnoreNodesHint(finding: Finding, { site, leases }: OffLinkInput)
 }
 
 /** Explains how to delete a lease in etcd that may be left over. It names only one lease, because the others may be in use. */
-function appendLeftoverLeaseHint(finding: Finding, nodes: OffLinkNode[], input: OffLinkInput) {
+function appendLeftoverLeaseHint(
+  finding: Finding,
+  nodes: readonly OffLinkNode[],
+  input: OffLinkInput,
+) {
   const mayBeLeftOver = ({ lease, address }: OffLinkNode) =>
     finding.nodes?.includes(lease.name) &&
     leasePublicIPs(lease).some(({ value }) => value === address.value) &&
@@ -101,9 +140,14 @@ function appendLeftoverLeaseHint(finding: Finding, nodes: OffLinkNode[], input: 
   return { ...finding, fix: advise`${finding.fix ?? ''}\n${hint}` };
 }
 
+function describeUnwritableRoutes(nodeNames: string, isCutOff: boolean): string {
+  return `Routes to the pods on ${nodeNames} cannot be ${isCutOff ? 'created' : 'created or updated'}.`;
+}
+
 function createOffLinkNodeFindings(
   { bigip, device, site }: OffLinkInput,
   nodes: readonly OffLinkNode[],
+  describeEffect = describeUnwritableRoutes,
 ): Finding[] {
   const { routeDomain } = resolveDeviceNames(bigip);
   // If the site file sets no route domain, it is inferred from the public IP, so a self IP in any route domain is usable.
@@ -115,7 +159,7 @@ function createOffLinkNodeFindings(
   return [...groupBy(nodes, ({ isCutOff }) => isCutOff)].map(([isCutOff, group]) => {
     const examples = pickOneAddressPerNetwork(group.map(({ address }) => address));
     const nodeNames = [...new Set(group.map(({ lease }) => lease.name))];
-    const message = `${bigip.name} has no self IP in the network of ${truncatedList(examples.map(addressToString))}. Routes to the pods on ${truncatedList(nodeNames)} cannot be ${isCutOff ? 'created' : 'created or updated'}.`;
+    const message = `${bigip.name} has no self IP in the network of ${truncatedList(examples.map(addressToString))}. ${describeEffect(truncatedList(nodeNames), isCutOff)}`;
 
     const isInNodeNetwork = ({ address }: SelfIp) =>
       examples.some((example) =>

@@ -85,7 +85,17 @@ export interface RoutesPlan extends StepPlan {
 
 type RoutesInput = Pick<
   DevicePlanInput<RoutedBigIp>,
-  'bigip' | 'site' | 'device' | 'leases' | 'cluster' | 'pods' | 'prune' | 'canMoveRoutes' | 'adopt'
+  | 'bigip'
+  | 'site'
+  | 'device'
+  | 'leases'
+  | 'cluster'
+  | 'pods'
+  | 'prune'
+  | 'canMoveRoutes'
+  | 'adopt'
+  | 'unreadPools'
+  | 'outageRules'
 >;
 
 /**
@@ -140,7 +150,7 @@ export function planRoutes(input: RoutesInput, receivesRoutesBySync = false): Ro
   return {
     steps: [...deletions, ...comparison.upserts],
     findings: [
-      ...reportOffLinkNodes(input, desired.offLinkNodes),
+      ...reportOffLinkNodes(input, desired.offLinkNodes, currentRoutes),
       ...desired.findings,
       ...checkLeftoverNodes(nodes, site),
       ...(cniMismatch ? [cniMismatch] : []),

@@ -96,7 +96,16 @@ export function planFirstBigipRoutes(site: Site, device: DeviceState, leases: re
     ...NO_OPTIONAL_READINGS,
     nodes: { state: 'skipped', why: '' },
   });
-  const planned = planRoutes({ bigip, site, device, leases, cluster, pods: [], ...options });
+  const planned = planRoutes({
+    bigip,
+    site,
+    device,
+    leases,
+    cluster,
+    pods: [],
+    outageRules: [],
+    ...options,
+  });
   const after = planned.steps.length === 0 ? device : stateAfter(device, planned.steps);
   const { findings } = planned;
   const nodes = filterPodLeases(leases, site);

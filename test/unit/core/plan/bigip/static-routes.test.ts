@@ -118,6 +118,7 @@ describe('static routes', () => {
       prune: false,
       canMoveRoutes: true,
       adopt: null,
+      outageRules: [],
     };
     const { steps, findings } = planRoutes(unit);
     expect(steps.map(({ path }) => path)).toEqual(['/Common/flannel-north-hall-10.244.23.0-24']);
