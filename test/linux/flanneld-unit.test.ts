@@ -243,10 +243,13 @@ describe('a node whose unit and program are called flannel', () => {
       writeFileSync(path.join(host.folder, 'opt', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
     vi.stubEnv('PATH', `${host.folder}/opt:${process.env['PATH']}`);
     await startProgram('opt/bin/flannel');
-    expect(await checkHost()).toEndWith(0, { stdout: ['has stopped receiving changes'] });
+    const runCheck = (id: string) => run('doctor', '--only', id, '--endpoints', 'file:etcd.json');
+    expect(await runCheck('linux-flanneld')).toEndWith(2, {
+      stdout: ['has stopped receiving changes', 'systemctl restart flannel\n'],
+    });
 
     host.ip('link', 'del', 'flannel.1');
-    expect(await checkHost()).toEndWith(2, {
+    expect(await runCheck('linux-device')).toEndWith(2, {
       stdout: ['systemctl stop flannel --job-mode', 'systemctl start docker.service'],
     });
   });
@@ -271,8 +274,9 @@ describe('a node whose unit and program are called flannel', () => {
     vi.stubEnv('PATH', `${host.folder}/opt:${process.env['PATH']}`);
     await startProgram('opt/bin/flannel');
 
-    const { stdout } = await checkHost();
-    expect(stdout).toContain(isStuck ? 'has stopped receiving changes' : 'is running');
+    expect(await checkHost()).toEndWith(isStuck ? 2 : 0, {
+      stdout: [isStuck ? 'has stopped receiving changes' : 'is running'],
+    });
   });
 
   it("passes the unit's etcd to the suggested repair, which does not use it otherwise", async () => {

@@ -1,5 +1,4 @@
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../../core/cis/restart.ts';
-import { DEFAULT_FLANNELD_UNIT } from '../../../../../core/flannel/flanneld-unit.ts';
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
@@ -28,13 +27,7 @@ import {
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { listSectionCheckIds } from '../../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../../check-context.ts';
-import {
-  BREAKS_CHECKS,
-  BREAKS_NOTHING,
-  failureOf,
-  MAY_BREAK_LOCAL_NODE,
-  type Report,
-} from '../../findings.ts';
+import { BREAKS_CHECKS, failureOf, MAY_BREAK_LOCAL_NODE, type Report } from '../../findings.ts';
 import { findFlanneldUnitName, pointToFlanneldLog } from '../../fixes/flanneld-unit.ts';
 import { describeLeftoverUnit, hasReadLeftoverPrefix } from '../../fixes/leftover-unit.ts';
 import { warnOfAnyRejectedDeclaration } from '../../fixes/rejected-declaration.ts';
@@ -142,7 +135,7 @@ function checkFlanneld(node: HostNode, context: CheckContext): void {
   } else if (flanneld === 'stopped') {
     reportStoppedFlanneld(node, context);
   } else if (flanneld.complaint !== null) {
-    reportFlanneldLogError(flanneld.complaint, node, report);
+    reportFlanneldLogError(flanneld.complaint, report);
   }
 }
 
@@ -188,17 +181,14 @@ function describeNewMacImpact(
   return `${impact} update the Node's annotations, and then restart CIS. To update them, run ${annotate} with access to etcd. ${describeRestartPrice(UNKNOWN_CIS)}${warnOfAnyRejectedDeclaration(context)}`;
 }
 
-function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Report): void {
-  // For compatibility, an error in the log of a unit with another name does not change the exit status.
-  const unitName = host.flanneldUnit?.name ?? DEFAULT_FLANNELD_UNIT;
-  const impact = unitName === DEFAULT_FLANNELD_UNIT ? MAY_BREAK_LOCAL_NODE : BREAKS_NOTHING;
+function reportFlanneldLogError(logLine: string, report: Report): void {
   if (!/fetch network config/i.test(logLine)) {
     report.problem('linux-flanneld', {
       message:
         'flanneld has stopped receiving changes from etcd. It ignores new leases until it is restarted.',
       found: `repeated log entry: ${logLine}`,
       remediation: createFlanneldRestartFix([]),
-      impact,
+      impact: MAY_BREAK_LOCAL_NODE,
     });
     return;
   }
@@ -210,7 +200,7 @@ function reportFlanneldLogError(logLine: string, { host }: HostNode, report: Rep
     found: logLine,
     advice:
       "flanneld and flannel-bigip use different etcd clusters, prefixes or API versions. Compare flanneld's --etcd-endpoints and --etcd-prefix with those that doctor uses. flannel v0.17 and earlier use etcd v2, and later releases use v3.",
-    impact,
+    impact: MAY_BREAK_LOCAL_NODE,
   });
 }
 

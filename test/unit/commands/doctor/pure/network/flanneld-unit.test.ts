@@ -128,12 +128,12 @@ describe('a node with flannel.service', () => {
   });
 
   it.each(['watch subnets: index cleared', "Couldn't fetch network config"])(
-    'gets a warning for the log entry "%s", which is a failure with flanneld.service',
+    'fails for the log entry "%s", like a node with flanneld.service',
     (complaint) => {
       const findStatus = (state: Partial<HostState>) =>
         findCheck('linux-flanneld', { flanneld: { ...RUNNING, complaint }, ...state })?.status;
 
-      expect(findStatus({ flanneldUnit: UNIT })).toBe('warn');
+      expect(findStatus({ flanneldUnit: UNIT })).toBe('fail');
       expect(findStatus({ flanneldUnit: { ...UNIT, name: 'flanneld.service' } })).toBe('fail');
       expect(findStatus({})).toBe('fail');
     },
