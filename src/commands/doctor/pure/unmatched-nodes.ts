@@ -1,5 +1,6 @@
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../core/leases/bigip-lease.ts';
+import { listFullRanges } from '../../../core/leases/free-subnets.ts';
 import { filterManagedNodes } from '../../../core/leases/from-nodes.ts';
 import { listNodeIps } from '../../../core/leases/node-addresses.ts';
 import { advise } from '../../../core/model/advice.ts';
@@ -32,7 +33,7 @@ function describeIfaceFlag(node: KubeNode | undefined): string {
   return `--iface set to the Node's IP${ip ? ` (${ip} on ${node?.name})` : ''}`;
 }
 
-/** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. */
+/** The Kubernetes Nodes and etcd leases that could not be matched with each other by IP address. Ignored Nodes and their leases are omitted. */
 export interface UnmatchedNodes {
   readonly nodesWithoutLease: readonly KubeNode[];
   /**
@@ -42,6 +43,11 @@ export interface UnmatchedNodes {
   readonly leasesInOtherNetwork: readonly Lease[];
   /** Lists the other leases that match no Node. Their hosts were removed, or are not Kubernetes Nodes. */
   readonly orphanedLeases: readonly Lease[];
+  /**
+   * True if a full allocation range explains the Nodes without a lease better than their addresses do: other Nodes match their leases,
+   * and second interfaces cannot account for all unmatched leases.
+   */
+  readonly isFullRangeFirstCause: boolean;
   /** Lists Nodes that have a new IP in the same network, with the old IP that their lease still holds. */
   readonly changedAddresses: readonly {
     readonly node: KubeNode;
@@ -53,7 +59,7 @@ export interface UnmatchedNodes {
 /** Matches Kubernetes Nodes with flannel's leases in etcd, and returns the mismatches. The result is empty if either was not read. */
 export function findUnmatchedNodes(
   leases: readonly Lease[] | null,
-  { nodes }: ObservedState,
+  { nodes, etcd }: ObservedState,
   site: Site,
 ): UnmatchedNodes {
   if (leases === null || nodes.state !== 'read') {
@@ -61,6 +67,7 @@ export function findUnmatchedNodes(
       nodesWithoutLease: [],
       leasesInOtherNetwork: [],
       orphanedLeases: [],
+      isFullRangeFirstCause: false,
       changedAddresses: [],
     };
   }
@@ -74,8 +81,14 @@ export function findUnmatchedNodes(
   const nodesWithoutLease = matches
     .filter(({ nodeLeases }) => nodeLeases.length === 0)
     .map(({ node }) => node);
-  const matchedLeases = new Set(matches.flatMap(({ nodeLeases }) => nodeLeases));
+  const matchedLeases = new Set(nodes.value.flatMap(findNodeLeases));
   const unmatchedLeases = podLeases.filter((lease) => !matchedLeases.has(lease));
+
+  const isFullRangeFirstCause =
+    nodesWithoutLease.length > 0 &&
+    nodesWithoutLease.length < matches.length &&
+    nodesWithoutLease.length < unmatchedLeases.length &&
+    hasFullRange(etcd);
 
   // Nodes that do not run flannel are included, because they are in the same networks.
   const nodeNetworks = new Set(
@@ -89,12 +102,19 @@ export function findUnmatchedNodes(
     nodesWithoutLease,
     leasesInOtherNetwork: unmatchedLeases.filter(isInOtherNetwork),
     orphanedLeases: unmatchedLeases.filter((lease) => !isInOtherNetwork(lease)),
+    isFullRangeFirstCause,
     changedAddresses: matches.flatMap(({ node, nodeLeases: [lease] }) => {
       const publicIP = lease ? formatLeasePublicIP(lease) : null;
       const hasChanged = lease && publicIP !== null && isFormerAddress(publicIP, node, site);
       return hasChanged ? [{ node, lease, publicIP }] : [];
     }),
   };
+}
+
+function hasFullRange(etcd: ObservedState['etcd']): boolean {
+  if (etcd.state !== 'read') return false;
+  const { config, leases } = etcd.value.keys;
+  return config !== null && listFullRanges(leases, config).length > 0;
 }
 
 /**
@@ -123,12 +143,16 @@ function guessNetworkPrefix(ip: string): string {
  * @returns the Node names and lease keys that this report covers, so that other checks can omit them
  */
 export function reportAddressMismatch(
-  { nodesWithoutLease, leasesInOtherNetwork }: UnmatchedNodes,
+  { nodesWithoutLease, leasesInOtherNetwork, isFullRangeFirstCause }: UnmatchedNodes,
   needsAnnotations: boolean,
   trafficByBigip: SiteTraffic,
   report: Report,
 ): ReadonlySet<string> {
   if (leasesInOtherNetwork.length === 0) return new Set();
+
+  const leaseKeys = leasesInOtherNetwork.map(({ object }) => object);
+  // `checkRangeExhaustion` reports these leases then.
+  if (isFullRangeFirstCause) return new Set(leaseKeys);
 
   const names = nodesWithoutLease.map(({ name }) => name);
   const addresses = leasesInOtherNetwork.map((lease) => formatLeasePublicIP(lease) ?? lease.name);
@@ -150,22 +174,22 @@ export function reportAddressMismatch(
   } else {
     report.warn('nodes-lease', details);
   }
-  return new Set([...names, ...leasesInOtherNetwork.map(({ object }) => object)]);
+  return new Set([...names, ...leaseKeys]);
 }
 
-/**
- * Maps each Node to the lease IP with the same last octet, because hosts are usually numbered alike
- * in all their networks. A Node without a unique match gets a placeholder.
- */
+/** Maps each Node to the lease IP that is numbered like it. A Node without a unique match gets a placeholder. */
 function guessNodeAddresses(nodes: readonly KubeNode[], leaseIPs: readonly string[]): object {
-  const lastOctet = (ip: string) => ip.replace(/^.*\./, '');
-  const entries = nodes.map(({ name, internalIPs }) => {
-    const candidates = leaseIPs.filter((leaseIP) =>
-      internalIPs.some((nodeIP) => lastOctet(nodeIP) === lastOctet(leaseIP)),
-    );
-    return [name, candidates.length === 1 ? candidates[0] : 'NODE-IP'];
+  const entries = nodes.map((node) => {
+    const candidates = leaseIPs.filter((leaseIP) => isNumberedLikeNode(leaseIP, node));
+    return [node.name, candidates.length === 1 ? candidates[0] : 'NODE-IP'];
   });
   return Object.fromEntries(entries);
+}
+
+/** Returns whether an IP has the same last octet as an IP of the Node. Hosts are usually numbered alike in all their networks. */
+export function isNumberedLikeNode(ip: string, { internalIPs }: KubeNode): boolean {
+  const lastOctet = (address: string) => address.replace(/^.*\./, '');
+  return internalIPs.some((nodeIP) => lastOctet(nodeIP) === lastOctet(ip));
 }
 
 /** Reports nodes whose IP has changed, for example through DHCP. flanneld publishes the old IP until it restarts. */

@@ -157,7 +157,7 @@ function reportNodeFinding(
   finding: Finding,
   isLocalNode: boolean,
   snapshot: Snapshot,
-  { nodesWithoutLease, orphanedLeases }: UnmatchedNodes,
+  { nodesWithoutLease, orphanedLeases, isFullRangeFirstCause }: UnmatchedNodes,
   { trafficByBigip, report }: CheckContext,
 ): void {
   const { rule, object: nodeName = '' } = finding;
@@ -172,7 +172,8 @@ function reportNodeFinding(
   const mayUseWrongInterface =
     (isLeaseMissing || rule === 'lease-without-node') &&
     nodesWithoutLease.length > 0 &&
-    orphanedLeases.length > 0;
+    orphanedLeases.length > 0 &&
+    !isFullRangeFirstCause;
   const node = nodesWithoutLease.find(({ name }) => name === nodeName) ?? nodesWithoutLease[0];
   const usualAdvice = fix.advice ?? finding.fix ?? '';
   const advice = mayUseWrongInterface
