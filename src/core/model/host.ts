@@ -2,8 +2,9 @@
  * The parts of a host's network state that concern flannel. Support bundles store these types unchanged, so they must
  * be plain data and their property names must not change.
  */
-import { parseIpv4 } from '../../util/net/address.ts';
+import { parseIpv4, parseSubnet } from '../../util/net/address.ts';
 import type { FlanneldUnit } from '../flannel/flanneld-unit.ts';
+import { isAddressInSubnet } from './bigip/addresses.ts';
 import { CliError } from './errors.ts';
 import type { ForwardingTable } from './iptables.ts';
 
@@ -230,6 +231,22 @@ export function hasHostAddress(host: Pick<HostState, 'links'>, ip: string): bool
 /** Returns an interface's first IPv4 address. On a host with IPv6, the kernel also gives each interface a link-local address. */
 export function findIpv4Address(link: Link | undefined): LinkAddress | undefined {
   return link?.addresses.find(({ address }) => parseIpv4(address) !== null);
+}
+
+/** Returns the route that a table selects for an IPv4 address. Among equal routes, the kernel uses the one that it lists first. */
+export function findLongestMatch(
+  routes: readonly KernelRoute[],
+  address: string,
+): KernelRoute | undefined {
+  const matches = routes.flatMap((route) => {
+    const prefix = route.dst === 'default' ? '0.0.0.0/0' : route.dst;
+    const subnet = parseSubnet(prefix.includes('/') ? prefix : `${prefix}/32`);
+    const isIpv4 = !route.gateway?.includes(':');
+    return subnet && isIpv4 && isAddressInSubnet(address, subnet)
+      ? [{ route, length: subnet.length }]
+      : [];
+  });
+  return matches.sort((a, b) => b.length - a.length || a.route.metric - b.route.metric)[0]?.route;
 }
 
 /** Signals that this host has a flannel device, so it is a node, but its state could not be read. */

@@ -2,9 +2,9 @@
 // only their text is read.
 
 import { readlink } from 'node:fs/promises';
-import { isAddressInSubnet } from '../../core/model/bigip/addresses.ts';
 import { ignoreCliError } from '../../core/model/errors.ts';
 import {
+  findLongestMatch,
   type HostState,
   type KernelRoute,
   type KernelTable,
@@ -12,7 +12,6 @@ import {
   type PacketTrace,
   UnknownIprouteOutputError,
 } from '../../core/model/host.ts';
-import { parseSubnet } from '../../util/net/address.ts';
 import { JsonUnsupportedError, parseIprouteJson, runBridge, runIp } from './ip.ts';
 import {
   type FdbJson,
@@ -170,22 +169,6 @@ export async function lookUpRoute(
   if (table === null && mainRoute && mayLeadTo(mainRoute, nextHop)) return { ...mainRoute, table };
   // Before Linux 4.4, the kernel does not name the table.
   return { ...nextHop, table: table ?? 'unknown' };
-}
-
-/** Returns the route that a table selects for an IPv4 address. */
-function findLongestMatch(
-  routes: readonly KernelRoute[],
-  address: string,
-): KernelRoute | undefined {
-  const matches = routes.flatMap((route) => {
-    const prefix = route.dst === 'default' ? '0.0.0.0/0' : route.dst;
-    const subnet = parseSubnet(prefix.includes('/') ? prefix : `${prefix}/32`);
-    const isIpv4 = !route.gateway?.includes(':');
-    return subnet && isIpv4 && isAddressInSubnet(address, subnet)
-      ? [{ route, length: subnet.length }]
-      : [];
-  });
-  return matches.sort((a, b) => b.length - a.length || a.route.metric - b.route.metric)[0]?.route;
 }
 
 function mayLeadTo(route: KernelRoute, { dev, gateway }: KernelRoute): boolean {

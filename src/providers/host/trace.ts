@@ -134,8 +134,8 @@ export async function traceTargets(
   const context = { gatewayAddress, flannelDevice, kernel, port, count, clock };
   const traces: PacketTrace[] = [];
   for (const target of remoteTargets) {
-    // If this host has a BIG-IP's self IP, the host itself would reply.
-    if (target.publicIP !== null && hasHostAddress(kernel, target.selfIP)) continue;
+    // If this host has the target's address, the host itself would reply.
+    if (hasHostAddress(kernel, target.selfIP)) continue;
     const pod = await choosePod(pods, target);
     traces.push(await traceTarget(target, { ...context, senders: pod ? [pod, node] : [node] }));
   }

@@ -60,6 +60,17 @@ export const NODE_FAULTS: readonly LabFault[] = [
     ),
   },
   {
+    name: 'old-route-to-own-subnet',
+    what: "a route from an earlier holder of the node's subnet precedes the route of the bridge",
+    check: 'linux-route',
+    breaks: [...FIRST_POD_FLOWS, 'podToPod'],
+    // The kernel accepts the gateway only while it is no address of the node.
+    inject: runOnFirstNode(`
+      ip addr add 10.244.77.0/32 dev flannel.1; ip addr del 10.244.10.0/32 dev flannel.1
+      ip route prepend 10.244.10.0/24 via 10.244.10.0 dev flannel.1 onlink
+      ip addr add 10.244.10.0/32 dev flannel.1; ip addr del 10.244.77.0/32 dev flannel.1`),
+  },
+  {
     name: 'ip-forward-off',
     what: 'IP forwarding is disabled',
     check: 'linux-ip-forward',

@@ -4,6 +4,7 @@ import { hasPodRoutes, vxlanBigips } from '../../../core/site/site.ts';
 import { withProviders } from '../../../engine/providers.ts';
 import { DEFAULT_PING_BYTES } from '../../../providers/host/trace.ts';
 import type { PingedAddress } from '../output/ping.ts';
+import { explainLocalPodIp } from '../pure/causes/local-pod-ip.ts';
 import { explainLocalSelfIp } from '../pure/causes/local-self-ip.ts';
 import { findCausesOfLoss, listDockerObstacles } from '../pure/causes/ping-causes.ts';
 import { describeTunnelBypass } from '../pure/causes/tunnel-bypass.ts';
@@ -56,8 +57,8 @@ export async function pingDestinations(
   const diagnosis = mapDiagnosisAdvice(results, context.runtime.formatAdvice);
   const pinged = targets.map((target) => collectPingResults(target, diagnosis));
   const selfIPs = targets.filter(({ publicIP }) => publicIP !== null).map(({ selfIP }) => selfIP);
-  const localSelfIps = reportLocalSelfIps(targets, diagnosis);
-  if (localSelfIps.length === 0 && pinged.every(({ pings }) => pings.length === 0)) {
+  const localAddresses = reportLocalAddresses(targets, diagnosis);
+  if (localAddresses.length === 0 && pinged.every(({ pings }) => pings.length === 0)) {
     throw addManualPing(createNoPingSentError(diagnosis, targets), selfIPs);
   }
   const lossyDestinations = pinged.filter(({ pings }) => pings.some(isFailedPing));
@@ -70,7 +71,7 @@ export async function pingDestinations(
     return trace && isBigip ? interpretBigipReplies(name, pings, trace, diagnosis) : [];
   });
   const causes = findCausesOfLoss(targets, endpoints, diagnosis).filter(
-    (cause) => !localSelfIps.some(({ message }) => message === cause.message),
+    (cause) => !localAddresses.some(({ message }) => message === cause.message),
   );
   const unsent = pinged
     .filter(({ address }) => selfIPs.includes(address) && findTrace(address, diagnosis))
@@ -78,7 +79,7 @@ export async function pingDestinations(
   return {
     pinged,
     checks: [
-      ...localSelfIps,
+      ...localAddresses,
       ...causes,
       ...listDockerObstacles(diagnosis),
       ...replyResults,
@@ -88,16 +89,19 @@ export async function pingDestinations(
   };
 }
 
-/** Fails each BIG-IP whose self IP is on this host. On a host that is not a node, only the destinations matter. */
-function reportLocalSelfIps(
-  targets: readonly PingDestination[],
-  { site, localNode, observed: { host } }: Diagnosis,
-): Check[] {
+/** Fails each self IP of a BIG-IP, and each pinged pod IP, that this host has itself. On a host that is not a node, only the destinations matter. */
+function reportLocalAddresses(targets: readonly PingDestination[], diagnosis: Diagnosis): Check[] {
+  const { site, localNode } = diagnosis;
+  const { host } = diagnosis.observed;
   if (host.state !== 'read') return [];
-  return vxlanBigips(site)
+
+  const selfIps = vxlanBigips(site)
     .filter((bigip) => localNode || targets.some(({ name }) => name === bigip.name))
-    .flatMap((bigip) => explainLocalSelfIp(bigip, host.value) ?? [])
-    .map((details) => ({ id: 'packets', status: 'fail', ...details }));
+    .flatMap((bigip) => explainLocalSelfIp(bigip, host.value) ?? []);
+  const podIps = targets
+    .filter(({ publicIP }) => publicIP === null)
+    .flatMap(({ selfIP }) => explainLocalPodIp(selfIP, host.value, diagnosis) ?? []);
+  return [...selfIps, ...podIps].map((details) => ({ id: 'packets', status: 'fail', ...details }));
 }
 
 /** Offers the manual test if the `ping` program could not run. */

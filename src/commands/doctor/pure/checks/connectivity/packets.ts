@@ -1,6 +1,7 @@
 import { effectiveVxlanPort } from '../../../../../core/flannel/compare-config.ts';
 import { type Advice, advise, ifSiteFile, joinAdvice } from '../../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../../core/model/bigip/addresses.ts';
+import type { PacketTrace } from '../../../../../core/model/host.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
@@ -38,6 +39,7 @@ import {
   MAY_BREAK_LOCAL_NODE,
   type Report,
 } from '../../findings.ts';
+import { findHiddenBridge } from '../host/own-subnet-routes.ts';
 
 const REQUIRES_ROOT = {
   message: 'Requires root to send test packets from a pod',
@@ -75,6 +77,8 @@ interface Destination {
   readonly bypassNote: string | null;
   /** The failures of other checks that would explain a loss. */
   readonly lossCause: Cause;
+  /** The failure of an old route that keeps all replies from the pod that has sent the pings. Empty without such a route or pod. */
+  readonly oldRouteCauses: readonly Cause[];
 }
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
@@ -109,6 +113,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
         sourceAddressCause,
         bypassNote,
         lossCause: selectPingLossCause(name, [], context),
+        oldRouteCauses: listOldRouteCauses(trace, node, context),
       };
       reportPingResult(trace, destination, node, report);
     } else {
@@ -122,6 +127,15 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
+}
+
+function listOldRouteCauses(
+  { pings }: PacketTrace,
+  node: HostNode,
+  { leases }: CheckContextWithLeases,
+): Cause[] {
+  const isSenderCutOff = pings[0]?.isPod && findHiddenBridge(node, leases) !== null;
+  return isSenderCutOff ? [failureOf(['linux-route'])] : [];
 }
 
 function skipUnpingedBigip({ name, ipv4 }: TunnelBigIp, report: Report): void {
@@ -161,6 +175,7 @@ function checkPodPings(
         sourceAddressCause: null,
         bypassNote: null,
         lossCause: selectPingLossCause(address, [], context),
+        oldRouteCauses: listOldRouteCauses(trace, node, context),
       };
       reportPingResult(locateForwardingLoss(trace, node, false), destination, node, report);
     } else {
@@ -218,7 +233,7 @@ function reportPingResult(
 /** Neither the tunnel's MAC and port nor the counters of the flannel device can explain the loss of pings that bypass the tunnel. */
 function reportLossOutsideTunnel(
   trace: LocatedTrace,
-  { name, monitorsLocalPods, bypassNote }: Destination,
+  { name, monitorsLocalPods, bypassNote, oldRouteCauses }: Destination,
   path: string,
   node: HostNode,
   report: Report,
@@ -226,7 +241,12 @@ function reportLossOutsideTunnel(
   const subjects = [name];
   const forwardDrop = trace.isForwardingBroken ? explainForwardDrop(trace, node) : null;
   if (forwardDrop)
-    report.problem(forwardDrop.id, { subjects, ...forwardDrop, impact: MAY_BREAK_LOCAL_NODE });
+    report.problem(forwardDrop.id, {
+      subjects,
+      ...forwardDrop,
+      supersededBy: trace.droppedBy?.length ? [] : oldRouteCauses,
+      impact: MAY_BREAK_LOCAL_NODE,
+    });
 
   const [smallPing] = trace.pings;
   const lostPings = smallPing && hasNoPacketLoss(smallPing) ? 'Large pings' : 'Pings';
@@ -234,7 +254,7 @@ function reportLossOutsideTunnel(
     message: `${lostPings} ${path} are lost. ${bypassNote}`,
     subjects,
     advice: TUNNEL_BYPASS_ADVICE,
-    causedBy: forwardDrop ? [failureOf([forwardDrop.id], name)] : [],
+    causedBy: [...oldRouteCauses, ...(forwardDrop ? [failureOf([forwardDrop.id], name)] : [])],
   };
   if (monitorsLocalPods) report.warn('packets', details);
   else report.problem('packets', { ...details, impact: MAY_BREAK_LOCAL_NODE });
@@ -249,11 +269,11 @@ function reportPacketLoss(
 ): void {
   const { name, monitorsLocalPods, assumedPortNote, silenceCauses, sourceAddressCause } =
     destination;
-  reportDropCauses(trace, name, node, report);
+  reportDropCauses(trace, destination, node, report);
 
   const [smallPing, largePing] = trace.pings;
   const areOnlyLargeLost = smallPing !== undefined && hasNoPacketLoss(smallPing);
-  const otherCauses = [destination.lossCause];
+  const otherCauses = [...destination.oldRouteCauses, destination.lossCause];
   const inputDrop = areOnlyLargeLost ? null : explainInputDrop(trace, name, node);
   if (inputDrop)
     report.problem(inputDrop.id, {
@@ -313,7 +333,12 @@ function isSilenceUnexplained(trace: LocatedTrace, name: string, node: HostNode)
 }
 
 /** Reports each route, packet filter or underlay problem that explains a lost ping. */
-function reportDropCauses(trace: LocatedTrace, name: string, node: HostNode, report: Report): void {
+function reportDropCauses(
+  trace: LocatedTrace,
+  { name, oldRouteCauses }: Destination,
+  node: HostNode,
+  report: Report,
+): void {
   // If the destination is a BIG-IP, only failures that concern it can be the cause. Failures never name a pod, so for a pod all of them are
   // considered.
   const subject = name === trace.to ? undefined : name;
@@ -335,9 +360,11 @@ function reportDropCauses(trace: LocatedTrace, name: string, node: HostNode, rep
   // Without a rule that counted the packets, the firewall is suspected only if the kernel has the entries to send them.
   const { isForwardingBroken } = trace;
   const certainDrop = explainLocalDrop(trace, node, false, isForwardingBroken);
-  if (certainDrop) reportCause(certainDrop);
+  if (certainDrop) reportCause(certainDrop, trace.droppedBy?.length ? [] : oldRouteCauses);
   else reportCause(explainLocalDrop(trace, node, true, isForwardingBroken), missingKernelEntries);
-  reportCause(explainRpFilterDrop(trace, node));
+  // A strict reverse path filter drops the packets of a pod whose route leads to another interface.
+  const rpFilterDrop = explainRpFilterDrop(trace, node);
+  reportCause(rpFilterDrop && { ...rpFilterDrop, causedBy: oldRouteCauses });
 
   const [smallPing] = trace.pings;
   if (trace.droppedBy === null || trace.isIncomplete) {

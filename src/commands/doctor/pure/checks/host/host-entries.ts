@@ -27,6 +27,7 @@ import {
   createFlanneldRestartFix,
   createFlanneldStartupFix,
 } from '../../fixes/remediation.ts';
+import { findHiddenBridge, mayHideFutureBridge, reportHiddenBridge } from './own-subnet-routes.ts';
 import { findVxlanDeviceProblems } from './vxlan-device.ts';
 
 const REPAIR_COMMAND = citeCommand('node repair');
@@ -54,7 +55,10 @@ export function checkKernelEntries(
     return;
   }
 
-  const { compared, stale } = compareKernelEntries(node, leases);
+  const hiddenBridge = findHiddenBridge(node, leases);
+  const { compared, stale: allStale } = compareKernelEntries(node, leases);
+  const staleRoutes = allStale.routes.filter((route) => !hiddenBridge?.oldRoutes.includes(route));
+  const stale = { ...allStale, routes: staleRoutes };
   const repairImpact = describeRepair(compared, stale, site);
   const getOwnerName = (lease: Lease) => findBigipForLease(lease, site.bigips)?.name ?? lease.name;
   const listOwners = (comparisons: readonly ComparedEntries[]) => [
@@ -110,7 +114,9 @@ export function checkKernelEntries(
       report.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
     }
   }
-  reportStaleKernelEntries(stale, repairImpact, report);
+  // Reported earlier, this failure would count as the cause of the faulty entries above.
+  if (hiddenBridge) reportHiddenBridge(hiddenBridge, report);
+  reportStaleKernelEntries(stale, repairImpact, node, report);
 
   const status =
     compared.length > 0 && comparedTables.length > 0
@@ -175,11 +181,17 @@ function describeFlanneld({ host: { flanneld } }: HostNode): string {
 
 type StaleEntries = Parameters<typeof buildStaleEntryRemovalCommands>[0];
 
-function reportStaleKernelEntries(stale: StaleEntries, repairImpact: string, report: Report): void {
+function reportStaleKernelEntries(
+  stale: StaleEntries,
+  repairImpact: string,
+  node: HostNode,
+  report: Report,
+): void {
   const commands = buildStaleEntryRemovalCommands(stale);
   if (commands.length === 0) return;
 
-  const reassurance = repairImpact === 'nothing' ? ' Stale entries are harmless.' : '';
+  const areHarmless = repairImpact === 'nothing' && !mayHideFutureBridge(node);
+  const reassurance = areHarmless ? ' Stale entries are harmless.' : '';
   report.warn(selectCheckForStaleEntries(stale), {
     message: `The kernel has ${commands.length} stale route, ARP or FDB ${commands.length === 1 ? 'entry' : 'entries'} for deleted leases.${reassurance}`,
     remediation: { commands, interrupts: repairImpact },
