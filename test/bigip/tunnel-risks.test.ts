@@ -140,6 +140,7 @@ describe('while etcd is unreadable', () => {
 describe('a public IP that is not a self IP', () => {
   const REPLACE = ['apply', '--replace'];
   const WARNING = 'local address 10.1.10.254 is not a self IP';
+  const WRITTEN = 'Applied and verified';
 
   it('needs confirmation if it replaces the self IP on which a tunnel receives packets', async () => {
     const { site, edit, listWrites } = await createSite('applied');
@@ -147,15 +148,15 @@ describe('a public IP that is not a self IP', () => {
 
     expect(await site.run([...REPLACE, '--yes'])).toEndWith(64, { stderr: [WARNING] });
     expect(listWrites()).toEqual([]);
-    expect(await site.run([...REPLACE, ...CONFIRM])).toEndWith(0);
+    expect(await site.run([...REPLACE, ...CONFIRM])).toEndWith(1, { stdout: [WRITTEN] });
   });
 
   it('needs no confirmation for a tunnel that is new, or receives no packets already', async () => {
     const { site, edit } = await createSite('new');
     edit({ publicIP: '10.1.10.253' });
-    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, { stdout: [WRITTEN] });
 
     edit({ publicIP: '10.1.10.254' });
-    expect(await site.run([...REPLACE, '--yes'])).toEndWith(0, { stdout: [WARNING] });
+    expect(await site.run([...REPLACE, '--yes'])).toEndWith(1, { stdout: [WARNING, WRITTEN] });
   });
 });

@@ -124,7 +124,10 @@ it('keeps a Node that matches the tunnel if the site file has the wrong address'
   await site.run(['apply', '--confirm', 'site-b']);
   expect(readNodeAddress()).toBe(TUNNEL_ADDRESS);
 
-  expect(await site.run(['apply', '--replace', '--confirm', 'site-b'])).toEndWith(0);
+  expect(await site.run(['apply', '--replace', '--confirm', 'site-b'])).toEndWith(1, {
+    stdout: ['[local-address-no-self-ip]'],
+  });
   expect(readNodeAddress()).toBe('10.1.10.246');
+  bigip.put('net/self', { name: 'new', address: '10.1.10.246/24', vlan: '/Common/internal' });
   expect(await site.run(['diff'])).toEndWith(0);
 });

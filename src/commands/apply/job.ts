@@ -7,7 +7,7 @@ import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
-import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
+import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -78,7 +78,11 @@ function createApplyJob(
       if (finishesDeletions) {
         unfinishedDeletions = findUnfinishedDeletions(observed, options.backupDir, runtime);
       }
-      const plan = planApply(site, observed, only, { ...planOptions, unfinishedDeletions });
+      const plan = planApply(site, observed, only, {
+        ...planOptions,
+        unfinishedDeletions,
+        outageRules: OUTAGE_RULES,
+      });
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),

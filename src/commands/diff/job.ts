@@ -1,7 +1,7 @@
 import type { ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { warnOfReplacedConfig } from '../../core/plan/etcd/adopt-config.ts';
-import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
+import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
@@ -31,7 +31,8 @@ export function diffSite(
     summaryVerb: 'Applied',
     coverage: assessCoverage(listSiteTargets(site, access), access),
     plan(observed) {
-      const plan = warnOfReplacedConfig(planApply(site, observed, only, planOptions));
+      const options = { ...planOptions, outageRules: OUTAGE_RULES };
+      const plan = warnOfReplacedConfig(planApply(site, observed, only, options));
       return discountNodesWithoutReturnPath(plan, site, observed);
     },
   } as const satisfies Job;

@@ -50,7 +50,9 @@ export async function diffLease(
   const refusals = plan.findings.filter(isBlocking);
   // A file is meant to equal the config in etcd. `--network` only says which network the user expects.
   const driftRules = request.configFile ? [...DRIFT_RULES, 'network-differs'] : DRIFT_RULES;
-  const failure = refusals.find(({ rule }) => !driftRules.includes(rule));
+  const outage =
+    plan.changes.length === 0 ? plan.findings.find(({ isOutage }) => isOutage) : undefined;
+  const failure = refusals.find(({ rule }) => !driftRules.includes(rule)) ?? outage;
   if (failure) throw new CliError(`add would fail. See the error ${failure.rule} in the plan.`);
   if (refusals.length > 0) return EXIT.found;
   if (plan.changes.length === 0) return EXIT.done;

@@ -112,7 +112,12 @@ export async function showTmshDiff(
   const isPlanned: ProviderFilter = (name) =>
     only(name) || (name === 'nodes' && storesSubnetsInKubernetes(site));
   // The user pastes all commands for one BIG-IP before the next, so the changes cannot alternate between the units of an HA pair.
-  const options = { ...planOptions, writesPeersTogether: false };
+  // A listing may omit the self IP of the tunnel's local address, so that finding stays a warning.
+  const options: ApplyOptions = {
+    ...planOptions,
+    writesPeersTogether: false,
+    outageRules: ['gateway-unreachable'],
+  };
   const applyPlan = planApply(site, observed, isPlanned, options);
   const plan = assessCutOffs(previewWrites(applyPlan, observed), observed, site);
   if (planOptions.adopt !== null) warnThatTmshCannotAdoptOnHaPairs(observed, runtime);
