@@ -8,7 +8,7 @@ import {
   joinDistinctAdvice,
   SHOW_STATE_COMMAND,
 } from '../core/model/advice.ts';
-import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
+import { EMPTY_PLAN, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { suggestOnlyFlag } from '../core/model/coverage.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import { type Finding, isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
@@ -18,6 +18,7 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
+import { pairsNewIpWithOldMac } from '../core/plan/etcd/key-changes.ts';
 import {
   describeReadError,
   formatProviderNames,
@@ -155,13 +156,12 @@ function findIncompletePlanError({ findings }: Plan, isPlanVisible: boolean): Cl
  * Creates one error for all providers that could not be read, or that the run has no access to, with advice on how to continue.
  * Returns null if there are none.
  *
- * @param changes the planned changes; if one depends on a failed provider, the advice is to retry
- *   instead of excluding that provider
+ * @param plan if it depends on a failed provider, the advice is to retry instead of excluding that provider
  */
 export function summarizeReadFailures(
   state: ObservedState,
   access: ProviderAccess,
-  changes: readonly Change[] = [],
+  plan: Plan = EMPTY_PLAN,
 ): CliError | null {
   const observed = showMissingAccessAsFailed(state, access);
   const results = listActiveReadResults(observed);
@@ -185,7 +185,7 @@ export function summarizeReadFailures(
   const usableNames = listUsableProviders(observed, access, failedNames);
   const howToContinue =
     usableNames.length > 0
-      ? suggestHowToContinue(failedNames, usableNames, access, changes)
+      ? suggestHowToContinue(failedNames, usableNames, access, plan)
       : undefined;
   return new CliError(message, {
     exit: isInvalidInput ? EXIT.invalid : EXIT.failed,
@@ -211,16 +211,26 @@ function listUsableProviders(
     .filter((name) => (ownValue({ etcd, nodes }, name)?.role ?? 'write') === 'write');
 }
 
+/** Returns whether a change waits for a provider, or a lease needs the MAC that only that BIG-IP can show. */
+function dependsOnProvider({ changes, findings }: Plan, name: string): boolean {
+  const isMacUnknown = findings.some(
+    ({ rule, place }) => rule === 'tunnel-missing' && place === name,
+  );
+  return (
+    isMacUnknown ||
+    changes.some((change) => change.needs?.includes(name)) ||
+    changes.some((change) => change.about === name && pairsNewIpWithOldMac(change))
+  );
+}
+
 /** Suggests excluding the failed providers or, if the run cannot do without them, retrying. */
 function suggestHowToContinue(
   failedNames: readonly string[],
   usableNames: readonly string[],
   { selectedByBackupFile }: ProviderAccess,
-  changes: readonly Change[],
+  plan: Plan,
 ): Advice {
-  const hasDependentChange = changes.some(({ needs = [] }) =>
-    needs.some((name) => failedNames.includes(name)),
-  );
+  const hasDependentChange = failedNames.some((name) => dependsOnProvider(plan, name));
   const canExclude =
     selectedByBackupFile === undefined ||
     failedNames.every((name) => selectedByBackupFile.has(name));

@@ -132,6 +132,17 @@ describe('without BIG-IP credentials', () => {
     });
   });
 
+  it.each([
+    ['is missing', deleteLease],
+    ['gets a new IP', () => editSiteFile((text) => text.replace('10.1.10.245', '10.1.10.246'))],
+  ])("diff suggests no --only if the lease %s, and needs the tunnel's MAC", async (_, change) => {
+    editSiteFile((text) => text.replace(`"${TUNNEL_MAC}"`, 'device'));
+    change();
+    const result = await run('diff', NO_CREDENTIALS);
+    expect(result).toEndWith(1, { stderr: [CREDENTIALS_FIX] });
+    expect(result.stderr).not.toContain('--only');
+  });
+
   it('diff --save saves nothing, and reports the outcome of an unreachable target', async () => {
     const result = await run('diff --save plan.json -o json', NO_CREDENTIALS);
     expect(result).toEndWith(1);
@@ -247,6 +258,12 @@ describe('without BIG-IP credentials', () => {
     await watch.untilReadiness(503, '--only etcd,nodes.');
     expect(watch.stderr()).toMatch(/error +Continuing without bigip-1.*Set BIGIP_USERNAME/);
     expect(watch.stderr()).not.toContain('In sync');
+  });
+
+  it('watch does not suggest a BIG-IP with static routes for --only', async () => {
+    const entry = `  - { name: bigip-2, mode: static-routes, publicIP: 10.1.10.246, management: { url: "https://127.0.0.1:1" } }\n`;
+    editSiteFile((text) => text.replace('kubernetes:', `${entry}kubernetes:`));
+    await (await watchWith(NO_CREDENTIALS)).untilReadiness(503, '--only etcd,nodes.');
   });
 
   it('watch is ready with the --only that it prints', async () => {

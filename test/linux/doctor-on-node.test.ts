@@ -148,6 +148,11 @@ describe('doctor without BIG-IP credentials or a kubeconfig', () => {
     expect(await listAccessFailures('--only', 'host,nodes-lease')).toEqual(['nodes-reachable']);
   });
 
+  it('keeps the checks of the host in the --only that it prints', async () => {
+    const { stdout } = await runDoctor('-o', 'json', ...ETCD, '--only', 'host,bigip');
+    expect(stdout).toContain('--only etcd,host.');
+  });
+
   it('fails on a node for the BIG-IP in --bigip', async () => {
     expect(await listAccessFailures('--bigip', 'https://127.0.0.1:1')).toEqual(['bigip-reachable']);
   });

@@ -212,7 +212,7 @@ async function runSitePlan(
   const { isOpened, isPlanned } = selectSavedPlanTargets(savedPlan, site, only);
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
-  // The work is only what the plan has recorded.
+  // A target that the plan has not read is no part of this run's work, so missing access to it is no failure.
   const overrides = { onMissingAccess: 'warn' } as const;
   const access = await openSiteProviders(planFlags, loaded, isOpened, runtime, overrides);
   const request = { site, only: isPlanned, isWholeSite: false, planOptions, restrictToSavedPlan };

@@ -1,5 +1,5 @@
-// Without `--only`, `diff` may skip a target for which it has no credentials. Such a target is no part of the saved plan, whichever
-// credentials `apply --plan` has.
+// Without `--only`, `diff` skips the Nodes if it has no kubeconfig and does not need them. Up to release 0.17, it also skipped BIG-IPs for
+// which it had no credentials. A skipped target is no part of the saved plan, whichever access `apply --plan` has.
 
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import { CliError } from '../../../core/model/errors.ts';

@@ -22,13 +22,13 @@ export function findAccessErrors(
   request: DoctorRequest,
 ): ReadonlyMap<string, CliError> {
   const readTargets = listActiveReadResults(observed).flatMap(([name, { state }]) =>
-    state === 'read' && name !== 'host' ? [name] : [],
+    state === 'read' ? [name] : [],
   );
 
   const errors = new Map<string, CliError>();
   for (const [target, { error }] of missingByTarget) {
     if (!isRequested(target, request)) continue;
-    const targetName = target === 'nodes' ? 'the Nodes' : target;
+    const targetName = target === 'nodes' ? 'the Kubernetes Nodes' : target;
     const alternative = readTargets.length > 0 ? suggestOnlyFlag(targetName, readTargets) : [];
     const fix = joinAdvice([error.fix ?? [], alternative].flat(), '\n');
     errors.set(target, new CliError(error.message, { fix }));
