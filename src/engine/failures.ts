@@ -8,7 +8,7 @@ import {
   joinDistinctAdvice,
   SHOW_STATE_COMMAND,
 } from '../core/model/advice.ts';
-import { EMPTY_PLAN, isDeviceChange, type Plan } from '../core/model/change.ts';
+import { type Change, isDeviceChange, type Plan } from '../core/model/change.ts';
 import { suggestOnlyFlag } from '../core/model/coverage.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import { type Finding, isBlocking, leavesPlanIncomplete } from '../core/model/finding.ts';
@@ -18,7 +18,6 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
-import { pairsNewIpWithOldMac } from '../core/plan/etcd/key-changes.ts';
 import {
   describeReadError,
   formatProviderNames,
@@ -27,7 +26,7 @@ import {
 import { ownValue } from '../util/json-object.ts';
 import { pluralize, truncatedList } from '../util/wording.ts';
 import type { Job } from './job.ts';
-import { showMissingAccessAsFailed } from './missing-access.ts';
+import { needsMacOfSkippedBigip, showMissingAccessAsFailed } from './missing-access.ts';
 import { getKubernetesProvider, type ProviderAccess, type ProviderSet } from './providers.ts';
 import { isDeniedSave, type WriteOutcome } from './write.ts';
 
@@ -156,12 +155,15 @@ function findIncompletePlanError({ findings }: Plan, isPlanVisible: boolean): Cl
  * Creates one error for all providers that could not be read, or that the run has no access to, with advice on how to continue.
  * Returns null if there are none.
  *
- * @param plan if it depends on a failed provider, the advice is to retry instead of excluding that provider
+ * @param changes the planned changes; if one depends on a failed provider, the advice is to retry
+ *   instead of excluding that provider
+ * @param findings the findings of the plan
  */
 export function summarizeReadFailures(
   state: ObservedState,
   access: ProviderAccess,
-  plan: Plan = EMPTY_PLAN,
+  changes: readonly Change[] = [],
+  findings: readonly Finding[] = [],
 ): CliError | null {
   const observed = showMissingAccessAsFailed(state, access);
   const results = listActiveReadResults(observed);
@@ -184,8 +186,8 @@ export function summarizeReadFailures(
   const failedNames = failures.map(({ name }) => name);
   const usableNames = listUsableProviders(observed, access, failedNames);
   const howToContinue =
-    usableNames.length > 0
-      ? suggestHowToContinue(failedNames, usableNames, access, plan)
+    usableNames.length > 0 && !needsMacOfSkippedBigip({ changes, findings }, access)
+      ? suggestHowToContinue(failedNames, usableNames, access, changes)
       : undefined;
   return new CliError(message, {
     exit: isInvalidInput ? EXIT.invalid : EXIT.failed,
@@ -211,26 +213,16 @@ function listUsableProviders(
     .filter((name) => (ownValue({ etcd, nodes }, name)?.role ?? 'write') === 'write');
 }
 
-/** Returns whether a change waits for a provider, or a lease needs the MAC that only that BIG-IP can show. */
-function dependsOnProvider({ changes, findings }: Plan, name: string): boolean {
-  const isMacUnknown = findings.some(
-    ({ rule, place }) => rule === 'tunnel-missing' && place === name,
-  );
-  return (
-    isMacUnknown ||
-    changes.some((change) => change.needs?.includes(name)) ||
-    changes.some((change) => change.about === name && pairsNewIpWithOldMac(change))
-  );
-}
-
 /** Suggests excluding the failed providers or, if the run cannot do without them, retrying. */
 function suggestHowToContinue(
   failedNames: readonly string[],
   usableNames: readonly string[],
   { selectedByBackupFile }: ProviderAccess,
-  plan: Plan,
+  changes: readonly Change[],
 ): Advice {
-  const hasDependentChange = failedNames.some((name) => dependsOnProvider(plan, name));
+  const hasDependentChange = changes.some(({ needs = [] }) =>
+    needs.some((name) => failedNames.includes(name)),
+  );
   const canExclude =
     selectedByBackupFile === undefined ||
     failedNames.every((name) => selectedByBackupFile.has(name));

@@ -2,8 +2,10 @@
 // the others as if `--only` had excluded them. An unreachable target, in contrast, blocks the changes that depend on it. Only in its
 // result does the run treat both alike.
 
+import type { Plan } from '../core/model/change.ts';
 import type { MissingAccess } from '../core/model/coverage.ts';
 import type { ObservedState, ReadResult } from '../core/model/state.ts';
+import { pairsNewIpWithOldMac } from '../core/plan/etcd/key-changes.ts';
 import type { ProviderAccess, ProviderSlot } from './providers.ts';
 
 function listSlots({ etcd, bigips, nodes }: ProviderAccess): [string, ProviderSlot<unknown>][] {
@@ -22,6 +24,18 @@ export function findMissingAccess(access: ProviderAccess): ReadonlyMap<string, M
 /** Lists the targets that a run has opened for writing. `--only` accepts each of them. */
 export function listWritableTargets(access: ProviderAccess): string[] {
   return listSlots(access).flatMap(([name, { role }]) => (role === 'write' ? [name] : []));
+}
+
+/** Returns whether a lease needs the tunnel's MAC from a BIG-IP without credentials. `--only` is then no way to continue. */
+export function needsMacOfSkippedBigip(
+  { changes, findings }: Pick<Plan, 'changes' | 'findings'>,
+  access: ProviderAccess,
+): boolean {
+  const bigipsWithUnknownMac = [
+    ...findings.filter(({ rule }) => rule === 'tunnel-missing').map(({ place }) => place),
+    ...changes.filter(pairsNewIpWithOldMac).map(({ about }) => about),
+  ];
+  return [...findMissingAccess(access).keys()].some((name) => bigipsWithUnknownMac.includes(name));
 }
 
 /** Returns the state to report, in which the read of each target without access has failed. No plan may be based on that state. */

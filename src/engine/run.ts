@@ -87,7 +87,7 @@ export async function showPlan(
   const { runtime } = providers;
   const observed = freshState ?? (await providers.read());
   const { plan } = planJob(job, observed);
-  const readError = summarizeReadFailures(observed, providers.access, plan);
+  const readError = summarizeReadFailures(observed, providers.access, plan.changes, plan.findings);
 
   if (output !== 'table') {
     const outcome = chooseDiffOutcome(plan, readError);
@@ -297,7 +297,12 @@ class JobRun {
   /** Returns an error if a part of the plan cannot be written. The caller throws the error after it has written the other changes. */
   private findUnappliablePlanError(): CliError | null {
     const { plan, observed } = this.report;
-    const readError = summarizeReadFailures(observed, this.providers.access, plan);
+    const readError = summarizeReadFailures(
+      observed,
+      this.providers.access,
+      plan.changes,
+      plan.findings,
+    );
     const rejections = listReasonsNotToWrite(plan, this.providers);
     return buildUnappliablePlanError(plan, rejections, readError, this.isPlanVisibleWithErrors());
   }

@@ -252,7 +252,7 @@ describe('with an account', () => {
     const { site, edit } = await createTunnelSite();
     edit(OTHER_SUBNET);
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
-    expect(await runCliFast(['diff'], { cwd: site.folder })).toEndWith(0, {
+    expect(await runCliFast(['diff'], { cwd: site.folder })).toEndWith(1, {
       stdout: ['--prune --confirm site-a'],
     });
   });

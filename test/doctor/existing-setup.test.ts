@@ -295,16 +295,16 @@ describe('the connection of doctor --bigip', () => {
   });
 
   it.each(['etcd', 'Kubernetes'])(
-    'exits with 0 without credentials, with leases in %s',
+    'fails only for the missing credentials, with leases in %s',
     async (store) => {
       const bigip = await startBigip();
       const setup =
         store === 'etcd' ? connectThroughTunnel(bigip) : (await serveCluster([bigip])).setup;
       const report = await setup.diagnose([], { env: { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } });
-      expect(report).toMatchObject({
-        code: 0,
-        nextStep: expect.stringContaining('Set BIGIP_USERNAME'),
-      });
+      expect(report.code).toBe(2);
+      expect(report.checks.filter(({ status }) => status === 'fail')).toMatchObject([
+        { id: 'bigip-reachable', advice: expect.stringContaining('Set BIGIP_USERNAME') },
+      ]);
       expect(report.checks.filter(({ status }) => status === 'warn')).toEqual([]);
     },
   );

@@ -8,7 +8,7 @@ import {
   summarizeReadFailures,
   summarizeWriteFailures,
 } from '../../../src/engine/failures.ts';
-import type { ProviderAccess } from '../../../src/engine/providers.ts';
+import { NO_PROVIDERS, type ProviderAccess } from '../../../src/engine/providers.ts';
 import { buildSnapshot, node, PREFIX } from '../snapshots.ts';
 
 const refusals = (count: number) =>
@@ -60,7 +60,10 @@ it.each([
     const nodes = { state: 'failed', at: 'nodes.json', why: error };
     const bigips = new Map([['bigip-1', { state: 'read', at: 'https://10.1.1.245', value: {} }]]);
     const observed = { etcd: skipped, host: skipped, nodes, bigips } as unknown as ObservedState;
-    const access = { nodes: { provider: { isFile }, role: 'read' } } as unknown as ProviderAccess;
+    const access = {
+      ...NO_PROVIDERS,
+      nodes: { provider: { isFile }, role: 'read' },
+    } as unknown as ProviderAccess;
     expect(summarizeReadFailures(observed, access)?.exit).toBe(exit);
   },
 );
@@ -74,7 +77,7 @@ it('does not suggest excluding an unreachable BIG-IP that a lease depends on', (
   const observed = { etcd, host: skipped, nodes: skipped, bigips } as unknown as ObservedState;
   const waiting = { needs: ['bigip-1'] } as unknown as Change;
   const fixes = [[], [waiting]].map(
-    (changes) => summarizeReadFailures(observed, {} as ProviderAccess, changes)?.fix,
+    (changes) => summarizeReadFailures(observed, NO_PROVIDERS, changes)?.fix,
   );
   expect(fixes.map(String)).toEqual([
     'To continue without bigip-1, pass --only etcd.',
