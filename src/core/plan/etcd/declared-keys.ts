@@ -2,7 +2,6 @@
 
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { isNewlyInRange, overlapsAllocationRange } from '../../flannel/allocation.ts';
-import { isEquivalentConfig } from '../../flannel/compare-config.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
@@ -10,8 +9,6 @@ import {
   buildUnreadKey,
   type DecodedSnapshot,
   decodeSnapshot,
-  formatEtcdPrefix,
-  hasFlannelKeys,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
 import { isWrongLeaseVni } from '../../flannel/windows-vni.ts';
@@ -26,11 +23,8 @@ import {
   matchesReservation,
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
-import { describeHarmToNeighborNetwork } from '../../leases/enclosing-network.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
-import { addRestoreAdviceForV2, RESTORE_LOST_KEYS } from '../../leases/lost-keys.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
-import { suggestParentPrefix } from '../../leases/other-prefixes.ts';
 import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
   checkLeases,
@@ -58,8 +52,8 @@ import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nod
 import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-reservations.ts';
 import type { ApplyOptions } from '../options.ts';
 import { addSiteEditToRisks } from './adopt-config.ts';
+import { checkLostConfig, checkNewNetwork, planConfig } from './declared-config.ts';
 import {
-  buildConfigChange,
   buildLeaseChange,
   buildLeaseRemoval,
   isVniField,
@@ -180,13 +174,6 @@ function selectReservationsToDeleteFirst(
   });
 }
 
-function planConfig(site: Site, store: DecodedSnapshot): EtcdChange | undefined {
-  const stored = store.snapshot.config;
-  const isInSync =
-    stored && isEquivalentConfig({ text: stored.value, config: store.config }, site.network);
-  return isInSync ? undefined : buildConfigChange(site.network, store);
-}
-
 function planReservation(
   bigip: TunnelBigIp,
   config: NetworkConfig,
@@ -274,31 +261,6 @@ function checkWidenedRange(
       const fix = 'If it does, choose SubnetMin and SubnetMax so that they exclude it.';
       return liveWarning('range-includes-bigip', object, message, fix);
     });
-}
-
-/** Warns before a network config is written under an etcd prefix that has no keys yet, because the prefix may be misspelled. */
-function checkNewNetwork(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
-  if (configChange === undefined || hasFlannelKeys(store.snapshot)) return [];
-  const creation = `This plan creates a new flannel network, because etcd has no keys under ${formatEtcdPrefix(store.snapshot.prefix)}.`;
-  const harm = describeHarmToNeighborNetwork(store.snapshot);
-  const message = harm === null ? creation : `${creation} ${harm}`;
-  const fix =
-    suggestParentPrefix(store.snapshot.prefix, []) ??
-    addRestoreAdviceForV2(
-      'If you meant to use an existing network, check --prefix and --endpoints.',
-      store.snapshot,
-    );
-  return [liveWarning('new-network', configChange.object, message, fix)];
-}
-
-/** After a snapshot was restored, running nodes may renew their leases in the v2 store, but none writes the network config. */
-function checkLostConfig(configChange: EtcdChange | undefined, store: DecodedSnapshot): Finding[] {
-  if (findNestedNetwork(store) !== null) return [];
-  const { snapshot, leases } = store;
-  const hasOnlyLeases = snapshot.config === null && leases.some(isNodeLease);
-  if (configChange === undefined || !hasOnlyLeases || snapshot.api !== 'v2') return [];
-  const message = 'etcd has node leases, but no network config, so flanneld cannot start.';
-  return [liveWarning('config-missing', configChange.object, message, RESTORE_LOST_KEYS)];
 }
 
 /** Reports public IPs and MACs that the planned leases would share with each other or with unchanged reservations. */
