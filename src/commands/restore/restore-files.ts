@@ -1,21 +1,24 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { type Advice, advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
+import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
-import { CliError, EXIT, ignoreCliError, usageError } from '../../core/model/errors.ts';
+import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
 import { splitBackupsByKind } from '../../core/plan/rollback/request.ts';
-import { listBackups, resolveBackupFolder } from '../../io/files/backup.ts';
+import {
+  createUnknownRunError,
+  formatFolderFlags,
+  listBackupsInFolders,
+  listSearchedFolders,
+  locateBackupFile,
+  RUN_ID,
+  suggestWholeRunId,
+  WORDS_FOR_NEWEST_RUN,
+} from '../../engine/backup-search.ts';
 import { parseBackupFile } from '../../io/files/backup-document.ts';
 import { BACKUP_OR_PLAN_FILE, readTextInput } from '../../io/files/text-file.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
-import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
+import { quoteShellWord } from '../../util/shell-quote.ts';
 import type { RestoreRequest } from './job.ts';
-
-const RUN_ID = /^[0-9a-f]{8}$/;
-const START_OF_RUN_ID = /^[0-9a-f]{1,7}$/;
-
-/** Users guess that these words select the newest run. That run may be another cluster's, so the error only points to the list of runs. */
-const WORDS_FOR_NEWEST_RUN = ['last', 'latest'];
 
 /**
  * Reads the backups that the arguments of `restore` select. An argument is the ID of a run only if no file has that name.
@@ -66,30 +69,6 @@ export async function readBackupsToRestore(
   return { ...selected, runs: null };
 }
 
-/** Names the only run whose ID starts with `start`, or says that there are several. Returns null if there is none. */
-function suggestWholeRunId(
-  start: string,
-  folders: readonly string[],
-  backupDir: string | undefined,
-): Advice | null {
-  if (!START_OF_RUN_ID.test(start)) return null;
-  const backups = folders
-    .flatMap(listBackupsIfReadable)
-    .flatMap(({ backup }) => (backup?.origin?.run?.startsWith(start) ? backup : []));
-  const [first] = backups;
-  if (!first?.origin) return null;
-
-  const runCount = new Set(backups.map(({ origin }) => origin?.run)).size;
-  if (runCount === 1)
-    return `Did you mean the run ${first.origin.run} (${first.origin.command}, ${first.createdAt})?`;
-  const list = citeCommand('backup list', ...formatFolderFlags(backupDir));
-  return advise`The IDs of ${runCount} runs start with ${start}. Find the right one with ${list}.`;
-}
-
-function formatFolderFlags(backupDir: string | undefined): string[] {
-  return backupDir === undefined ? [] : [formatShellOption('backup-dir', backupDir)];
-}
-
 function createNewestRunError(word: string, backupDir: string | undefined): CliError {
   const folderFlags = formatFolderFlags(backupDir);
   const list = citeCommand('backup list', ...folderFlags);
@@ -98,40 +77,6 @@ function createNewestRunError(word: string, backupDir: string | undefined): CliE
     exit: EXIT.invalid,
     fix: advise`To roll back a run, find its ID with ${list}, which shows the newest run last. Then run ${restore}.`,
   });
-}
-
-/** The default folder is searched even with `--backup-dir`, because that flag is also the remedy for a default folder that is read-only. */
-function listSearchedFolders(backupDir: string | undefined, { cwd, env }: Runtime): string[] {
-  return [...new Set([backupDir, undefined].map((flag) => resolveBackupFolder(flag, env, cwd)))];
-}
-
-/** Resolves a bare file name against the backup folders, unless the working directory has that file. */
-function locateBackupFile(file: string, folders: readonly string[], { cwd }: Runtime): string {
-  if (file === '-' || file.includes('/') || existsSync(path.resolve(cwd, file))) return file;
-  return folders.map((folder) => path.join(folder, file)).find(existsSync) ?? file;
-}
-
-function listBackupsIfReadable(folder: string): readonly StoredBackup[] {
-  try {
-    return listBackups(folder);
-  } catch (error) {
-    return ignoreCliError(error) ?? [];
-  }
-}
-
-/** Lists the backups in the folders, oldest first. A file that was copied to both counts once. Only the first folder must be readable. */
-function listBackupsInFolders([
-  firstFolder = '',
-  ...otherFolders
-]: readonly string[]): StoredBackup[] {
-  const otherBackups = otherFolders.flatMap(listBackupsIfReadable);
-  const backupsByName = new Map(
-    [...otherBackups, ...listBackups(firstFolder)].map((stored) => [
-      path.basename(stored.file),
-      stored,
-    ]),
-  );
-  return [...backupsByName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, stored]) => stored);
 }
 
 /** @throws CliError (exit 3) if a run has no backup in the folders, or did not record its changes */
@@ -145,15 +90,7 @@ function readRunHistory(
   const stored = allStored.filter((candidate) => runIds.includes(getRunId(candidate)));
 
   const unknownId = runIds.find((id) => !stored.map(getRunId).includes(id));
-  if (unknownId !== undefined) {
-    throw new CliError(
-      `${unknownId} is neither a file nor a run with a backup in ${folders.join(' or ')}.`,
-      {
-        exit: EXIT.invalid,
-        fix: advise`Run ${citeCommand('backup list')} to see all runs. If the run used --backup-dir, pass the same folder.`,
-      },
-    );
-  }
+  if (unknownId !== undefined) throw createUnknownRunError(unknownId, folders);
 
   const unrecorded = stored.find(({ backup }) => backup?.origin?.pending === undefined);
   if (unrecorded === undefined) {
