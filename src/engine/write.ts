@@ -174,13 +174,14 @@ class ChangeWriter {
   }
 
   /**
-   * Fills in the values that were unknown at planning time. A change whose value is unavailable is recorded as failed, and the
-   * others continue.
+   * Fills in the values that were unknown at planning time. A change whose value is unavailable is recorded as failed. The
+   * others continue, except for the deletions that wait for the same BIG-IP's new lease or Node.
    *
    * @returns a map from each change with its values filled in to the original change in the plan
    */
   private async fillInAllPendingValues(changes: readonly Change[]): Promise<Map<Change, Change>> {
     const plannedByCompleted = new Map<Change, Change>();
+    const bigipsWithoutLease = new Set<string | null>();
     for (const change of changes) {
       try {
         plannedByCompleted.set(
@@ -190,9 +191,13 @@ class ChangeWriter {
       } catch (error) {
         if (!(error instanceof CliError)) throw error;
         this.written.push({ change, status: 'failed', error });
+        if (change.kind !== 'device') bigipsWithoutLease.add(change.about);
       }
     }
-    return plannedByCompleted;
+
+    const awaitsFailedLease = ({ action, needs = [] }: Change) =>
+      action === 'delete' && needs.some((name) => bigipsWithoutLease.has(name));
+    return new Map([...plannedByCompleted].filter(([change]) => !awaitsFailedLease(change)));
   }
 
   /**

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
-import { BigIpSite } from '../support/bigip/site.ts';
+import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { useWatch } from '../support/cli/watch.ts';
@@ -12,6 +12,7 @@ import { siteFileHeader } from '../support/sites.ts';
 
 const PREFIX = 'flannel.alpha.coreos.com';
 const TUNNEL_ADDRESS = '10.1.10.245';
+const [OLD_MAC = '', NEW_MAC = ''] = TUNNEL_MACS;
 const WRONG_ADDRESS = '10.1.14.7';
 const SUBNET_LINES = 'subnet: 10.244.30.0/24\n    selfIP: 10.244.30.1';
 const BOTH_ADDRESSES = [
@@ -37,9 +38,9 @@ bigips:
   writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), text);
 }
 
-function createManualNode(publicIP: string): void {
+function createManualNode(publicIP: string, mac = bigip.macOf('/Common/fl-tunnel')): void {
   const annotations = {
-    [`${PREFIX}/backend-data`]: JSON.stringify({ VtepMAC: bigip.macOf('/Common/fl-tunnel') }),
+    [`${PREFIX}/backend-data`]: JSON.stringify({ VtepMAC: mac }),
     [`${PREFIX}/backend-type`]: 'vxlan',
     [`${PREFIX}/kube-subnet-manager`]: 'true',
     [`${PREFIX}/public-ip`]: publicIP,
@@ -130,4 +131,71 @@ it('keeps a Node that matches the tunnel if the site file has the wrong address'
   expect(readNodeAddress()).toBe('10.1.10.246');
   bigip.put('net/self', { name: 'new', address: '10.1.10.246/24', vlan: '/Common/internal' });
   expect(await site.run(['diff'])).toEndWith(0);
+});
+
+describe('a manually named Node whose tunnel was recreated on another IP', () => {
+  const NEW_ADDRESS = '10.1.10.246';
+  const readNodeData = () =>
+    api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/backend-data`];
+
+  /** Replaces the simulator with one that has the underlay addresses, and a tunnel on the new one. */
+  async function recreateTunnel(mac: string, selfIp: string, addresses: string[]): Promise<void> {
+    const oldMac = bigip.macOf('/Common/fl-tunnel');
+    bigip = await device({ macs: [mac] });
+    for (const { name } of bigip.list('net/self')) bigip.drop(`net/self/~Common~${name}`);
+    for (const address of addresses)
+      bigip.put('net/self', { name: address, address: `${address}/24`, vlan: '/Common/internal' });
+    writeSiteFile(NEW_ADDRESS, `subnet: ${selfIp.replace(/\d+$/, '0/24')}\n    selfIP: ${selfIp}`);
+    await site.run(['apply', '--only', 'bigip', '--confirm', 'site-b']);
+    expect(bigip.macOf('/Common/fl-tunnel')).toBe(mac);
+    createManualNode(TUNNEL_ADDRESS, oldMac);
+    writeSiteFile(NEW_ADDRESS);
+  }
+
+  it.each([OLD_MAC, NEW_MAC])('is corrected if the tunnel has the MAC %s', async (mac) => {
+    await recreateTunnel(mac, '10.244.30.1', [TUNNEL_ADDRESS, NEW_ADDRESS]);
+
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['[bigip-node-address]'] });
+    expect(readNodeAddress()).toBe(NEW_ADDRESS);
+    expect(readNodeData()).toContain(mac);
+    expect(listNodeNames()).not.toContain('bigip-1');
+    expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it.each([
+    ["lacks the Node's IP", '10.244.30.1', [NEW_ADDRESS]],
+    ['has its self IP in another subnet', '10.244.31.1', [TUNNEL_ADDRESS, NEW_ADDRESS]],
+  ])('is left alone if the device %s', async (_, selfIp, addresses) => {
+    await recreateTunnel(NEW_MAC, selfIp, addresses);
+
+    const { changes } = JSON.parse((await site.run(['diff', '-o', 'json'])).stdout);
+    const nodeChanges = changes.filter(({ place }: { place: string }) => place === 'nodes');
+    expect(nodeChanges).toMatchObject([{ action: 'create', object: 'bigip-1' }]);
+  });
+});
+
+describe('a manually named Node that is replaced together with the tunnel', () => {
+  async function replaceBoth(newMac: string) {
+    bigip = await device({ macs: [OLD_MAC, newMac] });
+    writeSiteFile(TUNNEL_ADDRESS, SUBNET_LINES);
+    await site.run(['apply', '--only', 'bigip', '--confirm', 'site-b']);
+    createManualNode(TUNNEL_ADDRESS);
+    bigip.drop('net/self/~Common~10.244.30.1');
+    bigip.drop('net/tunnels/tunnel/~Common~fl-tunnel');
+    writeSiteFile(TUNNEL_ADDRESS, SUBNET_LINES.replaceAll('.30.', '.31.'));
+    return site.run(['apply', '--confirm', 'site-b']);
+  }
+
+  it('passes its MAC on to the new Node', async () => {
+    expect(await replaceBoth(OLD_MAC)).toEndWith(0);
+    expect(listNodeNames()).toContain('bigip-1');
+    expect(listNodeNames()).not.toContain('lb-east');
+  });
+
+  it('stays if the new Node is rejected', async () => {
+    expect(await replaceBoth('01:00:5e:00:00:01')).toEndWith(1, {
+      stderr: ['not a valid unicast'],
+    });
+    expect(listNodeNames()).toContain('lb-east');
+  });
 });

@@ -1,11 +1,11 @@
 // A manually created Node may represent a BIG-IP although it has neither the BIG-IP's name nor its public IP. The tunnel's MAC
-// and subnet then identify it, or the tunnel's self IP if the Node has no annotations. That evidence is weaker than `findBigipNode`'s,
-// so `guardNodeCorrection` decides whether such a Node may be changed.
+// and subnet then identify it. So does the tunnel's self IP, if the Node has no annotations or another address of the device. That
+// evidence is weaker than `findBigipNode`'s, so `guardNodeCorrection` decides whether such a Node may be changed.
 
 import { containsAddress, sameSubnet } from '../../util/net/address.ts';
 import { BACKEND_DATA, PUBLIC_IP } from '../flannel/annotations.ts';
 import { parseBackendData } from '../flannel/lease.ts';
-import { isAddressInSubnet } from '../model/bigip/addresses.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { isFloating } from '../model/bigip/objects.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../model/kube-node.ts';
@@ -48,9 +48,14 @@ export function findMisaddressedNode(
     const users = site.bigips.filter((user) => hasOwnSelfIpIn(node, user, observed));
     return users.length === 1 && users[0]?.name === bigip.name;
   };
+  // A tunnel that was recreated on another address may have a new MAC.
+  const hasDeviceAddress = ({ annotations }: KubeNode): boolean =>
+    (device?.selfIps ?? []).some(
+      ({ address }) => stripRouteDomainAndMask(address) === annotations[PUBLIC_IP],
+    );
   return (
     candidates.find((node) => mac !== null && getAnnotatedMac(node) === mac) ??
-    candidates.find((node) => isUnannotated(node) && isSoleUser(node))
+    candidates.find((node) => (isUnannotated(node) || hasDeviceAddress(node)) && isSoleUser(node))
   );
 }
 
@@ -59,7 +64,7 @@ export function isUnannotated(node: KubeNode): boolean {
   return !node.annotations[PUBLIC_IP] && getAnnotatedMac(node) === null;
 }
 
-function getAnnotatedMac({ annotations }: KubeNode): string | null {
+export function getAnnotatedMac({ annotations }: KubeNode): string | null {
   return parseBackendData(annotations[BACKEND_DATA] ?? '').vtepMAC;
 }
 

@@ -9,6 +9,7 @@ import { listOwnedFdbRecords, listOwnedRoutes } from '../traffic/site-objects.ts
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
+import { listBigipsNeedingNewLease } from './etcd/former-leases.ts';
 import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { checkTunnelMacs, fillKnownTunnelMacs } from './etcd/macs.ts';
 import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './etcd/risks.ts';
@@ -129,13 +130,23 @@ function planEtcdLeases(
     bigips: observed.bigips,
   });
 
+  const hasFailed = (name: string) => only(name) && observed.bigips.get(name)?.state === 'failed';
   const blockedChanges = new Set(
-    plan.changes.filter((change) => {
-      const isBigipUnread =
-        change.about !== null && observed.bigips.get(change.about)?.state === 'failed';
-      return isBigipUnread && only(change.about) && changesLeaseEndpoint(change);
-    }),
+    plan.changes.filter(
+      (change) => change.about !== null && hasFailed(change.about) && changesLeaseEndpoint(change),
+    ),
   );
+  const awaitedBigips = listBigipsNeedingNewLease(site, etcd.keys.leases)
+    .map(({ name }) => name)
+    .filter((name) => devicePlans.has(name) || hasFailed(name));
+  const addDependencies = (change: EtcdChange): EtcdChange => {
+    if (change.action === 'delete' && awaitedBigips.length > 0)
+      return { ...change, needs: awaitedBigips };
+    if (change.about !== null && blockedChanges.has(change))
+      return { ...change, needs: [change.about] };
+    return addBigipDependency(change, devicePlans);
+  };
+
   const createsNetwork = plan.findings.some(({ rule }) => rule === 'new-network');
   const bigipsInUse = createsNetwork
     ? site.bigips.filter((bigip) => hasSiteRoutesOrFdbRecords(bigip, site, observed))
@@ -149,11 +160,7 @@ function planEtcdLeases(
       ...assessNodeReservationOverwriteRisks(plan.changes, site, observed),
       ...bigipsInUse.map(createWrongEtcdPrefixRisk),
     ],
-    changes: plan.changes.map((change) =>
-      change.about !== null && blockedChanges.has(change)
-        ? { ...change, needs: [change.about] }
-        : addBigipDependency(change, devicePlans),
-    ),
+    changes: plan.changes.map(addDependencies),
     findings: [
       ...plan.findings,
       ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels),

@@ -53,6 +53,7 @@ import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-rese
 import type { ApplyOptions } from '../options.ts';
 import { addSiteEditToRisks } from './adopt-config.ts';
 import { checkLostConfig, checkNewNetwork, planConfig } from './declared-config.ts';
+import { isReservationOfDevice, listBigipsNeedingNewLease } from './former-leases.ts';
 import {
   buildLeaseChange,
   buildLeaseRemoval,
@@ -92,10 +93,14 @@ export function planConfigAndReservations(
   );
 
   const undeclared = findPrunableReservations(site, store, options.nodes);
-  const pruned = options.prune
-    ? undeclared.filter((lease) => !hasBigipPublicIP(lease, bigipsNeedingOldLease))
-    : [];
-  const prunedEarly = selectReservationsToDeleteFirst(pruned, site);
+  const areNewLeasesPlanned = listBigipsNeedingNewLease(site, store.leases).every(({ name }) =>
+    reservationChanges.some(({ about }) => about === name),
+  );
+  const pruned =
+    options.prune && areNewLeasesPlanned
+      ? undeclared.filter((lease) => !hasBigipPublicIP(lease, bigipsNeedingOldLease))
+      : [];
+  const prunedEarly = selectReservationsToDeleteFirst(pruned, site, options);
   const prunedLate = pruned.filter((lease) => !prunedEarly.includes(lease));
 
   const orderedChanges = [
@@ -156,11 +161,12 @@ export function planConfigAndReservations(
 /**
  * Selects the pruned reservations that must be deleted before any other write: those inside the new allocation range, and those
  * with the MAC of a BIG-IP in the site file. If the latter were deleted last, flanneld would also delete the FDB entry of that
- * BIG-IP's new lease.
+ * BIG-IP's new lease. A recreated tunnel may keep its MAC, so its former lease is selected too.
  */
 function selectReservationsToDeleteFirst(
   pruned: readonly StoredLease[],
   site: Site,
+  options: EtcdPlanOptions,
 ): StoredLease[] {
   const desiredRange = site.network.config.ipv4;
   const bigipMacs = new Set(
@@ -170,7 +176,14 @@ function selectReservationsToDeleteFirst(
     const isInDesiredRange =
       desiredRange !== null &&
       lease.subnets.some((subnet) => overlapsAllocationRange(subnet, desiredRange));
-    return isInDesiredRange || listLeaseMacs(lease).some((mac) => bigipMacs.has(mac));
+    const mayHaveMacOfNewTunnel = [...options.pendingTunnels].some((name) =>
+      isReservationOfDevice(lease, name, options),
+    );
+    return (
+      isInDesiredRange ||
+      mayHaveMacOfNewTunnel ||
+      listLeaseMacs(lease).some((mac) => bigipMacs.has(mac))
+    );
   });
 }
 

@@ -8,7 +8,7 @@
 import { isAssignableMac } from '../../../util/net/mac.ts';
 import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
 import { isNodeLease, isReadableLease, isReadableLeaseValue } from '../../flannel/lease.ts';
-import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
 import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
 import {
   buildBackendData,
@@ -37,6 +37,7 @@ import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
 import { findOtherNodeWithMac } from '../nodes/bigip-nodes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import { isReservationOfDevice } from './former-leases.ts';
 import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
 
 /** Returns the MAC of a BIG-IP's tunnel from the device, or else from its lease in etcd, or else from its last known lease. */
@@ -131,7 +132,7 @@ function reportUnknownMac(bigip: TunnelBigIp, { bigips, etcd }: ObservedState): 
 /**
  * Fills the MAC of a newly created tunnel into the change to a lease or Node that was waiting for it.
  *
- * @param otherChanges the other changes of the run, which are checked for the same MAC
+ * @param otherChanges the changes that are written before this one, which may add or delete a lease with the same MAC
  * @returns the completed change, or an error if the MAC cannot be used
  */
 export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
@@ -158,24 +159,57 @@ export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
     return reject('vtep-mac-unusable', message, 'Check the tunnel on the BIG-IP.');
   }
 
-  const otherHolder =
-    change.kind === 'node'
-      ? findOtherNodeWithMac(mac, object, [
-          ...unwrapReadResult(observed.nodes),
-          ...listPlannedNodes(otherChanges),
-        ])
-      : findOtherLeaseWithMac(mac, change, unwrapReadResult(observed.etcd).keys, otherChanges);
-  if (otherHolder) {
-    const message = `The new tunnel of ${bigipName} has MAC ${mac}, which ${otherHolder} already uses.`;
-    return reject('vtep-mac-shared', message, adviseRecreatingTunnel(bigipName ?? object));
-  }
+  const sharedMac = findSharedMac(change, mac, observed, otherChanges);
+  if (sharedMac) return reject('vtep-mac-shared', sharedMac.message, sharedMac.fix);
 
   if (change.kind === 'node') return fillMacIntoNodeChange(change, mac) as C;
   return fillMacIntoLeaseChange(change, mac, unwrapReadResult(observed.etcd).keys) as C;
 }
 
+/** Describes the Node or lease that already has the MAC of a new tunnel. Returns null if there is none. */
+function findSharedMac(
+  change: EtcdChange | NodeChange,
+  mac: string,
+  observed: ObservedState,
+  otherChanges: readonly Change[],
+): { readonly message: string; readonly fix: Advice } | null {
+  const name = change.about ?? change.object;
+  const describeOtherHost = (holder: string) => ({
+    message: `The new tunnel of ${name} has MAC ${mac}, which ${holder} already uses.`,
+    fix: adviseRecreatingTunnel(name),
+  });
+
+  if (change.kind === 'node') {
+    const deletedNames = new Set(otherChanges.filter(isNodeDeletion).map(({ object }) => object));
+    const remainingNodes = unwrapReadResult(observed.nodes).filter(
+      (node) => !deletedNames.has(node.name),
+    );
+    const nodes = [...remainingNodes, ...listPlannedNodes(otherChanges)];
+    const otherNode = findOtherNodeWithMac(mac, change.object, nodes);
+    return otherNode ? describeOtherHost(otherNode) : null;
+  }
+
+  const leases = listOtherLeasesWithMac(
+    mac,
+    change,
+    unwrapReadResult(observed.etcd).keys,
+    otherChanges,
+  );
+  const otherHost =
+    findOtherBigipWithMac(mac, change, otherChanges) ??
+    leases.find((lease) => !isReservationOfDevice(lease, name, observed))?.name;
+  if (otherHost) return describeOtherHost(otherHost);
+
+  const [formerLease] = leases;
+  if (formerLease === undefined) return null;
+  return {
+    message: `The new tunnel of ${name} has MAC ${mac}, which is still in the BIG-IP's former lease ${formerLease.name}.`,
+    fix: advise`Run ${citeCommand('apply', '--prune')} to delete the former lease and write the new one. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.`,
+  };
+}
+
 /**
- * Adjusts a plan so that each BIG-IP's lease has the MAC that its tunnel will have after the plan. A recreated tunnel gets
+ * Adjusts a plan so that each BIG-IP's lease has the MAC that its tunnel will have after the plan. A recreated tunnel may get
  * a new MAC, which differs from the one in a backup or in etcd.
  *
  * @param bigipNames the BIG-IPs whose tunnels were changed by the run that is being rolled back
@@ -300,33 +334,39 @@ function listPlannedNodes(changes: readonly Change[]) {
     .map(({ object, after }) => ({ name: object, annotations: after }));
 }
 
-/**
- * Returns the name of another BIG-IP or lease with the same MAC. A shared MAC breaks traffic, because a node's FDB has one
- * destination for each MAC.
- */
-function findOtherLeaseWithMac(
+/** Returns the name of another BIG-IP whose planned lease has the same MAC. */
+function findOtherBigipWithMac(
   mac: string,
   change: EtcdChange,
-  { leases }: DecodedSnapshot,
   otherChanges: readonly Change[],
 ): string | undefined {
-  // A BIG-IP that moves to another subnet briefly has two leases, so leases with its own public IP do not count.
-  const isOtherHost = (publicIP: string | null) =>
-    publicIP !== getPlannedReservation(change).PublicIP;
-
   const conflictingChange = otherChanges.find((other) => {
     if (other.kind !== 'lease' || !other.after) return false;
     const { BackendData, PublicIP } = getPlannedReservation(other);
-    return BackendData.VtepMAC === mac && isOtherHost(PublicIP);
+    return BackendData.VtepMAC === mac && PublicIP !== getPlannedReservation(change).PublicIP;
   });
-  const conflictingLease = leases.find(
+  return conflictingChange?.about ?? undefined;
+}
+
+/**
+ * Lists the leases that have the same MAC with another public IP, and that are not deleted first. Such a lease breaks traffic,
+ * because a node's FDB has one destination for each MAC.
+ */
+function listOtherLeasesWithMac(
+  mac: string,
+  change: EtcdChange,
+  { leases }: DecodedSnapshot,
+  earlierChanges: readonly Change[],
+): StoredLease[] {
+  const deletions = earlierChanges.filter(({ action }) => action === 'delete');
+  const replacedKeys = new Set([change, ...deletions].map(({ object }) => object));
+  return leases.filter(
     (lease) =>
-      lease.stored.key !== change.object &&
+      !replacedKeys.has(lease.stored.key) &&
       isReadableLeaseValue(lease.value) &&
       lease.value.vtepMAC === mac &&
-      isOtherHost(formatLeasePublicIP(lease)),
+      formatLeasePublicIP(lease) !== getPlannedReservation(change).PublicIP,
   );
-  return conflictingChange?.about ?? conflictingLease?.name;
 }
 
 function fillMacIntoLeaseChange(

@@ -2,7 +2,7 @@
 
 import { addressToString } from '../../../util/net/address.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
-import { isUnannotated } from '../../leases/misaddressed-node.ts';
+import { getAnnotatedMac, isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { isFloating } from '../../model/bigip/objects.ts';
@@ -26,7 +26,7 @@ export function guardNodeCorrection(
 ): Plan {
   const siteAddress = addressToString(ipv4.publicIP);
   const nodeAddress = node.annotations[PUBLIC_IP];
-  const { tunnel, selfIps = [] } = getObservedDevice(observed, name) ?? {};
+  const { tunnel, mac, selfIps = [] } = getObservedDevice(observed, name) ?? {};
   const tunnelAddress = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : null;
   const findSelfIp = (ip: string | undefined) =>
     selfIps.find(({ address }) => stripRouteDomainAndMask(address) === ip);
@@ -35,7 +35,7 @@ export function guardNodeCorrection(
   const mayBeSecondaryAddress = localSelfIp && isFloating(localSelfIp) && findSelfIp(nodeAddress);
   const isConfirmedByTunnel = tunnelAddress === siteAddress && !mayBeSecondaryAddress;
 
-  const mismatch = describeMismatch(name, node);
+  const mismatch = describeMismatch(name, node, mac ?? ipv4.vtepMAC);
   const tunnelFact = tunnelAddress
     ? `The tunnel's local address is ${tunnelAddress}.`
     : "The tunnel's local address is unknown.";
@@ -68,8 +68,10 @@ export function guardNodeCorrection(
   };
 }
 
-function describeMismatch(bigipName: string, node: KubeNode): string {
+function describeMismatch(bigipName: string, node: KubeNode, tunnelMac: string | null): string {
   if (isUnannotated(node))
     return `The tunnel of ${bigipName} has its self IP in the subnet of Node ${node.name}, but that Node has no public IP or MAC in its annotations.`;
+  if (getAnnotatedMac(node) !== tunnelMac)
+    return `Node ${node.name} has the subnet of ${bigipName} and its self IP ${node.annotations[PUBLIC_IP]}, but not the MAC of its tunnel.`;
   return `Node ${node.name} has the tunnel MAC and the subnet of ${bigipName}, but its public-ip annotation is ${node.annotations[PUBLIC_IP] ?? 'missing'}.`;
 }

@@ -27,6 +27,7 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
   const desired = buildDesiredDevice(bigip, site.network.config);
   const vtep = planVtep(desired, device, {
     disableConfigsync,
+    replace: task.replace,
     lostRecords: unsaved?.records ?? [],
     lostSelfIps: unsaved?.selfIps ?? [],
   });

@@ -72,7 +72,12 @@ export function checkSelfIps(
   desiredDevice: DesiredDevice,
   device: DeviceState,
   isRecreated: boolean,
+  replace: boolean,
 ): Finding[] {
+  const lostSelfIpError =
+    isRecreated && replace && checkSelfIpSurvivesReplacement(desiredDevice, device);
+  if (lostSelfIpError) return [lostSelfIpError];
+
   const { bigip, selfIp: desired, tunnel } = desiredDevice;
   const declaredSelfIp = desired ? findSelfIpOnTunnel(desired, device) : undefined;
   // Until the declared self IP exists, traffic depends on this one, so no fix may suggest deleting it.
@@ -109,6 +114,21 @@ function createSelfIpConflictError(
   const fix = advise`${ifSiteFile(siteEdit)}If nothing uses ${conflict.vlan}, delete the existing self IP. ${SELF_IP_DELETION_IMPACT}`;
   // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
   return liveError('self-ip-elsewhere', conflict.path, message, fix);
+}
+
+/** Reports an error if `--replace` would leave the new tunnel without a self IP, although the current tunnel has one. */
+function checkSelfIpSurvivesReplacement(
+  { bigip, selfIp: desired, tunnel }: DesiredDevice,
+  device: DeviceState,
+): Finding | null {
+  const workingSelfIp = findUsableTunnelSelfIp(device, bigip.ipv4.subnet);
+  const lostSelfIp = workingSelfIp ?? listTunnelSelfIps(device)[0];
+  if (desired !== null || lostSelfIp === undefined) return null;
+
+  const address = stripRouteDomainAndMask(lostSelfIp.address);
+  const message = `The tunnel ${tunnel.path} is not recreated, because the site file declares no selfIP for it. Its self IP ${address} would be deleted with the tunnel, and the BIG-IP would reach no pod.`;
+  const fix = workingSelfIp ? suggestSelfIpEdit(bigip, address) : suggestSelfIpEdit(bigip);
+  return liveError('self-ip-undeclared', lostSelfIp.path, message, fix);
 }
 
 function reportMissingSelfIpKey(

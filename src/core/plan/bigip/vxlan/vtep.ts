@@ -56,6 +56,8 @@ export interface VtepPlan {
 
 interface VtepOptions {
   readonly disableConfigsync?: boolean;
+  /** True if the user has allowed the tunnel to be recreated. */
+  readonly replace?: boolean;
   /** The FDB records that an interrupted run deleted together with the old tunnel. */
   readonly lostRecords?: readonly FdbRecord[];
   /** The self IPs that an interrupted run deleted together with the old tunnel. */
@@ -91,7 +93,7 @@ export function planVtep(
     ...(options.disableConfigsync ? [] : checkTunnelSyncIsDisabled(device, isRecreated)),
     ...checkSharedProfile(desired, device, steps),
     ...checkConflictingTunnel(desired, device),
-    ...checkSelfIps(desired, device, isRecreated),
+    ...checkSelfIps(desired, device, isRecreated, options.replace ?? false),
     ...checkLocalAddress(desired, device),
   ];
   return { steps, findings, recreateReason, records };
