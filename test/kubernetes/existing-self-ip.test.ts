@@ -4,6 +4,7 @@ import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { BigIpSite } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { runWithPromptsInProcess } from '../support/cli/built-cli.ts';
 import { DECLINE_APPLY, DOWN, ENTER } from '../support/cli/prompts.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
@@ -17,6 +18,7 @@ const FREE_SUBNET = '10.244.99.0/24';
 const BIGIP = { name: 'bigip-1', publicIP: '10.1.10.245', vtepMAC: MAC };
 const PEER = { name: 'bigip-2', publicIP: '10.1.10.246', vtepMAC: '00:0c:29:2e:db:3e' };
 
+const startDevice = useBigipSimulators();
 let api: ApiServer;
 afterEach(() => api.stop());
 
@@ -207,4 +209,44 @@ describe('diff --tmsh before the Node has a podCIDR', () => {
     const { stdout } = await site.run(['diff', '--tmsh'], { input: listTunnel('10.244.254.254') });
     expect(stdout.includes('selfIP: 10.244.254.254')).toBe(isAsked);
   });
+});
+
+describe('a subnet that only the Node records', () => {
+  const ADVICE = [
+    'Set selfIP: 10.244.99.1 for bigip-1 in the site file.',
+    'If the tunnel already has another self IP in 10.244.99.0/24',
+  ];
+
+  it('survives the Node with the selfIP that apply and diff print', async () => {
+    const site = await createSite(BIGIP);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ADVICE });
+    const warned = await site.run(['diff']);
+    expect(warned).toEndWith(0, { stdout: [...ADVICE, '[self-ip-undeclared]'] });
+    expect((await site.run(['apply', '--yes'])).stdout).not.toContain('Set selfIP');
+
+    const [line] = /selfIP: \S+/.exec(warned.stdout) ?? [];
+    const file = path.join(site.folder, FILE);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('"name"', `${line}, "name"`));
+    expect((await site.run(['diff'])).stdout).not.toContain('[self-ip-undeclared]');
+
+    api.store.remove('bigip-1');
+    const { changes } = JSON.parse((await site.run(['diff', '-o', 'json'])).stdout);
+    expect(changes).toMatchObject([{ object: 'bigip-1', podCIDR: FREE_SUBNET }]);
+  });
+
+  it.each(['subnet', 'selfIP', 'management'] as const)(
+    'needs no advice if the entry has %s',
+    async (key) => {
+      const device = await startDevice();
+      const management = { url: device.url, ca: device.ca };
+      const values = { subnet: FREE_SUBNET, selfIP: '10.244.99.7', management };
+      const site = await createSite({ ...BIGIP, [key]: values[key] });
+      const env = { BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password };
+      for (const args of [['apply', '--yes'], ['diff']]) {
+        const result = await site.run(args, { env });
+        expect(result).toEndWith(0);
+        expect(result.stdout).not.toContain('Set selfIP');
+      }
+    },
+  );
 });

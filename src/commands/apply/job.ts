@@ -1,5 +1,6 @@
 import type { StoredLease } from '../../core/flannel/snapshot.ts';
 import { getLeaseProviderName } from '../../core/leases/leases.ts';
+import { joinAdvice } from '../../core/model/advice.ts';
 import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
@@ -7,6 +8,7 @@ import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
+import { adviseOnAllocatedSubnets } from '../../core/plan/nodes/unrecorded-subnets.ts';
 import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
@@ -90,7 +92,13 @@ function createApplyJob(
     listRemainingSteps,
     adviseOnWrites: (report) =>
       hasPrintedSteps(report) ? null : adviseOnNewAnnotations(report, site),
-    describePrecautions: (report) => describePrecautions(report, site),
+    describePrecautions(report) {
+      const paragraphs = [
+        ...adviseOnAllocatedSubnets(report.written, site),
+        describePrecautions(report, site),
+      ].filter((paragraph) => paragraph !== null);
+      return paragraphs.length === 0 ? null : joinAdvice(paragraphs, '\n');
+    },
     onChangeWritten: ({ change }) => {
       changedBigips.add(change.about);
       if (includesTunnelCreation({ changes: [change] })) bigipsWithNewTunnel.add(change.place);

@@ -1,6 +1,7 @@
 import type { ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { warnOfReplacedConfig } from '../../core/plan/etcd/adopt-config.ts';
+import { warnOfUnrecordedSubnets } from '../../core/plan/nodes/unrecorded-subnets.ts';
 import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -33,7 +34,8 @@ export function diffSite(
     plan(observed) {
       const options = { ...planOptions, outageRules: OUTAGE_RULES };
       const plan = warnOfReplacedConfig(planApply(site, observed, only, options));
-      return discountNodesWithoutReturnPath(plan, site, observed);
+      const warnedPlan = only('nodes') ? warnOfUnrecordedSubnets(plan, site, observed) : plan;
+      return discountNodesWithoutReturnPath(warnedPlan, site, observed);
     },
   } as const satisfies Job;
 
