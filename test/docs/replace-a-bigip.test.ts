@@ -1,0 +1,150 @@
+/** Runs the commands of "Replace a BIG-IP" as the guide prints them. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { BigIpSimulator } from '../support/bigip/device.ts';
+import { BigIpSite, listWriteRequests, TUNNEL_MACS } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { readBigipLeaseValue } from '../support/bigip/vxlan-site.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { siteFileHeader } from '../support/sites.ts';
+import { callsIn } from './command-lines.ts';
+import { readPage } from './markdown.ts';
+
+const startDevice = useBigipSimulators();
+const [OLD_MAC = '', NEW_MAC = '', PEER_MAC = ''] = TUNNEL_MACS;
+const OLD_IP = '10.1.10.245';
+const NEW_IP = '10.1.10.247';
+const PREPARE = 'Prepare the new device';
+const MOVE = 'Move the lease';
+
+function listCommands(title: string): string[][] {
+  return readPage('docs/guides/flannel-site-file.md')
+    .filter((section) => section.title === title)
+    .flatMap(({ blocks }) => blocks)
+    .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? callsIn(block.text) : []))
+    .map((args) => args.map((word) => (word === 'SITE' ? 'site-a' : word)));
+}
+
+/** Runs the commands of a section, and returns their exit codes. */
+async function runSection(site: BigIpSite, title: string): Promise<(number | null)[]> {
+  const codes = [];
+  for (const args of listCommands(title)) codes.push((await site.run(args)).code);
+  return codes;
+}
+
+async function startUnit(address: string, mac: string): Promise<BigIpSimulator> {
+  const device = await startDevice({ macs: [mac], macDelay: 0 });
+  for (const { name } of device.list('net/self')) device.drop(`net/self/~Common~${name}`);
+  device.put('net/self', { name: 'internal', address: `${address}/24`, vlan: '/Common/internal' });
+  return device;
+}
+
+function describeEntry(publicIP: string, { url, fingerprint }: BigIpSimulator) {
+  const addresses = { subnet: '10.244.100.0/24', selfIP: '10.244.100.10', publicIP };
+  return { name: 'bigip-1', ...addresses, vtepMAC: 'device', management: { url, fingerprint } };
+}
+
+async function createSite(store: 'etcd' | 'Kubernetes', oldDevice: BigIpSimulator) {
+  const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
+  onTestFinished(() => api.stop());
+  const settings =
+    store === 'etcd'
+      ? `etcd: { endpoints: ["file:store.json"] }
+network: { Network: 10.244.0.0/16, SubnetMin: 10.244.10.0, SubnetMax: 10.244.99.0, SubnetLen: 24, Backend: { Type: vxlan } }`
+      : `subnetManager: kubernetes
+kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
+network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }`;
+  const site = new BigIpSite([oldDevice]);
+
+  return {
+    site,
+    declare(...bigips: object[]): void {
+      const text = `${siteFileHeader('site-a')}${settings}\nbigips: ${JSON.stringify(bigips)}\n`;
+      writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), text);
+    },
+    /** Returns the public IP and the MAC to which the nodes send the packets for bigip-1. */
+    readDestination(): string[] {
+      if (store === 'etcd') {
+        const { PublicIP, BackendData } = JSON.parse(readBigipLeaseValue(site) ?? '');
+        return [PublicIP, BackendData.VtepMAC];
+      }
+      const { annotations = {} } = api.store.get('bigip-1').metadata;
+      const read = (name: string) => annotations[`flannel.alpha.coreos.com/${name}`] ?? '';
+      return [read('public-ip'), JSON.parse(read('backend-data')).VtepMAC];
+    },
+  };
+}
+
+describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
+  async function setUp() {
+    const oldDevice = await startUnit(OLD_IP, OLD_MAC);
+    const context = await createSite(store, oldDevice);
+    context.declare(describeEntry(OLD_IP, oldDevice));
+    expect(await context.site.run(['apply', '--yes'])).toEndWith(0);
+    return { ...context, oldDevice };
+  }
+
+  it.each([NEW_MAC, OLD_MAC])('moves the lease last, to another IP and the MAC %s', async (mac) => {
+    const { site, declare, readDestination } = await setUp();
+    const newDevice = await startUnit(NEW_IP, mac);
+    declare(describeEntry(NEW_IP, newDevice));
+
+    expect(await runSection(site, PREPARE)).toEqual([mac === OLD_MAC ? 0 : 2]);
+    expect(newDevice.macOf('/Common/fl-tunnel')).toBe(mac);
+    expect(readDestination()).toEqual([OLD_IP, OLD_MAC]);
+
+    expect(await runSection(site, MOVE)).toEqual([2, 0]);
+    expect(readDestination()).toEqual([NEW_IP, mac]);
+    expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it('moves the lease to a device with the old IP', async () => {
+    const { site, declare, readDestination } = await setUp();
+    declare(describeEntry(OLD_IP, await startUnit(OLD_IP, NEW_MAC)));
+
+    expect(await runSection(site, MOVE)).toEqual([2, 0]);
+    expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
+  });
+
+  it('moves the lease to a tunnel that was restored with another MAC', async () => {
+    const { site, declare, readDestination, oldDevice } = await setUp();
+    const newDevice = await startUnit(OLD_IP, NEW_MAC);
+    for (const collection of ['net/tunnels/vxlan', 'net/tunnels/tunnel', 'net/self']) {
+      const isMissing = ({ name }: Record<string, unknown>) =>
+        newDevice.list(collection).every((object) => object['name'] !== name);
+      for (const object of oldDevice.list(collection).filter(isMissing))
+        newDevice.put(collection, object);
+    }
+    declare(describeEntry(OLD_IP, newDevice));
+
+    expect(await runSection(site, MOVE)).toEqual([2, 0]);
+    expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
+    expect(listWriteRequests(newDevice)).toEqual([]);
+  });
+
+  it('moves the lease without an account', async () => {
+    const { site, declare, readDestination, oldDevice } = await setUp();
+    declare({ ...describeEntry(NEW_IP, oldDevice), vtepMAC: NEW_MAC, management: undefined });
+
+    expect(await runSection(site, MOVE)).toEqual([2, 0]);
+    expect(readDestination()).toEqual([NEW_IP, NEW_MAC]);
+  });
+
+  it("changes nothing on a replaced unit's peer", async () => {
+    const { site, declare, readDestination, oldDevice } = await setUp();
+    const peer = await startUnit('10.1.10.246', PEER_MAC);
+    const peerAddresses = { subnet: '10.244.101.0/24', selfIP: '10.244.101.10' };
+    const peerEntry = { ...describeEntry('10.1.10.246', peer), name: 'bigip-2', ...peerAddresses };
+    declare(describeEntry(OLD_IP, oldDevice), peerEntry);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    const earlierWrites = listWriteRequests(peer);
+    declare(describeEntry(NEW_IP, await startUnit(NEW_IP, NEW_MAC)), peerEntry);
+
+    expect(await runSection(site, PREPARE)).toEqual([2]);
+    expect(await runSection(site, MOVE)).toEqual([2, 0]);
+    expect(readDestination()).toEqual([NEW_IP, NEW_MAC]);
+    expect(listWriteRequests(peer)).toEqual(earlierWrites);
+  });
+});
