@@ -43,7 +43,7 @@ export function validateCommandLine({
   if (words === 'add' || words === 'diff') rejectSubnetFlag(options, words);
   if (words === 'add' || words === 'diff') rejectSelfIpFlag(options);
   if (words === 'add') rejectFileFlag(options);
-  if (words === 'backup') rejectGuessedBackupSubcommand(remainingArgs[0] ?? '');
+  if (words === 'backup') rejectGuessedBackupSubcommand(remainingArgs);
 
   // A misspelled subcommand is reported first, because its options would all look unknown.
   const takesNoArguments = Object.keys(command.arguments).length === 0;
@@ -114,11 +114,15 @@ function rejectSubnetFlag(
 }
 
 /** The argument of `backup` is a file to write, so a guessed subcommand would otherwise create a file. */
-function rejectGuessedBackupSubcommand(word: string): void {
+function rejectGuessedBackupSubcommand([word = '', argument]: readonly string[]): void {
   if (!['ls', 'show', 'get', 'rm', 'delete', 'restore'].includes(word)) return;
+  const show = nameCommand('show', argument ? quoteShellWord(argument) : 'RUN');
+  const showHint = ['show', 'get'].includes(word)
+    ? `To see what a run or backup contains, run ${show}. `
+    : '';
   throw usageError(
     `Unknown command backup ${word}.`,
-    `To see the backups, run ${nameCommand('backup list')}. To write a backup to a file of that name, pass ./${word}.`,
+    `${showHint}To see the backups, run ${nameCommand('backup list')}. To write a backup to a file of that name, pass ./${word}.`,
   );
 }
 

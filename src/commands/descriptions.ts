@@ -13,6 +13,7 @@ export const COMMAND_DESCRIPTIONS = {
   list: 'List the pod subnets of the nodes, or the network objects on BIG-IPs',
   remove: 'Disconnect a BIG-IP from the cluster, or remove a lease or Node annotations',
   backup: "Back up flannel's etcd keys to a file, or list and delete backups",
+  show: 'Show a past run, a backup or a saved plan, without connecting to anything',
   restore: "Roll back a run, or restore flannel's etcd keys from a backup",
   migrate: "Copy flannel's keys between etcd's v2 and v3 stores",
   node: "Manage this node's VTEP MAC address, Node annotations and kernel routes",

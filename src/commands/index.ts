@@ -15,6 +15,7 @@ export const COMMAND_LOADERS: Readonly<Record<CommandName, () => Promise<Command
   list: async () => (await import('./list/command.ts')).listLeasesCommand,
   remove: async () => (await import('./remove/command.ts')).removeCommand,
   backup: async () => (await import('./backup/command.ts')).backupCommand,
+  show: async () => (await import('./show/command.ts')).showCommand,
   restore: async () => (await import('./restore/command.ts')).restoreCommand,
   migrate: async () => (await import('./migrate/command.ts')).migrateCommand,
   node: async () => (await import('./node/command.ts')).nodeCommand,

@@ -39,6 +39,7 @@ export const TARGET_FLAGS_BY_COMMAND: Readonly<Record<string, readonly string[]>
   backup: ETCD_FLAGS,
   'backup list': [],
   'backup prune': [],
+  show: [],
   restore: ALL_FLAGS,
   migrate: ETCD_FLAGS.filter((flag) => flag !== 'etcd-api'),
   'node annotate': [...ETCD_FLAGS, ...Object.keys(KUBERNETES_OPTIONS)],

@@ -14,6 +14,7 @@ export type CommandName =
   | `node ${'annotate' | 'pin-mac' | 'repair' | 'service install' | 'service print'}`
   | 'remove'
   | 'restore'
+  | 'show'
   | 'validate'
   | 'watch';
 

@@ -62,7 +62,7 @@ export function listStoredKeys({ config, leases }: Snapshot): StoredKey[] {
 }
 
 /** Hashes an etcd key's value to detect changes. The key's revision is unsuitable, because every lease renewal changes it. */
-function fingerprintKey({ value, expires }: StoredKey): string {
+export function fingerprintKey({ value, expires }: StoredKey): string {
   const digest = createHash('sha256').update(value).digest('hex');
   return `${digest}${expires ? ' expires' : ''}`;
 }

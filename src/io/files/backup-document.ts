@@ -135,7 +135,7 @@ interface LegacyNodeBackup {
   readonly nodes: readonly { readonly name: string; readonly annotations: unknown }[];
 }
 
-function invalidBackupError(file: string, reason: string): CliError {
+export function invalidBackupError(file: string, reason: string): CliError {
   return new CliError(`${file} is not a valid backup: ${reason}.`, {
     exit: EXIT.invalid,
     fix: advise`Run ${citeCommand('backup list')} to see all backups.`,

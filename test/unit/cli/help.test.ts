@@ -55,6 +55,7 @@ it.each([
   ['apply', 'apply'],
   ['doctor', 'doctor'],
   ['list', 'list'],
+  ['show', 'show 9f3c21ab'],
   ['restore', 'restore 9f3c21ab'],
   ['migrate', 'migrate --from v2 --to v3'],
   ['node service', 'node service install'],

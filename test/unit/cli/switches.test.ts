@@ -13,6 +13,7 @@ const REQUIRED_ARGUMENTS: Record<string, string> = {
   'doctor trace': ' shop.example.com',
   'doctor bundle': ' bundle.tgz',
   validate: ' --live',
+  show: ' backup.json',
   restore: ' backup.json',
   migrate: ' --from v2 --to v3',
   completion: ' bash',

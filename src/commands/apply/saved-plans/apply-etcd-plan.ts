@@ -7,12 +7,12 @@ import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import type { JobContext } from '../../../engine/job-context.ts';
 import { executeJob } from '../../../engine/run.ts';
+import { describeRawValue } from '../../../engine/saved-plans/describe-raw-value.ts';
 import { planRemainingChanges, replanAfterWriting } from '../../../engine/saved-plans/etcd-plan.ts';
 import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import { withEtcd } from '../../../engine/with-etcd.ts';
 import type { PlanDocument } from '../../../generated/documents.ts';
 import type { EtcdProviderOptions } from '../../../providers/etcd/provider.ts';
-import { describeRawValue } from './describe-raw-value.ts';
 import { resumeWithEtcdAlone } from './etcd-only-site-plan.ts';
 import { requireUnchangedSiteFile } from './resume.ts';
 

@@ -1,6 +1,7 @@
 import { type FieldChange, maskConfigField } from '../../../core/flannel/compare-config.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
 import type { Change, ChangeAction, NodeChange } from '../../../core/model/change.ts';
+import { UNRECORDED_TTL } from '../../../core/plan/etcd/raw-values.ts';
 import { formatSecondsAsDuration } from '../../../util/wording.ts';
 import { escapeUnprintable, type Style } from '../terminal/style.ts';
 import { wrapAfterLabel, wrapLine } from '../terminal/width.ts';
@@ -31,7 +32,7 @@ function describeChange(change: Change): string {
     const unsavedSince =
       change.target === 'saved-config' ? change.before?.['unsavedSince'] : undefined;
     if (unsavedSince === undefined) return RESOURCE_KINDS[change.target].label;
-    return `save the changes of an interrupted run (${unsavedSince})`;
+    return `save the changes of an interrupted run (${formatValue(unsavedSince)})`;
   }
 
   const { about: subject, action, ttl } = change;
@@ -40,26 +41,33 @@ function describeChange(change: Change): string {
   if ('awaits' in change && change.awaits) notes.push(`MAC will be read from ${change.awaits}`);
 
   const showsExpiry = action !== 'delete' && (action !== 'rewrite' || ttl !== null);
-  if (change.kind === 'lease' && showsExpiry) {
-    notes.push(ttl === null ? 'never expires' : `expires in ${formatSecondsAsDuration(ttl)}`);
-  }
+  if (change.kind === 'lease' && showsExpiry) notes.push(describeExpiry(ttl));
   return notes.join(', ');
+}
+
+function describeExpiry(ttl: number | null): string {
+  if (ttl === null) return 'never expires';
+  return ttl === UNRECORDED_TTL ? 'expires' : `expires in ${formatSecondsAsDuration(ttl)}`;
 }
 
 function formatAnnotationChanges({ fields }: NodeChange): string {
   const annotations = fields.map(({ field, before, after }) => {
     const oldValue = before === undefined ? '' : `${formatValue(before)} -> `;
-    return `${field} ${oldValue}${formatValue(after)}`;
+    return `${escapeUnprintable(field)} ${oldValue}${formatValue(after)}`;
   });
   return annotations.join(', ');
 }
 
-function formatFieldLine(fieldChange: FieldChange, action: ChangeAction, style: Style): string {
+export function formatFieldLine(
+  fieldChange: FieldChange,
+  action: ChangeAction,
+  style: Style,
+): string {
   const name = escapeUnprintable(fieldChange.field).padEnd(FIELD_NAME_WIDTH);
   return wrapAfterLabel(`      ${name} `, formatFieldValues(fieldChange, action), style);
 }
 
-function formatFieldValues(
+export function formatFieldValues(
   { field, before, after, byDefault }: FieldChange,
   action: ChangeAction,
 ): string {

@@ -2,6 +2,7 @@ import { isSecretConfigKey, maskConfigSecrets } from '../../../core/flannel/comp
 import type { BackupFileRef } from '../../../core/model/backup.ts';
 import type { Change, Plan, ReachabilityCount } from '../../../core/model/change.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
+import type { Finding } from '../../../core/model/finding.ts';
 import { listRiskMessages } from '../../../core/model/risk.ts';
 import {
   listActiveReadResults,
@@ -52,19 +53,23 @@ export function runReportToJson({
       error: result.state === 'failed' ? formatErrorWithFix(result.why) : null,
     })),
     changes: plan.changes.map((change) => changeToJson(change, writeResults.get(change))),
-    problems: plan.findings.map(({ rule, severity, place, object, message, fix }) => ({
-      rule,
-      severity,
-      place: place ?? null,
-      object: object ?? null,
-      message,
-      fix: fix ?? null,
-    })),
+    problems: plan.findings.map(findingToJson),
     dangers: listRiskMessages(plan.risks),
     reach: (plan.reach ?? []).map(reachabilityToJson),
     backups: backups.map(({ file }) => file),
     run,
     ...(complete !== undefined && { complete }),
+  };
+}
+
+export function findingToJson({ rule, severity, place, object, message, fix }: Finding) {
+  return {
+    rule,
+    severity,
+    place: place ?? null,
+    object: object ?? null,
+    message,
+    fix: fix ?? null,
   };
 }
 
@@ -79,7 +84,7 @@ function reachabilityToJson({
   return count;
 }
 
-function changeToJson(change: Change, result: WriteResult | undefined) {
+export function changeToJson(change: Change, result: WriteResult | undefined) {
   const { place, action, object, about, before, after, ttl } = change;
   return {
     place,

@@ -257,7 +257,7 @@ export function formatFindingLines(
     .filter(([, count]) => count > MAX_FINDINGS_PER_RULE)
     .map(
       ([rule, count]) =>
-        `  ... and ${count - MAX_FINDINGS_PER_RULE} more [${rule}]. Use -o json to see all.`,
+        `  ... and ${count - MAX_FINDINGS_PER_RULE} more [${escapeUnprintable(rule)}]. Use -o json to see all.`,
     );
   return [...lines, ...omissionNotes];
 }
@@ -274,11 +274,15 @@ function formatFinding(
   const words = message.split(/[\s,:;()]+|\.(?:\s|$)|'s\b/);
   const missingNames = bigipNames.filter((name) => !words.includes(name));
   const text = missingNames.length === 0 ? message : `${missingNames.join(', ')}: ${message}`;
-  return wrapLine(`  ${marker} ${escapeUnprintable(text)} ${colour.dim(`[${rule}]`)}`, style, 4);
+  return wrapLine(
+    `  ${marker} ${escapeUnprintable(text)} ${colour.dim(`[${escapeUnprintable(rule)}]`)}`,
+    style,
+    4,
+  );
 }
 
 /** A warning that is also a risk is printed once, as a warning that requires confirmation. */
-function formatFindingsAndRisks(
+export function formatFindingsAndRisks(
   { findings, risks }: Plan,
   { confirmation, passedConfirmation }: PlanTextOptions,
   style: AdviceStyle,
@@ -314,7 +318,7 @@ function summarizePlan(
 ): string {
   const { changes, findings } = plan;
   const leaseNote = describeUnchangedNodeLeases(plan);
-  if (changes.length > 0) return `Plan: ${formatChangeCounts(changes)}.${leaseNote}`;
+  if (changes.length > 0) return summarizeChanges(plan);
 
   if (!isInSync(plan) || listFailedProviders(observed).length > 0) return leaseNote.trim();
 
@@ -322,6 +326,11 @@ function summarizePlan(
   if (leavesWrongRoutes) return `No changes can be applied. See the warnings above.${leaseNote}`;
   if (coverage && isCoveragePartial(coverage)) return `No changes.${leaseNote}`;
   return `No changes. ${inSyncMessage ?? 'The live state matches the site file.'}${leaseNote}`;
+}
+
+/** Returns the summary line of a plan that has changes. */
+export function summarizeChanges(plan: Plan): string {
+  return `Plan: ${formatChangeCounts(plan.changes)}.${describeUnchangedNodeLeases(plan)}`;
 }
 
 function describeUnchangedNodeLeases({ nodeCount, risks }: Plan): string {
