@@ -9,6 +9,7 @@ import { pages, readPage, type Section, spansOf } from './markdown.ts';
 
 /** Commands and flags in the docs that belong to node, etcd, flanneld, CIS or an npm script. */
 const OTHER_PROGRAM_WORDS = [
+  'show net route lookup POD-IP',
   'node -e 0',
   '--agent',
   '--all',

@@ -7,7 +7,7 @@ import type { Change, Plan } from '../../../core/model/change.ts';
 export type Review = BackupReview | PlanReview;
 
 /** The system that a backup or a plan concerns: etcd, a BIG-IP or the Nodes. */
-export interface ReviewedTarget {
+interface ReviewedTarget {
   /** The provider's name. */
   readonly name: string;
   /** The system's address or hostname. Null if the file has neither. */
