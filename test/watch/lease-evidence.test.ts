@@ -6,6 +6,7 @@ import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { BIGIP_LEASE_KEY, buildFlannelKeys } from '../support/etcd/etcd-site.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -13,6 +14,7 @@ import { type ApiServer, startApiServer } from '../support/kubernetes/api-server
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
 import { holdScrapedSamples, testAlerts } from '../support/promtool.ts';
+import { removeReplacedListFromSavedPlan } from '../support/saved-plans.ts';
 import { CONFIG_VALUE, nodeLease, siteFileHeader } from '../support/sites.ts';
 
 const [MAC = '', OLD_MAC = '', PEER_MAC = ''] = TUNNEL_MACS;
@@ -55,9 +57,11 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
     writeFileSync(path.join(site.folder, file), text);
   }
 
-  async function apply(entries: readonly object[], ...flags: string[]): Promise<void> {
+  async function apply(entries: readonly object[], ...flags: string[]) {
     writeSite(entries, 'new.yaml');
-    expect(await site.run(['apply', '-f', 'new.yaml', '--confirm', 'prod', ...flags])).toEndWith(0);
+    const result = await site.run(['apply', '-f', 'new.yaml', '--confirm', 'prod', ...flags]);
+    expect(result).toEndWith(0);
+    return result;
   }
 
   async function setUp(entries: readonly object[]): Promise<void> {
@@ -184,6 +188,185 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
 
     writeSite([manage(device)]);
     await untilLease(IP, MAC);
+  });
+
+  describe('a replacement by apply', () => {
+    const SUCCESSOR = { publicIP: PEER_IP, vtepMAC: PEER_MAC };
+    const startSuccessor = (ip: string, mac: string) =>
+      startDevice({ underlay: `${ip}/24`, macs: [mac], macDelay: 0 });
+
+    async function readList(): Promise<unknown> {
+      const lease = JSON.parse(await readLease());
+      if (store === 'etcd') return lease.Replaced;
+      const annotation = lease.metadata.annotations['flannel-bigip/replaced'];
+      return annotation && JSON.parse(annotation);
+    }
+
+    async function expectNoUndo(): Promise<void> {
+      const { reason, fix } = await watch.untilLogged(WITHHELD);
+      expect(reason).toContain('undo a replacement');
+      expect(fix).toMatch(/give watch the new site file.*apply --confirm prod/);
+      await expectWithheld();
+    }
+
+    function recreateTunnel(target: BigIpSimulator): void {
+      const [tunnel = {}] = target
+        .list('net/tunnels/tunnel')
+        .filter(({ name }) => name === 'fl-tunnel');
+      target.drop('net/tunnels/tunnel/~Common~fl-tunnel');
+      target.put('net/tunnels/tunnel', tunnel);
+    }
+
+    it('lists the old addresses, which are no drift', async () => {
+      await setUp([{}]);
+      expect(await readList()).toBeUndefined();
+
+      const { stdout } = await apply([SUCCESSOR]);
+      expect(stdout).not.toContain('can undo the change');
+      expect(await readList()).toEqual([IP, MAC]);
+      expect(await site.run(['diff', '-f', 'new.yaml'])).toEndWith(0);
+    });
+
+    it('lists the last eight addresses, but no current one', async () => {
+      const macs = [...'0123456789'].map((digit) => `00:0c:29:00:00:0${digit}`);
+      for (const vtepMAC of macs) await apply([{ vtepMAC }]);
+      expect(await readList()).toEqual(macs.slice(1, 9));
+
+      await apply([{ vtepMAC: macs[5] }]);
+      expect(await readList()).toEqual(macs.slice(1).filter((mac) => mac !== macs[5]));
+    });
+
+    it('does not list a MAC that the new tunnel turns out to have', async () => {
+      await setUp([manage(device)]);
+      await apply([{ ...manage(await startSuccessor(PEER_IP, MAC)), publicIP: PEER_IP }]);
+      expect(await readList()).toEqual([IP]);
+    });
+
+    it('is rolled back to the exact earlier value, although only the list has changed since', async () => {
+      await setUp([{}]);
+      const rollback = extractRollbackArgs(await apply([SUCCESSOR]));
+      await apply([{ publicIP: TYPO, vtepMAC: OLD_MAC }]);
+      await apply([SUCCESSOR]);
+
+      const result = await site.run([...rollback, '--confirm', 'prod']);
+      expect(result).toEndWith(0, { stdout: ['can undo the change'] });
+      expect(await readList()).toBeUndefined();
+      expect(await site.run(['diff'])).toEndWith(0);
+    });
+
+    it('needs no rollback if a later apply has brought back the old addresses', async () => {
+      await setUp([{}]);
+      const rollback = extractRollbackArgs(await apply([SUCCESSOR]));
+      await apply([{}]);
+      expect(await site.run([...rollback, '--yes'])).toEndWith(0, { stdout: ['No changes.'] });
+    });
+
+    it('lists the old addresses through a saved plan too', async () => {
+      await setUp([{}]);
+      writeSite([SUCCESSOR]);
+      expect(await site.run(['diff', '--save', 'plan.json'])).toEndWith(2);
+      expect(await site.run(['apply', '--plan', 'plan.json', '--confirm', 'prod'])).toEndWith(0);
+      expect(await readList()).toEqual([IP, MAC]);
+    });
+
+    it('is applied from a plan of release 0.17, which has no list', async () => {
+      await setUp([manage(device)]);
+      await writeLease(IP, OLD_MAC);
+      expect(await site.run(['diff', '--save', 'plan.json'])).toEndWith(2);
+      removeReplacedListFromSavedPlan(path.join(site.folder, 'plan.json'));
+
+      expect(await site.run(['apply', '--plan', 'plan.json'])).toEndWith(0);
+      expect(await readLease()).toContain(MAC);
+      expect(await readList()).toBeUndefined();
+    });
+
+    describe.each(['while watch runs', 'before watch starts'])('%s', (when) => {
+      async function replace(oldEntry: object, ...newEntries: object[]): Promise<void> {
+        await setUp([oldEntry]);
+        if (when === 'while watch runs') await start().then(untilReady);
+        for (const entry of newEntries) await apply([entry]);
+        if (when === 'before watch starts') await start();
+      }
+
+      it.each([
+        ['another IP and MAC', PEER_IP, PEER_MAC],
+        ['the old IP', IP, PEER_MAC],
+        ['the old MAC', PEER_IP, MAC],
+      ])('is not undone if the new device has %s', async (_, publicIP, mac) => {
+        const entry = { ...manage(await startSuccessor(publicIP, mac)), publicIP };
+        await replace(manage(device), entry);
+        await expectNoUndo();
+
+        writeSite([entry]);
+        await untilReady();
+        expect(watch.listRecords(WRITE)).toEqual([]);
+      });
+
+      it('is not undone after a second change, and ends with a move back', async () => {
+        await replace({}, SUCCESSOR, { publicIP: TYPO, vtepMAC: OLD_MAC });
+        await expectNoUndo();
+
+        await apply([{}]);
+        await untilReady();
+        expect(watch.listRecords(WRITE)).toEqual([]);
+      });
+    });
+
+    it('is not half undone by a watch without credentials', async () => {
+      await setUp([manage(device)]);
+      watch = await startWatch(site, '--only', store === 'etcd' ? 'etcd' : 'nodes');
+      await untilReady();
+      await apply([{ ...manage(await startPeer()), publicIP: PEER_IP }]);
+      await expectNoUndo();
+    });
+
+    it("is not mixed with a new MAC of the old device's tunnel", async () => {
+      await setUp([manage(device)]);
+      await start().then(untilReady);
+      recreateTunnel(device);
+      await apply([{ ...manage(await startSuccessor(PEER_IP, MAC)), publicIP: PEER_IP }]);
+      await expectNoUndo();
+    });
+
+    it("leaves watch to repair the other unit's lease", async () => {
+      const peer = { publicIP: '10.1.10.247', vtepMAC: OLD_MAC };
+      await setUp([{}, peer]);
+      await start().then(untilReady);
+      await apply([{}, SUCCESSOR]);
+      await expectNoUndo();
+
+      await writeLease(TYPO, MAC);
+      await untilLease(IP, MAC);
+    });
+
+    it('is followed at once if the tunnel of the same entry has the new MAC', async () => {
+      await setUp([manage(device)]);
+      watch = await startWatch(site, '--interval=1000m');
+      await watch.untilLogged('Connected to bigip-1');
+      await untilReady();
+      recreateTunnel(device);
+      await apply([manage(device)]);
+
+      await untilReady();
+      expect(watch.listRecords(WITHHELD)).toEqual([]);
+    });
+
+    it('does not keep watch from following a tunnel that returns to an earlier MAC', async () => {
+      const returning = await startDevice({ macs: [MAC, OLD_MAC, MAC], macDelay: 0 });
+      await setUp([manage(returning)]);
+      recreateTunnel(returning);
+      await apply([manage(returning)]);
+      expect(await readList()).toEqual([MAC]);
+      watch = await startWatch(site, '--interval=5s');
+      await watch.untilLogged('Connected to bigip-1');
+      await untilReady();
+
+      recreateTunnel(returning);
+      await watch.untilLogged(WRITE);
+      expect(await readLease()).toContain(MAC);
+      // The MAC is current again, and watch lists nothing itself.
+      expect(await readList()).toBeUndefined();
+    });
   });
 
   describe('the alerts', () => {

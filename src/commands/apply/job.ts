@@ -9,7 +9,11 @@ import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
 import { adviseOnAllocatedSubnets } from '../../core/plan/nodes/unrecorded-subnets.ts';
-import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
+import {
+  type ApplyOptions,
+  type ProviderFilter,
+  USER_RUN_OPTIONS,
+} from '../../core/plan/options.ts';
 import { describePrecautions } from '../../core/plan/precautions.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -83,7 +87,7 @@ function createApplyJob(
       const plan = planApply(site, observed, only, {
         ...planOptions,
         unfinishedDeletions,
-        outageRules: OUTAGE_RULES,
+        ...USER_RUN_OPTIONS,
       });
       return discountNodesWithoutReturnPath(plan, site, observed);
     },

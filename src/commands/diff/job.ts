@@ -2,7 +2,11 @@ import type { ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { warnOfReplacedConfig } from '../../core/plan/etcd/adopt-config.ts';
 import { warnOfUnrecordedSubnets } from '../../core/plan/nodes/unrecorded-subnets.ts';
-import { type ApplyOptions, OUTAGE_RULES, type ProviderFilter } from '../../core/plan/options.ts';
+import {
+  type ApplyOptions,
+  type ProviderFilter,
+  USER_RUN_OPTIONS,
+} from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../core/site/site.ts';
 import { assessCoverage, listSiteTargets } from '../../engine/coverage.ts';
@@ -32,7 +36,7 @@ export function diffSite(
     summaryVerb: 'Applied',
     coverage: assessCoverage(listSiteTargets(site, access), access),
     plan(observed) {
-      const options = { ...planOptions, outageRules: OUTAGE_RULES };
+      const options = { ...planOptions, ...USER_RUN_OPTIONS };
       const plan = warnOfReplacedConfig(planApply(site, observed, only, options));
       const warnedPlan = only('nodes') ? warnOfUnrecordedSubnets(plan, site, observed) : plan;
       return discountNodesWithoutReturnPath(warnedPlan, site, observed);

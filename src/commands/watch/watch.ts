@@ -15,7 +15,7 @@ import { createClusterIdReporter } from './cluster-id.ts';
 import type { Diagnoser } from './diagnoser.ts';
 import { DiagnosisLoop } from './diagnosis-loop.ts';
 import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-conditions.ts';
-import { reconcileLeases } from './leases/lease-reconciler.ts';
+import { createLeaseReconciler } from './leases/lease-reconciler.ts';
 import { MatchedEntries } from './leases/matched-entries.ts';
 import { monitorOtherStore } from './leases/other-store-monitor.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
@@ -177,7 +177,7 @@ async function runSession(
       { runRound: async () => ({ conditions: session.clusterSelection.report(), isDone: true }) },
       ...(clusterSupport ? [clusterSupport] : []),
       ...(nodeFeed ? [new NodeReconciler(session, nodeFeed, pollers)] : []),
-      ...(restoresLeases ? [{ runRound: () => reconcileLeases(session, pollers) }] : []),
+      ...(restoresLeases ? [createLeaseReconciler(session, pollers)] : []),
       ...pollers,
       ...createRouteReconcilers(session, pollers, clusterSupport, nodeFeed, slices),
     ];

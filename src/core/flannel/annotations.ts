@@ -11,7 +11,10 @@ export const KUBE_SUBNET_MANAGER = `${FLANNEL_ANNOTATION_PREFIX}kube-subnet-mana
 export const PUBLIC_IP = `${FLANNEL_ANNOTATION_PREFIX}public-ip`;
 export const PUBLIC_IPV6 = `${FLANNEL_ANNOTATION_PREFIX}public-ipv6`;
 
-/** The only Node annotations that flannel-bigip changes. */
+/** Lists the earlier addresses of a BIG-IP's Node. The list cannot be part of `backend-data`, which old releases of CIS split at its quotes. */
+export const REPLACED_ANNOTATION = 'flannel-bigip/replaced';
+
+/** The only annotations of flannel that flannel-bigip changes. */
 export const MANAGED_ANNOTATIONS = [
   BACKEND_DATA,
   BACKEND_TYPE,

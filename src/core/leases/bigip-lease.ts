@@ -94,6 +94,8 @@ export interface ReservationDocument {
   BackendType: 'vxlan';
   BackendData: BackendData;
   BackendV6Data?: BackendData;
+  /** See `replaced-addresses.ts`. */
+  Replaced?: readonly string[];
 }
 
 interface BackendData {

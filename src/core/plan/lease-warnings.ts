@@ -6,6 +6,7 @@ import { addressToString } from '../../util/net/address.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { filterPodLeases, hasBigipPublicIP, isBigipLease } from '../leases/bigip-lease.ts';
+import { listsOldAddress } from '../leases/replaced-addresses.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type Change, filterDeviceChanges, type Plan } from '../model/change.ts';
 import type { Finding } from '../model/finding.ts';
@@ -80,7 +81,9 @@ export function listCutOffWarnings(
   const isJudged = (lease: Lease) =>
     isReservedOrBigipLease(lease, site) || !writtenObjects.has(lease.object);
   const warnings = [
-    ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map(mentionWatch),
+    ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map((lost) =>
+      mentionWatch(lost, changes),
+    ),
     ...checkSelfIpMoves(changes, observed, site),
     ...checkTunnelInterruptions(changes, observed, plan.risks),
     ...(hasPodLeases(observed, site) ? checkGbpChange(changes, observed) : []),
@@ -110,11 +113,15 @@ interface LostLease {
   readonly losses: readonly Loss[];
 }
 
-function mentionWatch({ warning, losses }: LostLease): Finding {
+/** `watch` undoes no change that lists the old addresses, but a rollback lists none. */
+function mentionWatch({ warning, losses }: LostLease, changes: readonly Change[]): Finding {
   const getsNewValues = losses.some(
     ({ before, after }) => after?.lease.object === before.lease.object,
   );
-  if (!getsNewValues) return warning;
+  const isProtected = changes.some(
+    (change) => change.object === warning.object && listsOldAddress(change),
+  );
+  if (!getsNewValues || isProtected) return warning;
   const message = `${warning.message} A running \`watch\` whose site file has the old values can undo the change.`;
   return { ...warning, message };
 }

@@ -73,15 +73,16 @@ function planKubernetesLeases(
   site: Site,
   observed: ObservedState,
   devicePlans: ReadonlyMap<string, Plan>,
-  { prune, rewrite, bigipsNeedingOldLease }: LeaseOptions,
+  options: LeaseOptions,
 ): Plan[] {
+  const { prune, bigipsNeedingOldLease } = options;
   // The plans of BIG-IPs with static routes also check the CNI plugin, so avoid reporting a
   // mismatch twice.
   const isMismatchReported = [...devicePlans.values()].some(({ findings }) =>
     findings.some(({ rule }) => rule === 'network-differs'),
   );
   const findings = checkSiteAgainstCluster(site, observed, isMismatchReported);
-  const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans), rewrite);
+  const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans), options);
   return [
     { ...EMPTY_PLAN, findings },
     {

@@ -46,16 +46,24 @@ export interface ApplyOptions {
   readonly includesRejectedBackend: boolean;
   /** The rules whose findings fail the run if they show an outage. `doctor` and `watch` pass none, because they judge traffic themselves. */
   readonly outageRules: readonly OutageRule[];
+  /** Lists the old IP or MAC in a BIG-IP's lease that gets a new one. `watch` does not, because it replaces nothing on a user's behalf. */
+  readonly recordsReplacements: boolean;
 }
 
 /** The rules that can show that pods are unreachable although the plan omits no change. */
-export const OUTAGE_RULES = [
+const OUTAGE_RULES = [
   'node-without-lease',
   'gateway-unreachable',
   'local-address-no-self-ip',
 ] as const satisfies readonly RuleId[];
 
 type OutageRule = (typeof OUTAGE_RULES)[number];
+
+/** The options with which `add`, `apply` and `diff` plan, unlike `doctor` and `watch`. */
+export const USER_RUN_OPTIONS = {
+  outageRules: OUTAGE_RULES,
+  recordsReplacements: true,
+} as const satisfies Partial<ApplyOptions>;
 
 /** Everything that the plan for one BIG-IP depends on: its desired state, its observed state and the options. */
 export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, ObservedBigip {
@@ -103,4 +111,5 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   countsReachableNodes: true,
   includesRejectedBackend: false,
   outageRules: [],
+  recordsReplacements: false,
 };

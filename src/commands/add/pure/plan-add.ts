@@ -12,7 +12,7 @@ import { type EtcdRead, getKnownNodes, type ObservedState } from '../../../core/
 import { planApply } from '../../../core/plan/apply.ts';
 import { checkPrefixAmongLeases } from '../../../core/plan/gate/misplaced-prefix.ts';
 import { matchManagedNodesToLeases } from '../../../core/plan/nodes/annotations.ts';
-import { DEFAULT_APPLY_OPTIONS, OUTAGE_RULES } from '../../../core/plan/options.ts';
+import { DEFAULT_APPLY_OPTIONS, USER_RUN_OPTIONS } from '../../../core/plan/options.ts';
 import { BOOT_SCRIPT_WARNING, movesRangeOffBigip } from '../../../core/plan/precautions.ts';
 import type { Site } from '../../../core/site/site.ts';
 import { type AddedSite, draftAddedSite } from './added-site.ts';
@@ -65,7 +65,7 @@ export function planAdd(
   if ('rule' in draft) return refuse(draft, warnings);
 
   const isTarget = (name: string) => name === 'etcd' || name === 'nodes';
-  const options = { ...DEFAULT_APPLY_OPTIONS, checksLeaseStore: false, outageRules: OUTAGE_RULES };
+  const options = { ...DEFAULT_APPLY_OPTIONS, checksLeaseStore: false, ...USER_RUN_OPTIONS };
   const applyPlan = planApply(draft.site, observed, isTarget, options);
   const isNewCluster =
     applyPlan.findings.some(({ rule }) => rule === 'new-network') &&

@@ -7,6 +7,7 @@
 
 import { BACKEND_DATA } from '../../../core/flannel/annotations.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
+import { omitReplacedField } from '../../../core/leases/replaced-addresses.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
 import { addsTunnelToRouteDomainZero } from '../../../core/model/bigip/route-domain-vlans.ts';
 import {
@@ -26,6 +27,7 @@ import { buildDevicePlanInput, buildPlanFromSteps } from '../../../core/plan/big
 import { buildDeviceStep } from '../../../core/plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../../core/plan/effective-site.ts';
 import { viewCluster } from '../../../core/plan/nodes/node-reservations.ts';
+import { omitListFromNodeChange } from '../../../core/plan/replaced-lists.ts';
 import { discountNodesWithoutReturnPath } from '../../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../../core/site/site.ts';
 import {
@@ -200,6 +202,7 @@ function listDifferingObjects(saved: readonly Change[], current: readonly Change
       changes
         .filter(isNotConfigSave)
         .flatMap(omitPortLockdown)
+        .map(omitReplacedList)
         .map(omitVni)
         .map((change) => [fingerprintChangeContent(change), change]),
     );
@@ -227,6 +230,13 @@ function omitPortLockdown(change: Change): Change[] {
   const fields = change.fields.filter(({ field }) => field !== 'allowService');
   // `fields` repeats the values of `before` and `after`.
   return fields.length === 0 ? [] : [{ ...change, fields, before: null, after: null }];
+}
+
+/** Removes the list of replaced addresses from a change. Releases up to 0.17 wrote none, and their saved plans are applied as reviewed. */
+function omitReplacedList(change: Change): Change {
+  if (change.kind === 'node') return omitListFromNodeChange(change);
+  if (change.kind !== 'lease' || change.value === null) return change;
+  return { ...change, value: omitReplacedField(change.value) };
 }
 
 /**

@@ -57,6 +57,8 @@ export interface LeaseTask extends ReconcileTask {
   readonly bigip: string;
   /** Says how the lease differs from the site file. The text completes the sentence "The lease is ...", for example with `missing`. */
   readonly leaseState: string;
+  /** The text of the lease that the task has found, if the key exists. */
+  readonly leaseValue: string | undefined;
 }
 
 /** Creates one task for the lease of each BIG-IP in VXLAN mode. The task of a lease that is in sync has no changes. */
@@ -76,7 +78,13 @@ export function createLeaseTasks(
     const singleBigipSite = { ...site, bigips: [bigip] };
     const lease = keys.leases.find((candidate) => hasReservationKey(candidate, bigip));
     const leaseState = describeLeaseState(lease);
-    const emptyTask = { bigip: bigip.name, leaseState, changes: NO_CHANGES, objection: null };
+    const emptyTask = {
+      bigip: bigip.name,
+      leaseState,
+      leaseValue: lease?.stored.value,
+      changes: NO_CHANGES,
+      objection: null,
+    };
 
     // The lease is usually in sync, which can be verified without the cost of a plan.
     const [desired = bigip] = vxlanBigips(

@@ -8,7 +8,12 @@ import { NO_CHANGES } from '../../../core/plan/gate/gate.ts';
 import { listKnownNodeLeases } from '../../../core/plan/nodes/node-reservations.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
-import { combineRoundResults, type RoundResult, type WatchSession } from '../session.ts';
+import {
+  combineRoundResults,
+  type Reconciler,
+  type RoundResult,
+  type WatchSession,
+} from '../session.ts';
 import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
 
 type LeaseContext = Pick<
@@ -23,15 +28,30 @@ type LeaseContext = Pick<
   | 'writer'
 >;
 
-/** Restores the lease of a BIG-IP in etcd when it is deleted, modified or taken by a node. */
-export async function reconcileLeases(
+/** Creates the reconciler that restores the lease of a BIG-IP in etcd when it is deleted, modified or taken by a node. */
+export function createLeaseReconciler(
   session: LeaseContext,
   pollers: readonly BigipPoller[],
+): Reconciler {
+  const lastValueByBigip = new Map<string, string | undefined>();
+  // A withheld repair of a lease that has just changed may rest on an old poll, from before the tunnel got the lease's new address.
+  const needsFreshRead = ({ bigip, changes, withheld, leaseValue }: LeaseTask) => {
+    const hasChanged = lastValueByBigip.has(bigip) && lastValueByBigip.get(bigip) !== leaseValue;
+    lastValueByBigip.set(bigip, leaseValue);
+    return changes.length > 0 || (withheld !== undefined && hasChanged);
+  };
+  return { runRound: () => reconcileLeases(session, pollers, needsFreshRead) };
+}
+
+async function reconcileLeases(
+  session: LeaseContext,
+  pollers: readonly BigipPoller[],
+  needsFreshRead: (task: LeaseTask) => boolean,
 ): Promise<RoundResult> {
   const { watched, abortController, service, clock } = session;
   const etcd = watched.access.etcd.provider;
   const findPoller = ({ bigip }: LeaseTask) => pollers.find(({ name }) => name === bigip);
-  const driftedTasks = planTasks(session).filter(({ changes }) => changes.length > 0);
+  const driftedTasks = planTasks(session).filter(needsFreshRead);
   if (driftedTasks.length > 0 && !session.writer.areWritesDisabled) {
     // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
     if (etcd) await clock.sleep(etcd.access.connection.settle, abortController.signal);

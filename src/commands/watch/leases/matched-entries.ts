@@ -6,6 +6,11 @@ import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lea
 import { hasReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
 import { parseFlannelAnnotations } from '../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import {
+  type AddressHistory,
+  readLeaseHistory,
+  readNodeHistory,
+} from '../../../core/leases/replaced-addresses.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
@@ -18,6 +23,8 @@ interface Match {
   readonly mac: string | null;
   /** True if the tunnel has had the lease's MAC, which proves that the entry's URL leads to the holder of the lease. */
   readonly hasMatchedTunnel: boolean;
+  /** The lease's list of replaced addresses. Null if the entry's MAC was unknown, so that the entry seemed to match any MAC. */
+  readonly replaced: readonly string[] | null;
 }
 
 /** Remembers the entry that each BIG-IP's lease matched last. It survives a reload, but not a restart. */
@@ -48,6 +55,12 @@ export class MatchedEntries {
     return isCurrentMac || mac === match.mac || (match.hasMatchedTunnel && mac === device?.mac);
   }
 
+  /** Returns whether the lease has the same list of replaced addresses as when it last matched this very entry. */
+  isNothingReplacedSinceMatch(bigip: TunnelBigIp, site: Site, observed: ObservedState): boolean {
+    const { replaced } = findAddressHistory(bigip, site, observed);
+    return isDeepStrictEqual(this.findMatch(bigip, site)?.replaced, replaced);
+  }
+
   private recordBigip(bigip: TunnelBigIp, site: Site, observed: ObservedState): void {
     const value = findLeaseValue(bigip, site, observed);
     if (value === null) return;
@@ -67,7 +80,10 @@ export class MatchedEntries {
     if (!matchesReservation(value, { ...bigip, ipv4: { ...ipv4, vtepMAC: mac } })) return;
 
     const hasMatchedTunnel = mac === device?.mac || previous?.hasMatchedTunnel === true;
-    this.#matchByName.set(name, { entry: identifyEntry(bigip, site), mac, hasMatchedTunnel });
+    const isMacKnown = hasMatchedTunnel || ipv4.vtepMAC !== null;
+    const replaced = isMacKnown ? findAddressHistory(bigip, site, observed).replaced : null;
+    const entry = identifyEntry(bigip, site);
+    this.#matchByName.set(name, { entry, mac, hasMatchedTunnel, replaced });
   }
 
   private findMatch(bigip: TunnelBigIp, site: Site): Match | undefined {
@@ -79,6 +95,19 @@ export class MatchedEntries {
 /** The store is part of an entry's identity, because the same key in another cluster may be the lease of another BIG-IP. */
 function identifyEntry(bigip: TunnelBigIp, site: Site): unknown {
   return { bigip, store: storesSubnetsInKubernetes(site) ? site.kubernetes : site.etcd };
+}
+
+/** Returns the current and the replaced addresses of a BIG-IP's lease or Node. */
+export function findAddressHistory(
+  bigip: TunnelBigIp,
+  site: Site,
+  { etcd, nodes }: ObservedState,
+): AddressHistory {
+  if (storesSubnetsInKubernetes(site)) {
+    return readNodeHistory(findBigipNode(bigip, getKnownNodes(nodes))?.annotations ?? null);
+  }
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  return readLeaseHistory(leases.find((lease) => hasReservationKey(lease, bigip))?.stored.value);
 }
 
 function findLeaseValue(

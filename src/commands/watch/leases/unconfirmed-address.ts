@@ -1,10 +1,11 @@
 // `watch` undoes a change of a BIG-IP's lease or Node, but follows a change of the site file only if the BIG-IP's tunnel confirms it.
+// It never undoes a replacement by `add` or `apply`.
 
 import { getLeaseVtepMac } from '../../../core/flannel/lease.ts';
 import { getLeaseProviderName } from '../../../core/leases/leases.ts';
+import { readChangeHistory } from '../../../core/leases/replaced-addresses.ts';
 import { advise } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
-import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { Change } from '../../../core/model/change.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
@@ -14,7 +15,7 @@ import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
-import type { MatchedEntries } from './matched-entries.ts';
+import { findAddressHistory, type MatchedEntries } from './matched-entries.ts';
 import { type Blocker, findTunnelMismatch } from './tunnel-mismatch.ts';
 
 /** What `watch` knows when it decides about the lease or Node of a BIG-IP. */
@@ -35,32 +36,87 @@ export function isUndo(
   return matchedEntries.isRestoredBy(bigip, getLeaseVtepMac(lease), site, observed);
 }
 
-/** Returns a risk if the changes would redirect the packets of a lease, unless they are an undo or the tunnel confirms them. */
+/** Lists the addresses that the changes would bring back, although `add` or `apply` has replaced them since the lease matched its entry. */
+export function listReturningAddresses(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  { site, observed, matchedEntries }: LeaseEvidence,
+): string[] {
+  if (matchedEntries.isNothingReplacedSinceMatch(bigip, site, observed)) return [];
+  const { current, replaced } = findAddressHistory(bigip, site, observed);
+  return changes
+    .flatMap((change) => readChangeHistory(change).after.current)
+    .filter((address) => replaced.includes(address) && !current.includes(address));
+}
+
+/**
+ * Returns a risk if the changes would undo a replacement. It also returns one if they would redirect the packets of a lease, unless they
+ * undo another client's change, or the tunnel confirms them.
+ */
 export function assessUnconfirmedAddress(
   bigip: TunnelBigIp,
   changes: readonly Change[],
   evidence: LeaseEvidence,
 ): Risk[] {
+  // A replaced device still confirms its own addresses, so that no loss is predicted. The replacement must therefore be tested first.
+  const message =
+    describeUndoneReplacement(bigip, changes, evidence) ??
+    describeRedirection(bigip, changes, evidence);
+  if (message === null) return [];
+
+  const objects = changes.map(({ object }) => object);
+  const place = getLeaseProviderName(evidence.site);
+  return [{ id: 'address-unconfirmed', place, objects, message }];
+}
+
+function describeUndoneReplacement(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  evidence: LeaseEvidence,
+): string | null {
+  const addresses = listReturningAddresses(bigip, changes, evidence);
+  if (addresses.length === 0) return null;
+
+  const undo = `Writing ${addresses.join(' and ')} would undo a replacement by \`add\` or \`apply\`.`;
+  const tunnelFact = describeTunnel(bigip, evidence.observed);
+  return tunnelFact === null ? undo : `${undo} ${tunnelFact}`;
+}
+
+function describeRedirection(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  evidence: LeaseEvidence,
+): string | null {
   const { site, observed } = evidence;
   const losses = checkLostPackets({ changes, risks: [] }, observed, site);
-  if (losses.length === 0 || isUndo(bigip, changes, evidence)) return [];
+  if (losses.length === 0 || isUndo(bigip, changes, evidence)) return null;
 
-  const device = getObservedDevice(observed, bigip.name);
-  const sentences = [...losses.map(({ message }) => message), describeTunnel(bigip, device)];
-  const objects = changes.map(({ object }) => object);
-  const place = getLeaseProviderName(site);
-  return [{ id: 'address-unconfirmed', place, objects, message: sentences.join(' ') }];
+  const tunnelFact =
+    describeTunnel(bigip, observed) ??
+    `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`;
+  return [...losses.map(({ message }) => message), tunnelFact].join(' ');
 }
 
 /** Reports the changes that the gate withholds because of `assessUnconfirmedAddress`, or returns null. */
 export function describeUnconfirmedAddress(
   bigip: TunnelBigIp,
   withholdings: readonly Withholding[],
-  { site, observed }: LeaseEvidence,
+  evidence: LeaseEvidence,
 ): Blocker | null {
   const withholding = withholdings.find(({ risk }) => risk.id === 'address-unconfirmed');
   if (withholding === undefined) return null;
-  const { risk, objects } = withholding;
+  const { site, observed } = evidence;
+  const { risk, objects, changes } = withholding;
+  const blocker = {
+    objection: risk.message,
+    withheld: { risk: risk.id, place: risk.place, objects },
+  };
+  const apply = citeApplyWithConfirmFlag(site);
+
+  if (listReturningAddresses(bigip, changes, evidence).length > 0) {
+    const fix = advise`To keep the replacement, give watch the new site file. To undo it, run ${apply} with the site file that watch reads.`;
+    return { ...blocker, fix };
+  }
 
   const tunnel = getObservedDevice(observed, bigip.name)?.tunnel;
   const publicIP = addressToString(bigip.ipv4.publicIP);
@@ -68,17 +124,13 @@ export function describeUnconfirmedAddress(
   const natNote = mayUseNat
     ? ` If ${publicIP} leads to the tunnel through NAT, add --only ${risk.place}.`
     : '';
-  return {
-    objection: risk.message,
-    fix: advise`If the site file that watch reads is right, run ${citeApplyWithConfirmFlag(site)}.${natNote} Otherwise, correct that file.`,
-    withheld: { risk: risk.id, place: risk.place, objects },
-  };
+  const fix = advise`If the site file that watch reads is right, run ${apply}.${natNote} Otherwise, correct that file.`;
+  return { ...blocker, fix };
 }
 
-function describeTunnel(bigip: TunnelBigIp, device: DeviceState | null): string {
+/** Returns null if the tunnel was read, and agrees with the site file. */
+function describeTunnel(bigip: TunnelBigIp, observed: ObservedState): string | null {
+  const device = getObservedDevice(observed, bigip.name);
   if (device === null) return `The tunnel of ${bigip.name} has not been read.`;
-  return (
-    findTunnelMismatch(bigip, device)?.objection ??
-    `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`
-  );
+  return findTunnelMismatch(bigip, device)?.objection ?? null;
 }

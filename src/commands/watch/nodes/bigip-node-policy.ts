@@ -11,12 +11,14 @@ import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
+import { omitListFromNodeChange } from '../../../core/plan/replaced-lists.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { describeMismatch, RUN_APPLY_FIX, TUNNEL_ADDRESS } from '../leases/tunnel-mismatch.ts';
 import {
   assessUnconfirmedAddress,
   describeUnconfirmedAddress,
   type LeaseEvidence,
+  listReturningAddresses,
 } from '../leases/unconfirmed-address.ts';
 import type { ReconcileTask } from '../writer.ts';
 
@@ -67,9 +69,10 @@ export function createBigipNodeTask(
     return { ...EMPTY_NODE_TASK, objection, fix: RUN_APPLY_FIX };
   }
 
+  const undoesReplacement = listReturningAddresses(bigip, plannedChanges, evidence).length > 0;
   const { changes, report } =
     blocker && change.action === 'update'
-      ? decideWithoutAddresses(change, decide)
+      ? decideWithoutAddresses(change, decide, undoesReplacement)
       : { changes: decision.changes, report: decision };
 
   const device = getObservedDevice(observed, name);
@@ -83,15 +86,20 @@ export function createBigipNodeTask(
   };
 }
 
-/** Decides about a change without its unconfirmed IP, and if necessary without its MAC. `report` says what remains withheld. */
+/**
+ * Decides about a change without its unconfirmed IP, and if necessary without its MAC. `report` says what remains withheld.
+ *
+ * @param undoesReplacement true if the Node now stands for another device, which must not get the old device's MAC either
+ */
 function decideWithoutAddresses(
   change: NodeChange,
   decide: (changes: Plan['changes']) => WriteDecision,
+  undoesReplacement: boolean,
 ): { readonly changes: WriteDecision['changes']; readonly report: WriteDecision } {
   const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
   const replacedIP = replaced.filter((annotation) => annotation === PUBLIC_IP);
   const withoutIP = decide(omitAnnotations(change, replacedIP));
-  if (withoutIP.withheld.length > 0) {
+  if (undoesReplacement || withoutIP.withheld.length > 0) {
     return { changes: decide(omitAnnotations(change, replaced)).changes, report: decide([change]) };
   }
   // The report names only the IP, so that it stays the same while the MAC is repaired.
@@ -123,7 +131,7 @@ function fillInAnnotations(change: NodeChange, observed: ObservedState): Observe
   if (change.action !== 'update' || observed.nodes.state !== 'read') return observed;
 
   const replaced = listReplacedAddresses(change).map(({ annotation }) => annotation);
-  const filledIn = Object.entries(change.after)
+  const filledIn = Object.entries(omitListFromNodeChange(change).after)
     .filter(([annotation]) => !replaced.includes(annotation))
     .map(([annotation, value]) => [annotation, value ?? '']);
   const value = getKnownNodes(observed.nodes).map((node) =>

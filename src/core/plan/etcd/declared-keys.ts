@@ -51,6 +51,7 @@ import { formatBigipName } from '../bigip-name.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { checkBigipsAreNotNodes, findNodeReservations } from '../nodes/node-reservations.ts';
 import type { ApplyOptions } from '../options.ts';
+import { addListToReservation } from '../replaced-lists.ts';
 import { addSiteEditToRisks } from './adopt-config.ts';
 import { checkLostConfig, checkNewNetwork, planConfig } from './declared-config.ts';
 import { isReservationOfDevice, listBigipsNeedingNewLease } from './former-leases.ts';
@@ -70,7 +71,10 @@ import {
 } from './risks.ts';
 
 export interface EtcdPlanOptions
-  extends Pick<ApplyOptions, 'prune' | 'rewrite' | 'unfinishedDeletions' | 'reclaimLease'> {
+  extends Pick<
+    ApplyOptions,
+    'prune' | 'rewrite' | 'unfinishedDeletions' | 'reclaimLease' | 'recordsReplacements'
+  > {
   /** The BIG-IPs that still depend on the reservation of their previous tunnel or subnet. */
   readonly bigipsNeedingOldLease: readonly BigIp[];
   /** The names of the BIG-IPs whose tunnel this plan creates. Such a tunnel's MAC is read once the tunnel exists. */
@@ -211,7 +215,11 @@ function planReservation(
   const isInSync = isEquivalent && !current.stored.expires && !awaitsTunnel;
   if (isInSync && !options.rewrite) return [];
 
-  const desired = buildReservation(bigip, config);
+  const desired = addListToReservation(
+    buildReservation(bigip, config),
+    current?.stored.value,
+    options.recordsReplacements,
+  );
   const correctsVni = current !== undefined && isWrongLeaseVni(getLeaseVni(current), config);
   const change = buildLeaseChange(store, current, {
     object: `${store.snapshot.prefix}/subnets/${formatReservationKey(bigip)}`,

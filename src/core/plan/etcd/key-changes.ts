@@ -1,4 +1,5 @@
 /** Builds changes to single etcd keys. Each change carries the revisions that were read, so that it is a compare-and-swap. */
+import { isObject } from '../../../util/json-object.ts';
 import {
   addFlannelDefaults,
   diffConfigDocuments,
@@ -75,7 +76,7 @@ function flattenFields(document: unknown): Map<string, unknown> {
   if (typeof document !== 'object' || document === null) return new Map();
   return new Map(
     Object.entries(document).flatMap(([key, value]: [string, unknown]): [string, unknown][] =>
-      typeof value === 'object' && value !== null
+      isObject(value)
         ? Object.entries(value).map(([nestedKey, nestedValue]) => [
             `${key}.${nestedKey}`,
             nestedValue,

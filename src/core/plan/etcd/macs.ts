@@ -37,6 +37,11 @@ import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
 import { findOtherNodeWithMac } from '../nodes/bigip-nodes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import {
+  keepPlannedList,
+  unlistMacInNodeChange,
+  unlistMacInReservation,
+} from '../replaced-lists.ts';
 import { isReservationOfDevice } from './former-leases.ts';
 import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
 
@@ -162,7 +167,8 @@ export function completeChangeWithMac<C extends EtcdChange | NodeChange>(
   const sharedMac = findSharedMac(change, mac, observed, otherChanges);
   if (sharedMac) return reject('vtep-mac-shared', sharedMac.message, sharedMac.fix);
 
-  if (change.kind === 'node') return fillMacIntoNodeChange(change, mac) as C;
+  if (change.kind === 'node')
+    return unlistMacInNodeChange(fillMacIntoNodeChange(change, mac), mac) as C;
   return fillMacIntoLeaseChange(change, mac, unwrapReadResult(observed.etcd).keys) as C;
 }
 
@@ -283,7 +289,7 @@ function alignNodesWithTunnelMacs(
     if (annotationChanges.length === 0) return [];
     return [
       {
-        ...buildNodeChange(node, annotationChanges),
+        ...keepPlannedList(buildNodeChange(node, annotationChanges), plan.changes),
         about: tunnel.name,
         ...buildTunnelDependency(tunnel),
       },
@@ -376,7 +382,7 @@ function fillMacIntoLeaseChange(
 ): EtcdChange {
   const current = store.leases.find(({ stored }) => stored.key === change.object);
   const before = current === undefined ? null : decodeLeaseDocument(current);
-  const planned = getPlannedReservation(change);
+  const planned = unlistMacInReservation(getPlannedReservation(change), mac);
   const after = { ...planned, BackendData: { ...planned.BackendData, VtepMAC: mac } };
   return { ...change, after, value: JSON.stringify(after), fields: diffLeaseFields(before, after) };
 }

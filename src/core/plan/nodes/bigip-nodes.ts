@@ -33,6 +33,8 @@ import {
   type TunnelBigIp,
   vxlanBigips,
 } from '../../site/site.ts';
+import { type ApplyOptions, DEFAULT_APPLY_OPTIONS } from '../options.ts';
+import { addListToNodeChange } from '../replaced-lists.ts';
 import { buildNodeChange } from './annotations.ts';
 import {
   checkBigipNodeAllowed,
@@ -50,18 +52,20 @@ import { checkTunnelMatchesCluster } from './cluster-checks.ts';
 import { guardNodeCorrection } from './misaddressed-node.ts';
 import { checkNodesRunVxlan } from './node-backend.ts';
 
+/** With `rewrite`, a Node whose VNI is missing or too large is corrected. */
+type NodeOptions = Pick<ApplyOptions, 'rewrite' | 'recordsReplacements'>;
+
 /**
  * Plans the placeholder Node of each BIG-IP in VXLAN mode.
  *
  * @param declaredSite the site as in its file, without the subnets that Kubernetes has allocated
  * @param pendingTunnels the names of the BIG-IPs whose tunnel this plan creates
- * @param rewrite true to correct a Node whose VNI is missing or too large
  */
 export function planBigipNodes(
   declaredSite: Site,
   observed: ObservedState,
   pendingTunnels: ReadonlySet<string>,
-  rewrite = false,
+  options: NodeOptions = DEFAULT_APPLY_OPTIONS,
 ): Plan {
   if (observed.nodes.state !== 'read') return EMPTY_PLAN;
   const nodes = observed.nodes.value;
@@ -70,8 +74,8 @@ export function planBigipNodes(
   const plans = vxlanBigips(site).map((bigip) => {
     const { name } = bigip;
     const plan = planBigipNode(bigip, site, nodes, observed, {
+      ...options,
       isTunnelPending: pendingTunnels.has(name),
-      rewrite,
     });
     return { ...plan, findings: plan.findings.map((finding) => ({ ...finding, about: name })) };
   });
@@ -104,7 +108,11 @@ function planBigipNode(
   site: Site,
   nodes: readonly KubeNode[],
   observed: ObservedState,
-  { isTunnelPending, rewrite }: { readonly isTunnelPending: boolean; readonly rewrite: boolean },
+  {
+    isTunnelPending,
+    rewrite,
+    recordsReplacements,
+  }: NodeOptions & { readonly isTunnelPending: boolean },
 ): Plan {
   const misaddressedNode = findMisaddressedNode(bigip, site, observed);
   const node = misaddressedNode ?? findBigipNode(bigip, nodes);
@@ -132,7 +140,10 @@ function planBigipNode(
     const { changes, findings } = planAnnotationUpdate(bigip, node, mac, config, rewrite);
     const update = {
       ...EMPTY_PLAN,
-      changes: changes.map((change) => ({ ...change, ...bigipFields })),
+      changes: changes.map((change) => ({
+        ...addListToNodeChange(change, node, recordsReplacements),
+        ...bigipFields,
+      })),
       findings: [...warnIfSelfIpUnusable(bigip), ...findings],
     };
     return misaddressedNode ? guardNodeCorrection(update, bigip, node, observed) : update;
@@ -148,7 +159,7 @@ function planBigipNode(
     return { ...EMPTY_PLAN, changes: [creation], findings };
   }
 
-  return planNodeReplacement(bigip, node, creation);
+  return planNodeReplacement(bigip, node, addListToNodeChange(creation, node, recordsReplacements));
 }
 
 /** A Node with another subnet must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations. */

@@ -2,7 +2,11 @@
 
 import { groupBy } from '../../../util/group-by.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { type ManagedAnnotation, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import {
+  type ManagedAnnotation,
+  parseVtepMacAsJson,
+  REPLACED_ANNOTATION,
+} from '../../flannel/annotations.ts';
 import { advise, citeCommand, citeWithSiteFile } from '../../model/advice.ts';
 import {
   listRecordedEntries,
@@ -47,7 +51,10 @@ export function planAnnotationRollback(
         after,
       }))
       .filter(({ before, after }) => before !== after);
-    if (reversals.length > 0) changes.push(buildNodeChange(node, reversals));
+    const revertsOnlyList = reversals.every(
+      ({ annotation }) => String(annotation) === REPLACED_ANNOTATION,
+    );
+    if (!revertsOnlyList) changes.push(buildNodeChange(node, reversals));
     if (!isComplete) modifiedNodes.push(node.name);
   }
   return buildNodesPlan(changes, reportModifiedNodes(modifiedNodes));
@@ -152,7 +159,10 @@ function revertAnnotations(
       tunnelMacs.includes(parseVtepMacAsJson(current[annotation] ?? '') ?? '');
 
     const annotations = Object.keys(written ?? original).filter((name) => !followsTunnel(name));
-    const isRevertible = annotations.every(isUnmodified);
+    // The list of replaced addresses is rolled back with the addresses, even if it has changed since.
+    const isRevertible = annotations
+      .filter((name) => name !== REPLACED_ANNOTATION)
+      .every(isUnmodified);
     for (const annotation of annotations) {
       if (isRevertible) {
         restored[annotation] = original[annotation] ?? null;

@@ -19,6 +19,7 @@ import {
   type StoredKey,
   type StoredLease,
 } from '../../../flannel/snapshot.ts';
+import { omitReplacedField } from '../../../leases/replaced-addresses.ts';
 import { advise, citeCommand, ifSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
@@ -149,7 +150,8 @@ function revertLeases(
     listLeaseMacs(lease).some((mac) => tunnelMacs.includes(mac));
   const modified = revertible.filter(
     ({ original, desired }) =>
-      !haveSameValue(original, desired) && !(original && desired && hasTunnelMac(desired)),
+      !isSameExceptForList(original?.stored.value, desired?.stored.value) &&
+      !(original && desired && hasTunnelMac(desired)),
   );
   return {
     deleted: changed.flatMap(({ current, desired }) => (current && !desired ? current : [])),
@@ -183,7 +185,7 @@ function traceLease(key: string, history: readonly RecordedWrite[], store: Decod
 
   let desired = current;
   for (const { value, before } of history.toReversed()) {
-    if ((desired?.stored.value ?? null) === value) desired = findLease(before);
+    if (isSameExceptForList(desired?.stored.value, value ?? undefined)) desired = findLease(before);
   }
   const isNewNodeLease = original === undefined && history.some(({ expires }) => expires);
   return { key, current, original, desired, isNewNodeLease };
@@ -236,6 +238,11 @@ function checkRestoredReservationsInRange(
       const fix = advise`After the rollback, narrow the range with ${ifSiteFile(citeCommand('apply'), citeCommand('add'))}.`;
       return liveWarning('range-includes-bigip', object, message, fix);
     });
+}
+
+/** A later `apply` may have given a lease other addresses and then the same ones again, which changes only the list of replaced addresses. */
+function isSameExceptForList(a: string | undefined, b: string | undefined): boolean {
+  return (a && omitReplacedField(a)) === (b && omitReplacedField(b));
 }
 
 /** Ignores the TTL, so that a BIG-IP's lease never gets back a TTL that a run has removed. */

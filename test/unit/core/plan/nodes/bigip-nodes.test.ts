@@ -313,7 +313,10 @@ describe('in a network with the VNI of Windows nodes', () => {
   const network = { ...NETWORK, Backend: { Type: 'vxlan', VNI: 4096 } };
   const site = buildSite({ subnetManager: 'kubernetes', network, bigips: [UNIT] });
   const planNodes = (nodes: readonly KubeNode[], rewrite = false) =>
-    planBigipNodes(site, buildObservedState(nodes, '10.244.0.0/16'), new Set(), rewrite);
+    planBigipNodes(site, buildObservedState(nodes, '10.244.0.0/16'), new Set(), {
+      rewrite,
+      recordsReplacements: false,
+    });
   const BACKEND_DATA = 'flannel.alpha.coreos.com/backend-data';
 
   it('a new Node has the VNI, and an existing one gets it only with --rewrite', () => {
@@ -349,7 +352,10 @@ describe('in a network with a VNI near 65536', () => {
     const configMap = configMapVni
       ? { flannelConfig: createReading(JSON.stringify(buildNetwork(configMapVni))) }
       : {};
-    return planBigipNodes(site, { ...observed, ...configMap }, new Set(), rewrite);
+    return planBigipNodes(site, { ...observed, ...configMap }, new Set(), {
+      rewrite,
+      recordsReplacements: false,
+    });
   }
 
   function buildMachineWithVni(vni: number): KubeNode {
