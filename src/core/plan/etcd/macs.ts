@@ -6,7 +6,7 @@
  */
 
 import { isAssignableMac } from '../../../util/net/mac.ts';
-import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, diffBigipNodeAnnotations, PUBLIC_IP } from '../../flannel/annotations.ts';
 import { isNodeLease, isReadableLease, isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
 import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
@@ -27,6 +27,7 @@ import {
   type Plan,
 } from '../../model/change.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
 import { getObservedDevice, type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import { checkVtepMacs } from '../../site/rules/bigips.ts';
 import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
@@ -273,10 +274,10 @@ function alignNodesWithTunnelMacs(
 ): Plan {
   const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
   const bigipNodes = tunnels.flatMap((tunnel) => {
-    const node = nodes.find(({ name }) => name === tunnel.name);
+    const node = findNodeOfTunnel(tunnel, nodes, plan);
     const isDeleted = plan.changes
       .filter(isNodeDeletion)
-      .some(({ object }) => object === tunnel.name);
+      .some(({ object }) => object === node?.name);
     return isDeleted || node?.annotations[BACKEND_DATA] === undefined ? [] : [{ tunnel, node }];
   });
 
@@ -296,9 +297,26 @@ function alignNodesWithTunnelMacs(
     ];
   });
   const otherChanges = plan.changes.filter(
-    ({ object }) => !bigipNodes.some(({ tunnel }) => tunnel.name === object),
+    ({ object }) => !bigipNodes.some(({ node }) => node.name === object),
   );
   return { ...plan, changes: [...otherChanges, ...nodeChanges] };
+}
+
+/** A manually created Node may have any name. It has the tunnel's address after the plan. */
+function findNodeOfTunnel(
+  { name, publicIP }: TunnelEndpoint,
+  nodes: readonly KubeNode[],
+  { changes }: Plan,
+): KubeNode | undefined {
+  const nodeChanges = changes.filter((change) => change.kind === 'node');
+  const getsTunnelAddress = (node: KubeNode) => {
+    const change = nodeChanges.find(({ object }) => object === node.name);
+    return { ...node.annotations, ...change?.after }[PUBLIC_IP] === publicIP;
+  };
+  return (
+    nodes.find((node) => node.name === name) ??
+    nodes.find((node) => node.kubelet === undefined && getsTunnelAddress(node))
+  );
 }
 
 interface TunnelEndpoint {

@@ -1,5 +1,6 @@
 import { didYouMean } from '../../../util/suggest.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { MANAGED_ANNOTATIONS } from '../../flannel/annotations.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { mergePlans, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
@@ -45,7 +46,8 @@ export function planAnnotationsRemovalByNodeName(
 
 export function warnOfRemovedAnnotations(plan: Plan): Plan {
   const names = plan.changes
-    .filter((change) => change.kind === 'node' && Object.values(change.after).includes(null))
+    .filter((change) => change.kind === 'node')
+    .filter(({ after }) => MANAGED_ANNOTATIONS.some((annotation) => after[annotation] === null))
     .map(({ object }) => object);
   if (names.length === 0) return plan;
 

@@ -153,15 +153,15 @@ function revertAnnotations(
       [written, original].some(
         (values) => (values[annotation] ?? null) === (current[annotation] ?? null),
       );
-    // `alignLeasesWithTunnelMacs` sets such an annotation to the MAC that the tunnel has after the rollback.
+    // The rollback itself may have written such a MAC. If the tunnel remains, `alignLeasesWithTunnelMacs` replaces the restored MAC with its own.
     const followsTunnel = (annotation: string) =>
       written?.[annotation]?.includes(`"${MAC_FROM_DEVICE}"`) ||
       tunnelMacs.includes(parseVtepMacAsJson(current[annotation] ?? '') ?? '');
 
-    const annotations = Object.keys(written ?? original).filter((name) => !followsTunnel(name));
+    const annotations = Object.keys(written ?? original);
     // The list of replaced addresses is rolled back with the addresses, even if it has changed since.
     const isRevertible = annotations
-      .filter((name) => name !== REPLACED_ANNOTATION)
+      .filter((name) => name !== REPLACED_ANNOTATION && !followsTunnel(name))
       .every(isUnmodified);
     for (const annotation of annotations) {
       if (isRevertible) {
