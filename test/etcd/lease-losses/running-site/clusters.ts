@@ -37,6 +37,7 @@ export interface Cluster {
   onNodeLeaseChange?(listener: () => void): void;
   /** Edits flannel's network config and restarts flanneld, which writes the VNI to its lease. */
   configure(backend: Backend): void;
+  deleteLease(subnet: string): void;
   stop(): Promise<void>;
 }
 
@@ -103,6 +104,12 @@ function createEtcdCluster(folder: string): Cluster {
       }
       writeFileSync(file, JSON.stringify(store));
     },
+    deleteLease(subnet) {
+      const store = readStore();
+      store.revision += 1;
+      delete store.keys[`${ETCD_PREFIX}/subnets/${subnet.replace('/', '-')}`];
+      writeFileSync(file, JSON.stringify(store));
+    },
     stop: async () => undefined,
   };
 }
@@ -134,6 +141,12 @@ async function startKubernetesCluster(freeSubnets: readonly string[]): Promise<C
       });
       for (const node of nodes)
         api.store.update(JSON.parse(replaceVni(JSON.stringify(node), backend)));
+    },
+    deleteLease(subnet) {
+      const node = api.store
+        .all()
+        .find(({ spec }) => (spec as { podCIDR?: string }).podCIDR === subnet);
+      api.store.remove(node?.metadata.name ?? '');
     },
     stop: () => api.stop(),
   };

@@ -1,4 +1,5 @@
-/** Runs `apply` and `watch` in the test's process, and passes on their output as they print it. */
+/** Runs `watch` and the user's commands in the test's process, and passes on their output as they print it. */
+import path from 'node:path';
 import { Readable, Writable } from 'node:stream';
 import { expect } from 'vitest';
 import type { Clock } from '../../../../src/util/clock.ts';
@@ -8,6 +9,7 @@ import { FakeClock } from '../../../support/fake-clock.ts';
 import { waitUntilIdle } from './pending-io.ts';
 
 export const SITE_NAME = 'prod';
+export const PAUSE_FILE = 'paused';
 const TICK_MS = 1_000;
 
 export interface Shell {
@@ -21,15 +23,14 @@ export class Commands {
   readonly #clock = new FakeClock(new Date());
   #watch: { readonly termination: AbortController; readonly exitCode: Promise<number> } | undefined;
 
-  apply(file: string, approval: '--yes' | '--confirm', shell: Shell): Promise<number> {
-    const approvalFlag = approval === '--yes' ? approval : `--confirm=${SITE_NAME}`;
-    const args = ['apply', '-f', file, '--replace', approvalFlag];
+  run(args: readonly string[], shell: Shell): Promise<number> {
     return this.#waitForExit(runCommand(args, shell, this.#clock));
   }
 
   startWatch(file: string, shell: Shell): void {
+    const pauseFile = path.join(shell.cwd, PAUSE_FILE);
     const termination = new AbortController();
-    const args = ['watch', '-f', file, '--log-format=json', '--interval=25s'];
+    const args = ['watch', '-f', file, '--log-format=json', '--interval=25s', '--pause', pauseFile];
     this.#watch = {
       termination,
       exitCode: runCommand(args, shell, this.#clock, termination.signal),

@@ -15,12 +15,15 @@ export interface Edit {
   readonly isManual?: boolean;
 }
 
-const SPARE_DEVICE = 3;
-
-function useSpareDevice(): Partial<Entry> {
-  const { publicIP, vtepMAC } = getAddresses(SPARE_DEVICE);
-  return { device: SPARE_DEVICE, publicIP, vtepMAC };
+function useDevice(device: number): Partial<Entry> {
+  const { publicIP, vtepMAC } = getAddresses(device);
+  return { device, publicIP, vtepMAC };
 }
+
+const useSpareDevice = () => useDevice(3);
+
+/** The change of an entry in a second move. */
+export const SECOND_SUCCESSOR = useDevice(4);
 
 export const SLIPS: readonly Edit[] = [
   { name: 'a mistyped IP', changeEntry: () => ({ publicIP: '10.1.10.254' }) },

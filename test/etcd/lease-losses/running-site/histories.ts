@@ -2,21 +2,25 @@
 import fc from 'fast-check';
 import type { Backend, LeaseStore } from './clusters.ts';
 import { createEntry, type Entry } from './devices.ts';
-import { type Edit, MOVES, SLIPS } from './edits.ts';
+import { type Edit, MOVES, SECOND_SUCCESSOR, SLIPS } from './edits.ts';
 
 export const LEASE_STORES: readonly LeaseStore[] = ['etcd', 'kubernetes'];
 const ACCESS_KINDS = ['full access', 'no credentials for watch', 'no management'] as const;
 
 /**
- * `reload` and `restart` give `watch` the edited file. `apply` always uses a copy of the edited file. `apply again` is part of no
- * generated history, and follows the last step only if `watch` has undone the move.
+ * `apply` uses a copy of the user's latest file, and `reload` and `restart` give that file to `watch`. At first, that is the edited file.
+ * `edit again` makes it the file of the second move, and `roll back` the original one.
  */
 export type Step =
   | 'start'
   | 'reload'
   | 'restart'
   | 'apply'
-  | 'apply again'
+  | 'edit again'
+  | 'pause'
+  | 'roll back'
+  | 'resume'
+  | 'delete the lease'
   | 'configure tunnels'
   | 'configure flannel';
 
@@ -34,6 +38,10 @@ interface Setting {
 export interface History extends Setting {
   readonly original: SiteFile;
   readonly edited: SiteFile;
+  /** The file of a second move. It equals `edited` unless the steps include `edit again`. */
+  readonly editedAgain: SiteFile;
+  /** The subnet of the edited entry. */
+  readonly subnet: string;
   readonly steps: readonly Step[];
   /** If false, the history ends before `watch` has polled the BIG-IPs again. */
   readonly pollsAfterSteps: boolean;
@@ -66,7 +74,14 @@ function generateHistory(
         ? { ...entry, ...changeEntry?.(entry, peer) }
         : entry;
     });
+    const { subnet } = createEntry(editedDevice);
+    const secondChange = choices.steps.includes('edit again') ? SECOND_SUCCESSOR : {};
+    const lastEntries = editedEntries.map((entry) =>
+      entry.subnet === subnet ? { ...entry, ...secondChange } : entry,
+    );
     return {
+      subnet,
+      editedAgain: { backend, entries: lastEntries },
       ...setting,
       ...choices,
       original: { backend: {}, entries },
@@ -99,8 +114,34 @@ function generateMoves(setting: Setting): fc.Arbitrary<History>[] {
       ]);
   const beforeApply = fc.nat(moveSteps.length - 1);
   const afterApply = fc.constant(moveSteps.length);
-  return [beforeApply, afterApply].map((position) =>
-    generateHistory(setting, generateOrder(position)),
+  const orders = [generateOrder(beforeApply), generateOrder(afterApply)];
+  const sequels = edit.changeEntry ? listSequels(setting, moveSteps) : [];
+  return [...orders, ...sequels].map((steps) => generateHistory(setting, steps));
+}
+
+/** Lists the histories that go on after a BIG-IP has got a new IP or MAC. */
+function listSequels(
+  { edit, store, access }: Setting,
+  moveSteps: readonly Step[],
+): fc.Arbitrary<Step[]>[] {
+  const tunnelSteps: Step[] = access === 'no management' ? ['configure tunnels'] : [];
+  // Without the tunnel's MAC, `watch` cannot create a Node, and asks for `apply`.
+  const isMacUnknown = store === 'kubernetes' && access === 'no credentials for watch';
+  const repairSteps: Step[] = isMacUnknown ? ['apply'] : [];
+  const sequels: ((giveFile: Step) => Step[])[] = [
+    (giveFile) => ['edit again', ...tunnelSteps, 'apply', giveFile],
+    (giveFile) => [giveFile, 'delete the lease', ...repairSteps],
+  ];
+  // A rollback cannot bring back a tunnel that an administrator has replaced.
+  const isOldTunnelGone =
+    moveSteps.includes('configure tunnels') && edit.name !== 'a successor device';
+  if (!isOldTunnelGone)
+    sequels.push((giveFile) => ['reload', 'pause', 'roll back', giveFile, 'resume']);
+
+  return sequels.map((listSteps) =>
+    fc
+      .constantFrom<Step>('reload', 'restart')
+      .map((giveFile) => ['start', ...moveSteps, ...listSteps(giveFile)]),
   );
 }
 

@@ -4,6 +4,7 @@
  */
 import { expect } from 'vitest';
 import { testInBatches } from '../../../support/batches.ts';
+import { MOVES } from './edits.ts';
 import {
   type History,
   LEASE_STORES,
@@ -17,35 +18,48 @@ import type { Excuse } from './timeline.ts';
 
 const SEED = Number(process.env['FUZZ_SEED'] || 1);
 const { slips, moves } = sampleHistories(SEED, Number(process.env['FUZZ_RUNS'] || 1));
-const BATCH_SIZE = 16;
+const BATCH_SIZE = 8;
 
 type Result = Awaited<ReturnType<typeof playHistory>>;
 
 const listDevices = ({ entries }: SiteFile) => entries.map(({ device }) => device);
 
+/** The state of the site after a step. */
+interface StepResult {
+  readonly step: Step;
+  readonly reachedDevices: readonly number[];
+  /** The devices of the user's latest file. */
+  readonly wantedDevices: readonly number[];
+  /** The devices of the files for which `diff` exits with 0. It runs only for moves, in a site with an account. */
+  readonly devicesInSync: readonly number[];
+}
+
+async function performStep(site: RunningSite, step: Step): Promise<StepResult> {
+  await site.perform(step);
+  const { edit, access, original } = site.history;
+  const isCompared = MOVES.includes(edit) && access !== 'no management';
+
+  const devicesInSync: number[] = [];
+  for (const file of isCompared ? new Set([original, site.latestFile]) : []) {
+    if (await site.isInSyncWith(file)) devicesInSync.push(...listDevices(file));
+  }
+  const wantedDevices = listDevices(site.latestFile);
+  return { step, reachedDevices: site.listReachedDevices(), wantedDevices, devicesInSync };
+}
+
 async function playHistory(history: History) {
   const site = await RunningSite.start(history);
-  const reachedAfterStep = new Map<Step, number[]>();
-  async function perform(step: Step): Promise<void> {
-    await site.perform(step);
-    reachedAfterStep.set(step, site.listReachedDevices());
-  }
-
+  const stepResults: StepResult[] = [];
   try {
     expect(site.listReachedDevices(), site.timeline.transcript).toEqual(
       listDevices(history.original),
     );
-    let wasUndone = false;
-    for (const step of history.steps) {
-      await perform(step);
-      wasUndone ||= site.isMoveUndone();
-    }
-    if (wasUndone) await perform('apply again');
+    for (const step of history.steps) stepResults.push(await performStep(site, step));
   } finally {
     await site.stop();
   }
   const { losses, transcript } = site.timeline;
-  return { ...history, reachedAfterStep, losses, transcript };
+  return { ...history, stepResults, losses, transcript };
 }
 
 function listUnexcusedLosses({ losses }: Result, excuses: readonly Excuse[]): string[] {
@@ -54,17 +68,24 @@ function listUnexcusedLosses({ losses }: Result, excuses: readonly Excuse[]): st
     .map(({ device, step }) => `Device ${device} lost its packets at "${step}" without a risk.`);
 }
 
-/** A move must end with traffic. If `watch` reads the device that has moved, traffic must flow before `watch` gets the edited file. */
-function listUnfinishedMoves({ reachedAfterStep, access, original, edited }: Result): string[] {
-  const steps = [...reachedAfterStep.keys()];
-  const readDevices = access === 'full access' ? listDevices(original) : [];
-  return steps.flatMap((step) =>
-    listDevices(edited)
-      .filter(
-        (device) => step === steps.at(-1) || (step === 'apply' && readDevices.includes(device)),
-      )
-      .filter((device) => !reachedAfterStep.get(step)?.includes(device))
-      .map((device) => `Device ${device} has no traffic after "${step}".`),
+/** Traffic must flow after each `apply` and rollback, whichever file `watch` has, and at the end. */
+function listUnfinishedMoves({ stepResults }: Result): string[] {
+  return stepResults
+    .filter(
+      (result) => result === stepResults.at(-1) || ['apply', 'roll back'].includes(result.step),
+    )
+    .flatMap(({ step, wantedDevices, reachedDevices }) =>
+      wantedDevices
+        .filter((device) => !reachedDevices.includes(device))
+        .map((device) => `Device ${device} has no traffic after "${step}".`),
+    );
+}
+
+function listFalseSuccesses({ stepResults }: Result): string[] {
+  return stepResults.flatMap(({ step, devicesInSync, reachedDevices }) =>
+    devicesInSync
+      .filter((device) => !reachedDevices.includes(device))
+      .map((device) => `diff exits with 0 after "${step}", but device ${device} has no traffic.`),
   );
 }
 
@@ -113,9 +134,9 @@ export function testRunningSite(isSelected: (history: History) => boolean): void
   );
 
   testHistories(
-    'a real move ends with traffic, in every order of the edit and apply',
+    'a real move ends with traffic, and diff passes only with traffic',
     moves.filter(isSelected),
-    ['risk', 'replacement', 'undo'],
-    listUnfinishedMoves,
+    ['risk', 'replacement'],
+    (result) => [...listUnfinishedMoves(result), ...listFalseSuccesses(result)],
   );
 }

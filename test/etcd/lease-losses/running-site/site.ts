@@ -1,12 +1,13 @@
 /** Builds a site with traffic, and performs the steps of a history on it. */
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type BigIpSimulator, DEFAULT_SIMULATOR_SETTINGS } from '../../../support/bigip/device.ts';
 import { temporaryFolder } from '../../../support/cli/process.ts';
+import { extractRollbackArgs } from '../../../support/cli/rollback-command.ts';
 import { listRisksOfRefusal } from '../messages.ts';
 import { NodeTables } from '../node-tables.ts';
 import { type Backend, buildNetworkConfig, type Cluster, startCluster } from './clusters.ts';
-import { Commands, type Shell, SITE_NAME } from './commands.ts';
+import { Commands, PAUSE_FILE, type Shell, SITE_NAME } from './commands.ts';
 import { configureTunnel, startDevice, writeCisEntries } from './devices.ts';
 import { MOVES } from './edits.ts';
 import type { History, SiteFile, Step } from './histories.ts';
@@ -15,6 +16,8 @@ import { type Speaker, Timeline } from './timeline.ts';
 
 const WATCHED_FILE = 'site.yaml';
 const COPIED_FILE = 'new.yaml';
+const COMPARED_FILE = 'compared.yaml';
+const CONFIRM = `--confirm=${SITE_NAME}`;
 const CREDENTIALS = {
   BIGIP_USERNAME: DEFAULT_SIMULATOR_SETTINGS.user,
   BIGIP_PASSWORD: DEFAULT_SIMULATOR_SETTINGS.password,
@@ -26,15 +29,20 @@ export class RunningSite {
   readonly #devices = new Map<number, BigIpSimulator>();
   /** flanneld reads its config only when it starts. */
   #backendOnNodes: Backend = {};
-  #hasWatchOldFile = false;
+  /** The file that describes what the user wants now. */
+  latestFile: SiteFile;
+  /** The output of the last command that the user ran to write. */
+  #lastOutput = '';
 
   private constructor(
     readonly history: History,
     readonly folder: string,
     readonly cluster: Cluster,
   ) {
-    const { edit, original, edited } = history;
-    const correctEntries = [...original.entries, ...(MOVES.includes(edit) ? edited.entries : [])];
+    const { edit, original, edited, editedAgain } = history;
+    const movedEntries = MOVES.includes(edit) ? [...edited.entries, ...editedAgain.entries] : [];
+    const correctEntries = [...original.entries, ...movedEntries];
+    this.latestFile = edited;
     this.timeline = new Timeline(correctEntries, this);
   }
 
@@ -57,36 +65,21 @@ export class RunningSite {
       .map(([number]) => number);
   }
 
-  /** Returns whether `watch` has the old site file, and a lease has its old IP or MAC again after it had another one. */
-  isMoveUndone(): boolean {
-    if (!this.#hasWatchOldFile) return false;
-    const events = this.cluster.listLeaseEvents();
-    return this.history.original.entries.some(({ subnet, publicIP, vtepMAC }) => {
-      const values = events
-        .filter(({ name }) => name === subnet.replace('/', '-'))
-        .flatMap(({ value }) => value ?? []);
-      return [publicIP, vtepMAC].some((oldAddress) => {
-        const hasOldAddress = (value = '') => value.includes(`"${oldAddress}"`);
-        return hasOldAddress(values.at(-1)) && !values.every(hasOldAddress);
-      });
-    });
+  /** Returns whether `diff` exits with 0 for a site file. */
+  async isInSyncWith(file: SiteFile): Promise<boolean> {
+    writeFileSync(path.join(this.folder, COMPARED_FILE), this.#renderSiteFile(file));
+    const shell = { cwd: this.folder, env: CREDENTIALS, onOutput: () => undefined };
+    return (await this.#commands.run(['diff', '-f', COMPARED_FILE], shell)) === 0;
   }
 
   async perform(step: Step): Promise<void> {
-    const { edited, access, pollsAfterSteps } = this.history;
-    // Manual changes precede the step, because flannel-bigip cannot announce the losses that they cause.
-    if (step === 'configure tunnels') this.#configureTunnels(edited);
-    if (step === 'configure flannel') this.#configureFlannel(edited);
-    for (const device of this.#devices.values()) writeCisEntries(device);
-    this.timeline.beginStep(step);
+    const { access, pollsAfterSteps } = this.history;
+    this.timeline.beginStep(step, () => this.#makeManualChange(step));
 
-    if (step === 'apply' || step === 'apply again') await this.#applyEditedFile();
-    if (step === 'start') this.#hasWatchOldFile = true;
+    if (step === 'apply') await this.#applyLatestFile();
+    if (step === 'roll back') await this.#rollBack();
     if (step === 'restart') await this.#commands.stopWatch();
-    if (step === 'restart' || step === 'reload') {
-      this.#writeSiteFile(WATCHED_FILE, edited);
-      this.#hasWatchOldFile = false;
-    }
+    if (step === 'restart' || step === 'reload') this.#writeSiteFile(WATCHED_FILE, this.latestFile);
     if (step === 'restart' || step === 'start')
       this.#commands.startWatch(WATCHED_FILE, this.#openShell('watch'));
 
@@ -101,8 +94,8 @@ export class RunningSite {
   }
 
   async #setUp(): Promise<void> {
-    const { original, edited, access } = this.history;
-    const entries = [...original.entries, ...edited.entries];
+    const { original, edited, editedAgain, access } = this.history;
+    const entries = [...original.entries, ...edited.entries, ...editedAgain.entries];
     for (const number of new Set(entries.map(({ device }) => device))) {
       this.#devices.set(number, await startDevice(number));
     }
@@ -112,28 +105,47 @@ export class RunningSite {
     this.cluster.onNodeLeaseChange?.(() => this.timeline.checkTraffic());
 
     this.#writeSiteFile(WATCHED_FILE, original);
-    this.#writeSiteFile(COPIED_FILE, edited);
     if (access === 'no management') this.#configureTunnels(original);
-    await this.#commands.apply(WATCHED_FILE, '--confirm', this.#openShell('apply'));
+    await this.#commands.run(['apply', '-f', WATCHED_FILE, CONFIRM], this.#openShell('apply'));
   }
 
-  /** Tries `--yes` first, and confirms only if `apply` refuses because of a risk. */
-  async #applyEditedFile(): Promise<void> {
-    const shell = this.#openShell('apply');
-    let output = '';
-    const status = await this.#commands.apply(COPIED_FILE, '--yes', {
-      ...shell,
-      onOutput(text) {
-        output += text;
-        shell.onOutput(text);
-      },
-    });
-    const risks = listRisksOfRefusal(output, status);
+  #makeManualChange(step: Step): void {
+    const pauseFile = path.join(this.folder, PAUSE_FILE);
+    if (step === 'edit again') this.latestFile = this.history.editedAgain;
+    if (step === 'configure tunnels') this.#configureTunnels(this.latestFile);
+    if (step === 'configure flannel') this.#configureFlannel(this.latestFile);
+    if (step === 'delete the lease') this.cluster.deleteLease(this.history.subnet);
+    if (step === 'pause') writeFileSync(pauseFile, '');
+    if (step === 'resume') rmSync(pauseFile);
+    for (const device of this.#devices.values()) writeCisEntries(device);
+  }
+
+  #applyLatestFile(): Promise<void> {
+    this.#writeSiteFile(COPIED_FILE, this.latestFile);
+    return this.#runWithApproval(['apply', '-f', COPIED_FILE, '--replace']);
+  }
+
+  async #rollBack(): Promise<void> {
+    await this.#runWithApproval(extractRollbackArgs({ stdout: this.#lastOutput }));
+    this.latestFile = this.history.original;
+  }
+
+  /** Tries `--yes` first, and confirms only if the command refuses because of a risk. */
+  async #runWithApproval(args: readonly string[]): Promise<void> {
+    const screen = this.#openShell('apply');
+    const onOutput = (text: string) => {
+      this.#lastOutput += text;
+      screen.onOutput(text);
+    };
+    const shell = { ...screen, onOutput };
+    this.#lastOutput = '';
+    const status = await this.#commands.run([...args, '--yes'], shell);
+    const risks = listRisksOfRefusal(this.#lastOutput, status);
     if (risks.length === 0) return;
 
     this.timeline.checkTraffic();
     this.timeline.confirmedRisks = risks;
-    await this.#commands.apply(COPIED_FILE, '--confirm', shell);
+    await this.#commands.run([...args, CONFIRM], shell);
     this.timeline.checkTraffic();
     this.timeline.confirmedRisks = [];
   }
@@ -160,7 +172,13 @@ export class RunningSite {
     };
   }
 
-  #writeSiteFile(name: string, { entries, backend }: SiteFile): void {
+  #writeSiteFile(name: string, file: SiteFile): void {
+    const text = this.#renderSiteFile(file);
+    writeFileSync(path.join(this.folder, name), text);
+    this.timeline.transcript += `$ cat ${name}\n${text}\n`;
+  }
+
+  #renderSiteFile({ entries, backend }: SiteFile): string {
     const { store, access, edit, omitsSubnets } = this.history;
     const bigips = entries.map(({ device, subnet, selfIP, vtepMAC, ...fields }) => {
       if (access === 'no management') return { ...fields, subnet, vtepMAC };
@@ -172,7 +190,7 @@ export class RunningSite {
         management: { url, ca },
       };
     });
-    const text = JSON.stringify({
+    return JSON.stringify({
       apiVersion: 'flannel-bigip/v1',
       kind: 'Site',
       name: SITE_NAME,
@@ -180,7 +198,5 @@ export class RunningSite {
       network: buildNetworkConfig(store, backend),
       bigips,
     });
-    writeFileSync(path.join(this.folder, name), text);
-    this.timeline.transcript += `$ cat ${name}\n${text}\n`;
   }
 }

@@ -3,13 +3,13 @@ import { LOSS_RULE, listMessages } from '../messages.ts';
 import type { Entry } from './devices.ts';
 import type { Step } from './histories.ts';
 
+/** `apply` stands for every command that the user runs to write, including `restore`. */
 export type Speaker = 'apply' | 'watch';
 
 /** A warning alone excuses no loss. */
 export type Excuse =
   | 'risk' // `apply --yes` refused with a risk that covers the loss, and the user then confirmed.
-  | 'replacement' // The plan recreates this device's tunnel, as the user asked with `--replace`.
-  | 'undo'; // `watch` still had the old site file, warned, and gave the lease its old IP or MAC again.
+  | 'replacement'; // The plan recreates this device's tunnel, as the user asked with `--replace`.
 
 interface Loss {
   readonly device: number;
@@ -20,7 +20,6 @@ interface Loss {
 /** What the timeline observes, apart from the output of the commands. */
 export interface Observations {
   listReachedDevices(): number[];
-  isMoveUndone(): boolean;
 }
 
 const LOSS_IN_RISK = /^x disruptive change.*(interrupt|unreachable|no longer reach)/;
@@ -35,8 +34,8 @@ export class Timeline {
   /** The risks that the user has confirmed for the running `apply`. */
   confirmedRisks: readonly string[] = [];
   #step: Step = 'start';
-  /** Holds the output of the current step for each device with traffic. A message does not excuse a second loss after a recovery. */
-  readonly #outputByDevice = new Map<number, Record<Speaker, string>>();
+  /** Holds the output of `apply` in the current step for each device with traffic. A message does not excuse a second loss after a recovery. */
+  readonly #outputByDevice = new Map<number, string>();
 
   /** @param entries the entries that correctly describe a device, before or after the edit */
   constructor(
@@ -48,17 +47,21 @@ export class Timeline {
     return new Set(this.entries.map(({ name }) => name)).size === 1;
   }
 
-  beginStep(step: Step): void {
+  /** @param makeManualChange its losses do not count, because flannel-bigip cannot announce them */
+  beginStep(step: Step, makeManualChange: () => void): void {
     this.#step = step;
     this.transcript += `--- ${step}\n`;
     this.#outputByDevice.clear();
+    makeManualChange();
     this.checkTraffic();
   }
 
   recordOutput(speaker: Speaker, text: string): void {
     this.checkTraffic();
     this.transcript += text;
-    for (const output of this.#outputByDevice.values()) output[speaker] += text;
+    if (speaker === 'watch') return;
+    for (const [device, output] of this.#outputByDevice)
+      this.#outputByDevice.set(device, output + text);
   }
 
   checkTraffic(): void {
@@ -71,21 +74,19 @@ export class Timeline {
     }
     for (const device of reachedDevices) {
       if (this.#outputByDevice.has(device)) continue;
-      this.#outputByDevice.set(device, { apply: '', watch: '' });
+      this.#outputByDevice.set(device, '');
       this.transcript += `>>> Packets reach device ${device}.\n`;
     }
   }
 
-  #findExcuse(device: number, output: Record<Speaker, string>): Excuse | null {
+  #findExcuse(device: number, output: string): Excuse | null {
     const entries = this.entries.filter((entry) => entry.device === device);
     const isNamedBy = (messages: readonly string[]) =>
       entries.some((entry) =>
         messages.some((message) => namesLoss(message, entry, this.#hasOneBigip)),
       );
 
-    if (this.site.isMoveUndone() && isNamedBy(listLoggedWarnings(output.watch))) return 'undo';
-
-    const messages = listMessages(output.apply);
+    const messages = listMessages(output);
     if (!isNamedBy(messages)) return null;
     const affectsAllHosts = this.confirmedRisks.some((risk) => RISK_FOR_ALL_HOSTS.test(risk));
     if (affectsAllHosts || isNamedBy(this.confirmedRisks)) return 'risk';
@@ -93,15 +94,6 @@ export class Timeline {
     const recreations = messages.filter((message) => RECREATED_TUNNEL.test(message));
     return isNamedBy(recreations) ? 'replacement' : null;
   }
-}
-
-function listLoggedWarnings(log: string): string[] {
-  return log
-    .split('\n')
-    .filter(Boolean)
-    .map((line) => JSON.parse(line))
-    .filter(({ level, fix }) => level === 'warn' && fix)
-    .map(({ msg, rule }) => `${msg} [${rule}]`);
 }
 
 function namesLoss(
