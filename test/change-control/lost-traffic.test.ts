@@ -54,7 +54,7 @@ describe('a plan that redirects a lease', () => {
 
     const refused = await run('apply', '--yes');
     expect(refused).toEndWith(64, {
-      stdout: [/`watch`.*can undo.*Requires --confirm site-a\. \[lease-redirected\]/],
+      stdout: [/to 10\.1\.10\.254\. Requires --confirm site-a\. \[lease-redirected\]/],
       stderr: ['--confirm site-a'],
     });
     expect(countLosses(refused.stdout)).toBe(1);

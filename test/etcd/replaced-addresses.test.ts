@@ -1,7 +1,7 @@
 /** Tests the list of replaced addresses in etcd, for the commands and leases that `watch/lease-evidence` does not cover. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { BigIpSite } from '../support/bigip/site.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -54,15 +54,17 @@ describe('after add has replaced a MAC', () => {
     expect(await readLease()).toBe(LEASE);
   });
 
-  it('migrate copies the list', skipWithoutV2Store(), async () => {
-    expect(await run('migrate --from v3 --to v2 --yes')).toEndWith(0);
-    expect((await createEtcdTestClient(etcd, 'v2').all())[BIGIP_LEASE_KEY]?.value).toBe(LEASE);
-  });
-
   it('add drops the items that another client has put in the list, and that are no address', async () => {
     await etcdClient.put(BIGIP_LEASE_KEY, LEASE.replace('["', '[7,"\\u001b[2J",{},"'));
     expect(await add('00:0c:29:2e:db:4e')).toEndWith(0);
     expect(JSON.parse((await readLease()) ?? '').Replaced).toEqual([MAC, NEW_MAC]);
+  });
+
+  it('migrate copies the list', skipWithoutV2Store(), async () => {
+    const v2Client = createEtcdTestClient(etcd, 'v2');
+    onTestFinished(() => v2Client.fill({}));
+    expect(await run('migrate --from v3 --to v2 --yes')).toEndWith(0);
+    expect((await v2Client.all())[BIGIP_LEASE_KEY]?.value).toBe(LEASE);
   });
 });
 

@@ -163,7 +163,7 @@ export class Oracle {
     const continuesRollback = openRuns.some((run) => lastWriter?.undoes.includes(run));
     const hasValueOfRun = openRuns
       .flatMap(({ intendedWrites }) => intendedWrites)
-      .some((write) => write.key === key && isSameJson(write.value, replaced?.value ?? null));
+      .some((write) => write.key === key && isSameForFlannel(write.value, replaced?.value ?? null));
     if (!hasValueOfRun && !continuesRollback)
       this.#report('later-write', `The rollback changed ${key}, which someone else wrote last.`);
   }
@@ -197,8 +197,11 @@ export class Oracle {
   }
 }
 
-function isSameJson(a: string | null, b: string | null): boolean {
-  return isDeepStrictEqual(JSON.parse(a ?? 'null'), JSON.parse(b ?? 'null'));
+/** flanneld ignores a lease's list of replaced addresses. */
+function isSameForFlannel(a: string | null, b: string | null): boolean {
+  const parse = (text: string | null) =>
+    JSON.parse(text ?? 'null', (key, value) => (key === 'Replaced' ? undefined : value));
+  return isDeepStrictEqual(parse(a), parse(b));
 }
 
 function findLease(keys: Keys, key: string): Lease | undefined {
