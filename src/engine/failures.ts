@@ -195,6 +195,21 @@ export function summarizeReadFailures(
   });
 }
 
+/** Extends the error of a failed read with the job's advice for each BIG-IP that could not be read. */
+export function addAdviceOnUnreadBigips(
+  readError: CliError | null,
+  job: Job,
+  { bigips }: ObservedState,
+): CliError | null {
+  const additions = [...bigips]
+    .filter(([, { state }]) => state === 'failed')
+    .flatMap(([name]) => job.adviseOnUnreadBigip?.(name) ?? []);
+  if (readError === null || additions.length === 0) return readError;
+
+  const { message, exit, fix } = readError;
+  return new CliError(message, { exit, fix: joinFixes([fix, ...additions]), cause: readError });
+}
+
 /**
  * Lists the providers that can still be changed after some reads failed. A provider is omitted if its own read failed, or if its
  * plan needs leases that could not be read.

@@ -65,6 +65,10 @@ export interface Job {
   listUndoneRuns?(): readonly string[];
   /** Lists what the user must do after a successful run. The steps are numbered, and follow a restart of flanneld if one is needed. */
   listRemainingSteps?(report: Readonly<RunReport>): readonly Advice[];
+  /** Lists the steps that must precede the restart of flanneld after a run has created the network config. */
+  readonly stepsAfterCreatingConfig?: readonly Advice[];
+  /** Returns another way on than to repeat the command, for a BIG-IP that could not be read, or null. */
+  adviseOnUnreadBigip?(name: string): Advice | null;
   /**
    * Returns advice for standard error about the completed writes, or null. It is printed even if the run fails, because no later run
    * repeats it.

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { advise, renderAdviceIn } from '../core/model/advice.ts';
+import { advise, joinAdvice, renderAdviceIn } from '../core/model/advice.ts';
 import {
   type Change,
   EMPTY_PLAN,
@@ -14,11 +14,10 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
-import { adviseOnRestarts } from '../core/plan/etcd/restart.ts';
+import { hasCreatedConfig } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
 import { assessCutOffs, listPromptWarnings } from '../core/plan/lease-warnings.ts';
-import { listKnownNodeLeases } from '../core/plan/nodes/node-reservations.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../io/output/plan/plan-json.ts';
@@ -42,6 +41,7 @@ import {
   skipsPrompt,
 } from './ask-approval.ts';
 import {
+  addAdviceOnUnreadBigips,
   addConflictsToWriteFailure,
   buildUnappliablePlanError,
   listBackupsWithOldValues,
@@ -51,6 +51,7 @@ import {
   verifyWrites,
   WriteConflictError,
 } from './failures.ts';
+import { listFlanneldSteps } from './flanneld-steps.ts';
 import type { Job } from './job.ts';
 import { showMissingAccessAsFailed } from './missing-access.ts';
 import type { ProviderSet } from './providers.ts';
@@ -297,12 +298,13 @@ class JobRun {
   /** Returns an error if a part of the plan cannot be written. The caller throws the error after it has written the other changes. */
   private findUnappliablePlanError(): CliError | null {
     const { plan, observed } = this.report;
-    const readError = summarizeReadFailures(
+    const readFailure = summarizeReadFailures(
       observed,
       this.providers.access,
       plan.changes,
       plan.findings,
     );
+    const readError = addAdviceOnUnreadBigips(readFailure, this.job, observed);
     const rejections = listReasonsNotToWrite(plan, this.providers);
     return buildUnappliablePlanError(plan, rejections, readError, this.isPlanVisibleWithErrors());
   }
@@ -439,21 +441,33 @@ class JobRun {
     for (const file of listBackupsWithOldValues(result))
       this.#printer.printMessage(`The previous values are backed up in ${file}`);
 
-    const nodeLeases = listKnownNodeLeases(report.observed, job.getDesiredState?.());
-    const restarts =
-      writeError instanceof WriteConflictError
-        ? []
-        : adviseOnRestarts(report.observed, result.written, nodeLeases);
-    const otherSteps =
-      writeError === null && isWholePlanWritable ? (job.listRemainingSteps?.(report) ?? []) : [];
-    if (otherSteps.length > 0) {
-      this.#printer.printNumberedSteps([...restarts, ...otherSteps]);
-    } else {
-      for (const restart of restarts) this.#printer.printMessage(restart);
+    if (!(writeError instanceof WriteConflictError)) {
+      if (this.#printer.isJson) this.adviseOnNewConfig();
+      else this.printSteps(writeError === null && isWholePlanWritable);
     }
 
     const precautions = job.describePrecautions?.(report);
     if (precautions) this.#printer.printUnlessInSteps(precautions);
+  }
+
+  /** The warnings in a JSON report name the restart for a changed network config, but not for a new one. */
+  private adviseOnNewConfig(): void {
+    const { job, report, runtime } = this;
+    const steps = hasCreatedConfig(report.written) ? listFlanneldSteps(job, report, false) : [];
+    if (steps.length > 0) writeAdvice(runtime.stderr, joinAdvice(steps, '\n'), runtime);
+  }
+
+  /** @param isComplete true if the whole plan was written and verified */
+  private printSteps(isComplete: boolean): void {
+    const { job, report, runtime } = this;
+    const otherSteps = isComplete ? (job.listRemainingSteps?.(report) ?? []) : [];
+    const hasConclusion = isComplete && Boolean(job.describeConclusion?.(report.plan));
+    const flanneldSteps = listFlanneldSteps(job, report, otherSteps.length > 0 || hasConclusion);
+    if (otherSteps.length > 0 || flanneldSteps.length > 1) {
+      this.#printer.printNumberedSteps([...flanneldSteps, ...otherSteps]);
+    } else {
+      for (const step of flanneldSteps) this.#printer.printMessage(runtime.formatAdvice(step));
+    }
   }
 }
 

@@ -127,11 +127,11 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     expect(stdout.replace(/\s+/g, ' ')).toContain('flannel could allocate its subnet to a node');
   });
 
-  it('restores node leases only with --include-nodes, with a TTL of one day', async () => {
+  it('restores unconfirmed node leases only with --include-nodes, with a TTL of one day', async () => {
     await command('backup', 'b.json');
     for (const key of [CONFIG, LEASE, NODE]) await client.remove(key);
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0, {
-      stdout: ['each node without a lease may take a new subnet'],
+      stdout: ['leaves out 1 node lease'],
     });
     const keysWithout = await client.all();
     expect(await command('restore', 'b.json', '--yes', '--include-nodes')).toEndWith(0);

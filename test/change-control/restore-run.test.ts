@@ -155,12 +155,14 @@ describe.each(['v2', 'v3'] as const)('restore RUN on etcd %s', (api) => {
     expect(await run(confirmed)).toEndWith(1, { stdout: ['range is not rolled back'] });
     expect(JSON.parse((await client.all())[CONFIG]?.value ?? '')).toEqual({
       ...JSON.parse(WIDE_CONFIG),
+      Backend: { Type: 'vxlan', Port: 8472 },
       SubnetMax: '10.244.99.0',
     });
 
     await client.remove(leaseKey(200));
     expect(await run(confirmed)).toEndWith(0);
-    expect(await client.all()).toEqual(ORIGINAL_KEYS);
+    const value = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":8472}}';
+    expect(await client.all()).toEqual({ ...ORIGINAL_KEYS, [CONFIG]: { value, expires: false } });
   });
 
   it('leaves the keys that another client has changed since', async () => {

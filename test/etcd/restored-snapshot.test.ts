@@ -68,7 +68,7 @@ it(
 
     const { problems } = JSON.parse((await run('diff', '-o', 'json')).stdout);
     expect(problems[0]).toMatchObject({ rule: 'config-missing' });
-    const command = 'restore BACKUP --include-nodes --other-cluster';
+    const command = 'restore BACKUP --other-cluster';
     expect(problems[0].fix).toContain(command);
     expect((await run('doctor')).output).toContain(command);
     expect(await run(...command.replace('BACKUP', 'keys.json').split(' '), '--yes')).toEndWith(0);

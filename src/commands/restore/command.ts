@@ -1,9 +1,11 @@
+import { advise } from '../../core/model/advice.ts';
 import { ignoreCliError } from '../../core/model/errors.ts';
+import { adviseOnUndoingReplacement } from '../../core/plan/rollback/replacement.ts';
 import { selectRollbackProviders } from '../../core/plan/rollback/request.ts';
 import type { Site } from '../../core/site/site.ts';
 import { createNoManagementUrlError, requireValidBigipNames } from '../../engine/connect/bigips.ts';
 import { createJobContext } from '../../engine/connect/create-job-context.ts';
-import { openClusterWithoutSite } from '../../engine/connect/nodes.ts';
+import { openClusterWithoutSite, openNodesForAnnotations } from '../../engine/connect/nodes.ts';
 import {
   type ConnectionFlags,
   openSiteProviders,
@@ -44,7 +46,8 @@ export const restoreCommand = defineCommand({
     ...WRITE_OPTIONS,
     'include-nodes': {
       type: 'boolean',
-      describe: 'With a backup file, also restore missing node leases, with a TTL of one day',
+      describe:
+        'With a backup file, restore all missing node leases, even if their MACs may be old',
     },
     'other-cluster': {
       type: 'boolean',
@@ -81,7 +84,10 @@ export const restoreCommand = defineCommand({
     const etcd = needsEtcdForAnnotations(request)
       ? await openEtcdAsOptional(access, flags, loaded, runtime)
       : access.etcd;
-    return restoreBackups(request, loaded?.site ?? null, { ...access, etcd }, context);
+    const nodes = mayNeedNodesForLostLeases(request)
+      ? openNodesAsOptional(access, flags, loaded, runtime)
+      : access.nodes;
+    return restoreBackups(request, loaded?.site ?? null, { ...access, etcd, nodes }, context);
   },
 });
 
@@ -100,7 +106,7 @@ async function openRestoreProviders(
   const hasCreatedConfig =
     request.runs !== null && request.etcdBackups.some(({ config }) => config === null);
   if (loaded !== null && request.objects.length > 0) {
-    requireManagementUrls(providers, loaded.site);
+    requireManagementUrls(providers, request, loaded.site);
     const isSelected = (providerName: string) => providers.has(providerName);
     const overrides = providers.has('nodes') ? ({ nodesRole: 'write' } as const) : {};
     const access = await openSiteProviders(flags, loaded, isSelected, runtime, {
@@ -150,12 +156,34 @@ async function openEtcdAsOptional(
   return etcdAccess ? { provider: new EtcdProvider(etcdAccess), role: 'look' } : etcd;
 }
 
+/** If etcd has lost its keys, the Nodes' annotations show which node leases of a backup file are still correct. */
+function mayNeedNodesForLostLeases({ runs, etcdBackups, includeNodes }: RestoreRequest): boolean {
+  return runs === null && etcdBackups.length > 0 && !includeNodes;
+}
+
+/** Opens the Nodes for a read whose failure is tolerated, unless the restore also writes to them. */
+function openNodesAsOptional(
+  { nodes }: ProviderAccess,
+  flags: ConnectionFlags,
+  loaded: LoadedSite | null,
+  runtime: Runtime,
+): ProviderAccess['nodes'] {
+  if (nodes.role === 'write') return nodes;
+  const slot = nodes.provider ? nodes : openNodesForAnnotations(flags, loaded, 'look', runtime);
+  return slot.provider ? { ...slot, confirmsLostLeases: true } : nodes;
+}
+
 /**
  * Checks that every BIG-IP to be rolled back is in the site file and has a management URL.
  *
  * @throws CliError if a BIG-IP is not in the site file, or has no management URL
  */
-function requireManagementUrls(providerNames: ReadonlySet<string>, { bigips }: Site): void {
+function requireManagementUrls(
+  providerNames: ReadonlySet<string>,
+  request: RestoreRequest,
+  site: Site,
+): void {
+  const { bigips } = site;
   const names = bigips.map(({ name }) => name);
   const bigipNames = [...providerNames].filter((name) => name !== 'nodes' && name !== 'etcd');
   requireValidBigipNames(bigipNames, names, {
@@ -164,10 +192,12 @@ function requireManagementUrls(providerNames: ReadonlySet<string>, { bigips }: S
   const unmanagedBigip = bigips.find(
     ({ name, management }) => providerNames.has(name) && management === null,
   );
-  if (unmanagedBigip) {
-    throw createNoManagementUrlError(
-      unmanagedBigip.name,
-      'roll back manually, using the values in the backup file.',
-    );
-  }
+  if (unmanagedBigip === undefined) return;
+
+  const alternative = 'roll back manually, using the values in the backup file.';
+  const wayBack = adviseOnUndoingReplacement(unmanagedBigip.name, request, site);
+  throw createNoManagementUrlError(
+    unmanagedBigip.name,
+    wayBack ? advise`${alternative} ${wayBack}` : alternative,
+  );
 }

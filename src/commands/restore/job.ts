@@ -1,3 +1,4 @@
+import { advise, citeCommand, ifSiteFile, nameCommand } from '../../core/model/advice.ts';
 import type { Plan } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -7,6 +8,7 @@ import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
 import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
 import { planFileRestore } from '../../core/plan/rollback/files.ts';
 import { isProvablyFromEtcd } from '../../core/plan/rollback/origin.ts';
+import { adviseOnUndoingReplacement } from '../../core/plan/rollback/replacement.ts';
 import { type SelectedBackups, selectRollbackProviders } from '../../core/plan/rollback/request.ts';
 import {
   isRunRollbackIncomplete,
@@ -34,6 +36,12 @@ export interface RestoreRequest extends SelectedBackups {
 
 const INCOMPLETE_ROLLBACK = 'The rollback is incomplete. The warnings above list what remains.';
 
+/** A run backs up etcd before it writes, so even the newest backup may lack that run's changes. */
+const REPEAT_LAST_RUN = advise`The backup may lack the latest changes. To write them again, ${ifSiteFile(
+  advise`run ${citeCommand('apply', '--only', 'etcd')}`,
+  `repeat your ${nameCommand('add')} command for each BIG-IP`,
+)}.`;
+
 /** Rolls back runs, or restores backup files, on the providers that the backups concern. */
 export function restoreBackups(
   request: RestoreRequest,
@@ -49,6 +57,7 @@ export function restoreBackups(
     summaryVerb: 'Restored',
     commandName: 'restore',
     formatRollback,
+    adviseOnUnreadBigip: (name: string) => adviseOnUndoingReplacement(name, request, site),
     coverage: assessCoverage([...selectRollbackProviders(request, site).providers], access),
   };
   const job = request.runs
@@ -71,12 +80,17 @@ function createFileJob(
 ): Job {
   const isIncomplete = ({ findings }: Plan) => findings.some(isIncompleteRollbackFinding);
   const restoredKeys = `The network config and the ${request.includeNodes ? 'leases' : 'reservations'}`;
+  const matchMessage =
+    request.objects.length > 0
+      ? 'The live state matches the backup.'
+      : `${restoredKeys} match the backup.`;
   return {
     ...sharedParts,
-    noChangesMessage:
-      request.objects.length > 0
-        ? 'The live state matches the backup.'
-        : `${restoredKeys} match the backup.`,
+    describeNoChanges: (_, { findings }) =>
+      findings.some(({ rule }) => rule === 'bigip-lease-missing')
+        ? "A BIG-IP's lease is still missing."
+        : matchMessage,
+    stepsAfterCreatingConfig: [REPEAT_LAST_RUN],
     plan: (observed) =>
       discountNodesWithoutReturnPath(planFileRestore(request, site, observed), site, observed),
     isIncomplete,

@@ -8,6 +8,7 @@ import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import { addsFirstAnnotations, type Plan } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
+import { adviseOnStartingFlanneld } from '../../../core/plan/etcd/restart.ts';
 import { replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import {
   listNodesMadeUsable,
@@ -23,9 +24,8 @@ import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { type AddedSite, getIpv4Range } from './added-site.ts';
 
 /** A new cluster needs leases before any other step, and a repeated `add` lists those steps. */
-export const START_NEW_CLUSTER = advise`Next, start flanneld on the nodes.\nOnce each node has a lease, run this command again to see the remaining steps.\nTo check the leases, run:${onOwnLine(citeCommand('list'))}`;
+export const START_NEW_CLUSTER = advise`Next, start flanneld on the nodes, or restart it where it runs.\nOnce each node has a lease, run this command again to see the remaining steps.\nTo check the leases, run:${onOwnLine(citeCommand('list'))}`;
 
-const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. ${RESTORE_EMPTY_ETCD}`;
 const START_CIS = 'Start F5 Container Ingress Services (CIS), and publish a Service.';
 const RESTART_CIS =
   "Restart F5 Container Ingress Services (CIS), which still has a node's old MAC.";
@@ -61,8 +61,9 @@ export function listRemainingSteps(
   const repair = listRepairSteps(addedSite, plan, cisStep);
   if (!isFirstSetup && repair.steps.length > 0) return repair;
 
+  const startStep = advise`${adviseOnStartingFlanneld(plan.changes)} ${RESTORE_EMPTY_ETCD}`;
   const steps = [
-    ...(hasNodeLeases ? [] : [START_FLANNELD]),
+    ...(hasNodeLeases ? [] : [startStep]),
     describeTunnelCheck(addedSite),
     cisStep.text,
     ...listTunnelTests(addedSite, plan),

@@ -14,6 +14,7 @@ import {
 import { getKnownNodes, getObservedDevice } from '../../../core/model/state.ts';
 import { buildPartitionPath } from '../../../core/plan/bigip/desired.ts';
 import { citePipedTmshDiffs } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import { adviseOnStartingFlanneld } from '../../../core/plan/etcd/restart.ts';
 import {
   adviseOnNewAnnotations,
   assessCisRestart,
@@ -42,7 +43,7 @@ import { DOCTOR_PING_LINE, TMSH_PING_COMMAND } from '../../../core/traffic/tunne
 import { docsPageUrl } from '../../../util/project.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 
-const START_FLANNELD = advise`In a new cluster, start flanneld on the nodes. Once they have leases, run ${citeCommand('apply')} again. ${RESTORE_EMPTY_ETCD}`;
+const AFTER_FLANNELD_STARTS = advise`Once the nodes have leases, run ${citeCommand('apply')} again. ${RESTORE_EMPTY_ETCD}`;
 
 /** `--kubeconfig` would annotate today's Nodes too, but a later run without that flag would miss a new node. */
 const SET_KUBECONFIG = advise`To annotate the Nodes for CIS, set kubernetes.kubeconfig in the site file, and run:${onOwnLine(citeCommand('apply'))}`;
@@ -72,7 +73,9 @@ export function listFirstSetupSteps(run: FinishedRun, site: Site): Advice[] {
   const pinStep = vxlanBigips(site).some(usesCis) ? PIN_MACS : PIN_MACS_WITHOUT_CIS;
 
   const steps = [
-    listKnownNodeLeases(observed, site).length === 0 ? START_FLANNELD : null,
+    listKnownNodeLeases(observed, site).length === 0
+      ? advise`${adviseOnStartingFlanneld(changes)} ${AFTER_FLANNELD_STARTS}`
+      : null,
     describeTmshSetup(manualBigips, site),
     hasCis && observed.nodes.state === 'skipped' ? SET_KUBECONFIG : null,
     hasCis ? describeCisStart(cisBigips, run, site) : adviseOnNewAnnotations(run, site),

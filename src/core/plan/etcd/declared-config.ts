@@ -1,6 +1,7 @@
 /** Plans flannel's network config as the site file describes it, and warns before a missing config is created. */
 
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
+import { replaceRemovedPort } from '../../flannel/default-port.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import { type DecodedSnapshot, formatEtcdPrefix, hasFlannelKeys } from '../../flannel/snapshot.ts';
 import { describeHarmToNeighborNetwork } from '../../leases/enclosing-network.ts';
@@ -16,7 +17,10 @@ export function planConfig(site: Site, store: DecodedSnapshot): EtcdChange | und
   const stored = store.snapshot.config;
   const isInSync =
     stored && isEquivalentConfig({ text: stored.value, config: store.config }, site.network);
-  return isInSync ? undefined : buildConfigChange(site.network, store);
+  if (isInSync) return undefined;
+
+  const text = replaceRemovedPort(site.network.text, stored?.value);
+  return buildConfigChange({ text, config: site.network.config }, store);
 }
 
 /** Warns before a network config is written under an etcd prefix that has no keys yet, because the prefix may be misspelled. */

@@ -24,6 +24,25 @@ import type { ObservedState, WriteResult } from '../../model/state.ts';
 
 const MAX_NAMED_NODES = 10;
 
+/** An etcd without a network config may be new, or may have lost its keys. A flanneld that still runs then misses later changes. */
+export const START_OR_RESTART_FLANNELD =
+  'Start flanneld on the nodes, or restart it where it runs.';
+
+function createsConfig({ kind, action }: Change): boolean {
+  return kind === 'config' && action === 'create';
+}
+
+/** The first step after a plan for an etcd without node leases. */
+export function adviseOnStartingFlanneld(changes: readonly Change[]): string {
+  return changes.some(createsConfig)
+    ? START_OR_RESTART_FLANNELD
+    : 'In a new cluster, start flanneld on the nodes.';
+}
+
+export function hasCreatedConfig(results: readonly WriteResult[]): boolean {
+  return results.some(({ status, change }) => status === 'done' && createsConfig(change));
+}
+
 /**
  * Returns whether a config change only sets the VNI that all nodes already use, according to their leases. This happens if
  * the VNI in etcd was edited and no flanneld has restarted since.

@@ -1,7 +1,6 @@
 import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
-import { DEFAULT_VXLAN_PORT } from '../../flannel/backends.ts';
 import { listTunnelChanges } from '../../flannel/compare-config.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
@@ -15,6 +14,10 @@ import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
 import { findNodeReservations } from '../nodes/node-reservations.ts';
 import { filterLeasesWithOtherBackend } from './restart.ts';
+
+/** A starting flanneld recreates a VXLAN device whose port differs from the config. */
+const NEW_PORT_EFFECT =
+  'A new port can give each node a new MAC. A BIG-IP with a tunnel then reaches no pod until you update the Node annotations and restart CIS. Without CIS, update its FDB records and ARP entries.';
 
 /** Describes how a new network config would disrupt the running nodes. Returns an empty list if it would not. */
 export function assessConfigRisks(
@@ -134,21 +137,7 @@ function describeTunnelChanges(
 ): string[] {
   return listTunnelChanges(current, desired).map(({ name, before, after }) => {
     const message = `The ${name} changes from ${before} to ${after}, which affects ${pluralize(nodeCount, 'running node')}. Pods may be unable to reach each other until flanneld has restarted on every node.`;
-    const note = name === 'VXLAN port' ? describePortEffect(current, desired) : '';
-    return note ? `${message} ${note}` : message;
+    const recreatesDevice = name === 'VXLAN port' && isVxlan(current) && isVxlan(desired);
+    return recreatesDevice ? `${message} ${NEW_PORT_EFFECT}` : message;
   });
-}
-
-/**
- * A starting flanneld recreates a VXLAN device whose settings differ from the config, but compares the port only if the config has one
- * (`vxlanLinksIncompat`). Returns an empty string if the backend changes too.
- */
-function describePortEffect(current: NetworkConfig, desired: NetworkConfig): string {
-  if (!isVxlan(current) || !isVxlan(desired)) return '';
-
-  const { port, vni, gbp } = desired.vxlan;
-  const keepsDevice = port === 0 && vni === current.vxlan.vni && gbp === current.vxlan.gbp;
-  return keepsDevice
-    ? `But the new config has no Port, so a flanneld that already uses ${current.vxlan.port} keeps that port even after a restart. Instead of this plan, apply a config with Port: ${DEFAULT_VXLAN_PORT}.`
-    : 'A new port can give each node a new MAC. A BIG-IP with a tunnel then reaches no pod until you update the Node annotations and restart CIS. Without CIS, update its FDB records and ARP entries.';
 }

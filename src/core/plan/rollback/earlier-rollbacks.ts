@@ -5,6 +5,7 @@ import type { BackupDocument } from '../../../generated/documents.ts';
 import { groupBy } from '../../../util/group-by.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
+import { addDefaultPort } from '../../flannel/default-port.ts';
 import {
   type AdvisedCommand,
   advise,
@@ -63,7 +64,10 @@ function omitRevertedKeys(backup: BackupDocument, rollbacks: readonly Backup[]):
   const originalKeys = [backup.config, ...backup.leases];
   const isReverted = (key: string) => {
     const originalValue = originalKeys.find((stored) => stored?.key === key)?.value ?? null;
-    return rollbackWrites.some((write) => write.key === key && write.value === originalValue);
+    const revertedValues = [originalValue, originalValue && addDefaultPort(originalValue)];
+    return rollbackWrites.some(
+      (write) => write.key === key && revertedValues.includes(write.value),
+    );
   };
   const changes = backup.changes?.filter(({ key }) => !isReverted(key)) ?? [];
   return { ...backup, changes };

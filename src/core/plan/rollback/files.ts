@@ -16,7 +16,7 @@ import type { SelectedBackups } from './request.ts';
 import { warnIfStillDeclared } from './still-declared.ts';
 
 interface FileRestoreRequest extends SelectedBackups, SaveOptions {
-  /** True if the leases of nodes are restored too. */
+  /** True if the leases of nodes are restored even if no Node confirms them. */
   readonly includeNodes: boolean;
   /** True if the backups may come from another site, cluster or address. */
   readonly otherCluster: boolean;
@@ -39,7 +39,7 @@ export function planFileRestore(
   const plan = mergePlans([
     warnIfStillDeclared(objectPlan, site, observed),
     planConfigSaveOnUnchangedBigips(objectPlan, observed, request),
-    planEtcdBackup(request, observed),
+    planEtcdBackup(request, site, observed),
     reportBigipNodes(objects, observed),
   ]);
   const alignedPlan = alignLeasesWithRestoredTunnels(plan, objects, site, observed);
@@ -51,11 +51,14 @@ export function planFileRestore(
 
 function planEtcdBackup(
   { etcdBackups: [backup], includeNodes, otherCluster }: FileRestoreRequest,
+  site: Site | null,
   observed: ObservedState,
 ): Plan {
   if (backup === undefined) return EMPTY_PLAN;
   const { keys } = unwrapReadResult(observed.etcd);
-  const plan = planEtcdRestore(decodeEtcdBackup(backup, keys.snapshot.prefix), keys, includeNodes);
+  const backupKeys = decodeEtcdBackup(backup, keys.snapshot.prefix);
+  const evidence = { bigips: site?.bigips, nodes: observed.nodes };
+  const plan = planEtcdRestore(backupKeys, keys, includeNodes, evidence);
   // Nodes may take new subnets as soon as the config is back, which must not fail the verification of a finished restore.
   if (plan.changes.length > 0 && !otherCluster) assertSameNodes(backup, keys);
   return plan;

@@ -3,6 +3,7 @@
 import type { BackupDocument } from '../../../generated/documents.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import { type DecodedSnapshot, describeOriginMismatch } from '../../flannel/snapshot.ts';
+import { advise } from '../../model/advice.ts';
 import type { RollbackRecord } from '../../model/backup.ts';
 import { CliError } from '../../model/errors.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -16,6 +17,7 @@ import type { Site } from '../../site/site.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { assertSameSite } from './bigip/backup-owner.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
+import { adviseOnUndoingReplacement } from './replacement.ts';
 import type { SelectedBackups } from './request.ts';
 
 /** etcd derives its cluster ID from the peer URLs, so every etcd with one member and the default peer URL has this ID. */
@@ -23,13 +25,14 @@ const DEFAULT_ETCD_CLUSTER_ID = 'cdf818194e3a8c32';
 
 /** @throws CliError (exit 1) if a backup is from another site, HA unit, address, etcd cluster, store or prefix */
 export function assertSameOrigin(
-  { etcdBackups, objects }: SelectedBackups,
+  backups: SelectedBackups,
   site: Site | null,
   observed: ObservedState,
 ): void {
+  const { etcdBackups, objects } = backups;
   if (site !== null) assertSameSite(objects, site.name, observed);
   assertNoBackupFromHaPeer(objects, observed);
-  assertBackupsFromSameAddresses(objects, observed);
+  assertBackupsFromSameAddresses(backups, site, observed);
   for (const backup of etcdBackups) {
     const mismatch = describeOriginMismatch(backup, unwrapReadResult(observed.etcd).keys.snapshot);
     if (mismatch !== null) throw createOtherNetworkError(backup, mismatch);
@@ -132,17 +135,19 @@ function assertNoBackupFromHaPeer(
 }
 
 function assertBackupsFromSameAddresses(
-  records: readonly RollbackRecord[],
+  backups: SelectedBackups,
+  site: Site | null,
   observed: ObservedState,
 ): void {
-  for (const { place: providerName, at: backupAddress } of records) {
+  for (const { place: providerName, at: backupAddress } of backups.objects) {
     const result = listActiveReadResults(observed).find(([name]) => name === providerName)?.[1];
     const currentAddress = result?.at ?? backupAddress;
     if (currentAddress === backupAddress) continue;
     const message = `The backup of ${providerName} is from ${backupAddress}, but this command is connected to ${currentAddress}. Nothing was changed.`;
     const fix =
       'If only the address has changed, and it is still the same BIG-IP or cluster, pass --other-cluster.';
-    throw new CliError(message, { fix });
+    const wayBack = adviseOnUndoingReplacement(providerName, backups, site);
+    throw new CliError(message, { fix: wayBack ? advise`${wayBack} ${fix}` : fix });
   }
 }
 

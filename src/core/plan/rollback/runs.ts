@@ -32,6 +32,7 @@ import { keepAnnotationsForLaterBigips } from './later-bigips.ts';
 import { planBigipNodeRollback } from './node-rollback.ts';
 import { alignLeasesWithRestoredTunnels, planObjectRollback } from './objects.ts';
 import { assertSameOrigin, checkEtcdEndpoints } from './origin.ts';
+import { adviseOnUndoingReplacement } from './replacement.ts';
 import { type SelectedBackups, splitBackupsByKind } from './request.ts';
 import { warnIfStillDeclared } from './still-declared.ts';
 
@@ -82,7 +83,9 @@ export function planRunRollback(
       ? plan.findings
       : [...plan.findings.filter((finding) => !isKeptConfig(finding)), unusedConfig]),
     ...reportReturnedValues(fullPlan.changes, plan.changes, request, observed),
-    ...allBackups.objects.flatMap(({ place }) => requireReadProvider(place, observed)),
+    ...allBackups.objects.flatMap(({ place }) =>
+      requireReadProvider(place, allBackups, site, observed),
+    ),
   ];
   const checkedPlan = request.otherCluster ? plan : addOtherClusterRisks(plan, site, observed);
   return {
@@ -148,9 +151,15 @@ function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: Obs
 }
 
 /** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */
-function requireReadProvider(providerName: string, observed: ObservedState): Finding[] {
+function requireReadProvider(
+  providerName: string,
+  backups: SelectedBackups,
+  site: Site | null,
+  observed: ObservedState,
+): Finding[] {
   const result = providerName === 'nodes' ? observed.nodes : observed.bigips.get(providerName);
   if (result?.state !== 'skipped') return [];
   const message = `The run changed ${providerName === 'nodes' ? 'the Nodes' : providerName}, which this command cannot read: ${result.why}.`;
-  return [{ ...liveError('rollback-incomplete', undefined, message), place: providerName }];
+  const fix = adviseOnUndoingReplacement(providerName, backups, site) ?? undefined;
+  return [{ ...liveError('rollback-incomplete', undefined, message, fix), place: providerName }];
 }

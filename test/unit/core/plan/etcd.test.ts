@@ -438,10 +438,9 @@ describe('a plan for a config that differs', () => {
     expect(listRiskMessages(planSite(next, snapshot).risks)).toEqual(risks);
   });
 
-  const KEPT_PORT = /keeps that port.*Instead of this plan, apply a config with Port: 8472\.$/;
   it.each([
-    ['is removed', 4789, {}, KEPT_PORT],
-    ['becomes 0', 4789, { Port: 0 }, KEPT_PORT],
+    ['is removed', 4789, {}, /new MAC/],
+    ['becomes 0', 4789, { Port: 0 }, /new MAC/],
     ['becomes 8472', 4789, { Port: 8472 }, /new MAC/],
     ['is removed, and a new VNI creates another device', 4789, { VNI: 7 }, /new MAC/],
     ['is removed, and GBP recreates the device', 4789, { GBP: true }, /new MAC/],

@@ -158,12 +158,15 @@ describe('a restore', () => {
     },
   );
 
-  it('warns about nodes that wait for the config if their leases are not restored', () => {
+  it('warns about the node leases that it leaves out, if etcd has no config or no node lease', () => {
     expect(restored(buildSnapshot({ config: null }), false)).toEqual({
       changes: [LEASES[0], ['config', null]],
       rules: ['node-lease-not-restored'],
     });
-    expect(restored(buildSnapshot({}), false)).toEqual({ changes: [LEASES[0]], rules: [] });
+    expect(restored(buildSnapshot({}), false)).toEqual({
+      changes: [LEASES[0]],
+      rules: ['node-lease-not-restored'],
+    });
   });
 
   it('keeps the subnet that a node has acquired since the backup', () => {

@@ -1,5 +1,5 @@
-import { pluralize } from '../../../../util/wording.ts';
 import { keepsSubnetOnRestart, overlapsAllocationRange } from '../../../flannel/allocation.ts';
+import { matchesApartFromAddedPort, replaceRemovedPort } from '../../../flannel/default-port.ts';
 import { describeConfigLimit } from '../../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
@@ -16,26 +16,28 @@ import {
 } from '../../etcd/key-changes.ts';
 import { checkFlanneldRestartNeeded } from '../../etcd/restart.ts';
 import { assessConfigRisks } from '../../etcd/risks.ts';
+import { type LeaseEvidence, selectLeasesToRestore } from './lost-leases.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
 export const NODE_LEASE_TTL_SECONDS = 86_400;
 
 /**
- * Plans restoring the network config and reservations byte for byte from a backup. Keys that are not in the backup remain.
+ * Plans restoring the network config and reservations from a backup. Keys that are not in the backup remain. A restored node lease
+ * gets a new TTL of one day, and is skipped if a current lease already uses its subnet or public IP.
  *
- * @param includeNodes also restores node leases, and gives each a new TTL of one day. A node lease is skipped if a current
- * lease already uses its subnet or public IP.
+ * @param includeNodes restores all node leases, and not only the lost ones that a Node confirms
  */
 export function planEtcdRestore(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   includeNodes: boolean,
+  evidence: LeaseEvidence = {},
 ): Plan<EtcdChange> {
-  const configPlan = planConfigRestore(backup, store);
-  const leases = includeNodes
-    ? backup.leases
-    : backup.leases.filter((lease) => !isNodeLease(lease));
-  const plan = planLeaseCopies(leases, configPlan, {
+  const configPlan = hasConfigOfBackup(store, backup)
+    ? EMPTY_KEY_PLAN
+    : planConfigRestore(backup, store);
+  const selection = selectLeasesToRestore(backup, store, includeNodes, evidence);
+  const plan = planLeaseCopies(selection.leases, configPlan, {
     target: store,
     // The TTL in the backup is outdated, because a running node has renewed its lease since.
     getTtl: () => NODE_LEASE_TTL_SECONDS,
@@ -51,7 +53,7 @@ export function planEtcdRestore(
       : [];
   const warnings = [
     ...checkReservationsNotInBackup(backup, store, configAfter),
-    ...(configChange && !includeNodes ? checkNodesLeftWithoutLease(backup, store) : []),
+    ...selection.warnings,
     ...checkFlanneldRestartNeeded(configChange, store, risks),
   ];
   return {
@@ -59,6 +61,12 @@ export function planEtcdRestore(
     risks,
     findings: [...plan.findings, ...warnings.map(assignFindingToEtcd)],
   };
+}
+
+/** A restore may have added the default port, which the nodes need until flanneld has restarted. */
+function hasConfigOfBackup(store: DecodedSnapshot, { snapshot }: DecodedSnapshot): boolean {
+  const storedText = store.snapshot.config?.value ?? null;
+  return snapshot.config !== null && matchesApartFromAddedPort(storedText, snapshot.config.value);
 }
 
 /**
@@ -90,7 +98,8 @@ export function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapsho
     return planSkippingKey(liveError('config-unreadable', backupKey.key, message));
   }
 
-  const desired = { text: backupKey.value, config: backup.config };
+  const text = replaceRemovedPort(backupKey.value, store.snapshot.config?.value);
+  const desired = { text, config: backup.config };
   return { changes: [buildConfigChange(desired, store)], findings: [] };
 }
 
@@ -103,21 +112,6 @@ export function reportConflict(copy: StoredLease, existing: StoredLease): Findin
   return isNodeLease(copy)
     ? liveWarning('subnet-held-by-node', key, message)
     : liveError('subnet-held-by-node', key, message, fix);
-}
-
-/** Warns if flannel's network config is recreated in etcd without the node leases. Each flanneld that waits for the config may then take a new subnet. */
-function checkNodesLeftWithoutLease(backup: DecodedSnapshot, store: DecodedSnapshot): Finding[] {
-  if (store.config !== null) return [];
-  const currentNames = new Set(store.leases.map(({ name }) => name));
-  const missing = backup.leases.filter(
-    (lease) => isNodeLease(lease) && !currentNames.has(lease.name),
-  );
-  if (missing.length === 0) return [];
-
-  const message = `The backup has ${pluralize(missing.length, 'node lease')} that etcd no longer has. As soon as the network config is restored, each node without a lease may take a new subnet, which would make its running pods unreachable.`;
-  const fix = 'Add --include-nodes to restore the node leases too.';
-  // In all flannel versions, a node whose lease is missing can get a different subnet.
-  return [liveWarning('node-lease-not-restored', undefined, message, fix)];
 }
 
 /** Warns about reservations that were created after the backup. */

@@ -8,6 +8,7 @@ import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { isNewlyInRange, isReservationInRange } from '../../../flannel/allocation.ts';
 import { diffConfigDocuments, parseConfigDocument } from '../../../flannel/compare-config.ts';
+import { addDefaultPort, matchesApartFromAddedPort } from '../../../flannel/default-port.ts';
 import { isNodeLease } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import { copyRangeBounds } from '../../../flannel/range-text.ts';
@@ -270,7 +271,7 @@ function planConfigRollback(
     const message =
       'The network config that the run created stays, because flanneld cannot start without it.';
     if (currentText !== null) findings.push(liveWarning('not-in-backup', key, message));
-  } else if (desiredText !== original.snapshot.config.value) {
+  } else if (!matchesApartFromAddedPort(desiredText, original.snapshot.config.value)) {
     findings.push(...reportModifiedKeys([key]));
   }
   if (desiredText === null || desiredText === currentText) return { changes: [], findings };
@@ -291,8 +292,13 @@ function traceConfig(history: readonly RecordedWrite[], currentText: string | nu
     const previousText = before.snapshot.config?.value;
     if (previousText === undefined) continue;
     // An earlier rollback may have reverted everything but the range.
-    if ([value, copyRangeBounds(value ?? '', previousText)].includes(desiredText))
+    const writtenTexts = [value, copyRangeBounds(value ?? '', previousText)];
+    if (writtenTexts.includes(desiredText)) {
       desiredText = previousText;
+    } else if (writtenTexts.some((text) => text && addDefaultPort(text) === desiredText)) {
+      // A rollback has added the default port, which the nodes need until flanneld has restarted.
+      desiredText = addDefaultPort(previousText);
+    }
   }
   return desiredText;
 }

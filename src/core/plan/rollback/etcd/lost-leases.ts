@@ -1,0 +1,114 @@
+// Decides which leases of a backup `restore FILE` brings back. However new the backup is, a node may have rebooted with another MAC
+// since, and a BIG-IP may have been replaced. A lease with the old values would send its packets to the wrong place.
+
+import { addressToString } from '../../../../util/net/address.ts';
+import { pluralize, truncatedList } from '../../../../util/wording.ts';
+import { BACKEND_DATA, PUBLIC_IP } from '../../../flannel/annotations.ts';
+import {
+  getLeaseVtepMac,
+  isNodeLease,
+  isReadableLease,
+  parseBackendData,
+} from '../../../flannel/lease.ts';
+import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
+import { findBigipForLease } from '../../../leases/bigip-lease.ts';
+import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
+import { advise, citeCommand } from '../../../model/advice.ts';
+import { type Finding, liveWarning } from '../../../model/finding.ts';
+import type { KubeNode } from '../../../model/kube-node.ts';
+import { getKnownNodes, type ObservedState } from '../../../model/state.ts';
+import type { BigIp } from '../../../site/site.ts';
+import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
+import { listLeaseAddresses } from './lease-addresses.ts';
+
+/** What shows whether the leases in a backup are still correct. */
+export interface LeaseEvidence {
+  /** The BIG-IPs of the site file. */
+  readonly bigips?: readonly BigIp[] | undefined;
+  readonly nodes?: ObservedState['nodes'];
+}
+
+interface LeaseSelection {
+  readonly leases: readonly StoredLease[];
+  /** The warnings about the leases that are left out. */
+  readonly warnings: readonly Finding[];
+}
+
+/** @param includeNodes true to select every node's lease, even if no Node confirms it */
+export function selectLeasesToRestore(
+  backup: DecodedSnapshot,
+  store: DecodedSnapshot,
+  includeNodes: boolean,
+  { bigips = [], nodes }: LeaseEvidence,
+): LeaseSelection {
+  const currentNames = new Set(store.leases.map(({ name }) => name));
+  const missingLeases = backup.leases.filter(({ name }) => !currentNames.has(name));
+  const outdatedWarnings = missingLeases.flatMap((lease) => checkBigipLease(lease, bigips));
+  const outdatedKeys = new Set(outdatedWarnings.map(({ object }) => object));
+  const candidates = backup.leases.filter(({ object }) => !outdatedKeys.has(object));
+  if (includeNodes) return { leases: candidates, warnings: outdatedWarnings };
+
+  const reservations = candidates.filter((lease) => !isNodeLease(lease));
+  if (!mayHaveLostKeys(store)) return { leases: reservations, warnings: outdatedWarnings };
+
+  const lostLeases = missingLeases
+    .filter(isNodeLease)
+    .filter(({ object }) => !outdatedKeys.has(object));
+  const isConfirmed = createAnnotationCheck(nodes ? getKnownNodes(nodes) : []);
+  const unconfirmedLeases = lostLeases.filter((lease) => !isConfirmed(lease));
+  return {
+    leases: [...reservations, ...lostLeases.filter(isConfirmed)],
+    warnings: [...outdatedWarnings, ...reportUnconfirmedLeases(unconfirmedLeases, nodes)],
+  };
+}
+
+/** Warns if the site file gives a lease's BIG-IP another IP or MAC. An entry with `vtepMAC: device` contradicts no MAC. */
+function checkBigipLease(lease: StoredLease, bigips: readonly BigIp[]): Finding[] {
+  const bigip = findBigipForLease(lease, bigips);
+  if (bigip?.mode !== 'vxlan' || !isReadableLease(lease)) return [];
+
+  const declaredValues = [bigip.ipv4, bigip.ipv6 ?? []]
+    .flat()
+    .flatMap(({ publicIP, vtepMAC }) => [addressToString(publicIP), vtepMAC ?? []].flat());
+  const backupValues = listLeaseAddresses(lease);
+  const newValues = declaredValues.filter((value) => !backupValues.includes(value));
+  if (newValues.length === 0) return [];
+
+  const message = `Lease ${lease.name} is not restored, because it may be that of a former device. The site file gives ${bigip.name} ${newValues.join(' and ')}, but the backup has ${backupValues.join(' and ')}.`;
+  const fix = advise`${bigip.name} reaches no pod without a lease. Run ${citeCommand('apply')} to write the lease with the values of the site file.`;
+  return [liveWarning('bigip-lease-missing', lease.object, message, fix)];
+}
+
+/** Creates a test for whether one Node's annotations have both the IP and the MAC of a lease. */
+function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease) => boolean {
+  const endpoints = new Set(
+    nodes.flatMap(({ annotations }) => {
+      const publicIP = annotations[PUBLIC_IP];
+      const { vtepMAC } = parseBackendData(annotations[BACKEND_DATA] ?? '');
+      return publicIP && vtepMAC ? `${publicIP} ${vtepMAC}` : [];
+    }),
+  );
+  return (lease) => endpoints.has(`${formatLeasePublicIP(lease)} ${getLeaseVtepMac(lease)}`);
+}
+
+function reportUnconfirmedLeases(
+  leases: readonly StoredLease[],
+  nodes: LeaseEvidence['nodes'],
+): Finding[] {
+  if (leases.length === 0) return [];
+
+  const names = truncatedList(leases.map(({ name }) => name));
+  const message = `The restore leaves out ${pluralize(leases.length, 'node lease')} that etcd no longer has: ${names}. Such a lease may have an old MAC, which would cut off a running node. ${explainMissingConfirmation(nodes)}`;
+  // From v0.8 on, a flanneld without a lease takes the subnet in its subnet.env again.
+  const fix =
+    'Once etcd has the network config, a restart of flanneld writes the lease of its node again. Add --include-nodes only for flannel before v0.8, or if no running node has rebooted or joined since the backup.';
+  return [liveWarning('node-lease-not-restored', undefined, message, fix)];
+}
+
+function explainMissingConfirmation(nodes: LeaseEvidence['nodes']): string {
+  if (nodes?.state === 'read') return "No Node's annotations have its IP and MAC.";
+  const hasFailed = nodes?.state === 'failed' || (nodes?.state === 'skipped' && nodes.hasFailed);
+  return hasFailed
+    ? 'The Nodes could not be read, so their annotations cannot confirm it.'
+    : "With --kubeconfig, the Nodes' annotations can confirm it.";
+}

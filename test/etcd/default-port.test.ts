@@ -1,0 +1,125 @@
+// flanneld keeps the port of its VXLAN device if the network config has none, so a return to the default port must spell it out.
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { runCliFast } from '../support/cli/built-cli.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
+import { buildFlannelKeys, CONFIG_KEY, formatLeaseKey } from '../support/etcd/etcd-site.ts';
+import { createEtcdTestClient } from '../support/etcd/test-client.ts';
+import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { CONFIG_VALUE, nodeLease, siteFileHeader } from '../support/sites.ts';
+
+const etcd = useEtcd();
+const client = createEtcdTestClient(etcd, 'v3');
+
+const NETWORK = JSON.parse(CONFIG_VALUE);
+const NARROW_RANGE = { SubnetMax: '10.244.50.0' };
+const withPort = (Port?: number, Type = 'vxlan') => ({ ...NETWORK, Backend: { Type, Port } });
+const readConfig = async () => JSON.parse((await client.all())[CONFIG_KEY]?.value ?? '');
+
+async function createSite(network: object) {
+  const config = { value: JSON.stringify(network), expires: false };
+  await client.fill({ ...buildFlannelKeys({ 11: 151, 12: 152 }), [CONFIG_KEY]: config });
+  const cwd = temporaryFolder();
+  const run = (...args: string[]) => runCliFast(args, { cwd });
+  const confirm = (...args: string[]) => run(...args, '--confirm', 'site-a');
+
+  const declare = (declared: object) => {
+    const connection = JSON.stringify({ endpoints: etcd.endpoints, api: 'v3' });
+    const sections = `etcd: ${connection}\nnetwork: ${JSON.stringify(declared)}\nbigips: []\n`;
+    writeFileSync(path.join(cwd, 'flannel-bigip.yaml'), `${siteFileHeader('site-a')}${sections}`);
+  };
+  const apply = async (declared: object) => {
+    declare(declared);
+    const result = await confirm('apply');
+    expect(result).toEndWith(0);
+    return result;
+  };
+  declare(network);
+  return { cwd, run, confirm, declare, apply };
+}
+
+describe('apply', () => {
+  it.each([undefined, 0])('writes 8472 if Port becomes %s, and leaves no drift', async (port) => {
+    const { cwd, run, apply } = await createSite(withPort(4789));
+
+    const { stdout } = await apply(withPort(port));
+
+    expect(await readConfig()).toEqual(withPort(8472));
+    expect(stdout).toMatch(/Backend\.Port +4789 .* 8472/);
+    expect(await run('diff')).toEndWith(0);
+    expect(await run('doctor', '--only', 'etcd')).toEndWith(0);
+    writeFileSync(path.join(cwd, 'config.json'), JSON.stringify(withPort(port)));
+    const connection = ['--endpoints', etcd.endpoints.join(), '--etcd-api', 'v3'];
+    expect(await run('validate', 'config.json', '--live', ...connection)).toEndWith(0);
+  });
+
+  it.each([
+    ['was 8472', withPort(8472), { ...withPort(), ...NARROW_RANGE }],
+    ['belongs to the udp backend', withPort(4789, 'udp'), withPort(undefined, 'udp')],
+    ['goes with the vxlan backend', withPort(4789), withPort(undefined, 'host-gw')],
+  ])('removes a Port that %s', async (_, before, after) => {
+    await (await createSite(before)).apply(after);
+
+    expect(await readConfig()).toEqual(after);
+  });
+});
+
+describe('restore RUN', () => {
+  it('writes 8472 in place of the port that the run added, and can itself be undone', async () => {
+    const { run, confirm, declare, apply } = await createSite(withPort());
+    const rollback = extractRollbackArgs(await apply(withPort(4789)));
+    declare(withPort());
+
+    const result = await confirm(...rollback);
+
+    expect(result).toEndWith(0, { stdout: ['The rollback is complete.'] });
+    expect(await readConfig()).toEqual(withPort(8472));
+    expect(await run('diff')).toEndWith(0);
+    expect(await confirm(...rollback)).toEndWith(0, { stdout: ['Nothing is left'] });
+    expect(await confirm(...extractRollbackArgs(result))).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort(4789));
+  });
+
+  it('then still rolls back an earlier run, and keeps the port', async () => {
+    const { confirm, apply } = await createSite(withPort());
+    const rangeRun = await apply({ ...withPort(), ...NARROW_RANGE });
+    const portRun = await apply({ ...withPort(4789), ...NARROW_RANGE });
+
+    expect(await confirm(...extractRollbackArgs(portRun))).toEndWith(0);
+    expect(await confirm(...extractRollbackArgs(rangeRun))).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort(8472));
+  });
+
+  it('finishes a rollback that first had to keep the range', async () => {
+    const { confirm, apply } = await createSite(withPort());
+    const rollback = extractRollbackArgs(await apply({ ...withPort(4789), ...NARROW_RANGE }));
+    await client.put(formatLeaseKey(60), nodeLease('10.1.10.245', '00:0c:29:2e:db:2e'));
+
+    expect(await confirm(...rollback)).toEndWith(1, { stdout: ['Restored and verified'] });
+    expect(await readConfig()).toEqual({ ...withPort(8472), ...NARROW_RANGE });
+
+    await client.remove(formatLeaseKey(60));
+    expect(await confirm(...rollback)).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort(8472));
+  });
+
+  it('removes a Port of 8472 that the run added', async () => {
+    const { confirm, apply } = await createSite(withPort());
+    const rollback = extractRollbackArgs(await apply({ ...withPort(8472), ...NARROW_RANGE }));
+
+    expect(await confirm(...rollback)).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort());
+  });
+});
+
+it('restore FILE writes 8472, and keeps it when it is repeated', async () => {
+  const { run, confirm, apply } = await createSite(withPort());
+  await run('backup', 'keys.json');
+  await apply(withPort(4789));
+
+  expect(await confirm('restore', 'keys.json')).toEndWith(0);
+  expect(await confirm('restore', 'keys.json')).toEndWith(0, { stdout: ['No changes'] });
+  expect(await readConfig()).toEqual(withPort(8472));
+});
