@@ -174,6 +174,19 @@ describe('a manually named Node whose tunnel was recreated on another IP', () =>
   });
 });
 
+it("gives a manually named Node its tunnel's new MAC when a move is rolled back", async () => {
+  bigip.put('net/self', { name: 'new', address: '10.1.10.246/24', vlan: '/Common/internal' });
+  createManualNode(TUNNEL_ADDRESS);
+  writeSiteFile('10.1.10.246', SUBNET_LINES);
+  const move = await site.run(['apply', '--replace', '--confirm', 'site-b']);
+  expect(readNodeAddress()).toBe('10.1.10.246');
+
+  expect(await site.run([...extractRollbackArgs(move), '--confirm', 'site-b'])).toEndWith(0);
+  writeSiteFile(TUNNEL_ADDRESS, SUBNET_LINES);
+  expect(await site.run(['diff'])).toEndWith(0);
+  expect(listNodeNames()).not.toContain('bigip-1');
+});
+
 describe('a manually named Node that is replaced together with the tunnel', () => {
   async function replaceBoth(newMac: string) {
     bigip = await device({ macs: [OLD_MAC, newMac] });
