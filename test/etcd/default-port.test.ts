@@ -1,13 +1,16 @@
 // flanneld keeps the port of its VXLAN device if the network config has none, so a return to the default port must spell it out.
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { fingerprintValue } from '../../src/engine/saved-plans/fingerprint.ts';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { buildFlannelKeys, CONFIG_KEY, formatLeaseKey } from '../support/etcd/etcd-site.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { CONFIG_VALUE, nodeLease, siteFileHeader } from '../support/sites.ts';
 
 const etcd = useEtcd();
@@ -63,6 +66,30 @@ describe('apply', () => {
     await (await createSite(before)).apply(after);
 
     expect(await readConfig()).toEqual(after);
+  });
+});
+
+describe('a saved plan that also annotates Nodes', () => {
+  /** Turns a plan into the one that release 0.17 saved, which removed the port. */
+  function removePortFromSavedPlan(file: string): void {
+    const { checksum: _, ...plan } = JSON.parse(readFileSync(file, 'utf8'));
+    const value = JSON.stringify(withPort());
+    const fields = [{ field: 'Backend.Port', before: 4789, byDefault: 8472 }];
+    Object.assign(plan.changes[0], { value, after: JSON.parse(value), fields });
+    writeFileSync(file, JSON.stringify({ ...plan, checksum: fingerprintValue(plan) }));
+  }
+
+  it.each([8472, undefined])('is applied as reviewed, with the Port %s', async (port) => {
+    const { cwd, run, confirm, declare } = await createSite(withPort(4789));
+    const server = await startApiServer([nodeObject(151), nodeObject(152)]);
+    onTestFinished(() => server.stop());
+    const cluster = ['--kubeconfig', server.kubeconfig('admin')];
+    declare(withPort());
+    expect(await run('diff', '--save', 'plan.json', ...cluster)).toEndWith(2);
+    if (port === undefined) removePortFromSavedPlan(path.join(cwd, 'plan.json'));
+
+    expect(await confirm('apply', '--plan', 'plan.json', ...cluster)).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort(port));
   });
 });
 

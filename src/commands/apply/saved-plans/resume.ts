@@ -6,6 +6,7 @@
 // are left for the next plan.
 
 import { BACKEND_DATA } from '../../../core/flannel/annotations.ts';
+import { addDefaultPort } from '../../../core/flannel/default-port.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { omitReplacedField } from '../../../core/leases/replaced-addresses.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
@@ -204,6 +205,7 @@ function listDifferingObjects(saved: readonly Change[], current: readonly Change
         .flatMap(omitPortLockdown)
         .map(omitReplacedList)
         .map(omitVni)
+        .map(spellOutDefaultPort)
         .map((change) => [fingerprintChangeContent(change), change]),
     );
   const savedByContent = indexByContent(saved);
@@ -255,6 +257,13 @@ function omitVni(change: Change): Change {
   // A change of only the VNI compares equal to no change of that annotation.
   const data = strip(newData) === strip(oldData) ? {} : { [BACKEND_DATA]: strip(newData) };
   return { ...change, fields: [], before, after: { ...after, ...data } };
+}
+
+/** Adds the default VXLAN port to a new config. Releases up to 0.17 removed `Port` instead. Their saved plans are applied as reviewed. */
+function spellOutDefaultPort(change: Change): Change {
+  if (change.kind !== 'config' || change.value === null) return change;
+  // `fields` and `after` repeat `value`.
+  return { ...change, fields: [], after: null, value: addDefaultPort(change.value) };
 }
 
 /** Hashes what a change writes. The revisions on which the write is conditional and its dependencies (`needs`) are omitted. */
