@@ -2,11 +2,10 @@
 // device, which may be the very thing that has failed. Applying the old values needs only the old device.
 
 import { formatShellOption } from '../../../util/shell-quote.ts';
-import { BACKEND_DATA, PUBLIC_IP } from '../../flannel/annotations.ts';
-import { parseBackendData } from '../../flannel/lease.ts';
 import type { StoredLease } from '../../flannel/snapshot.ts';
 import { hasReservationKey } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
+import { readNodeHistory } from '../../leases/replaced-addresses.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { listRecordedEntries, sortBackupsByAge } from '../../model/backup.ts';
 import type { NodeChange } from '../../model/change.ts';
@@ -76,11 +75,8 @@ function listOldValuesOfNode(
   const entry = listRecordedEntries(objects, 'nodes').find(
     ({ target, object }) => target === 'annotations' && !otherNames.includes(object),
   );
-  const listValues = (recorded: unknown) => {
-    const annotations = (recorded ?? {}) as NodeChange['after'];
-    const { vtepMAC } = parseBackendData(annotations[BACKEND_DATA] ?? '');
-    return [annotations[PUBLIC_IP] ?? [], vtepMAC ?? []].flat();
-  };
+  const listValues = (recorded: unknown) =>
+    readNodeHistory((recorded ?? null) as NodeChange['before']).current;
   const newValues = listValues(entry?.after);
   return listValues(entry?.before).filter((value) => !newValues.includes(value));
 }
