@@ -44,7 +44,7 @@ export interface ApplyOptions {
   readonly countsReachableNodes: boolean;
   /** Plans a tunnel even if its port or VNI is rejected. Only `doctor` sets this, because it reports the changes as drift. */
   readonly includesRejectedBackend: boolean;
-  /** The rules whose findings fail the run if they show an outage. `doctor` and `watch` pass none, because they judge traffic themselves. */
+  /** The rules whose findings fail the run if they show an outage. `doctor` and `watch` pass none, because they check traffic directly. */
   readonly outageRules: readonly OutageRule[];
   /** Lists the old IP or MAC in a BIG-IP's lease that gets a new one. `watch` does not, because it replaces nothing on a user's behalf. */
   readonly recordsReplacements: boolean;

@@ -17,7 +17,7 @@ type DeadRoutesInput = Pick<
 >;
 
 /**
- * Selects the off-link nodes whose own routes no longer work. The Ready nodes are judged together, because one member may be down for
+ * Selects the off-link nodes whose own routes no longer work. The Ready nodes are evaluated together, because one member may be down for
  * any reason. Members count by subnet, because those from before a reinstallation of the cluster are no longer pods.
  *
  * @param currentRoutes the site's routes on the BIG-IP
