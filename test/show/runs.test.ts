@@ -235,6 +235,7 @@ describe.each([['table'], ['json']])('with -o %s', (format) => {
     ['a deleted config', CONFIG_KEY, config('s3cret-old'), null],
     ['a config that is not JSON', CONFIG_KEY, config('s3cret-old').slice(1), config('s3cret-new')],
     ['a config in quotes', CONFIG_KEY, JSON.stringify(config('s3cret-old')), config('s3cret-new')],
+    ['a backend in quotes', CONFIG_KEY, JSON.stringify({ Backend: '{"PSK":"s3cret"}' }), null],
     ['a config among the leases', LEASE_KEY, config('s3cret-old'), null],
   ])('masks the PSK of %s', async (_, key, before, value) => {
     const stored = buildKey(key, before);

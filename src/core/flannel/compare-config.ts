@@ -189,8 +189,15 @@ export function effectiveVxlanPort(config: NetworkConfig): number {
   return config.vxlan.port === 0 ? DEFAULT_VXLAN_PORT : config.vxlan.port;
 }
 
-/** Returns a copy of a network config in which the values of secret keys, such as `PSK`, are masked. */
+/** Matches a secret key inside a text, such as JSON that was quoted once or more. */
+const SECRET_KEY_IN_TEXT = new RegExp(`(${SECRET_BACKEND_KEYS.join('|')})[\\\\"'\\s]*:`, 'iu');
+
+/**
+ * Returns a copy of a network config in which the values of secret keys, such as `PSK`, are masked. A text that contains such a key is
+ * masked as a whole.
+ */
 export function maskConfigSecrets(value: unknown): unknown {
+  if (typeof value === 'string') return SECRET_KEY_IN_TEXT.test(value) ? SECRET_MASK : value;
   if (Array.isArray(value)) return value.map(maskConfigSecrets);
   if (typeof value !== 'object' || value === null) return value;
   const masked = Object.entries(value).map(([key, memberValue]) => [

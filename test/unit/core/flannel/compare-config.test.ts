@@ -213,6 +213,22 @@ describe('secrets', () => {
     expect(maskConfigSecrets('PSK')).toBe('PSK');
     expect(maskConfigSecrets(null)).toBe(null);
   });
+
+  it.each([
+    '{"Type":"ipsec","PSK":"hush"}',
+    JSON.stringify('{"psk" : "hush"}'),
+    "{'AccessKeySecret': 'hush",
+    'Type: ipsec\nPSK: hush',
+  ])('are masked inside the text %j', (text) => {
+    expect(maskConfigSecrets({ Backend: text })).toEqual({ Backend: '********' });
+  });
+
+  it.each(['{"Type":"vxlan"}', '/psk/tunnel', '{"PublicKey":"q0Zpsk="}'])(
+    'are not suspected in the text %j',
+    (text) => {
+      expect(maskConfigSecrets({ Backend: text })).toEqual({ Backend: text });
+    },
+  );
 });
 
 describe('the port of the tunnel', () => {
