@@ -315,7 +315,7 @@ describe('if no node has a lease in etcd', () => {
     const result = await add(...flags);
     expect(result).toEndWith(0, {
       stdout: [
-        /1\. .* restore BACKUP .* before you restart any flanneld/,
+        /1\. If etcd .* restore BACKUP .* before you restart any flanneld\. Start flanneld/,
         'again once the nodes have leases',
         expect.not.stringContaining('again with --kubeconfig'),
         DOUBT,

@@ -183,7 +183,9 @@ net self internal { address 10.1.10.245/24 vlan internal }`;
   it("start flanneld if etcd has only another BIG-IP's lease", async () => {
     const { run } = await startSite({ site: HA_PAIR_SITE_YAML, keys: FIRST_LEASE });
     for (const thirdOctet of [23, 57]) await client.remove(leaseKey(thirdOctet));
-    expect((await run()).steps[0]).toMatch(/^In a new cluster/);
+    expect((await run()).steps[0]).toMatch(
+      /^If etcd has lost its keys.* In a new cluster, start flanneld/,
+    );
   });
 
   it('omit the boot scripts if the range already excluded the subnet', async () => {

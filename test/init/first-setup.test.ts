@@ -27,7 +27,7 @@ import { requirePrograms } from '../support/vitest/required-programs.ts';
 const NODES = '/api/v1/nodes';
 
 const START_FLANNELD =
-  /^Start flanneld on the nodes, or restart it where it runs\..* run `flannel-bigip apply.* again\. If etcd has lost its keys/;
+  /^If etcd has lost its keys, .* Start flanneld on the nodes, or restart it where it runs\..* run `flannel-bigip apply.* again\./;
 const PASTE =
   /and paste them into tmsh \(ssh is optional\): ssh \S+ "tmsh -q list .*" \| flannel-bigip diff --tmsh/;
 const SET_KUBECONFIG = /kubernetes\.kubeconfig in the site file.*: flannel-bigip apply/;

@@ -4,7 +4,6 @@ import {
   UNKNOWN_CIS,
 } from '../../../core/cis/restart.ts';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
-import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../core/model/advice.ts';
 import { addsFirstAnnotations, type Plan } from '../../../core/model/change.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
@@ -61,9 +60,8 @@ export function listRemainingSteps(
   const repair = listRepairSteps(addedSite, plan, cisStep);
   if (!isFirstSetup && repair.steps.length > 0) return repair;
 
-  const startStep = advise`${adviseOnStartingFlanneld(plan.changes)} ${RESTORE_EMPTY_ETCD}`;
   const steps = [
-    ...(hasNodeLeases ? [] : [startStep]),
+    ...(hasNodeLeases ? [] : [adviseOnStartingFlanneld(plan.changes)]),
     describeTunnelCheck(addedSite),
     cisStep.text,
     ...listTunnelTests(addedSite, plan),

@@ -2,7 +2,6 @@
 // that the new BIG-IPs still need. A run that replaces a lost lease looks the same, and gets the same steps.
 
 import { adviseRestartIfPublishing } from '../../../core/cis/restart.ts';
-import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
 import {
   type Advice,
   advise,
@@ -43,7 +42,7 @@ import { DOCTOR_PING_LINE, TMSH_PING_COMMAND } from '../../../core/traffic/tunne
 import { docsPageUrl } from '../../../util/project.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 
-const AFTER_FLANNELD_STARTS = advise`Once the nodes have leases, run ${citeCommand('apply')} again. ${RESTORE_EMPTY_ETCD}`;
+const AFTER_FLANNELD_STARTS = advise`Once the nodes have leases, run ${citeCommand('apply')} again.`;
 
 /** `--kubeconfig` would annotate today's Nodes too, but a later run without that flag would miss a new node. */
 const SET_KUBECONFIG = advise`To annotate the Nodes for CIS, set kubernetes.kubeconfig in the site file, and run:${onOwnLine(citeCommand('apply'))}`;

@@ -14,9 +14,10 @@ import {
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { doAllNodesPublishVni, matchesPublishedVni } from '../../flannel/windows-vni.ts';
+import { RESTORE_EMPTY_ETCD } from '../../leases/lost-keys.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
-import { nameCommand } from '../../model/advice.ts';
+import { type Advice, advise, nameCommand } from '../../model/advice.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
@@ -32,11 +33,12 @@ function createsConfig({ kind, action }: Change): boolean {
   return kind === 'config' && action === 'create';
 }
 
-/** The first step after a plan for an etcd without node leases. */
-export function adviseOnStartingFlanneld(changes: readonly Change[]): string {
-  return changes.some(createsConfig)
+/** The first step after a plan for an etcd without node leases. Its sentences are in the order in which the user must act. */
+export function adviseOnStartingFlanneld(changes: readonly Change[]): Advice {
+  const start = changes.some(createsConfig)
     ? START_OR_RESTART_FLANNELD
     : 'In a new cluster, start flanneld on the nodes.';
+  return advise`${RESTORE_EMPTY_ETCD} ${start}`;
 }
 
 export function hasCreatedConfig(results: readonly WriteResult[]): boolean {
