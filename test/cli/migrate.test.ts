@@ -290,6 +290,9 @@ it('fails with a hint about --enable-v2 if etcd does not serve the v2 API', asyn
     expect(result.stderr.startsWith(v2DisabledError)).toBe(true);
     expect(result.stderr).toContain('etcd 3.6 and later have no v2 store');
     expect(result.stderr).not.toContain('pass --etcd-api');
+    expect(result.stderr.includes('Omit --include-nodes if a node has rebooted')).toBe(
+      result.stderr.includes('--include-nodes'),
+    );
   }
 });
 

@@ -114,5 +114,5 @@ function buildFixForMissingV2Api({ from, to }: MigrationDirection): Advice {
 
   const restoreFlags = ['--etcd-api', 'v3', '--other-cluster', '--include-nodes'];
   const restore = citeCommand('restore', 'FILE', ...restoreFlags);
-  return advise`${enableV2} etcd 3.6 and later have no v2 store. With those versions, restore a backup of the v2 store with ${restore}.`;
+  return advise`${enableV2} etcd 3.6 and later have no v2 store. With those versions, restore a backup of the v2 store with ${restore}. Omit --include-nodes if a node has rebooted or joined since the backup, because an old MAC cuts off its pods.`;
 }
