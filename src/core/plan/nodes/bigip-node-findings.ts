@@ -211,7 +211,7 @@ export function warnIfClusterCidrUnreadable(
       'Compare the subnet with --cluster-cidr first.',
       ...(keys
         ? [
-            `Alternatively, remove ${keys} from the site file, so that Kubernetes allocates a free subnet.`,
+            `If the tunnel has no self IP in that subnet yet, you can instead remove ${keys} from the site file, so that Kubernetes allocates a free subnet.`,
           ]
         : []),
       'In kubeadm clusters, the Helm chart and deploy/kubernetes/tunnel.yaml grant the permission to read the setting.',

@@ -216,7 +216,9 @@ describe('the placeholder Node of a BIG-IP', () => {
     expect(plan([machine(11)], keys, NETWORK, '10.244.0.0/18').fixes.map(String)).toEqual([
       `Remove the ${text} from the site file, so that Kubernetes allocates a free subnet.`,
     ]);
-    expect(String(plan([machine(11)], keys, NETWORK, null).fixes[0])).toContain(text);
+    expect(String(plan([machine(11)], keys, NETWORK, null).fixes[0])).toContain(
+      `If the tunnel has no self IP in that subnet yet, you can instead remove the ${text}`,
+    );
   });
 
   it('is not created when another tunnel has its MAC, which nodes could not tell apart', () => {
