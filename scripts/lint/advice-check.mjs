@@ -17,7 +17,8 @@ const EXEMPTIONS = {
   'First remove ... from the site file': 'edits a file',
   'Remove ... from the site file': 'edits a file',
   'Before you roll back, stop `watch`': 'edits a file',
-  'Alternatively, remove ... from the site file': 'edits a file',
+  'If the tunnel has no self IP in that subnet yet, you can instead remove ... from the site file':
+    'edits a file',
   'Remove selfIP from the site file': 'edits a file',
   '...If nothing uses ..., delete the existing self IP':
     'on another VLAN, whose traffic the model does not see',
