@@ -94,6 +94,21 @@ describe.each(['v2', 'v3'] as const)('a working BIG-IP on etcd %s', (api) => {
     expect(JSON.stringify(losses)).not.toContain('bigip-2');
   });
 
+  it('is told how to delete its former lease after a move with the same MAC', async () => {
+    editSiteFile([OTHER_IP, OTHER_SUBNET]);
+    const [{ fix }] = selectLosses(await report(2, 'diff')) as [{ message: string; fix: string }];
+    expect(fix).toMatch(/moved from the lease 10\.244\.100\.0-24.*apply --prune/);
+    expect(fix).toContain('If other site files share this network');
+
+    expect(JSON.stringify(await confirm('apply', '--prune'))).not.toContain('--prune');
+    expect(await client.all()).not.toHaveProperty([BIGIP_LEASE_KEY]);
+  });
+
+  it('is not offered to be pruned while the site file declares it', async () => {
+    editSiteFile([OTHER_IP]);
+    expect(JSON.stringify(selectLosses(await report(2, 'diff')))).not.toContain('--prune');
+  });
+
   it('gets no warning for a second unit with values of its own', async () => {
     editSiteFile([OTHER_NAME, OTHER_IP, OTHER_MAC, OTHER_SUBNET]);
     expect(await write('apply')).toEqual([]);

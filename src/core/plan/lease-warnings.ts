@@ -5,8 +5,14 @@ import { groupBy } from '../../util/group-by.ts';
 import { addressToString } from '../../util/net/address.ts';
 import { formatShellOption } from '../../util/shell-quote.ts';
 import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
-import { filterPodLeases, hasBigipPublicIP, isBigipLease } from '../leases/bigip-lease.ts';
+import {
+  filterPodLeases,
+  findBigipForLease,
+  hasBigipPublicIP,
+  isBigipLease,
+} from '../leases/bigip-lease.ts';
 import { listsOldAddress } from '../leases/replaced-addresses.ts';
+import { advise, citeCommand } from '../model/advice.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type Change, filterDeviceChanges, type Plan } from '../model/change.ts';
 import type { Finding } from '../model/finding.ts';
@@ -81,9 +87,9 @@ export function listCutOffWarnings(
   const isJudged = (lease: Lease) =>
     isReservedOrBigipLease(lease, site) || !writtenObjects.has(lease.object);
   const warnings = [
-    ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map((lost) =>
-      mentionWatch(lost, changes),
-    ),
+    ...listLostLeases({ ...plan, changes }, observed, site, isJudged)
+      .map((lost) => suggestPruning(lost, plan.findings, site))
+      .map((lost) => mentionWatch(lost, changes)),
     ...checkSelfIpMoves(changes, observed, site),
     ...checkTunnelInterruptions(changes, observed, plan.risks),
     ...(hasPodLeases(observed, site) ? checkGbpChange(changes, observed) : []),
@@ -111,6 +117,26 @@ function isReservedOrBigipLease(lease: Lease, site: Site | null): boolean {
 interface LostLease {
   readonly warning: Finding;
   readonly losses: readonly Loss[];
+}
+
+/** An undeclared reservation with the MAC of a BIG-IP's new lease may be the lease that the BIG-IP had before it moved. */
+function suggestPruning(
+  lost: LostLease,
+  findings: readonly Finding[],
+  site: Site | null,
+): LostLease {
+  const {
+    warning,
+    losses: [loss],
+  } = lost;
+  const isUndeclared = findings.some(
+    ({ rule, object }) => rule === 'undeclared-reservation' && object === warning.object,
+  );
+  if (!isUndeclared || !loss?.after || loss.after.mac !== loss.before.mac) return lost;
+  if (findBigipForLease(loss.after.lease, site?.bigips ?? []) === undefined) return lost;
+
+  const fix = advise`${warning.fix ?? ''} If one BIG-IP has moved from the lease ${loss.before.lease.name} to ${loss.after.lease.name}, run ${citeCommand('apply', '--prune')} instead, to delete the former lease and write the new one. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.`;
+  return { ...lost, warning: { ...warning, fix } };
 }
 
 /** `watch` undoes no change that lists the old addresses, but a rollback lists none. */
