@@ -7,7 +7,7 @@ import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
-import { BIGIP_LEASE_KEY, buildFlannelKeys } from '../support/etcd/etcd-site.ts';
+import { BIGIP_LEASE_KEY, buildFlannelKeys, formatLeaseKey } from '../support/etcd/etcd-site.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
@@ -69,8 +69,8 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
     writeSite(entries);
   }
 
-  async function start(): Promise<void> {
-    watch = await startWatch(site);
+  async function start(...flags: string[]): Promise<void> {
+    watch = await startWatch(site, ...flags);
     await watch.untilLogged(`Connected to ${store}`);
   }
 
@@ -312,6 +312,41 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
       });
     });
 
+    describe('in another subnet', () => {
+      const NEW_SUBNET = { subnet: '10.244.101.0/24', selfIP: '10.244.101.1' };
+      // In etcd, the BIG-IP has no lease during this delay, which watch must outwait.
+      const SLOW_WRITES = '--settle=2s';
+
+      it.each(['while watch runs', 'before watch starts'])(
+        'is not undone if the BIG-IP keeps its MAC (%s)',
+        async (when) => {
+          const entry = { ...NEW_SUBNET, publicIP: PEER_IP };
+          await setUp([{}]);
+          if (when === 'while watch runs') await start(SLOW_WRITES).then(untilReady);
+          await apply([entry], '--prune', ...(when === 'while watch runs' ? [SLOW_WRITES] : []));
+          if (when === 'before watch starts') await start();
+
+          const { fix } = await watch.untilLogged(WITHHELD);
+          expect(fix).toMatch(/give watch the new site file.*apply --confirm prod/);
+          await expectWithheld();
+
+          writeSite([entry]);
+          await untilReady();
+          expect(watch.listRecords(WRITE)).toEqual([]);
+        },
+      );
+
+      if (store === 'kubernetes') {
+        it('is not taken for a fault of the Node if only the subnet has changed', async () => {
+          await setUp([{}]);
+          await apply([NEW_SUBNET], '--prune');
+          await start();
+          const { fix } = await watch.untilLogged('needs a different pod subnet');
+          expect(fix).toContain('if the site file that watch reads is right');
+        });
+      }
+    });
+
     it('is not half undone by a watch without credentials', async () => {
       await setUp([manage(device)]);
       watch = await startWatch(site, '--only', store === 'etcd' ? 'etcd' : 'nodes');
@@ -415,6 +450,19 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
     await start();
     await untilLease(IP, MAC);
   });
+
+  if (store === 'etcd') {
+    it.each([
+      ['another IP and MAC', nodeLease(PEER_IP, PEER_MAC)],
+      ['the same IP and MAC', nodeLease(IP, MAC)],
+    ])('puts back a deleted lease next to a reservation with %s', async (_, value) => {
+      await setUp([{}]);
+      await start().then(untilReady);
+      await etcdClient.put(formatLeaseKey(50), value);
+      await etcdClient.remove(BIGIP_LEASE_KEY);
+      await untilLease(IP, MAC);
+    });
+  }
 
   it('does not undo a move that the tunnel has confirmed, once the BIG-IP is unreadable', async () => {
     device.put('net/self', { name: 'new', address: `${PEER_IP}/24`, vlan: '/Common/internal' });

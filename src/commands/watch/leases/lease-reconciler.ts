@@ -54,7 +54,9 @@ async function reconcileLeases(
   const driftedTasks = planTasks(session).filter(needsFreshRead);
   if (driftedTasks.length > 0 && !session.writer.areWritesDisabled) {
     // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
-    if (etcd) await clock.sleep(etcd.access.connection.settle, abortController.signal);
+    // A missing lease waits twice as long, because `apply --prune` writes a BIG-IP's new lease one delay after it deletes the former one.
+    const delayCount = driftedTasks.some(({ leaseValue }) => leaseValue === undefined) ? 2 : 1;
+    if (etcd) await clock.sleep(delayCount * etcd.access.connection.settle, abortController.signal);
     // Read the BIG-IP again, because the changed lease may be correct if the tunnel was recreated with a new MAC.
     const activeTasks = driftedTasks.filter(
       ({ bigip }) => !service.leaseRestores.isSuspended(bigip),

@@ -15,6 +15,8 @@ export interface Blocker extends Pick<ActiveCondition, 'withheld'> {
 
 export const RUN_APPLY_FIX = advise`Run ${citeCommand('apply')}.`;
 
+export const APPLY_OR_CORRECT_FIX = advise`Run ${citeCommand('apply')} if the site file that watch reads is right. Otherwise, correct that file.`;
+
 export const TUNNEL_ADDRESS = "The tunnel's local address";
 
 /** Describes how a BIG-IP's tunnel differs from the public IP or MAC in the site file, or returns null. */
@@ -35,6 +37,6 @@ export function findTunnelMismatch(
 export function describeMismatch(subject: string, current: string, desired: string): Blocker {
   return {
     objection: `${subject} is ${current}, but the site file specifies ${desired}.`,
-    fix: advise`Run ${citeCommand('apply')} if the site file that watch reads is right. Otherwise, correct that file.`,
+    fix: APPLY_OR_CORRECT_FIX,
   };
 }

@@ -2,11 +2,13 @@
 // It never undoes a replacement by `add` or `apply`.
 
 import { getLeaseVtepMac } from '../../../core/flannel/lease.ts';
+import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getLeaseProviderName } from '../../../core/leases/leases.ts';
 import { readChangeHistory } from '../../../core/leases/replaced-addresses.ts';
 import { advise } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change } from '../../../core/model/change.ts';
+import type { Finding } from '../../../core/model/finding.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { listLeaseWrites } from '../../../core/plan/cut-off/lease-writes.ts';
@@ -50,8 +52,23 @@ export function listReturningAddresses(
 }
 
 /**
- * Returns a risk if the changes would undo a replacement. It also returns one if they would redirect the packets of a lease, unless they
- * undo another client's change, or the tunnel confirms them.
+ * Lists the losses of other reservations if a missing lease is put back in etcd. Such a reservation may be the BIG-IP's new lease, after
+ * a move to another subnet. The list of replaced addresses cannot show that move, because the list belongs to one key.
+ */
+function listLossesOfOtherReservations(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  { site, observed }: LeaseEvidence,
+): Finding[] {
+  const leaseWrites = listLeaseWrites(changes, observed, site);
+  if (leaseWrites?.place !== 'etcd') return [];
+  if (leaseWrites.leases.some((lease) => findBigipForLease(lease, [bigip]))) return [];
+  return checkLostPackets({ changes, risks: [] }, observed, site);
+}
+
+/**
+ * Returns a risk if the changes would undo a replacement, or put back a lease that takes the packets of another reservation. It also
+ * returns one if they would redirect the packets of a lease, unless they undo another client's change, or the tunnel confirms them.
  */
 export function assessUnconfirmedAddress(
   bigip: TunnelBigIp,
@@ -61,6 +78,7 @@ export function assessUnconfirmedAddress(
   // A replaced device still confirms its own addresses, so that no loss is predicted. The replacement must therefore be tested first.
   const message =
     describeUndoneReplacement(bigip, changes, evidence) ??
+    describeUndoneMove(bigip, changes, evidence) ??
     describeRedirection(bigip, changes, evidence);
   if (message === null) return [];
 
@@ -80,6 +98,18 @@ function describeUndoneReplacement(
   const undo = `Writing ${addresses.join(' and ')} would undo a replacement by \`add\` or \`apply\`.`;
   const tunnelFact = describeTunnel(bigip, evidence.observed);
   return tunnelFact === null ? undo : `${undo} ${tunnelFact}`;
+}
+
+function describeUndoneMove(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  evidence: LeaseEvidence,
+): string | null {
+  const losses = listLossesOfOtherReservations(bigip, changes, evidence);
+  if (losses.length === 0) return null;
+
+  const tunnelFact = describeTunnel(bigip, evidence.observed) ?? [];
+  return [losses.map(({ message }) => message), tunnelFact].flat().join(' ');
 }
 
 function describeRedirection(
@@ -115,6 +145,11 @@ export function describeUnconfirmedAddress(
 
   if (listReturningAddresses(bigip, changes, evidence).length > 0) {
     const fix = advise`To keep the replacement, give watch the new site file. To undo it, run ${apply} with the site file that watch reads.`;
+    return { ...blocker, fix };
+  }
+
+  if (listLossesOfOtherReservations(bigip, changes, evidence).length > 0) {
+    const fix = advise`If ${bigip.name} has moved to the other lease, give watch the new site file. If the site file that watch reads is right, run ${apply}.`;
     return { ...blocker, fix };
   }
 

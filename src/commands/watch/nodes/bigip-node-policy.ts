@@ -13,7 +13,11 @@ import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan
 import { buildNodeChange } from '../../../core/plan/nodes/annotations.ts';
 import { omitListFromNodeChange } from '../../../core/plan/replaced-lists.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
-import { describeMismatch, RUN_APPLY_FIX, TUNNEL_ADDRESS } from '../leases/tunnel-mismatch.ts';
+import {
+  APPLY_OR_CORRECT_FIX,
+  describeMismatch,
+  TUNNEL_ADDRESS,
+} from '../leases/tunnel-mismatch.ts';
 import {
   assessUnconfirmedAddress,
   describeUnconfirmedAddress,
@@ -63,13 +67,16 @@ export function createBigipNodeTask(
   if (otherCluster) return { ...EMPTY_NODE_TASK, objection: otherCluster.risk.message };
 
   const blocker = describeUnconfirmedAddress(bigip, decision.withheld, evidence);
+  const undoesReplacement = listReturningAddresses(bigip, plannedChanges, evidence).length > 0;
+  if (change.action === 'delete' && blocker && undoesReplacement)
+    return { ...EMPTY_NODE_TASK, ...blocker };
+
   // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
   if (change.action === 'delete' || (!blocker && decision.changes.length < plannedChanges.length)) {
     const objection = "The BIG-IP's Node needs a different pod subnet than it had before.";
-    return { ...EMPTY_NODE_TASK, objection, fix: RUN_APPLY_FIX };
+    return { ...EMPTY_NODE_TASK, objection, fix: APPLY_OR_CORRECT_FIX };
   }
 
-  const undoesReplacement = listReturningAddresses(bigip, plannedChanges, evidence).length > 0;
   const { changes, report } =
     blocker && change.action === 'update'
       ? decideWithoutAddresses(change, decide, undoesReplacement)
