@@ -186,7 +186,7 @@ export function summarizeReadFailures(
   const failedNames = failures.map(({ name }) => name);
   const usableNames = listUsableProviders(observed, access, failedNames);
   const howToContinue =
-    usableNames.length > 0 && !needsMacOfSkippedBigip({ changes, findings }, access)
+    usableNames.length > 0 && !needsMacOfSkippedBigip(findings, access)
       ? suggestHowToContinue(failedNames, usableNames, access, changes)
       : undefined;
   return new CliError(message, {

@@ -2,10 +2,9 @@
 // the others as if `--only` had excluded them. An unreachable target, in contrast, blocks the changes that depend on it. Only in its
 // result does the run treat both alike.
 
-import type { Plan } from '../core/model/change.ts';
 import type { MissingAccess } from '../core/model/coverage.ts';
+import type { Finding } from '../core/model/finding.ts';
 import type { ObservedState, ReadResult } from '../core/model/state.ts';
-import { pairsNewIpWithOldMac } from '../core/plan/etcd/key-changes.ts';
 import type { ProviderAccess, ProviderSlot } from './providers.ts';
 
 function listSlots({ etcd, bigips, nodes }: ProviderAccess): [string, ProviderSlot<unknown>][] {
@@ -28,13 +27,12 @@ export function listWritableTargets(access: ProviderAccess): string[] {
 
 /** Returns whether a lease needs the tunnel's MAC from a BIG-IP without credentials. `--only` is then no way to continue. */
 export function needsMacOfSkippedBigip(
-  { changes, findings }: Pick<Plan, 'changes' | 'findings'>,
+  findings: readonly Finding[],
   access: ProviderAccess,
 ): boolean {
-  const bigipsWithUnknownMac = [
-    ...findings.filter(({ rule }) => rule === 'tunnel-missing').map(({ place }) => place),
-    ...changes.filter(pairsNewIpWithOldMac).map(({ about }) => about),
-  ];
+  const bigipsWithUnknownMac = findings
+    .filter(({ rule }) => rule === 'tunnel-missing')
+    .map(({ place }) => place);
   return [...findMissingAccess(access).keys()].some((name) => bigipsWithUnknownMac.includes(name));
 }
 

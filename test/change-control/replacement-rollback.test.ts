@@ -67,7 +67,8 @@ describe.each(['etcd', 'kubernetes'] as const)('with leases in %s', (store) => {
       expect(await site.run(['diff'])).toEndWith(0);
     };
     const firstRollback = await apply(oldDevice, OLD_IP);
-    return { oldDevice, newDevice, file, firstRollback, declare, confirm, apply, followWayBack };
+    const devices = { oldDevice, newDevice };
+    return { ...devices, site, file, firstRollback, declare, confirm, apply, followWayBack };
   }
 
   it('names the way back if the new device is dead', async () => {
@@ -99,6 +100,45 @@ describe.each(['etcd', 'kubernetes'] as const)('with leases in %s', (store) => {
     writeFileSync(file, oldEntry.replace(NEW_IP, OLD_IP));
 
     await followWayBack(await confirm(...rollback));
+  });
+
+  it('pairs no other IP with the MAC in the lease if the way back has no credentials', async () => {
+    const { site, oldDevice, newDevice, declare, apply } = await createSite();
+    await apply(newDevice, NEW_IP);
+    declare(oldDevice, OLD_IP);
+
+    const env = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
+    const result = await site.run(['apply', '--confirm', 'site-a'], { env });
+
+    expect(result).toEndWith(1, { stdout: ['[tunnel-missing]'] });
+    expect(joinOutput(result)).not.toContain('--only');
+    declare(newDevice, NEW_IP);
+    expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it.each([
+    ['IP', '10.244.100.'],
+    ['IP and subnet', '10.244.101.'],
+  ])('keeps the lease if the device with another %s is dead', async (_, subnet) => {
+    const { site, oldDevice, newDevice, file, declare, confirm } = await createSite();
+    declare(newDevice, NEW_IP);
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll('10.244.100.', subnet));
+    await newDevice.stop();
+
+    expect(await confirm('apply', '--prune')).toEndWith(1, { stdout: ['[tunnel-missing]'] });
+
+    declare(oldDevice, OLD_IP);
+    expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it('changes the IP of a dead device if --only excludes that device', async () => {
+    const { oldDevice, declare, confirm } = await createSite();
+    declare(oldDevice, NEW_IP);
+    await oldDevice.stop();
+
+    const result = await confirm('apply', '--only', store === 'etcd' ? 'etcd' : 'nodes');
+
+    expect(result).toEndWith(0, { stdout: [`${OLD_IP} -> ${NEW_IP}`] });
   });
 
   it('names none for a first setup, or for a tunnel that moved on the same device', async () => {

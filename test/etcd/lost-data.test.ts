@@ -230,6 +230,40 @@ describe("restore FILE and a BIG-IP's missing lease", skipWithoutV2Store(), () =
     expect(await client.all()).toEqual(keys);
   });
 
+  it.each([
+    ['IP', { ...OLD_DEVICE, vtepMAC: NEW_DEVICE.vtepMAC }],
+    ['MAC', { ...OLD_DEVICE, publicIP: NEW_DEVICE.publicIP }],
+  ])('skips the lease from before a move to another subnet, by its %s', async (_, device) => {
+    const { client, declare, run } = await createSite('v2');
+    await client.fill({});
+    declare({ ...device, subnet: '10.244.101.0/24' });
+
+    const { output } = await run('restore', 'keys.json', '--yes');
+
+    expect(output).toContain('10.244.100.0-24 is not restored');
+    expect(await run('apply', '--only', 'etcd', '--yes')).toEndWith(0);
+    expect((await client.all())[BIGIP_LEASE_KEY]).toBeUndefined();
+  });
+
+  it("restores another site's reservation, although the BIG-IP has no lease", async () => {
+    const { client, keys, declare, run } = await createSite('v2');
+    await client.fill({});
+    declare({ ...NEW_DEVICE, subnet: '10.244.101.0/24' });
+
+    expect(await run('restore', 'keys.json', '--yes')).toEndWith(0);
+    expect(await client.all()).toEqual(keys);
+  });
+
+  it('has the next apply read the MAC of an entry with vtepMAC: device', async () => {
+    const { client, declare, run } = await createSite('v2');
+    await client.fill({});
+    declare({ ...OLD_DEVICE, vtepMAC: 'device', management: { url: 'https://127.0.0.1:1' } });
+
+    const { output } = await run('restore', 'keys.json', '--yes');
+
+    expect(output).toMatch(/1\. .*`flannel-bigip apply --only etcd,bigip-1[ `]/);
+  });
+
   it('still overwrites a lease that exists', async () => {
     const { client, keys, declare, run } = await createSite('v2');
     declare(NEW_DEVICE);

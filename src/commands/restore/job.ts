@@ -1,4 +1,10 @@
-import { advise, citeCommand, ifSiteFile, nameCommand } from '../../core/model/advice.ts';
+import {
+  type Advice,
+  advise,
+  citeCommand,
+  ifSiteFile,
+  nameCommand,
+} from '../../core/model/advice.ts';
 import type { Plan } from '../../core/model/change.ts';
 import { CliError, EXIT, type ExitCode } from '../../core/model/errors.ts';
 import type { ObservedState } from '../../core/model/state.ts';
@@ -16,7 +22,7 @@ import {
   type RunRollback,
 } from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
-import type { Site } from '../../core/site/site.ts';
+import { type Site, vxlanBigips } from '../../core/site/site.ts';
 import { assessCoverage } from '../../engine/coverage.ts';
 import { findBigipsRestoredFromThisHost } from '../../engine/interrupted-runs.ts';
 import type { Job } from '../../engine/job.ts';
@@ -35,12 +41,6 @@ export interface RestoreRequest extends SelectedBackups {
 }
 
 const INCOMPLETE_ROLLBACK = 'The rollback is incomplete. The warnings above list what remains.';
-
-/** A run backs up etcd before it writes, so even the newest backup may lack that run's changes. */
-const REPEAT_LAST_RUN = advise`The backup may lack the latest changes. To write them again, ${ifSiteFile(
-  advise`run ${citeCommand('apply', '--only', 'etcd')}`,
-  `repeat your ${nameCommand('add')} command for each BIG-IP`,
-)}.`;
 
 /** Rolls back runs, or restores backup files, on the providers that the backups concern. */
 export function restoreBackups(
@@ -90,13 +90,24 @@ function createFileJob(
       findings.some(({ rule }) => rule === 'bigip-lease-missing')
         ? "A BIG-IP's lease is still missing."
         : matchMessage,
-    stepsAfterCreatingConfig: [REPEAT_LAST_RUN],
+    stepsAfterCreatingConfig: [adviseRepeatingLastRun(site)],
     plan: (observed) =>
       discountNodesWithoutReturnPath(planFileRestore(request, site, observed), site, observed),
     isIncomplete,
     describeConclusion: (plan) => (isIncomplete(plan) ? INCOMPLETE_ROLLBACK : null),
     finish: async ({ plan }) => finishRollback(isIncomplete(plan), options),
   };
+}
+
+/** A run backs up etcd before it writes, so even the newest backup may lack that run's changes. */
+function adviseRepeatingLastRun(site: Site | null): Advice {
+  // With `vtepMAC: device`, only the BIG-IP shows whether the backup has its MAC.
+  const bigipsToRead = site ? vxlanBigips(site).filter(({ ipv4 }) => ipv4.vtepMAC === null) : [];
+  const targets = ['etcd', ...bigipsToRead.map(({ name }) => name)].join(',');
+  return advise`The backup may lack the latest changes. To write them again, ${ifSiteFile(
+    advise`run ${citeCommand('apply', '--only', targets)}`,
+    `repeat your ${nameCommand('add')} command for each BIG-IP`,
+  )}.`;
 }
 
 function createRunJob(

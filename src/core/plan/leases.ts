@@ -1,7 +1,5 @@
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
-import { advise, citeCommand } from '../model/advice.ts';
 import { addBigipDependency, EMPTY_PLAN, type EtcdChange, type Plan } from '../model/change.ts';
-import { type Finding, liveWarning } from '../model/finding.ts';
 import type { Risk } from '../model/risk.ts';
 import { getObservedDevice, type ObservedEtcd, type ObservedState } from '../model/state.ts';
 import type { BigIp, Site } from '../site/site.ts';
@@ -10,7 +8,6 @@ import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
 import { listBigipsNeedingNewLease } from './etcd/former-leases.ts';
-import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { checkTunnelMacs, fillKnownTunnelMacs } from './etcd/macs.ts';
 import { assessForeignLeaseRisks, assessNodeReservationOverwriteRisks } from './etcd/risks.ts';
 import { needsAnnotations, planAnnotations, planLeftoverAnnotations } from './nodes/annotations.ts';
@@ -21,6 +18,13 @@ import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.t
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
+import {
+  blockNodesOfFailedBigips,
+  changesLeaseEndpoint,
+  createBlockedChangeWarning,
+  hasReadFailed,
+  listSkippedBigipsWithNewIp,
+} from './unread-bigips.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
   Pick<ApplyOptions, 'checksLeaseStore' | 'outageRules'>;
@@ -43,7 +47,9 @@ export function planLeaseStores(
   const { clusterWarning } = observed;
   const warningPlan = { ...EMPTY_PLAN, findings: clusterWarning ? [clusterWarning] : [] };
   if (storesSubnetsInKubernetes(site)) {
-    const plans = only('nodes') ? planKubernetesLeases(site, observed, devicePlans, options) : [];
+    const plans = only('nodes')
+      ? planKubernetesLeases(site, observed, devicePlans, only, options)
+      : [];
     return [warningPlan, ...plans.map(addRisks)];
   }
 
@@ -73,6 +79,7 @@ function planKubernetesLeases(
   site: Site,
   observed: ObservedState,
   devicePlans: ReadonlyMap<string, Plan>,
+  only: ProviderFilter,
   options: LeaseOptions,
 ): Plan[] {
   const { prune, bigipsNeedingOldLease } = options;
@@ -83,12 +90,10 @@ function planKubernetesLeases(
   );
   const findings = checkSiteAgainstCluster(site, observed, isMismatchReported);
   const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans), options);
+  const changes = nodesPlan.changes.map((change) => addBigipDependency(change, devicePlans));
   return [
     { ...EMPTY_PLAN, findings },
-    {
-      ...nodesPlan,
-      changes: nodesPlan.changes.map((change) => addBigipDependency(change, devicePlans)),
-    },
+    blockNodesOfFailedBigips({ ...nodesPlan, changes }, observed, only),
     planLeftoverBigipNodes(site, observed, prune, bigipsNeedingOldLease),
   ];
 }
@@ -123,7 +128,9 @@ function planEtcdLeases(
   options: LeaseOptions,
 ): Plan {
   const pendingTunnels = findPendingTunnels(devicePlans);
-  const siteWithMacs = fillKnownTunnelMacs(site, observed, pendingTunnels);
+  const movedBigips = listSkippedBigipsWithNewIp(site, etcd.keys.leases, observed, only);
+  const bigipsWithUnknownMac = new Set([...pendingTunnels, ...movedBigips]);
+  const siteWithMacs = fillKnownTunnelMacs(site, observed, bigipsWithUnknownMac);
   const plan = planConfigAndReservations(siteWithMacs, etcd, {
     ...options,
     pendingTunnels,
@@ -131,7 +138,7 @@ function planEtcdLeases(
     bigips: observed.bigips,
   });
 
-  const hasFailed = (name: string) => only(name) && observed.bigips.get(name)?.state === 'failed';
+  const hasFailed = (name: string) => hasReadFailed(name, observed, only);
   const blockedChanges = new Set(
     plan.changes.filter(
       (change) => change.about !== null && hasFailed(change.about) && changesLeaseEndpoint(change),
@@ -165,7 +172,7 @@ function planEtcdLeases(
     findings: [
       ...plan.findings,
       ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels),
-      ...[...blockedChanges].map(createBlockedLeaseWarning),
+      ...[...blockedChanges].map(createBlockedChangeWarning),
     ],
   };
 }
@@ -187,20 +194,4 @@ function hasSiteRoutesOrFdbRecords(bigip: BigIp, site: Site, observed: ObservedS
     observed,
   );
   return listOwnedFdbRecords(device, site).length + listOwnedRoutes(device, site).length > 0;
-}
-
-/** Returns whether a change alters the value of a valid lease, and therefore where nodes send its traffic. */
-function changesLeaseEndpoint({ action, before, fields }: EtcdChange): boolean {
-  const isReadable = typeof before === 'object' && before !== null;
-  return (
-    action === 'update' &&
-    isReadable &&
-    fields.some(({ field }) => field !== TTL_REMOVED_FIELD.field && !isVniField(field))
-  );
-}
-
-function createBlockedLeaseWarning({ about: bigipName, object }: EtcdChange): Finding {
-  const message = `The lease of ${bigipName} is not updated. The BIG-IP could not be read, so its tunnel address is unknown.`;
-  const fix = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
-  return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
 }

@@ -19,7 +19,7 @@ import {
   type StoredKey,
   type StoredLease,
 } from '../../flannel/snapshot.ts';
-import type { Change, EtcdChange, Plan } from '../../model/change.ts';
+import type { EtcdChange, Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Site } from '../../site/site.ts';
 
@@ -33,13 +33,6 @@ export const TTL_REMOVED_FIELD: FieldChange = { field: 'expires', before: true, 
 /** Returns whether a field of a lease is the VNI of its IPv4 or IPv6 backend. */
 export function isVniField(field: string): boolean {
   return field.endsWith('.VNI');
-}
-
-/** Returns whether a change gives a lease another public IP, and keeps its MAC. That MAC may belong to a former device. */
-export function pairsNewIpWithOldMac({ kind, action, fields }: Change): boolean {
-  const changesField = (name: string) => fields.some(({ field }) => field === name);
-  const isLeaseUpdate = kind === 'lease' && action === 'update';
-  return isLeaseUpdate && changesField('PublicIP') && !changesField('BackendData.VtepMAC');
 }
 
 /** Returns a plan that leaves a key unchanged, with a finding that explains why. */

@@ -66,17 +66,17 @@ export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState):
 /**
  * Returns a copy of the site in which each BIG-IP without a `vtepMAC` has the MAC that was observed on its tunnel.
  *
- * @param pendingTunnels the names of the BIG-IPs whose tunnel is about to be created, so that its MAC is not known yet
+ * @param bigipsWithUnknownMac the BIG-IPs whose observed MAC may be outdated, for example because their tunnel is about to be created
  */
 export function fillKnownTunnelMacs(
   site: Site,
   observed: ObservedState,
-  pendingTunnels: ReadonlySet<string>,
+  bigipsWithUnknownMac: ReadonlySet<string>,
 ): Site {
   const bigips = site.bigips.map((bigip) => {
     if (bigip.mode !== 'vxlan') return bigip;
     const { ipv4, name } = bigip;
-    const knownMac = pendingTunnels.has(name) ? null : findKnownTunnelMac(bigip, observed);
+    const knownMac = bigipsWithUnknownMac.has(name) ? null : findKnownTunnelMac(bigip, observed);
     return { ...bigip, ipv4: { ...ipv4, vtepMAC: ipv4.vtepMAC ?? knownMac } };
   });
   return { ...site, bigips };

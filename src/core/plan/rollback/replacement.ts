@@ -31,7 +31,7 @@ export function adviseOnUndoingReplacement(
   if (oldValues.length === 0) return null;
 
   const apply = citeCommand('apply', formatShellOption('confirm', site.name));
-  return advise`If the run replaced ${bigipName}, you can return to the old device without the new one. Make sure that the site file has the old values (the lease had ${oldValues.join(' and ')}), and run ${apply}.`;
+  return advise`If the run replaced ${bigipName}, you can return to the old device without the new one. Make sure that the site file has the old device's entry (its lease had ${oldValues.join(' and ')}), and run ${apply}.`;
 }
 
 /** A run that deleted or changed a tunnel has worked on the device that already had the lease. */

@@ -60,6 +60,7 @@ const EVERYTHING = {
   countsReachableNodes: true,
   includesRejectedBackend: false,
   outageRules: [],
+  recordsReplacements: true,
   unfinishedDeletions: [],
 };
 const listSafeChanges = (observed: ObservedState) =>

@@ -43,7 +43,13 @@ export function selectLeasesToRestore(
 ): LeaseSelection {
   const currentNames = new Set(store.leases.map(({ name }) => name));
   const missingLeases = backup.leases.filter(({ name }) => !currentNames.has(name));
-  const outdatedWarnings = missingLeases.flatMap((lease) => checkBigipLease(lease, bigips));
+  const allLeases = [...store.leases, ...missingLeases];
+  const bigipsWithoutLease = bigips.filter(
+    (bigip) => !allLeases.some((lease) => findBigipForLease(lease, [bigip])),
+  );
+  const outdatedWarnings = missingLeases.flatMap((lease) =>
+    checkBigipLease(lease, bigips, bigipsWithoutLease),
+  );
   const outdatedKeys = new Set(outdatedWarnings.map(({ object }) => object));
   const candidates = backup.leases.filter(({ object }) => !outdatedKeys.has(object));
   if (includeNodes) return { leases: candidates, warnings: outdatedWarnings };
@@ -62,21 +68,42 @@ export function selectLeasesToRestore(
   };
 }
 
-/** Warns if the site file gives a lease's BIG-IP another IP or MAC. An entry with `vtepMAC: device` contradicts no MAC. */
-function checkBigipLease(lease: StoredLease, bigips: readonly BigIp[]): Finding[] {
-  const bigip = findBigipForLease(lease, bigips);
-  if (bigip?.mode !== 'vxlan' || !isReadableLease(lease)) return [];
+/** Warns if the site file gives a lease's BIG-IP another IP, MAC or subnet. An entry with `vtepMAC: device` contradicts no MAC. */
+function checkBigipLease(
+  lease: StoredLease,
+  bigips: readonly BigIp[],
+  bigipsWithoutLease: readonly BigIp[],
+): Finding[] {
+  if (!isReadableLease(lease)) return [];
+  const backupValues = listLeaseAddresses(lease);
 
-  const declaredValues = [bigip.ipv4, bigip.ipv6 ?? []]
+  const bigip = findBigipForLease(lease, bigips);
+  if (bigip !== undefined) {
+    const newValues = listDeclaredAddresses(bigip).filter((value) => !backupValues.includes(value));
+    if (newValues.length === 0) return [];
+    const reason = `it may be that of a former device. For ${bigip.name}, the site file has ${newValues.join(' and ')}, but the backup has ${backupValues.join(' and ')}`;
+    return [reportSkippedLease(lease, bigip, reason)];
+  }
+
+  const movedBigip = bigipsWithoutLease.find((candidate) =>
+    listDeclaredAddresses(candidate).some((value) => backupValues.includes(value)),
+  );
+  if (movedBigip === undefined || isNodeLease(lease)) return [];
+  const reason = `it has the IP or MAC of ${movedBigip.name}, which has another subnet in the site file`;
+  return [reportSkippedLease(lease, movedBigip, reason)];
+}
+
+function listDeclaredAddresses(bigip: BigIp): string[] {
+  if (bigip.mode !== 'vxlan') return [];
+  return [bigip.ipv4, bigip.ipv6 ?? []]
     .flat()
     .flatMap(({ publicIP, vtepMAC }) => [addressToString(publicIP), vtepMAC ?? []].flat());
-  const backupValues = listLeaseAddresses(lease);
-  const newValues = declaredValues.filter((value) => !backupValues.includes(value));
-  if (newValues.length === 0) return [];
+}
 
-  const message = `Lease ${lease.name} is not restored, because it may be that of a former device. The site file gives ${bigip.name} ${newValues.join(' and ')}, but the backup has ${backupValues.join(' and ')}.`;
+function reportSkippedLease(lease: StoredLease, bigip: BigIp, reason: string): Finding {
+  const message = `Lease ${lease.name} is not restored, because ${reason}.`;
   const fix = advise`${bigip.name} reaches no pod without a lease. Run ${citeCommand('apply')} to write the lease with the values of the site file.`;
-  return [liveWarning('bigip-lease-missing', lease.object, message, fix)];
+  return liveWarning('bigip-lease-missing', lease.object, message, fix);
 }
 
 /** Creates a test for whether one Node's annotations have both the IP and the MAC of a lease. */
@@ -101,12 +128,13 @@ function reportUnconfirmedLeases(
   const message = `The restore leaves out ${pluralize(leases.length, 'node lease')} that etcd no longer has: ${names}. Such a lease may have an old MAC, which would cut off a running node. ${explainMissingConfirmation(nodes)}`;
   // From v0.8 on, a flanneld without a lease takes the subnet in its subnet.env again.
   const fix =
-    'Once etcd has the network config, a restart of flanneld writes the lease of its node again. Add --include-nodes only for flannel before v0.8, or if no running node has rebooted or joined since the backup.';
+    'Once etcd has the network config, each flanneld writes its lease again when it restarts. Add --include-nodes only for flannel before v0.8, or if no running node has rebooted or joined since the backup.';
   return [liveWarning('node-lease-not-restored', undefined, message, fix)];
 }
 
 function explainMissingConfirmation(nodes: LeaseEvidence['nodes']): string {
-  if (nodes?.state === 'read') return "No Node's annotations have its IP and MAC.";
+  if (nodes?.state === 'read')
+    return "The IP and MAC of such a lease are in no Node's annotations.";
   const hasFailed = nodes?.state === 'failed' || (nodes?.state === 'skipped' && nodes.hasFailed);
   return hasFailed
     ? 'The Nodes could not be read, so their annotations cannot confirm it.'

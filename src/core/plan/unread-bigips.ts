@@ -1,0 +1,90 @@
+// A BIG-IP that a run was to read, but could not, may not have the site file's address yet. Its working lease or Node therefore stays
+// as it is. A BIG-IP that `--only` excludes is the user's responsibility.
+
+import { addressToString } from '../../util/net/address.ts';
+import { isReadableLease, leasePublicIPs } from '../flannel/lease.ts';
+import type { StoredLease } from '../flannel/snapshot.ts';
+import { findBigipForLease } from '../leases/bigip-lease.ts';
+import { readChangeHistory } from '../leases/replaced-addresses.ts';
+import { advise, citeCommand } from '../model/advice.ts';
+import type { Change, EtcdChange, Plan } from '../model/change.ts';
+import { type Finding, liveWarning } from '../model/finding.ts';
+import type { ObservedState } from '../model/state.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
+import { getDeletedPodCidr } from './nodes/bigip-nodes.ts';
+import type { ProviderFilter } from './options.ts';
+
+export function hasReadFailed(
+  name: string,
+  { bigips }: ObservedState,
+  only: ProviderFilter,
+): boolean {
+  return only(name) && bigips.get(name)?.state === 'failed';
+}
+
+/** Lists the BIG-IPs without credentials whose lease has another public IP. The MAC in that lease may be that of another device. */
+export function listSkippedBigipsWithNewIp(
+  site: Site,
+  leases: readonly StoredLease[],
+  { bigips }: ObservedState,
+  only: ProviderFilter,
+): string[] {
+  const hasNewIp = (bigip: TunnelBigIp) => {
+    const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
+    if (lease === undefined || !isReadableLease(lease)) return false;
+    const publicIPs = leasePublicIPs(lease).map(addressToString);
+    return !publicIPs.includes(addressToString(bigip.ipv4.publicIP));
+  };
+  return vxlanBigips(site)
+    .filter(({ name }) => only(name) && bigips.get(name)?.state === 'skipped')
+    .filter(hasNewIp)
+    .map(({ name }) => name);
+}
+
+/** Returns whether a change alters the value of a valid lease, and therefore where nodes send its traffic. */
+export function changesLeaseEndpoint({ action, before, fields }: EtcdChange): boolean {
+  const isReadable = typeof before === 'object' && before !== null;
+  return (
+    action === 'update' &&
+    isReadable &&
+    fields.some(({ field }) => field !== TTL_REMOVED_FIELD.field && !isVniField(field))
+  );
+}
+
+/** Makes the changes to a BIG-IP's Node wait for the BIG-IP, if they would delete the Node or replace one of its addresses. */
+export function blockNodesOfFailedBigips(
+  plan: Plan,
+  observed: ObservedState,
+  only: ProviderFilter,
+): Plan {
+  const blockingChanges = plan.changes.filter(
+    (change) =>
+      change.about !== null &&
+      hasReadFailed(change.about, observed, only) &&
+      changesNodeEndpoint(change),
+  );
+  const blockedNames = blockingChanges.map(({ about }) => about);
+  const changes = plan.changes.map((change) =>
+    change.about !== null && blockedNames.includes(change.about)
+      ? { ...change, needs: [change.about] }
+      : change,
+  );
+  const warnings = blockingChanges.map(createBlockedChangeWarning);
+  return { ...plan, changes, findings: [...plan.findings, ...warnings] };
+}
+
+function changesNodeEndpoint(change: Change): boolean {
+  // A Node without a podCIDR carries no traffic.
+  const isDeletion = change.kind === 'node' && change.action === 'delete';
+  if (isDeletion && getDeletedPodCidr(change) === null) return false;
+  const { before, after } = readChangeHistory(change);
+  return before.current.some((address) => !after.current.includes(address));
+}
+
+export function createBlockedChangeWarning({ kind, about: bigipName, object }: Change): Finding {
+  const noun = kind === 'node' ? 'Node' : 'lease';
+  const message = `The ${noun} of ${bigipName} is not updated. The BIG-IP could not be read, so its tunnel address is unknown.`;
+  const fix = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
+  return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
+}
