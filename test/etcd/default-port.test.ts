@@ -58,30 +58,8 @@ describe('apply', () => {
     expect(await run('validate', 'config.json', '--live', ...connection)).toEndWith(0);
   });
 
-  it('keeps 8472 through a later change, because a node may not have restarted yet', async () => {
-    const { run, apply } = await createSite(withPort(4789));
-    await apply(withPort());
-
-    const { stdout } = await apply({ ...withPort(), ...NARROW_RANGE });
-
-    expect(await readConfig()).toEqual({ ...withPort(8472), ...NARROW_RANGE });
-    expect(stdout).not.toMatch(/Backend\.Port|restart flanneld/);
-    expect(await run('diff')).toEndWith(0);
-  });
-
-  it('changes nothing if the site file only drops a Port of 8472', async () => {
-    const { apply } = await createSite(withPort(8472));
-
-    expect((await apply(withPort())).stdout).toContain('No changes');
-  });
-
-  it('adds no Port to a config that had none', async () => {
-    await (await createSite(withPort())).apply({ ...withPort(), ...NARROW_RANGE });
-
-    expect(await readConfig()).toEqual({ ...withPort(), ...NARROW_RANGE });
-  });
-
   it.each([
+    ['was 8472', withPort(8472), { ...withPort(), ...NARROW_RANGE }],
     ['belongs to the udp backend', withPort(4789, 'udp'), withPort(undefined, 'udp')],
     ['goes with the vxlan backend', withPort(4789), withPort(undefined, 'host-gw')],
   ])('removes a Port that %s', async (_, before, after) => {

@@ -13,13 +13,6 @@ export function replaceRemovedPort(desiredText: string, storedText: string | und
   return hasOtherPort ? addDefaultPort(desiredText) : desiredText;
 }
 
-/** Like `replaceRemovedPort`, but also keeps a stored default port, which a node that has not restarted since may still need. */
-export function keepExplicitPort(desiredText: string, storedText: string | undefined): string {
-  const stored = parseVxlanConfig(storedText ?? '');
-  const hasPort = stored !== null && stored.port !== 0;
-  return hasPort ? addDefaultPort(desiredText) : desiredText;
-}
-
 /** Adds the default port to a VXLAN config that has none. Any other text is returned unchanged. */
 export function addDefaultPort(configText: string): string {
   const config = parseVxlanConfig(configText);

@@ -1,7 +1,7 @@
 /** Plans flannel's network config as the site file describes it, and warns before a missing config is created. */
 
 import { isEquivalentConfig } from '../../flannel/compare-config.ts';
-import { keepExplicitPort } from '../../flannel/default-port.ts';
+import { replaceRemovedPort } from '../../flannel/default-port.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import { type DecodedSnapshot, formatEtcdPrefix, hasFlannelKeys } from '../../flannel/snapshot.ts';
 import { describeHarmToNeighborNetwork } from '../../leases/enclosing-network.ts';
@@ -19,7 +19,7 @@ export function planConfig(site: Site, store: DecodedSnapshot): EtcdChange | und
     stored && isEquivalentConfig({ text: stored.value, config: store.config }, site.network);
   if (isInSync) return undefined;
 
-  const text = keepExplicitPort(site.network.text, stored?.value);
+  const text = replaceRemovedPort(site.network.text, stored?.value);
   return buildConfigChange({ text, config: site.network.config }, store);
 }
 
