@@ -297,13 +297,19 @@ describe('a BIG-IP that was read', () => {
     return created;
   }
 
+  function formatRepairedLease(edit: readonly [string, string]): string {
+    const { PublicIP, BackendData } = JSON.parse(LEASE_VALUE.replace(...edit));
+    const oldAddress = edit === OTHER_IP ? PublicIP : BackendData.VtepMAC;
+    return JSON.stringify({ ...JSON.parse(LEASE_VALUE), Replaced: [oldAddress] });
+  }
+
   it.each([[OTHER_IP], [OTHER_MAC]])(
     'gets no warning for the repair of its lease after %j',
     async (edit) => {
       const site = await createWorkingSite();
       await clients.v3.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...edit));
       expect((await site.run('apply', '--yes')).output).not.toContain(LOSS);
-      expect((await clients.v3.all())[BIGIP_LEASE_KEY]?.value).toBe(LEASE_VALUE);
+      expect((await clients.v3.all())[BIGIP_LEASE_KEY]?.value).toBe(formatRepairedLease(edit));
     },
   );
 
@@ -325,7 +331,7 @@ describe('a BIG-IP that was read', () => {
     await clients.v3.put(BIGIP_LEASE_KEY, LEASE_VALUE.replace(...OTHER_MAC));
     const site = await createSite({ etcd });
     expect((await site.run('apply', '--yes')).output).not.toContain(LOSS);
-    expect((await clients.v3.all())[BIGIP_LEASE_KEY]?.value).toBe(LEASE_VALUE);
+    expect((await clients.v3.all())[BIGIP_LEASE_KEY]?.value).toBe(formatRepairedLease(OTHER_MAC));
   });
 
   it('prints no MAC for a tunnel that does not exist yet', async () => {

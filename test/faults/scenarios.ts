@@ -38,8 +38,10 @@ export const SITE_FILE = HA_PAIR_SITE_YAML;
 const CONFIG = `${ETCD_PREFIX}/config`;
 const subnet = (n: number) => `${ETCD_PREFIX}/subnets/10.244.${n}.0-24`;
 const permanent = (value: string) => ({ value, expires: false });
-const bigipLease = (n: number, mac: string) =>
-  permanent(LEASE_VALUE.replace('10.1.10.245', `10.1.10.${n}`).replace('2e:db:2e', mac));
+const bigipLease = (n: number, mac: string, fields: object = {}) => {
+  const text = LEASE_VALUE.replace('10.1.10.245', `10.1.10.${n}`).replace('2e:db:2e', mac);
+  return permanent(JSON.stringify({ ...JSON.parse(text), ...fields }));
+};
 
 const pickKeys = (keys: Keyspace, ...names: readonly string[]): Keyspace =>
   Object.fromEntries(Object.entries(keys).filter(([key]) => names.includes(key)));
@@ -73,6 +75,12 @@ const DRIFTED_KEYS: Keyspace = {
   [subnet(100)]: bigipLease(247, '2e:db:98'),
   [subnet(101)]: bigipLease(248, '2e:db:99'),
 };
+/** What `apply` makes of `DRIFTED_KEYS`. */
+const REPLACED_KEYS: Keyspace = {
+  ...DESIRED_KEYS,
+  [subnet(100)]: bigipLease(245, '2e:db:2e', { Replaced: ['10.1.10.247', '00:0c:29:2e:db:98'] }),
+  [subnet(101)]: bigipLease(246, '2e:db:3e', { Replaced: ['10.1.10.248', '00:0c:29:2e:db:99'] }),
+};
 const WITHOUT_BIGIPS: Keyspace = {
   ...FOREIGN,
   [CONFIG]: permanent('{ "Network": "10.244.0.0/16", "Backend": { "Type": "vxlan" } }'),
@@ -98,13 +106,13 @@ export function scenarios(api: Api): readonly Scenario[] {
       name: 'apply over other values',
       args: ['apply', '--confirm', 'site-a', ...apiArgs],
       before: stores(DRIFTED_KEYS),
-      after: stores(DESIRED_KEYS),
+      after: stores(REPLACED_KEYS),
     },
     {
       name: 'apply --prune',
       args: ['apply', '--prune', '--confirm', 'site-a', ...apiArgs],
       before: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
-      after: stores(DESIRED_KEYS),
+      after: stores(REPLACED_KEYS),
     },
     {
       name: 'apply --rewrite',
@@ -117,7 +125,7 @@ export function scenarios(api: Api): readonly Scenario[] {
       first: { args: ['diff', '--save', 'plan.json', ...apiArgs] },
       args: ['apply', '--plan', 'plan.json', '--confirm', 'site-a', ...apiArgs],
       before: stores(DRIFTED_KEYS),
-      after: stores(DESIRED_KEYS),
+      after: stores(REPLACED_KEYS),
     },
     {
       name: 'remove',
@@ -163,7 +171,7 @@ export function scenarios(api: Api): readonly Scenario[] {
         stores: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
       },
       args: ['restore', FIRST_RUN, '--confirm', 'site-a', ...apiArgs],
-      before: stores(DESIRED_KEYS),
+      before: stores(REPLACED_KEYS),
       after: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
     },
     {

@@ -155,8 +155,9 @@ export class RunningSite {
   }
 
   #configureFlannel({ backend }: SiteFile): void {
-    this.cluster.configure(backend);
+    // The timeline checks the traffic at each write to a Node, so the nodes must have their new backend by then.
     this.#backendOnNodes = backend;
+    this.cluster.configure(backend);
   }
 
   #getDevice(number: number): BigIpSimulator {
