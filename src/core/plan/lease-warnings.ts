@@ -135,7 +135,7 @@ function suggestPruning(
   if (!isUndeclared || !loss?.after || loss.after.mac !== loss.before.mac) return lost;
   if (findBigipForLease(loss.after.lease, site?.bigips ?? []) === undefined) return lost;
 
-  const fix = advise`${warning.fix ?? ''} If one BIG-IP has moved from the lease ${loss.before.lease.name} to ${loss.after.lease.name}, run ${citeCommand('apply', '--prune')} instead, to delete the former lease and write the new one. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.`;
+  const fix = advise`${warning.fix ?? ''} If one BIG-IP has moved from the lease ${loss.before.lease.name} to ${loss.after.lease.name}, instead run ${citeCommand('apply', '--prune')} to delete the former lease and write the new one. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.`;
   return { ...lost, warning: { ...warning, fix } };
 }
 
