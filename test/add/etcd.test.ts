@@ -289,19 +289,20 @@ describe.each(['v2', 'v3'] as const)('add on etcd %s', (api) => {
     });
 
     it.each([
-      ['another public IP and MAC', permanent(PEER_LEASE)],
-      ['another MAC', permanent(LEASE_VALUE.replace('db:2e', 'db:99'))],
-      ['another public IP', permanent(LEASE_VALUE.replace('.245', '.99'))],
-      ['an invalid value', permanent('{')],
-      ['the same values, but a TTL', { value: LEASE_VALUE, expires: true }],
-    ])('is replaced only with --confirm if it has %s', async (_, lease) => {
+      ['another public IP and MAC', permanent(PEER_LEASE), ['10.1.10.246', '00:0c:29:2e:db:3e']],
+      ['another MAC', permanent(LEASE_VALUE.replace('db:2e', 'db:99')), ['00:0c:29:2e:db:99']],
+      ['another public IP', permanent(LEASE_VALUE.replace('.245', '.99')), ['10.1.10.99']],
+      ['an invalid value', permanent('{'), undefined],
+      ['the same values, but a TTL', { value: LEASE_VALUE, expires: true }, undefined],
+    ])('is replaced only with --confirm if it has %s', async (_, lease, replaced) => {
       const keys = { ...clusterKeys(configWithRange(1, 99)), [leaseKey(100)]: lease };
       expect(await addWithoutWrites(keys, SUBNET, ...BIGIP_FLAGS)).toEndWith(64, {
         stderr: [`--confirm ${ETCD_PREFIX}`],
       });
 
       expect(await run('add', SUBNET, ...BIGIP_FLAGS, ...CONFIRM)).toEndWith(0);
-      expect(await client.all()).toEqual(clusterKeys(configWithRange(1, 99), { 100: LEASE_VALUE }));
+      const value = JSON.stringify({ ...JSON.parse(LEASE_VALUE), Replaced: replaced });
+      expect(await client.all()).toEqual(clusterKeys(configWithRange(1, 99), { 100: value }));
     });
   });
 

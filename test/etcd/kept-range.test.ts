@@ -225,7 +225,10 @@ describe('a second BIG-IP with a subnet that a node has reserved without TTL', (
 
     expect(await run('apply', '--yes')).toEndWith(64, { stdout: ['[vtep-mac-unverified]'] });
     expect(await run('apply', '--confirm', path.basename(site.folder))).toEndWith(0);
-    expect((await readLease(TAKEN))?.value).toBe(PEER_LEASE);
+    expect(JSON.parse((await readLease(TAKEN))?.value ?? '')).toEqual({
+      ...JSON.parse(PEER_LEASE),
+      Replaced: ['10.1.10.152', '5a:7d:2e:91:0c:45'],
+    });
   });
 });
 
