@@ -21,6 +21,7 @@ const createSite = useEtcdSites();
 const { startWatch } = useWatchedSites();
 
 const LEASE_WITH_VNI = LEASE_VALUE.replace('{"VtepMAC"', '{"VNI":4096,"VtepMAC"');
+const withOldMac = (lease: string) => lease.replace(/}$/, ',"Replaced":["00:0c:29:2e:db:99"]}');
 const readLease = async () => (await client.all())[BIGIP_LEASE_KEY]?.value;
 
 let site: Awaited<ReturnType<typeof createSite>>;
@@ -55,7 +56,7 @@ describe('in a network with VNI 4096', () => {
 
     await client.put(BIGIP_LEASE_KEY, LEASE_WITH_VNI.replace('db:2e', 'db:99'));
     expect(await site.run('apply', '--yes')).toEndWith(0);
-    expect(await readLease()).toBe(LEASE_WITH_VNI);
+    expect(await readLease()).toBe(withOldMac(LEASE_WITH_VNI));
 
     await client.remove(BIGIP_LEASE_KEY);
     const watch = await startWatch(site.site);
@@ -96,7 +97,7 @@ describe('in a network with a VNI above 65535', () => {
 
     await client.put(BIGIP_LEASE_KEY, OVERSIZED_LEASE.replace('db:2e', 'db:99'));
     expect(await site.run('apply', '--yes')).toEndWith(0);
-    expect(await readLease()).toBe(LEASE_VALUE);
+    expect(await readLease()).toBe(withOldMac(LEASE_VALUE));
   });
 
   it('warns about a lease with that VNI, and removes the VNI with --rewrite', async () => {
