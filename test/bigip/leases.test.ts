@@ -12,6 +12,7 @@ import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { readBigipLeaseValue } from '../support/bigip/vxlan-site.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { withReplacedList } from '../support/sites.ts';
 
 const device = useBigipSimulators();
 const [MAC = '', OTHER_MAC = '', THIRD_MAC = ''] = TUNNEL_MACS;
@@ -110,7 +111,9 @@ describe('apply of a whole site', () => {
     });
     expect(readBigipLeaseValue(site)).toEqual(VALUE(MAC));
     expect(await site.run(['apply', '--confirm', 'site-a', '--only', 'etcd'])).toEndWith(0);
-    expect(readBigipLeaseValue(site)).toBe(VALUE(MAC).replace('245', '246'));
+    expect(readBigipLeaseValue(site)).toBe(
+      withReplacedList(VALUE(MAC).replace('245', '246'), '10.1.10.245'),
+    );
   });
 
   it('suggests the BIG-IPs that can be changed while etcd is unreachable', async () => {
@@ -149,7 +152,7 @@ describe('the MAC of a lease', () => {
     expect(await site.run(['apply', '--yes'])).toEndWith(0, {
       stdout: [`BackendData.VtepMAC    ${MAC} -> ${OTHER_MAC}`],
     });
-    expect(readBigipLeaseValue(site)).toEqual(VALUE(OTHER_MAC));
+    expect(readBigipLeaseValue(site)).toEqual(withReplacedList(VALUE(OTHER_MAC), MAC));
   });
 
   it('is not written if the site file declares a different MAC than the tunnel has', async () => {

@@ -11,6 +11,7 @@ import {
   HA_PAIR_SITE_YAML,
   LEASE_VALUE,
   nodeLease,
+  withReplacedList,
 } from '../support/sites.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -193,6 +194,8 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
       stderr:
         /^error: All changes were written \(\S+\/config, \S+\/10\.244\.100\.0-24, \S+\), but verification failed\. .*\. The previous values are backed up in \S+\.json\. Run `flannel-bigip diff --endpoints [^`]+` to see the current state\.\n$/,
     });
-    expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
+    expect((await client.all())[LEASE]?.value).toBe(
+      withReplacedList(LEASE_VALUE, '00:0c:29:2e:db:99'),
+    );
   });
 });

@@ -13,7 +13,13 @@ import {
 } from '../support/etcd/etcd-site.ts';
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
-import { CONFIG_VALUE, DEFAULT_SITE_YAML, ETCD_PREFIX, LEASE_VALUE } from '../support/sites.ts';
+import {
+  CONFIG_VALUE,
+  DEFAULT_SITE_YAML,
+  ETCD_PREFIX,
+  LEASE_VALUE,
+  withReplacedList,
+} from '../support/sites.ts';
 
 type Edit = readonly [from: string, to: string];
 
@@ -300,7 +306,7 @@ describe('a BIG-IP that was read', () => {
   function formatRepairedLease(edit: readonly [string, string]): string {
     const { PublicIP, BackendData } = JSON.parse(LEASE_VALUE.replace(...edit));
     const oldAddress = edit === OTHER_IP ? PublicIP : BackendData.VtepMAC;
-    return JSON.stringify({ ...JSON.parse(LEASE_VALUE), Replaced: [oldAddress] });
+    return withReplacedList(LEASE_VALUE, oldAddress);
   }
 
   it.each([[OTHER_IP], [OTHER_MAC]])(

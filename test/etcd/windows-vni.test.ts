@@ -13,7 +13,7 @@ import {
 import { createEtcdTestClient } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { CONFIG_VALUE, LEASE_VALUE, nodeLease } from '../support/sites.ts';
+import { CONFIG_VALUE, LEASE_VALUE, nodeLease, withReplacedList } from '../support/sites.ts';
 
 const etcd = useEtcd();
 const client = createEtcdTestClient(etcd, 'v3');
@@ -21,7 +21,7 @@ const createSite = useEtcdSites();
 const { startWatch } = useWatchedSites();
 
 const LEASE_WITH_VNI = LEASE_VALUE.replace('{"VtepMAC"', '{"VNI":4096,"VtepMAC"');
-const withOldMac = (lease: string) => lease.replace(/}$/, ',"Replaced":["00:0c:29:2e:db:99"]}');
+const withOldMac = (lease: string) => withReplacedList(lease, '00:0c:29:2e:db:99');
 const readLease = async () => (await client.all())[BIGIP_LEASE_KEY]?.value;
 
 let site: Awaited<ReturnType<typeof createSite>>;

@@ -64,3 +64,7 @@ export function storeWith(
   ].map(([name, entry]) => [`${ETCD_PREFIX}/${name}`, entry]);
   return JSON.stringify({ flannelBigipStore: 1, revision: 1, keys: Object.fromEntries(entries) });
 }
+
+/** Adds the list that a lease gets when `add` or `apply` replaces its IP or MAC. */
+export const withReplacedList = (lease: string, ...addresses: string[]) =>
+  JSON.stringify({ ...JSON.parse(lease), Replaced: addresses });
