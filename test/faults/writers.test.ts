@@ -9,6 +9,7 @@ import {
   ETCD_PREFIX,
   LEASE_VALUE,
   nodeLease,
+  withReplacedList,
 } from '../support/sites.ts';
 import { checkErrorOutput } from './checks.ts';
 import { FULL, LONG } from './extent.ts';
@@ -25,6 +26,8 @@ const OTHER_SITE = DEFAULT_SITE_YAML.replace('2e:db:2e', '2e:db:77').replace(
 );
 const OTHER_CONFIG = CONFIG_VALUE.replace('10.244.10.0', '10.244.11.0');
 const OTHER_LEASE = LEASE_VALUE.replace('2e:db:2e', '2e:db:77');
+const REPLACING_LEASE = withReplacedList(LEASE_VALUE, '00:0c:29:2e:db:77');
+const OTHER_REPLACING_LEASE = withReplacedList(OTHER_LEASE, '00:0c:29:2e:db:2e');
 const FOREIGN: Keyspace = {
   '/somebody/else': { value: 'untouched', expires: false },
   [`${ETCD_PREFIX}/subnets/10.244.23.0-24`]: {
@@ -40,7 +43,7 @@ const DESIRED_KEYS: Keyspace = {
 /** The values that each key may have after the concurrent commands finish. */
 const ALLOWED_VALUES: Readonly<Record<string, readonly (string | undefined)[]>> = {
   [CONFIG]: [CONFIG_VALUE, OTHER_CONFIG],
-  [LEASE]: [undefined, LEASE_VALUE, OTHER_LEASE],
+  [LEASE]: [undefined, LEASE_VALUE, OTHER_LEASE, REPLACING_LEASE, OTHER_REPLACING_LEASE],
 };
 
 function checkFinalKeys(failures: string[], finalKeys: Keyspace): void {
@@ -90,14 +93,17 @@ describe.each(['v2', 'v3'] as const)(`${WRITERS} writers at once on etcd %s`, (a
     }
     await Promise.all(Array.from({ length: WRITERS }, (_, writer) => write(writer)));
 
-    checkFinalKeys(failures, await createEtcdTestClient(etcd, api).all());
+    const finalKeys = await createEtcdTestClient(etcd, api).all();
+    checkFinalKeys(failures, finalKeys);
     const last = await command(['apply', '--confirm=site-a', '-f', 'a.yaml']);
     const converged = await createEtcdTestClient(etcd, api).all();
     if (last.code !== 0) failures.push(`${last.code}: ${last.stderr}`);
     await stopListening(failures, `${WRITERS} writers`);
 
     expect(failures).toEqual([]);
-    expect(converged).toEqual(DESIRED_KEYS);
+    const hasReplacedMac = finalKeys[LEASE]?.value.includes('2e:db:77');
+    const value = hasReplacedMac ? REPLACING_LEASE : LEASE_VALUE;
+    expect(converged).toEqual({ ...DESIRED_KEYS, [LEASE]: { value, expires: false } });
     // Every command came through at least once: they hinder one another, but not for ever.
     expect(won.size).toBeGreaterThanOrEqual(FULL ? COMMANDS.length : 1);
   });
