@@ -5,6 +5,7 @@ import type { MissingReading } from '../../../../../src/core/model/reading.ts';
 import type { Risk } from '../../../../../src/core/model/risk.ts';
 import type { ObservedState } from '../../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
+import { buildNodeChange } from '../../../../../src/core/plan/nodes/annotations.ts';
 import { NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
 import { buildSite, buildSnapshot, node } from '../../../snapshots.ts';
 import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
@@ -54,9 +55,4 @@ export function planSituation(devices: readonly DeviceState[], situation: Situat
   return { site, observed, plan: { ...plan, risks: [...plan.risks, ...extraRisks] } };
 }
 
-export const ANNOTATION = {
-  place: 'nodes',
-  kind: 'node',
-  action: 'update',
-  object: 'node-1',
-} as Change;
+export const ANNOTATION: Change = buildNodeChange({ name: 'node-1', resourceVersion: '1' }, []);
