@@ -112,7 +112,7 @@ describe('the add line', () => {
     ['an invalid config in etcd', { ...NEW_RANGE, config: '{' }, SUBNET],
     [
       'an ignored error, which add would report',
-      { ...NEW_RANGE, file: withSettings({ Comment: 'prod' }) },
+      { ...NEW_RANGE, file: withSettings({ MaxSubnet: '10.244.99.0' }) },
       `${SUBNET} --ignore unknown-key`,
     ],
     [

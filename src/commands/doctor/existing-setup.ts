@@ -158,7 +158,7 @@ async function discoverClusterWithRetries(
 
 function validateGeneratedSite({ draft }: ExistingSetup, folder: string): SiteWithFindings {
   const text = renderSiteFile(draft, { network: [], bigips: [] });
-  const { parsedSite: site, findings } = checkDocument(text, 'site.yaml');
+  const { parsedSite: site, findings } = checkDocument(text, 'site.yaml', { isGenerated: true });
   if (site?.bigips.length === draft.bigips.length)
     return { site, findings, text, folder, file: SITE_LABEL };
 

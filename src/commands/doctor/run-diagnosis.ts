@@ -73,7 +73,8 @@ async function diagnoseBundleFile(
   { runtime }: CommandContext,
 ): Promise<Diagnosis<Advice>> {
   const bundle = await readSupportBundle(archive, runtime.cwd);
-  const siteFile = await parseBundledSite(bundle.site, archive);
+  const isGenerated = bundle.derivation !== undefined;
+  const siteFile = await parseBundledSite(bundle.site, archive, { isGenerated });
   const filter = parseCheckFilter(only, siteFile.site);
   return diagnoseSupportBundle(archive, bundle, { ...siteFile, ignoredNames: ignore }, filter);
 }

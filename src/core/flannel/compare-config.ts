@@ -129,14 +129,15 @@ export function isEquivalentConfig(
     return false;
 
   const backendKeys = Object.keys(findBackendKeys(after.config.backendType) ?? {});
-  const remainingFields = ['EnableNFTables', ...backendKeys.map((key) => `Backend.${key}`)].filter(
-    (name) => !SERIALIZED_BACKEND_FIELDS.includes(name),
-  );
+  const names = ['EnableNFTables', ...backendKeys.map((key) => `Backend.${key}`)];
   const readRemainingValues = (text: string) => {
     const fields = flattenConfig(parseConfigDocument(text));
-    return remainingFields.map((name) =>
-      UNSET_VALUES.includes(fields.get(name)) ? null : fields.get(name),
-    );
+    return names.map((name) => {
+      const value = fields.get(name);
+      // The effective config has the default in place of a quoted number or boolean, although flannel rejects such a value.
+      const isCompared = SERIALIZED_BACKEND_FIELDS.includes(name) && typeof value !== 'string';
+      return isCompared || UNSET_VALUES.includes(value) ? null : value;
+    });
   };
   return (
     JSON.stringify(readRemainingValues(before.text)) ===

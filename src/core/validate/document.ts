@@ -11,6 +11,7 @@ import {
   renderAdvice,
 } from '../model/advice.ts';
 import { compareFindings, type FileFinding, fileError } from '../model/finding.ts';
+import { unquoteSiteIntegers } from '../site/quoted-integers.ts';
 import { applyTextEdits } from '../site/text-edits.ts';
 import {
   hasNetworkConfigKey,
@@ -149,12 +150,12 @@ export function getValidJsonConfig(text: string, checked: CheckedDocument): Netw
   return checked.etcdNetwork ?? null;
 }
 
-/** Returns the syntax tree of a site file, for editing its text. Returns null for any other file. */
+/** Returns the syntax tree of a site file, for editing its text. Quoted integers are numbers in it. Returns null for any other file. */
 export function findSiteRoot(text: string, fileName: string): SourceNode | null {
   const source = parseJsonOrYaml(text, fileName);
   const [config] = findEmbeddedConfigs(createWholeTextExcerpt(text), fileName, source).configs;
   if (config?.kind !== 'site' || !config.isWholeDocument) return null;
-  return config.parsed.ok ? config.parsed.root : null;
+  return config.parsed.ok ? unquoteSiteIntegers(config.parsed.root) : null;
 }
 
 export interface FixedDocument {

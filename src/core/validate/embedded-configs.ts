@@ -14,9 +14,11 @@ import {
 } from '../../util/syntax/ast.ts';
 import { parseJsonText } from '../../util/syntax/json.ts';
 import { requireSingleDocument } from '../../util/syntax/yaml.ts';
+import { unquoteSiteIntegers } from '../site/quoted-integers.ts';
 import { isOtherProgramsConfig } from './config-keys.ts';
 import { startsWithNetworkConfig } from './configs-in-text.ts';
 import {
+  hasSiteApiVersion,
   looksLikeNetworkConfig,
   looksLikeSite,
   mayConcernFlannel,
@@ -213,7 +215,11 @@ function findConfigsInPlainText(scope: Scope): EmbeddedConfig[] {
   );
 }
 
-function findConfigsInValue(node: SourceNode, scope: Scope): EmbeddedConfig[] {
+function findConfigsInValue(value: SourceNode, scope: Scope): EmbeddedConfig[] {
+  // Of a site that is nested in another document, such as Helm values, only the network config is checked. It may quote integers too.
+  const isNestedSite = scope.context === 'inside' && hasSiteApiVersion(value);
+  const node = isNestedSite ? unquoteSiteIntegers(value) : value;
+
   if (node.kind === 'object') return findConfigsInObject(node, scope);
   const isNetConf = NET_CONF_NAME.test(scope.name) && !scope.isWholeDocument;
   if (node.kind === 'array' && !isNetConf) return findConfigsInArray(node.items, scope);

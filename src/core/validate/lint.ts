@@ -12,6 +12,7 @@ import type { EtcdApi } from '../flannel/snapshot.ts';
 import { type FileFinding, fileError, type RuleId } from '../model/finding.ts';
 import { checkNetworkConfig } from '../site/check-network.ts';
 import { type IgnoredFinding, selectReportedFindings } from '../site/ignore.ts';
+import { unquoteSiteIntegers } from '../site/quoted-integers.ts';
 import { readSiteDocument } from '../site/read-site.ts';
 import { checkUnusedAllocationKeys } from '../site/rules/unused-allocation-keys.ts';
 import type { Site } from '../site/site.ts';
@@ -40,6 +41,8 @@ export interface LintOptions {
   readonly reserved?: readonly Subnet[];
   /** Rules to ignore in network configs. This does not apply to site files. */
   readonly ignore?: readonly RuleId[];
+  /** True if the site file was generated from flannel's own config. A quoted integer then stays an error, because flannel rejects it. */
+  readonly isGenerated?: boolean;
   /** Without it, a script is only searched for JSON objects, as any other text is. */
   readonly readScript?: ScriptReader;
   /** Set by `validate --live`. It replaces the findings about a valid config's range, before `ignore` applies. */
@@ -109,9 +112,10 @@ function mapFindingToFilePositions(
 function lintSite({ parsed, excerpt: { text } }: EmbeddedConfig, options: LintOptions): LintResult {
   const emptyResult = { site: null, parsedSite: null, ignored: [], isUnchecked: false };
   if (!parsed.ok) return { ...emptyResult, findings: toSyntaxFindings(parsed, false) };
-  const { root } = parsed;
-  if (hasTooManyValues(root)) return { ...emptyResult, findings: [createTooManyValuesError(root)] };
+  if (hasTooManyValues(parsed.root))
+    return { ...emptyResult, findings: [createTooManyValuesError(parsed.root)] };
 
+  const root = options.isGenerated ? parsed.root : unquoteSiteIntegers(parsed.root);
   const { findings, ...siteResult } = readSiteDocument(root, { ...options, text });
   const network = findLastEntry(root, 'network')?.value ?? root;
   // Without the apiVersion, the document may not be a site file, so it is never edited automatically.
@@ -215,9 +219,10 @@ function attachEdits(
   document: EditableDocument,
 ): LocatedFinding[] {
   // Do not correct `SubnetMin` or `SubnetMax` automatically while a key is misspelled or
-  // duplicated, because that key may be meant to set them.
+  // duplicated, because that key may be meant to set them. A remark gets only a warning.
   const hasAmbiguousKeys = findings.some(
-    ({ rule }) => rule === 'unknown-key' || rule === 'duplicate-key',
+    ({ rule, severity }) =>
+      severity === 'error' && (rule === 'unknown-key' || rule === 'duplicate-key'),
   );
   return findings.map((finding) => {
     const { correction } = finding;

@@ -240,9 +240,10 @@ export async function loadPlaceholderSite(
 export async function parseBundledSite(
   text: string,
   archive: string,
+  options: { readonly isGenerated?: boolean } = {},
 ): Promise<Pick<SiteWithFindings, 'site' | 'findings'>> {
   const { checkDocument } = await import('../../core/validate/document.ts');
-  const { parsedSite, findings } = checkDocument(text, 'site.yaml');
+  const { parsedSite, findings } = checkDocument(text, 'site.yaml', options);
   if (parsedSite !== null) return { site: parsedSite, findings };
   throw new CliError(`The site file in ${archive} is invalid.`, {
     exit: EXIT.invalid,

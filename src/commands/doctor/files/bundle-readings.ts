@@ -1,5 +1,5 @@
 /**
- * Reads the text of `readings.json` from a support bundle. A small archive can unpack to gigabytes, so the bundle is read
+ * Reads and parses `readings.json` from a support bundle. A small archive can unpack to gigabytes, so the bundle is read
  * twice: first against the input limits, without retaining anything, and only then into memory.
  */
 
@@ -34,6 +34,8 @@ const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
 
 const UNPACKED_CHUNK_SIZE = 65_536;
 
+const EXPECTED_FILE = `a file that was created by ${nameCommand('doctor bundle')}, or the ${READINGS_FILE} inside it`;
+
 interface BundleSource {
   readonly isArchive: boolean;
   /** Reads the bundle from its beginning. */
@@ -41,7 +43,7 @@ interface BundleSource {
 }
 
 /** @throws CliError with exit 1 if the file cannot be read, or exit 3 if it is not a support bundle or exceeds an input limit */
-export async function readReadingsText(file: string, cwd: string): Promise<string> {
+export async function readReadingsJson(file: string, cwd: string): Promise<unknown> {
   const source = await openBundle(file, cwd).catch((cause: Error) => {
     if (cause instanceof CliError) throw cause;
     throw new CliError(`Cannot read ${file} (${cause.message}).`, {
@@ -60,17 +62,25 @@ export async function readReadingsText(file: string, cwd: string): Promise<strin
     const text = source.isArchive ? bytes.toString('utf8') : decodeFileText(bytes, file);
     // The check of the bytes is only approximate for UTF-16.
     rejectOversizedJson(text, file);
-    return text;
+    return JSON.parse(text);
   } catch (cause) {
-    throw explainReadError(file, cause);
+    throw explainReadError(source, file, cause);
   }
 }
 
 export function invalidBundleError(file: string, reason: string, cause?: unknown): CliError {
   return new CliError(`${file} is not a valid support bundle: ${reason}.`, {
     exit: EXIT.invalid,
-    fix: `Pass a file that was created by ${nameCommand('doctor bundle')}, or the readings.json inside it.`,
+    fix: `Pass ${EXPECTED_FILE}.`,
     cause,
+  });
+}
+
+function unknownFormatError(file: string): CliError {
+  const reason = 'it is neither gzip-compressed nor JSON';
+  return new CliError(`${file} is not a valid support bundle: ${reason}.`, {
+    exit: EXIT.invalid,
+    fix: `If it is a plain tar archive, compress it with \`gzip\`. Otherwise, pass ${EXPECTED_FILE}.`,
   });
 }
 
@@ -158,8 +168,13 @@ async function collectChunks(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Ar
   return collected;
 }
 
-function explainReadError(file: string, cause: unknown): CliError {
-  if (cause instanceof NotTextError) return invalidBundleError(file, 'it is not text', cause);
+function explainReadError(source: BundleSource, file: string, cause: unknown): CliError {
+  if (cause instanceof NotTextError || cause instanceof SyntaxError) {
+    // The cause is not attached, because a `SyntaxError` quotes the file, which may hold a secret.
+    return source.isArchive
+      ? invalidBundleError(file, `its ${READINGS_FILE} is not valid JSON`)
+      : unknownFormatError(file);
+  }
   if (cause instanceof CliError) return cause;
   // V8 limits strings to just under 512 MiB.
   if ((cause as NodeJS.ErrnoException).code === 'ERR_STRING_TOO_LONG')

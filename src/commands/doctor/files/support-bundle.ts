@@ -4,7 +4,7 @@ import { CliError, fileAccessError } from '../../../core/model/errors.ts';
 import { writeNewFile } from '../../../io/files/new-file.ts';
 import type { SupportBundleRecord } from '../pure/bundle/bundle.ts';
 import { parseBundleRecord } from '../pure/bundle/parse-bundle.ts';
-import { invalidBundleError, READINGS_FILE, readReadingsText } from './bundle-readings.ts';
+import { invalidBundleError, READINGS_FILE, readReadingsJson } from './bundle-readings.ts';
 
 /**
  * Writes a support bundle as a gzipped tar archive that only its owner can read.
@@ -45,7 +45,7 @@ export async function writeBundleArchive(
  * @throws CliError with exit 1 if the file cannot be read, or exit 3 if it is not a support bundle or exceeds an input limit
  */
 export async function readSupportBundle(file: string, cwd: string): Promise<SupportBundleRecord> {
-  const record = parseBundleRecord(await readReadingsText(file, cwd));
+  const record = parseBundleRecord(await readReadingsJson(file, cwd));
   if (typeof record === 'string') throw invalidBundleError(file, record);
   return record;
 }

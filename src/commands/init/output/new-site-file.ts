@@ -28,15 +28,16 @@ export const DEFAULT_SITE_FILE_NAME = 'flannel-bigip.yaml';
  *
  * @param displayName the file name shown in the findings
  * @param fileName determines whether the text is parsed as YAML or JSON
+ * @param isGenerated true if `init` wrote the whole text, rather than extending a user's file
  */
 export function reviewNewSiteFile(
   text: string,
   { draft, observed, etcdLeases, warnings, rangeChanges }: NewSite,
   displayName: string,
   { stderr, env }: Runtime,
-  fileName = displayName,
+  { fileName = displayName, isGenerated = false } = {},
 ) {
-  const { findings, lines, site } = checkDocument(text, fileName);
+  const { findings, lines, site } = checkDocument(text, fileName, { isGenerated });
   const formatAdvice = (advice: Advice) => formatAdviceForNewFile(advice, displayName);
   const style = { ...detectStyle(stderr, env), formatAdvice };
   const draftSite = site ?? validateDraft(draft).parsedSite;

@@ -19,6 +19,8 @@ import { continueWithNewSite } from './next-step.ts';
 import { offerToExtendSite } from './open-site.ts';
 import { askForSite } from './script.ts';
 
+const GENERATED_FILE = { fileName: DEFAULT_SITE_FILE_NAME, isGenerated: true };
+
 /** Runs `init`: writes a new site file, or adds BIG-IPs to an existing one if the user chooses to. */
 export async function runWizard(flags: InitOptions, context: WizardContext): Promise<ExitCode> {
   const { runtime, providers, optionNames } = context;
@@ -44,7 +46,7 @@ export async function runWizard(flags: InitOptions, context: WizardContext): Pro
   const site = await askForSite(flags, sitePath, isInteractive, context, confirm);
 
   const text = renderSiteFile(site.draft, site.notes);
-  const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
+  const findings = reviewNewSiteFile(text, site, file, runtime, GENERATED_FILE);
   // If the user was asked to confirm the file, that prompt has already shown the errors and warnings.
   if (!needsConfirmation) runtime.stderr.write(findings.text);
   if (!findings.isValid && !isInteractive && !flags.fromLive) {
@@ -81,7 +83,7 @@ function buildConfirmation(
 
   const { bold } = detectStyle(runtime.stderr, runtime.env).colour;
   const text = renderSiteFile(draft, site.notes);
-  const findings = reviewNewSiteFile(text, site, file, runtime, DEFAULT_SITE_FILE_NAME);
+  const findings = reviewNewSiteFile(text, site, file, runtime, GENERATED_FILE);
   return {
     id: 'write',
     message: `${fileExists ? 'Replace' : 'Write'} ${file}?`,

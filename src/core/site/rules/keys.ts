@@ -1,5 +1,9 @@
 import { didYouMean, findClosestWord } from '../../../util/suggest.ts';
-import { formatPointerSegment, type SourceNode } from '../../../util/syntax/ast.ts';
+import {
+  formatPointerSegment,
+  type ObjectEntry,
+  type SourceNode,
+} from '../../../util/syntax/ast.ts';
 import { ALL_BACKEND_KEYS, findBackendKeys } from '../../flannel/backends.ts';
 import {
   CONFIG_FIELDS,
@@ -17,6 +21,7 @@ import {
   getEffectiveValue,
   indexByFoldedKey,
 } from '../../flannel/go-decode.ts';
+import { isRemark } from '../../flannel/remarks.ts';
 import { type FileFinding, fileError, fileWarning } from '../../model/finding.ts';
 
 const CONFIG_KEYS = Object.keys(CONFIG_FIELDS);
@@ -97,7 +102,8 @@ function checkObjectKeys(
   const canonicalKeys = indexByFoldedKey(knownKeys);
   const seenKeys = new Map<string, string>();
 
-  return node.entries.flatMap(({ key, keySpan: span }) => {
+  return node.entries.flatMap((entry) => {
+    const { key, keySpan: span } = entry;
     const path = `${parentPath}${formatPointerSegment(key)}`;
     const canonicalKey = canonicalKeys.get(foldKey(key));
     // To find duplicates, compare flannel's own keys case-insensitively, as flannel does, and all other keys exactly.
@@ -107,20 +113,26 @@ function checkObjectKeys(
 
     const findings: FileFinding[] = [];
     if (earlierKey !== undefined) findings.push(createDuplicateKeyError(key, earlierKey, path));
-    if (canonicalKey === undefined) findings.push(createUnknownKeyError(key, knownKeys, path));
+    if (canonicalKey === undefined) findings.push(reportUnknownKey(entry, knownKeys, path));
     else if (canonicalKey !== key) findings.push(createKeyCaseWarning(key, canonicalKey, path));
     return findings.map((finding) => ({ ...finding, span }));
   });
 }
 
-function createUnknownKeyError(
-  key: string,
+function reportUnknownKey(
+  entry: ObjectEntry,
   knownKeys: readonly string[],
   path: string,
 ): FileFinding {
-  const message = `Unknown key ${JSON.stringify(key)}. flannel silently ignores it.`;
-  const fix = didYouMean(key, knownKeys) ?? `Use one of these keys: ${knownKeys.join(', ')}.`;
+  const { key } = entry;
   // Go's JSON decoder silently ignores an unknown key.
+  const message = `Unknown key ${JSON.stringify(key)}. flannel silently ignores it.`;
+  if (isRemark(entry)) {
+    const fix = `If it is a remark, it can stay. For a setting, use one of these keys: ${knownKeys.join(', ')}.`;
+    return fileWarning('unknown-key', path, message, fix);
+  }
+
+  const fix = didYouMean(key, knownKeys) ?? `Use one of these keys: ${knownKeys.join(', ')}.`;
   return {
     ...fileError('unknown-key', path, message, fix),
     intendedKey: findClosestWord(key, knownKeys),

@@ -9,6 +9,8 @@ import { formatActionTitle } from './change-groups.ts';
 
 const FIELD_NAME_WIDTH = 22;
 
+const NUMBER_OR_BOOLEAN = /^([-+]?\d+(\.\d+)?(e[-+]?\d+)?|true|false)$/i;
+
 /**
  * Formats one change of a plan as a title, followed by a line for each changed field.
  *
@@ -24,7 +26,16 @@ export function formatChangeLines(change: Change, etcdPrefix: string, style: Sty
   const description = describeChange(change);
   const titleLine =
     description === '' ? title : wrapLine(`${title}    ${style.colour.dim(description)}`, style, 6);
-  return [titleLine, ...change.fields.map((field) => formatFieldLine(field, change.action, style))];
+  const fields =
+    change.kind === 'config' ? change.fields.map(quoteAmbiguousStrings) : change.fields;
+  return [titleLine, ...fields.map((field) => formatFieldLine(field, change.action, style))];
+}
+
+/** Keeps the quotes of a string that looks like a number or boolean. In a network config, flannel accepts 8472, but rejects "8472". */
+function quoteAmbiguousStrings(fieldChange: FieldChange): FieldChange {
+  const quote = (value: unknown) =>
+    typeof value === 'string' && NUMBER_OR_BOOLEAN.test(value) ? `"${value}"` : value;
+  return { ...fieldChange, before: quote(fieldChange.before), after: quote(fieldChange.after) };
 }
 
 function describeChange(change: Change): string {

@@ -241,3 +241,12 @@ describe('the port of the tunnel', () => {
     expect(effectiveVxlanPort(buildSite({ network }).network.config)).toBe(expected);
   });
 });
+
+it.each([
+  ['VNI', '1'],
+  ['Port', '8472'],
+  ['GBP', 'false'],
+])('takes a quoted %s, which flannel rejects, for a difference from the default', (key, value) => {
+  const text = JSON.stringify({ ...NETWORK, Backend: { Type: 'vxlan', [key]: value } });
+  expect(isSame(text)).toBe(false);
+});

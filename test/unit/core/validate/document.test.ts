@@ -90,13 +90,13 @@ describe('a document', () => {
       'a bare config with a comment, which people have --ignore for',
       '{"Network":"10.244.0.0/16","Comment":"of the lab"}',
       'net.json',
-      'network-config - unknown-key backend-not-vxlan',
+      'network-config - backend-not-vxlan unknown-key',
     ],
     [
       'a bare config with a comment in YAML',
       'Network: 10.244.0.0/16\nComment: of the lab\n',
       'net.yaml',
-      'network-config - unknown-key backend-not-vxlan',
+      'network-config - backend-not-vxlan unknown-key',
     ],
     [
       'a bare config whose only key is misspelt',

@@ -21,18 +21,12 @@ import {
 } from './bundle.ts';
 
 /**
- * Parses the record in a support bundle, and upgrades the formats of earlier releases.
+ * Checks the record in a support bundle, and upgrades the formats of earlier releases.
  *
- * @returns the record, or a lower-case phrase that explains why the text is not a valid record
+ * @param document the parsed JSON of the record
+ * @returns the record, or a lower-case phrase that explains why the document is not a valid record
  */
-export function parseBundleRecord(text: string): SupportBundleRecord | string {
-  let document: unknown;
-  try {
-    document = JSON.parse(text);
-  } catch {
-    return 'the content is not valid JSON';
-  }
-
+export function parseBundleRecord(document: unknown): SupportBundleRecord | string {
   const { apiVersion, kind, site, readings } = (document ?? {}) as Partial<
     SupportBundleRecord & { readonly readings: LegacyReadings }
   >;

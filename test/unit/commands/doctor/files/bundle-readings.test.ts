@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { readReadingsText } from '../../../../../src/commands/doctor/files/bundle-readings.ts';
+import { readReadingsJson } from '../../../../../src/commands/doctor/files/bundle-readings.ts';
 import { temporaryFolder } from '../../../../support/cli/process.ts';
 
 const LONG_FOLDER = 'f'.repeat(95);
@@ -22,10 +22,10 @@ function packFiles(files: Record<string, string>, format = 'gnu'): Buffer {
   return gzipSync(execFileSync('tar', args, { cwd, maxBuffer: Number.POSITIVE_INFINITY }));
 }
 
-function readArchive(archive: Buffer): Promise<string> {
+function readArchive(archive: Buffer): Promise<unknown> {
   const cwd = temporaryFolder();
   writeFileSync(path.join(cwd, 'bundle'), archive);
-  return readReadingsText('bundle', cwd);
+  return readReadingsJson('bundle', cwd);
 }
 
 it.each(['gnu', 'posix', 'ustar'])(
@@ -36,14 +36,14 @@ it.each(['gnu', 'posix', 'ustar'])(
       [`${LONG_FOLDER}/readings.json`]: READINGS,
       'later/readings.json': '{}',
     };
-    expect(await readArchive(packFiles(files, format))).toBe(READINGS);
+    expect(await readArchive(packFiles(files, format))).toBe(JSON.parse(READINGS));
   },
 );
 
 it('reads a long readings.json that follows short files', async () => {
   const readings = JSON.stringify(LONG_TEXT);
   const archive = packFiles({ 'a.txt': 'a', 'b.txt': 'b', 'readings.json': readings });
-  expect(await readArchive(archive)).toHaveLength(readings.length);
+  expect(await readArchive(archive)).toHaveLength(LONG_TEXT.length);
 });
 
 it('rejects an archive without readings.json', async () => {

@@ -19,7 +19,7 @@ import { device, diagnoseSite, failed, host, kubeNode, read } from '../observati
 /** What a bundle carries from one machine to another. */
 function carried(seen: ReturnType<typeof diagnoseSite>) {
   const record = parseBundleRecord(
-    JSON.stringify(createBundleRecord('site: text', seen, ['s3cret'])),
+    JSON.parse(JSON.stringify(createBundleRecord('site: text', seen, ['s3cret']))),
   );
   if (typeof record === 'string') throw new Error(record);
   return record;
@@ -107,6 +107,6 @@ it.each(['/h&apikey=SECRET', '/h'])(
       site: '',
       bigips,
     });
-    expect(JSON.stringify(parseBundleRecord(text))).toBe(text.replace(path, '/h'));
+    expect(JSON.stringify(parseBundleRecord(JSON.parse(text)))).toBe(text.replace(path, '/h'));
   },
 );
