@@ -8,9 +8,9 @@ import { temporaryFolder } from '../support/cli/process.ts';
 import {
   ACCEPT_RANGE,
   DECLINE_APPLY,
-  DOWN,
   ENTER,
   type PromptResponse,
+  UP,
 } from '../support/cli/prompts.ts';
 import { readCaseKeys } from '../support/etcd/case-keys.ts';
 import { createEtcdTestClient, type Keyspace } from '../support/etcd/test-client.ts';
@@ -18,9 +18,11 @@ import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
+import { nodeLease } from '../support/sites.ts';
 
 const etcd = useEtcd({ v2: true });
 const startBigip = useBigipSimulators();
+const without = (text: string) => expect.not.stringContaining(text);
 
 /** Fills etcd, starts an API server with the Nodes, and returns functions that run commands in a new folder. */
 async function createSite(keys: Keyspace, nodes: readonly NodeObject[], prefix?: string) {
@@ -99,33 +101,91 @@ describe("a node's lease without TTL", () => {
     expect(site.readSiteFile()).toMatchObject(ONE_BIGIP);
   });
 
-  it.each([
-    ['without a kubeconfig', '', NODES],
-    ['if a Node matches no lease', ' --kubeconfig KUBECONFIG', [nodeObject(22), nodeObject(99)]],
-  ])('is assumed to be a BIG-IP, with a warning, %s', async (_, flags, nodes) => {
-    const site = await createCaseSite(nodes);
+  const NODE_KEY = '/corp/network/subnets/172.27.103.0-24';
+  const DOUBT = '172.27.103.0/24 (IP 10.1.10.21, MAC 06:11:22:33:44:01)';
 
-    expect(await site.run(`${IMPORT}${flags}`)).toEndWith(0, {
+  /** Creates the site with another MAC in the lease of 10.1.10.21, and with more keys in the network config. */
+  function createVariant(mac: string, configKeys: object = {}) {
+    const config = { Network: '172.27.0.0/16', Backend: { Type: 'vxlan' }, ...configKeys };
+    const keys = {
+      ...readCaseKeys('node-lease-ttl0'),
+      '/corp/network/config': { value: JSON.stringify(config), expires: false },
+      [NODE_KEY]: { value: nodeLease('10.1.10.21', mac), expires: false },
+    };
+    return createSite(keys, NODES, '/corp/network');
+  }
+
+  it.each([IMPORT, 'init --yes', `${IMPORT} --bigip-name f5`])(
+    'stops %s without a kubeconfig',
+    async (init) => {
+      const site = await createCaseSite();
+
+      expect(await site.run(init)).toEndWith(64, {
+        stderr: [DOUBT, '--kubeconfig', 'in a terminal without --yes', without('Assuming')],
+      });
+      expect(site.readSiteFile).toThrow('ENOENT');
+    },
+  );
+
+  it('stops init if a Node matches no lease, without asking for the kubeconfig again', async () => {
+    const site = await createCaseSite([nodeObject(22), nodeObject(99)]);
+
+    expect(await site.run(`${IMPORT} --kubeconfig KUBECONFIG`)).toEndWith(64, {
+      stderr: [DOUBT, without('--kubeconfig')],
+    });
+  });
+
+  it('stops init if the Nodes cannot be read', async () => {
+    const site = await createCaseSite();
+    await site.api.goOffline();
+
+    expect(await site.run(`${IMPORT} --etcd-api v2 --kubeconfig KUBECONFIG`)).toEndWith(64, {
+      stderr: ['Cannot check whether the leases without TTL', DOUBT],
+    });
+  });
+
+  it.each([[['10.1.10.245']], [['10.1.10.21', '10.1.10.245']]])(
+    'lets the printed flags import the leases of %j',
+    async (publicIPs) => {
+      const site = await createCaseSite();
+      const lines = (await site.run(IMPORT)).stderr.split('\n');
+      const flags = publicIPs.map((ip) => lines.find((line) => line.includes(`=${ip},`))?.trim());
+
+      expect(await site.run(`init --yes --name corp ${flags.join(' ')}`)).toEndWith(0);
+
+      expect(site.readSiteFile().bigips).toMatchObject(publicIPs.map((publicIP) => ({ publicIP })));
+      expect(await site.run('apply --yes')).toEndWith(0);
+    },
+  );
+
+  it.each([
+    ["a vendor's MAC", '00:50:56:aa:10:21', {}],
+    ['a MAC of KVM', '52:54:00:aa:10:21', {}],
+    ['a MAC of OpenStack', 'FA:16:3E:aa:10:21', {}],
+    ['a subnet outside the range', '06:11:22:33:44:01', { SubnetMax: '172.27.99.0' }],
+  ])('is assumed to be a BIG-IP, with a warning, if it has %s', async (_, mac, configKeys) => {
+    const site = await createVariant(mac, configKeys);
+
+    expect(await site.run(IMPORT)).toEndWith(0, {
       stderr: ['Assuming that 10.1.10.21 is a BIG-IP', 'Assuming that 10.1.10.245 is a BIG-IP'],
     });
   });
 
-  it('is assumed to be a BIG-IP, with a warning, if the Nodes cannot be read', async () => {
-    const site = await createCaseSite();
-    await site.api.goOffline();
+  it('is imported as a BIG-IP if every Node has another lease', async () => {
+    const site = await createCaseSite([nodeObject(22)]);
 
-    expect(await site.run(`${IMPORT} --etcd-api v2 --kubeconfig KUBECONFIG`)).toEndWith(0, {
-      stderr: ['Cannot check whether the leases without TTL', 'Assuming that 10.1.10.21'],
-    });
+    expect(await site.run(`${IMPORT} --kubeconfig KUBECONFIG`)).toEndWith(0);
+
+    expect(site.readSiteFile().bigips).toHaveLength(2);
   });
 
-  it('is asked about in a terminal if the Nodes are unknown, and stays in the range', async () => {
+  it('is not preselected in a terminal, unlike the next lease, and stays in the range', async () => {
     const site = await createCaseSite();
 
     const result = await site.runInTerminal('init --from-live', [
-      ['can belong to a BIG-IP or to a node', ''],
-      ['Which BIG-IP do you want to add?', `${DOWN}${ENTER}`],
-      ['Add another BIG-IP?', `${DOWN}${DOWN}${ENTER}`],
+      ['172.27.103.0/24 is not preselected', ''],
+      ['Which BIG-IP do you want to add?', ENTER],
+      ['Add another BIG-IP?', ENTER],
       ACCEPT_RANGE,
       ['Write flannel-bigip.yaml?', ENTER],
       DECLINE_APPLY,
@@ -133,6 +193,34 @@ describe("a node's lease without TTL", () => {
 
     expect(result).toEndWith(0);
     expect(site.readSiteFile()).toMatchObject(ONE_BIGIP);
+  });
+
+  it('can be selected in a terminal', async () => {
+    const site = await createCaseSite();
+
+    const result = await site.runInTerminal('init --from-live', [
+      ['Which BIG-IP do you want to add?', ENTER],
+      ['Add another BIG-IP?', `${UP}${UP}${ENTER}`],
+      ACCEPT_RANGE,
+      ['Write flannel-bigip.yaml?', ENTER],
+      DECLINE_APPLY,
+    ]);
+
+    expect(result).toEndWith(0);
+    expect(site.readSiteFile().bigips).toHaveLength(2);
+  });
+
+  it('leaves a new BIG-IP preselected if it is the only lease without TTL', async () => {
+    const { '/corp/network/subnets/172.27.200.0-24': _, ...keys } = readCaseKeys('node-lease-ttl0');
+    const site = await createSite(keys, [], '/corp/network');
+
+    const result = await site.runInTerminal('init --name corp', [
+      ['Which BIG-IP do you want to add?', ENTER],
+      ['management address', ENTER],
+      ['BIG-IP 1: mode:', '\u0003'],
+    ]);
+
+    expect(result).toEndWith(130);
   });
 
   it('stays in the range when init adds a BIG-IP below it', async () => {
@@ -145,7 +233,7 @@ describe("a node's lease without TTL", () => {
   });
 
   it('needs --confirm to leave the range, even if the site file declares it as a BIG-IP', async () => {
-    const site = await createCaseSite();
+    const site = await createVariant('52:54:00:aa:10:21');
     await site.run(IMPORT);
     const before = await site.store.keys();
 

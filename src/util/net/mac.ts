@@ -19,6 +19,11 @@ export function isMulticastMac(mac: string): boolean {
   return (Number.parseInt(mac.slice(0, 2), 16) & 1) === 1;
 }
 
+/** Returns whether a MAC has the IEEE 802 local bit set, and so does not come from a vendor's block. */
+export function isLocallyAdministeredMac(mac: string): boolean {
+  return (Number.parseInt(mac.slice(0, 2), 16) & 2) === 2;
+}
+
 export function isZeroMac(mac: string): boolean {
   return /^[0:]+$/.test(mac);
 }

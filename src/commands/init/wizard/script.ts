@@ -140,7 +140,8 @@ class InitScript implements InterviewScript {
           ? await this.#annotatedCluster.mentionDefaultKubeconfig(siteQuestion)
           : siteQuestion;
       const adapted = this.adaptSiteQuestion(question, answers, facts);
-      return flagAmbiguousReservation(adapted, answers, facts, this.isInteractive);
+      const mode = { isInteractive: this.isInteractive, fromLive: this.flags.fromLive ?? false };
+      return flagAmbiguousReservation(adapted, answers, facts, mode);
     }
 
     const rangeQuestion = this.isInteractive ? findNextRangeQuestion(answers, facts) : null;

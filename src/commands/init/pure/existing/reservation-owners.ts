@@ -12,6 +12,11 @@ import {
   listImportableReservations,
 } from '../answers.ts';
 import type { Question } from '../questions/question.ts';
+import {
+  createDoubtfulImportError,
+  explainNotPreselected,
+  isDoubtfulReservation,
+} from './doubtful-reservations.ts';
 
 const AMBIGUOUS_RESERVATION_NOTE =
   'A lease without TTL can belong to a BIG-IP or to a node. Add it only if its IP is a self IP of a BIG-IP.';
@@ -44,22 +49,35 @@ export function assignReservationsToNodes(
 /**
  * Adapts a question whose default imports a reservation that may belong to a node. An interactive run asks the question, even with
  * `--from-live`. Any other run says what it assumes.
+ *
+ * @throws CliError (exit status 64) if a non-interactive run would import a doubtful reservation
  */
 export function flagAmbiguousReservation(
   question: Question,
   answers: Answers,
   facts: InitFacts,
-  isInteractive: boolean,
+  { isInteractive, fromLive }: Readonly<Record<'isInteractive' | 'fromLive', boolean>>,
 ): Question {
-  const { id, initial } = question;
+  const { id, initial, choices = [] } = question;
   const isSelection = /^bigips\.\d+$/.test(id) && !facts.flagAnswers.has(id);
   if (!isSelection || facts.areNodeLeasesKnown) return question;
-  const reservation = listImportableReservations(buildSiteDraft(answers, facts), facts).find(
-    ({ subnet }) => subnet === initial,
+  const offered = listImportableReservations(buildSiteDraft(answers, facts), facts).filter(
+    ({ subnet }) => choices.some(({ value }) => value === subnet),
   );
+  const reservation = offered.find(({ subnet }) => subnet === initial);
   if (reservation === undefined) return question;
 
-  if (isInteractive) return { ...question, isSettled: false, note: AMBIGUOUS_RESERVATION_NOTE };
+  const doubtful = offered.filter((candidate) => isDoubtfulReservation(candidate, facts));
+  if (isInteractive) {
+    const likelyBigip = offered.find((candidate) => !doubtful.includes(candidate));
+    const isFirst = id === `bigips.${facts.existing?.bigips.length ?? 0}`;
+    const preselected = likelyBigip?.subnet ?? (isFirst && !fromLive ? 'new' : 'none');
+    const note = [AMBIGUOUS_RESERVATION_NOTE, ...doubtful.map(explainNotPreselected)].join('\n');
+    return { ...question, initial: preselected, isSettled: false, note };
+  }
+
+  // The later questions would import all the other reservations.
+  if (doubtful.length > 0) throw createDoubtfulImportError(offered, facts);
   const { subnet, publicIP } = reservation;
   const hint = facts.annotatedCluster ? '' : ' With --kubeconfig, init recognizes nodes.';
   const warning = `Assuming that ${publicIP} is a BIG-IP, because its lease for ${subnet} has no TTL. If it is a node, do not apply this site file, because the node would lose its subnet. Run init in a terminal without --yes to select the BIG-IPs.${hint}`;

@@ -43,7 +43,7 @@ describe('importing the network config from etcd', () => {
       });
       if (imported === null) continue;
       const text = renderSiteFile(draftWith(imported.network), NO_NOTES);
-      const { site } = checkDocument(text, 'site.yaml');
+      const { site } = checkDocument(text, 'site.yaml', { isGenerated: true });
       if (site === null) continue;
       compared += 1;
       const same = isEquivalentConfig({ text: config, config: snapshot.config }, site.network);
