@@ -25,6 +25,11 @@ export interface EtcdConnection {
   readonly settle: number;
   /** True if the command only looks for a v3 store. Once an endpoint lacks the v3 API, each of the others gets one short attempt. */
   readonly isV3Optional?: boolean;
+  /**
+   * Decides whether to ask the other endpoints after one has lacked the v2 API, as a gRPC proxy does. By default, they are asked.
+   * It is not called once the v2 store has responded.
+   */
+  readonly shouldSearchForV2?: () => Promise<boolean>;
   readonly tls: TlsFiles;
   readonly credentials: { readonly user: string; readonly password: string } | null;
   /** The absolute path of the file that contains the password, if a file provides it. */

@@ -8,7 +8,13 @@ import {
 } from '../../util/net/errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
-import { etcdTimeoutError, isTlsFault, StoreError, V3UnavailableError } from './errors.ts';
+import {
+  etcdTimeoutError,
+  isTlsFault,
+  StoreError,
+  V2UnavailableError,
+  V3UnavailableError,
+} from './errors.ts';
 import { diagnoseClosedConnection } from './probe.ts';
 
 /** The longest time to wait for one etcd member before failing over to the next. */
@@ -22,13 +28,13 @@ const TIMEOUT_GRACE_MS = 100;
 
 /**
  * Provides failover between the endpoints of one etcd cluster. Each operation starts at the endpoint that responded
- * last, and moves to the next one after a transient failure, a TLS fault, or a response that shows no v3 API. One
+ * last, and moves to the next one after a transient failure, a TLS fault, or a response that shows a missing API. One
  * timeout covers all attempts.
  */
 export class EndpointPool {
   #preferredIndex = 0;
   #hasSucceeded = false;
-  /** The `https://` endpoints that have had a TLS fault or lacked the v3 API, and have not succeeded since. */
+  /** The `https://` endpoints that have had a TLS fault or lacked the API, and have not succeeded since. */
   readonly #faultyHttpsEndpoints = new Set<string>();
   readonly #tlsFaultByEndpoint = new Map<string, StoreError>();
 
@@ -99,14 +105,21 @@ export class EndpointPool {
   private mayRecover(failures: readonly StoreError[], isRetry: boolean): boolean {
     const kinds = failures.filter(({ transient }) => transient).map(({ failure }) => failure);
     if (isRetry) return kinds.includes('busy');
-    if (this.mayBeEtcd2(failures)) return kinds.some((kind) => !isNetworkFailure(kind));
+    if (this.mayLackStore(failures)) return kinds.some((kind) => !isNetworkFailure(kind));
     return kinds.some((kind) => kind !== 'unreachable');
   }
 
-  /** Returns whether the cluster may have no v3 store. One silent member of etcd 2 must not delay each command by the whole timeout. */
-  private mayBeEtcd2(failures: readonly StoreError[]): boolean {
-    if (!this.connection.isV3Optional || this.#hasSucceeded) return false;
-    return failures.some((failure) => failure instanceof V3UnavailableError);
+  /**
+   * Returns whether the cluster may not have the store at all: etcd 2 has no v3 store, and etcd 3 can disable its v2 store. One silent
+   * member of such a cluster must not delay each command by the whole timeout.
+   */
+  private mayLackStore(failures: readonly StoreError[]): boolean {
+    if (this.#hasSucceeded) return false;
+    return failures.some(
+      (failure) =>
+        failure instanceof V2UnavailableError ||
+        (failure instanceof V3UnavailableError && this.connection.isV3Optional),
+    );
   }
 
   private async tryEachEndpoint<T>(
@@ -121,7 +134,7 @@ export class EndpointPool {
     while (untried.length > 0) {
       signal?.throwIfAborted();
       const [endpoint = '', ...others] = untried;
-      const limitMs = this.mayBeEtcd2(failures) ? FAILOVER_AFTER_MS : Number.POSITIVE_INFINITY;
+      const limitMs = this.mayLackStore(failures) ? FAILOVER_AFTER_MS : Number.POSITIVE_INFINITY;
       const timeoutMs = Math.min(
         this.chooseAttemptTimeout(deadline, others.length, isRetry),
         limitMs,
@@ -140,7 +153,7 @@ export class EndpointPool {
         this.#tlsFaultByEndpoint.delete(endpoint);
         return { result };
       } catch (error) {
-        if (!(error instanceof StoreError && allowsFailover(error))) throw error;
+        if (!(error instanceof StoreError && (await this.allowsFailover(error)))) throw error;
         const failure = await this.refineFailure(error, endpoint, deadline);
         failures.push(failure);
         this.recordFault(endpoint, failure);
@@ -148,6 +161,13 @@ export class EndpointPool {
       untried = others.filter((other) => !this.wouldExposePassword(other));
     }
     return { failures };
+  }
+
+  /** Returns whether to try another endpoint. Each member can have its own certificate, and its own proxy. */
+  private async allowsFailover(error: StoreError): Promise<boolean> {
+    if (error instanceof V2UnavailableError && !this.#hasSucceeded)
+      return this.connection.shouldSearchForV2?.() ?? true;
+    return error.transient || isTlsFailure(error.failure) || error.failure === 'api-off';
   }
 
   private recordFault(endpoint: string, failure: StoreError): void {
@@ -159,7 +179,7 @@ export class EndpointPool {
     if (!endpoint.startsWith('https:')) return false;
     // With a proxy, no probe shows whether a closed connection was a rejected client certificate.
     const mayHideTlsFault = error.failure === 'closed' && this.connection.proxy !== null;
-    return isTlsFault(error) || mayHideTlsFault || error instanceof V3UnavailableError;
+    return isTlsFault(error) || mayHideTlsFault || error.failure === 'api-off';
   }
 
   /** An `http://` endpoint may replace an `https://` one that is down. A fault in the setup must not cause an unencrypted login. */
@@ -208,11 +228,6 @@ export class EndpointPool {
  * already have taken effect.
  */
 type Operation<T> = (endpoint: string, timeoutMs: number, mayHaveRun: boolean) => Promise<T>;
-
-/** Returns whether another endpoint may still succeed. Each member can have its own certificate, and its own proxy. */
-function allowsFailover(error: StoreError): boolean {
-  return error.transient || isTlsFailure(error.failure) || error instanceof V3UnavailableError;
-}
 
 /** Ends an attempt on the connection's signal, or after a time limit. Client libraries can exceed their own timeout while connecting. */
 async function withTimeout<T>(

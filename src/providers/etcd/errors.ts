@@ -52,7 +52,7 @@ export class StoreError extends CliError {
   }
 }
 
-/** etcd does not serve the v2 API: it runs without `--enable-v2`, or is version 3.6 or later. */
+/** An endpoint does not serve the v2 API. It may be etcd without `--enable-v2`, etcd 3.6 or later, or a gRPC proxy. */
 export class V2UnavailableError extends StoreError {
   constructor(message: string, options: CliErrorOptions) {
     super('api-off', message, options);
@@ -64,6 +64,12 @@ export class V3UnavailableError extends StoreError {
   constructor(message: string, options: CliErrorOptions) {
     super('api-off', message, options);
   }
+}
+
+/** Returns whether an endpoint without the v2 API caused an error, which may also describe other endpoints or a proxy. */
+export function isCausedByMissingV2Api(error: unknown): error is StoreError {
+  if (error instanceof V2UnavailableError) return true;
+  return error instanceof StoreError && isCausedByMissingV2Api(error.cause);
 }
 
 /** Returns whether TLS caused an error. A rare fault, such as a handshake failure, has no kind of its own, so its text is checked too. */

@@ -17,12 +17,13 @@ import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { EtcdConnection } from './connection.ts';
-import { StoreError } from './errors.ts';
+import { StoreError, V2UnavailableError } from './errors.ts';
 import { findNetworkConfigs } from './store.ts';
+import type { V2Store } from './v2/store.ts';
 
 /** An open store, with the snapshot that was read when it was opened. */
-export interface OpenStore {
-  readonly store: KeyStore;
+export interface OpenStore<Store extends KeyStore = KeyStore> {
+  readonly store: Store;
   readonly snapshot: Snapshot;
 }
 
@@ -119,7 +120,7 @@ export async function openOtherStore(
     const pendingStore =
       api === 'v2'
         ? createV3Store({ ...connection, isV3Optional: !isRequired })
-        : createV2Store(connection);
+        : createV2Store({ ...connection, shouldSearchForV2: async () => isRequired });
     return await readStore(await pendingStore);
   } catch (error) {
     if (error instanceof CliError && !isRequired) return null;
@@ -141,7 +142,7 @@ function rejectDumpOfOtherApi(opened: OpenStore, api: EtcdApi, apiSource: string
   );
 }
 
-async function createV2Store(connection: EtcdConnection): Promise<KeyStore> {
+async function createV2Store(connection: EtcdConnection): Promise<V2Store> {
   return new (await import('./v2/store.ts')).V2Store(connection);
 }
 
@@ -149,7 +150,7 @@ async function createV3Store(connection: EtcdConnection): Promise<KeyStore> {
   return new (await import('./v3/store.ts')).V3Store(connection);
 }
 
-async function readStore(store: KeyStore): Promise<OpenStore> {
+async function readStore<Store extends KeyStore>(store: Store): Promise<OpenStore<Store>> {
   try {
     return { store, snapshot: await store.read() };
   } catch (error) {
@@ -188,16 +189,15 @@ function explainOnlyV3Responded(v2Error: StoreError, { endpoints }: EtcdConnecti
 }
 
 async function openBothStores(connection: EtcdConnection): Promise<readonly OpenStore[]> {
-  const pendingStores = [
-    createV2Store(connection),
-    createV3Store({ ...connection, isV3Optional: true }),
-  ];
-  const attempts = await Promise.allSettled(
-    pendingStores.map(async (store) => readStore(await store)),
-  );
-  const openStores = attempts
-    .filter((attempt) => attempt.status === 'fulfilled')
-    .map(({ value }) => value);
+  const pendingV3Store = createV3Store({ ...connection, isV3Optional: true }).then(readStore);
+  const attempts = await Promise.allSettled([
+    openV2StoreBesideV3(connection, pendingV3Store),
+    pendingV3Store,
+  ]);
+  const [v2Attempt, v3Attempt] = attempts;
+  const v2Store = v2Attempt.status === 'fulfilled' ? v2Attempt.value : undefined;
+  const v3Store = v3Attempt.status === 'fulfilled' ? v3Attempt.value : undefined;
+  const openStores = [v2Store, v3Store].filter((opened) => opened !== undefined);
   const errors = attempts
     .filter((attempt) => attempt.status === 'rejected')
     .map(({ reason }) => reason as Error);
@@ -206,27 +206,81 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
   const failure = errors.findLast(
     (error) => !(error instanceof StoreError && error.failure === 'api-off'),
   );
-  const v2Store = openStores.find(({ store }) => store.api === 'v2');
-  const v3Store = openStores.find(({ store }) => store.api === 'v3');
-  if (failure === undefined && (v3Store || (v2Store && (await isKnownToUseV2(v2Store))))) {
-    return openStores;
+  if (failure === undefined && v3Store) return openStores;
+  if (failure === undefined && v2Store) {
+    const doubt = await findReasonToDoubtV2(v2Store, errors[0], connection);
+    if (doubt === null) return openStores;
+    v2Store.store.close();
+    throw doubt;
   }
 
   for (const { store } of openStores) store.close();
   if (failure instanceof StoreError && v3Store) throw explainOnlyV3Responded(failure, connection);
-  if (failure === undefined && v2Store) throw explainUnreadV3Store(errors[0], connection);
   const message = `${errors[0]?.message} The v3 API is not available either, so the server may not be etcd.`;
   throw failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' });
 }
 
-/** Every etcd 3 has a v3 store, which a proxy can hide. Only a node's lease, which has a TTL, shows that flanneld uses v2 instead. */
-async function isKnownToUseV2({ store, snapshot }: OpenStore): Promise<boolean> {
-  return snapshot.leases.some(({ expires }) => expires) || (await store.isEtcd2?.()) === true;
+/**
+ * A gRPC proxy responds to the v2 API with status 404, as etcd does if its v2 store is disabled. The other endpoints are therefore asked,
+ * unless the nodes evidently use v3. If that search fails for any reason, the v2 store counts as disabled.
+ */
+async function openV2StoreBesideV3(
+  connection: EtcdConnection,
+  pendingV3Store: Promise<OpenStore>,
+): Promise<OpenStore<V2Store>> {
+  let isSearching = false;
+  const shouldSearchForV2 = async () => {
+    const v3Store = await pendingV3Store.catch(() => null);
+    isSearching = v3Store !== null && !hasNodeLeases(v3Store);
+    return isSearching;
+  };
+
+  try {
+    return await readStore(await createV2Store({ ...connection, shouldSearchForV2 }));
+  } catch (error) {
+    if (!(isSearching && error instanceof StoreError)) throw error;
+    throw new V2UnavailableError(error.message, { cause: error });
+  }
 }
 
-function explainUnreadV3Store(v3Error: Error | undefined, { prefix }: EtcdConnection): StoreError {
-  const message = `Cannot tell which of etcd's stores flannel uses. The v2 store has no node leases under ${formatEtcdPrefix(prefix)}, and the v3 store cannot be read. ${v3Error?.message}`;
-  const fix = advise`For flannel v0.18 or later, use the address of an etcd member, or of a proxy that can carry gRPC, in --endpoints. For flannel up to v0.17, pass --etcd-api v2${ifAvailable('--file', ', or set etcd.api to v2 in the site file')}.`;
+/** flanneld gives a node's lease a TTL, and a BIG-IP's lease has none. */
+function hasNodeLeases({ snapshot }: OpenStore): boolean {
+  return snapshot.leases.some(({ expires }) => expires);
+}
+
+/**
+ * Every etcd 3 has a v3 store, which a proxy can hide. Only a node's lease shows that flanneld uses v2 instead, and such leases remain
+ * for a day after a migration.
+ *
+ * @returns null if the v2 store may be used although the v3 store cannot be opened
+ */
+async function findReasonToDoubtV2(
+  v2Store: OpenStore<V2Store>,
+  v3Error: Error | undefined,
+  { prefix }: EtcdConnection,
+): Promise<StoreError | null> {
+  const underPrefix = `under ${formatEtcdPrefix(prefix)}`;
+  if (hasNodeLeases(v2Store)) {
+    if (!(await v2Store.store.hasNodeLeaseInV3())) return null;
+    const evidence = `Both etcd's v2 store and its v3 store have node leases ${underPrefix}, but only the v2 store can be opened.`;
+    return explainHiddenV3Store(evidence, v3Error, `pass --etcd-api v3, and ${REACH_V3_FIX}`);
+  }
+
+  if (await v2Store.store.isEtcd2()) return null;
+  const evidence = `The v2 store has no node leases ${underPrefix}, and the v3 store cannot be read.`;
+  return explainHiddenV3Store(evidence, v3Error, REACH_V3_FIX);
+}
+
+const REACH_V3_FIX =
+  'use the address of an etcd member, or of a proxy that can carry gRPC, in --endpoints';
+
+function explainHiddenV3Store(
+  evidence: string,
+  v3Error: Error | undefined,
+  v3Fix: string,
+): StoreError {
+  const message = `Cannot tell which of etcd's stores flannel uses. ${evidence} ${v3Error?.message}`;
+  const fix = advise`For flannel v0.18 or later, ${v3Fix}. For flannel up to v0.17, pass --etcd-api v2${ifAvailable('--file', ', or set etcd.api to v2 in the site file')}.`;
   return new StoreError('api-off', message, { cause: v3Error, fix });
 }
 
@@ -235,11 +289,9 @@ const SITE_PREFIX_FIX = 'In a site file, set etcd.prefix.';
 const NEW_NETWORK_FIX =
   'To start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.';
 
-/** Says which store the nodes use. flanneld gives a node's lease a TTL, and a BIG-IP's lease has none. */
+/** Says which store the nodes use. */
 function describeStoresWithNodeLeases(stores: readonly OpenStore[]): string {
-  const [first, second] = stores.filter(({ snapshot }) =>
-    snapshot.leases.some(({ expires }) => expires),
-  );
+  const [first, second] = stores.filter(hasNodeLeases);
   if (first === undefined) return 'Neither store has node leases.';
   return second
     ? 'Both stores have node leases.'

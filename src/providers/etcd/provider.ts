@@ -8,6 +8,8 @@ import {
   decodeSnapshot,
   type EtcdApi,
   formatEtcdPrefix,
+  type StoredKey,
+  type StoredLease,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
 import { listNeighborPrefixes, needsEnclosingCheck } from '../../core/leases/enclosing-network.ts';
@@ -25,7 +27,7 @@ import type {
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { EtcdConnection } from './connection.ts';
 import { findEnclosingPrefix, findPrefixWithNetwork } from './enclosing-network.ts';
-import { StoreError, V2UnavailableError } from './errors.ts';
+import { isCausedByMissingV2Api, StoreError, V2UnavailableError } from './errors.ts';
 import {
   type OpenStore,
   openOtherStore,
@@ -70,6 +72,12 @@ export interface EtcdProviderOptions extends StoreChoiceOptions {
 export type EtcdReadOptions = StoreChoiceOptions &
   Pick<EtcdProviderOptions, 'readOtherStore' | 'readTtls' | 'searchNetworks' | 'searchDaemonSets'>;
 
+/** A lease in the selected store, and one in etcd's other store. */
+interface LeasePair {
+  readonly lease: StoredLease;
+  readonly otherLease: StoredLease;
+}
+
 /** The number of writes after which a migration checks again whether any flanneld watches the store. */
 const WRITES_PER_DELAY_CHECK = 100;
 
@@ -109,6 +117,10 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     return this.#store?.readOnly ?? null;
   }
 
+  get isOtherStoreUnreadable(): boolean {
+    return this.#isOtherStoreUnreadable;
+  }
+
   private get store(): KeyStore {
     if (this.#store === null) throw new Error('etcd must be read before it is written or watched.');
     return this.#store;
@@ -119,7 +131,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
       return await this.readStores();
     } catch (error) {
       const { v2UnavailableFix: fix } = this.access;
-      if (fix === undefined || !(error instanceof V2UnavailableError)) throw error;
+      if (fix === undefined || !isCausedByMissingV2Api(error)) throw error;
       throw new V2UnavailableError(error.message, { fix, cause: error });
     }
   }
@@ -200,6 +212,40 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     const other = await openOtherStore(this.#connection, this.store.api, false);
     other?.store.close();
     return other && decodeSnapshot(other.snapshot);
+  }
+
+  /**
+   * Reads the store that was not selected, and the current TTLs of some leases in both stores.
+   *
+   * @param selectPairs receives the other store's keys, and selects the leases. In the v3 store, each TTL takes a request.
+   * @returns the TTLs in seconds by etcd key, or null if the other store is disabled, or a request has failed
+   */
+  async readTtlsInBothStores<Pair extends LeasePair>(
+    selectPairs: (otherKeys: DecodedSnapshot) => readonly Pair[],
+  ) {
+    const other = await openOtherStore(this.#connection, this.store.api, false);
+    this.#isOtherStoreUnreadable = other === null;
+    if (other === null) return null;
+
+    try {
+      const pairs = selectPairs(decodeSnapshot(other.snapshot));
+      const [ttls, otherTtls] = await Promise.all([
+        readCurrentTtls(
+          this.store,
+          pairs.map(({ lease }) => lease.stored),
+        ),
+        readCurrentTtls(
+          other.store,
+          pairs.map(({ otherLease }) => otherLease.stored),
+        ),
+      ]);
+      return { pairs, ttls, otherTtls };
+    } catch (error) {
+      if (error instanceof CliError) return null;
+      throw error;
+    } finally {
+      other.store.close();
+    }
   }
 
   async *follow(signal: AbortSignal): AsyncGenerator<ReadResult<ObservedEtcd>, void> {
@@ -316,6 +362,17 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   async close(): Promise<void> {
     this.#store?.close();
   }
+}
+
+/** Reads the TTLs of at least the given keys. The v2 store is read again, because the TTLs in a snapshot do not count down. */
+async function readCurrentTtls(
+  store: KeyStore,
+  keys: readonly StoredKey[],
+): Promise<ReadonlyMap<string, number>> {
+  if (keys.length === 0) return new Map();
+  if (store.readTtls) return store.readTtls(keys);
+  const { leases } = await store.read();
+  return new Map(leases.flatMap(({ key, ttl }) => (ttl === null ? [] : [[key, ttl]])));
 }
 
 /**

@@ -19,6 +19,12 @@ const LEADER_CHECK_DELAY_MS = 500;
 /** Matches the replies to `/version`. etcd 2.0 sends plain text or `releaseVersion`, and later releases send `etcdserver`. */
 const ETCD_2_VERSION = /^etcd 2\.|"(etcdserver|releaseVersion)":\s*"2\./;
 
+interface JsonReply {
+  readonly status: number;
+  /** Empty unless the status is 200. */
+  readonly fields: Readonly<Record<string, unknown>>;
+}
+
 /** An HTTP client for etcd's v2 API. */
 export class V2Client {
   readonly endpoints: EndpointPool;
@@ -107,6 +113,34 @@ export class V2Client {
       return ETCD_2_VERSION.test(await readBoundedReply(body, MAX_ETCD_REPLY_BYTES));
     } catch {
       return false;
+    }
+  }
+
+  /**
+   * Posts JSON to a path outside the v2 API, at the endpoint that responded last. Returns null if the request fails, or if a
+   * response with status 200 is not JSON.
+   *
+   * @param headers replaces the v2 API's login
+   */
+  async postJson(
+    path: string,
+    content: object,
+    signal: AbortSignal,
+    headers = this.#headers,
+  ): Promise<JsonReply | null> {
+    const endpoint = this.endpoints.preferred;
+    try {
+      const { statusCode, body } = await sendRequest(`${endpoint}${path}`, {
+        method: 'POST',
+        dispatcher: this.selectDispatcher(endpoint),
+        headers: { ...headers, 'content-type': 'application/json' },
+        body: JSON.stringify(content),
+        signal,
+      });
+      const text = await readBoundedReply(body, MAX_ETCD_REPLY_BYTES);
+      return { status: statusCode, fields: statusCode === 200 ? { ...JSON.parse(text) } : {} };
+    } catch {
+      return null;
     }
   }
 

@@ -12,6 +12,7 @@ import { StoreError } from '../errors.ts';
 import { findNetworkConfigKeys, KUBERNETES_KEY_FOLDERS } from '../store.ts';
 import { STORE_POLL_INTERVAL_MS } from '../watch.ts';
 import { KEY_NOT_FOUND, V2Client } from './client.ts';
+import { hasV3NodeLease } from './json-gateway.ts';
 import { listLeafNodes, v2NodeToStoredKey } from './node.ts';
 import type { V2Reply } from './replies.ts';
 
@@ -127,6 +128,11 @@ export class V2Store implements KeyStore {
 
   isEtcd2(): Promise<boolean> {
     return this.#client.isEtcd2();
+  }
+
+  /** Returns whether etcd's JSON gateway shows a node's lease in the v3 store. Returns false if the gateway cannot be read. */
+  hasNodeLeaseInV3(): Promise<boolean> {
+    return hasV3NodeLease(this.#client);
   }
 
   close(): void {

@@ -1,6 +1,7 @@
 import http from 'node:http';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runCli, temporaryFolder } from '../../cli/process.ts';
+import { startEtcdGrpcProxy } from '../../etcd/etcd-grpc-proxy.ts';
 import { startEtcd } from '../../etcd/server.ts';
 import { createEtcdTestClient } from '../../etcd/test-client.ts';
 import { startHaproxy } from '../../network/haproxy.ts';
@@ -12,7 +13,7 @@ import { certificates, type Form } from './world.ts';
 const NODE_KEY = `${ETCD_PREFIX}/subnets/10.244.23.0-24`;
 const BIGIP_KEY = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
 
-/** Defines the tests of the store that commands choose if an endpoint serves only the v2 API. */
+/** Defines the tests of the store that commands choose if an endpoint serves only one of etcd's APIs. */
 export function defineHttpProxyTests({ command }: Form): void {
   /** Starts etcd with both stores behind HAProxy. */
   async function startSite(nodesApi: 'v2' | 'v3') {
@@ -61,6 +62,19 @@ export function defineHttpProxyTests({ command }: Form): void {
       expect(await v2.keys()).not.toHaveProperty([BIGIP_KEY]);
     });
 
+    it('writes nothing through the proxy alone if both stores have node leases', async () => {
+      const { apply, proxy, member, v2, v3 } = await startSite('v2');
+      const migrate = ['migrate', '--from', 'v2', '--to', 'v3', '--yes', '--endpoints', member];
+      expect(await runCli(migrate, { command })).toEndWith(0);
+
+      expect(await apply(proxy)).toEndWith(1, { stderr: ['Both', '--etcd-api'] });
+      expect(await v2.keys()).not.toHaveProperty([BIGIP_KEY]);
+      expect(await v3.keys()).not.toHaveProperty([BIGIP_KEY]);
+
+      expect(await apply(proxy, '--etcd-api', 'v2')).toEndWith(0);
+      expect(await v2.keys()).toHaveProperty([BIGIP_KEY]);
+    });
+
     it.each(['alone', 'with a member'])(
       "writes to v2 if it has the nodes' leases: %s",
       async (kind) => {
@@ -70,6 +84,16 @@ export function defineHttpProxyTests({ command }: Form): void {
         expect(await v3.keys()).toEqual({});
       },
     );
+  });
+
+  describe('apply with etcd grpc-proxy as the first endpoint', skipWithoutV2Store(), () => {
+    it.each(['auto', 'v2'])('writes to v2 through the member with --etcd-api %s', async (api) => {
+      const { apply, member, v2, v3 } = await startSite('v2');
+      const grpcProxy = await startEtcdGrpcProxy(member);
+      expect(await apply(`${grpcProxy},${member}`, '--etcd-api', api)).toEndWith(0);
+      expect(await v2.keys()).toHaveProperty([BIGIP_KEY]);
+      expect(await v3.keys()).toEqual({});
+    });
   });
 
   describe('list at a server with only an empty v2 store', () => {

@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { EtcdConnection } from '../../../../src/providers/etcd/connection.ts';
 import { EndpointPool } from '../../../../src/providers/etcd/endpoints.ts';
-import { StoreError, type StoreFailure } from '../../../../src/providers/etcd/errors.ts';
+import {
+  StoreError,
+  type StoreFailure,
+  V2UnavailableError,
+} from '../../../../src/providers/etcd/errors.ts';
 import { explainV3Error } from '../../../../src/providers/etcd/v3/errors.ts';
 import { systemClock } from '../../../../src/system-clock.ts';
 import { createEtcdTestConnection } from '../../../support/etcd/connection.ts';
@@ -71,6 +75,23 @@ describe('after an endpoint without the v3 API', () => {
     const run = createRunner(['http://a', 'http://b'], { isV3Optional: true });
     const noLeader = new StoreError('no-leader', 'Failed.');
     expect(await run({ 'http://a': noV3, 'http://b': noLeader })).toHaveLength(4);
+  });
+});
+
+describe('after an endpoint without the v2 API', () => {
+  const noV2 = new V2UnavailableError('Failed.', {});
+
+  it('gives each other endpoint one short attempt', async () => {
+    const run = createRunner(['http://a', 'http://b', 'http://c'], {});
+    const attempts = await run({ 'http://a': noV2, 'http://b': timeout, 'http://c': timeout });
+    expect(attempts.map(({ timeoutMs }) => timeoutMs)).toEqual([2_000, 2_000, 2_000]);
+  });
+
+  it('sends no password over http:// once an https:// endpoint has responded', async () => {
+    const credentials = { user: 'flannel', password: 'secret' };
+    const run = createRunner(['https://a', 'http://b', 'https://c'], { credentials });
+    const attempts = await run({ 'https://a': noV2 });
+    expect(attempts.map(({ endpoint }) => endpoint)).toEqual(['https://a', 'https://c']);
   });
 });
 
