@@ -37,6 +37,12 @@ function editDevice(unit: BigIpSimulator, name: string, fields: Record<string, s
   unit.put('cm/device', { ...device, ...fields });
 }
 
+/** Gives a unit another self IP than the `publicIP` in the site file. */
+function changeSelfIp(unit: BigIpSimulator): void {
+  const selfIp = unit.list('net/self').find(({ address }) => address === '10.1.10.245/24');
+  unit.put('net/self', { ...selfIp, address: '10.1.10.246/24' });
+}
+
 /** Runs `apply` on unit A, through a proxy that takes the place of the floating self IP. */
 async function applyThroughFloatingUrl(optionsOfA: BigIpOptions = {}) {
   await fillEtcd();
@@ -120,6 +126,50 @@ describe.each(['RUN', 'FILE'])('restore %s through a floating URL', (form) => {
     expect(listRoutes(unitA)).toEqual([]);
   });
 
+  it.each([
+    ['both units have', A, B],
+    ['neither unit has', 'new.example.com', A],
+  ])(
+    'rejects the unit without the publicIP if %s the hostname of the run',
+    async (_, newHostname, renamedDevice) => {
+      const { site, unitA, unitB, floatingUrl, failOverAndApply, restore } = await prepare();
+      await failOverAndApply(unitB);
+      changeSelfIp(unitB);
+      for (const unit of [unitA, unitB]) editDevice(unit, renamedDevice, { hostname: newHostname });
+      const writes = [unitA, unitB].map(listWriteRequests);
+
+      expect(await restore()).toEndWith(1, {
+        stderr: ['has no self IP 10.1.10.245', 'management.url', '--other-cluster'],
+      });
+      expect([unitA, unitB].map(listWriteRequests)).toEqual(writes);
+
+      editFile(`${site.folder}/flannel-bigip.yaml`, (text) => text.replace(floatingUrl, unitA.url));
+      expect(await restore('--other-cluster')).toEndWith(0);
+      expect([unitA, unitB].map(listRoutes)).toEqual([[], ROUTES]);
+    },
+  );
+
+  it('rolls back a unit with a new self IP and the hostname of its peer with --other-cluster', async () => {
+    const { unitA, restore } = await prepare();
+    editDevice(unitA, B, { hostname: A });
+    changeSelfIp(unitA);
+    expect(await restore()).toEndWith(1, { stderr: ['--other-cluster'] });
+    expect(await restore('--other-cluster')).toEndWith(0);
+    expect(listRoutes(unitA)).toEqual([]);
+  });
+
+  it.each<[string, BigIpOptions, string]>([
+    ['a unit with a hostname of its own', {}, A],
+    ['a standalone BIG-IP', { peer: null }, A],
+    ['a renamed standalone BIG-IP', { peer: null }, 'new.example.com'],
+  ])('rolls back %s that has a new self IP', async (_, options, hostname) => {
+    const { unitA, restore } = await prepare(options);
+    editDevice(unitA, A, { hostname });
+    changeSelfIp(unitA);
+    expect(await restore()).toEndWith(0);
+    expect(listRoutes(unitA)).toEqual([]);
+  });
+
   it('rolls back a device that has replaced the unit of the run', async () => {
     const { site, moveUrlTo, restore } = await prepare();
     const replacement = await startBigip({ hostname: 'c.example.com', peer: B });
@@ -142,6 +192,7 @@ describe.each(['RUN', 'FILE'])('restore %s through a floating URL', (form) => {
     for (const file of files)
       editFile(file, (text) => JSON.stringify({ ...JSON.parse(text), hostname: undefined }));
     await failOverAndApply(unitB);
+    changeSelfIp(unitB);
     expect(await restore()).toEndWith(0);
     expect([unitA, unitB].map(listRoutes)).toEqual([ROUTES, []]);
   });

@@ -4,18 +4,13 @@ import type { BackupDocument } from '../../../generated/documents.ts';
 import { isNodeLease } from '../../flannel/lease.ts';
 import { type DecodedSnapshot, describeOriginMismatch } from '../../flannel/snapshot.ts';
 import { advise } from '../../model/advice.ts';
-import type { RollbackRecord } from '../../model/backup.ts';
 import { CliError } from '../../model/errors.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
-import {
-  getObservedDevice,
-  listActiveReadResults,
-  type ObservedState,
-  unwrapReadResult,
-} from '../../model/state.ts';
+import { listActiveReadResults, type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { assertSameSite } from './bigip/backup-owner.ts';
+import { assertNoBackupFromHaPeer, assertPublicIpOnAmbiguousUnits } from './bigip/ha-unit.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
 import { adviseOnUndoingReplacement } from './replacement.ts';
 import type { SelectedBackups } from './request.ts';
@@ -33,6 +28,7 @@ export function assertSameOrigin(
   if (site !== null) assertSameSite(objects, site.name, observed);
   assertNoBackupFromHaPeer(objects, observed);
   assertBackupsFromSameAddresses(backups, site, observed);
+  if (site !== null) assertPublicIpOnAmbiguousUnits(objects, site, observed);
   for (const backup of etcdBackups) {
     const mismatch = describeOriginMismatch(backup, unwrapReadResult(observed.etcd).keys.snapshot);
     if (mismatch !== null) throw createOtherNetworkError(backup, mismatch);
@@ -114,24 +110,6 @@ function compareNodes(
 /** Identifies each node by its subnet and IP. Its MAC changes with a reboot. */
 function listNodes({ leases }: DecodedSnapshot): string[] {
   return leases.filter(isNodeLease).map((lease) => `${lease.name} ${formatLeasePublicIP(lease)}`);
-}
-
-/**
- * After a failover, a floating self IP leads to the other unit of an HA pair, whose objects have the same names and values. A hostname
- * that no HA peer has is accepted, because the BIG-IP may have been replaced or renamed.
- */
-function assertNoBackupFromHaPeer(
-  records: readonly RollbackRecord[],
-  observed: ObservedState,
-): void {
-  for (const { place: bigipName, hostname, origin } of records) {
-    const device = getObservedDevice(observed, bigipName);
-    if (device === null || device.hostname === hostname) continue;
-    if (!device.peers.some((peer) => peer.hostname === hostname)) continue;
-    const message = `Run ${origin?.run} changed ${hostname}, but the URL of ${bigipName} now leads to its HA peer ${device.hostname}. Nothing was changed.`;
-    const fix = `The URL may be a floating self IP, which moves at a failover. Set management.url of ${bigipName} to the management address of ${hostname}. Only then pass --other-cluster, which accepts the new URL.`;
-    throw new CliError(message, { fix });
-  }
 }
 
 function assertBackupsFromSameAddresses(
