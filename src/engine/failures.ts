@@ -392,10 +392,8 @@ export async function verifyWrites(
       );
     });
     if (remainingChanges.length === 0) return null;
-    const detail = truncatedList(
-      remainingChanges.map(({ object }) => object),
-      MAX_LISTED_ITEMS,
-    );
+    const differingObjects = new Set(remainingChanges.map(({ object }) => object));
+    const detail = truncatedList([...differingObjects], MAX_LISTED_ITEMS);
     return verificationError(
       `Another client may have changed ${detail} in the meantime.`,
       COMPARE_AGAIN_FIX,

@@ -57,8 +57,10 @@ export interface Job {
   listPlanNotes?(): readonly string[];
   /** Set if the job can omit some of its targets. If it does, the summary names them instead of printing `noChangesMessage`. */
   readonly coverage?: Coverage;
-  /** Returns whether a rollback's plan leaves something undone. */
+  /** Returns whether the plan leaves something undone. A run without changes then has the outcome `differs`. */
   isIncomplete?(plan: Plan): boolean;
+  /** The sentence that follows "No changes." if the plan leaves something undone. */
+  readonly incompleteMessage?: string;
   /** Returns whether a rollback's plan is known to leave nothing undone. If it is set, the JSON report has the field `complete`. */
   isKnownComplete?(plan: Plan): boolean;
   /** Lists the runs that the latest plan rolls back. The backups of this run name them. */

@@ -65,7 +65,7 @@ export interface ProviderAccess {
   readonly selectedByBackupFile?: ReadonlySet<string>;
   /** The CNI plugin in the site file. If it is set, the Nodes are checked for a cluster that flannel-bigip does not support. */
   readonly declaredCni?: CniName | undefined;
-  /** If it is set, a read checks whether the leases in etcd are leftovers. The site says which Nodes get annotations. */
+  /** If it is set, a read checks whether the leases in etcd are leftovers or superseded. The site says which Nodes get annotations. */
   readonly leftoverLeaseCheck?: { readonly site: Site | null };
 }
 
@@ -156,7 +156,7 @@ export class ProviderSet {
       : await readCisIfAccountIsLimited(nodes.provider, state);
 
     const isOptionalEtcdRead = etcd.role === 'look' && etcdResult.state === 'read';
-    const observed = await this.markLeftoverLeases({
+    const observed = await this.markOutdatedLeases({
       etcd: isOptionalEtcdRead ? { ...etcdResult, role: 'look' } : etcdResult,
       nodes: nodesResult,
       host: hostResult,
@@ -170,20 +170,38 @@ export class ProviderSet {
     return this.waitWithProgress(cluster, rejectUnsupportedCluster(observed, cluster, declaredCni));
   }
 
-  /** Marks the leases in etcd as leftovers if they would replace a Node's MAC, although every node has moved to `--kube-subnet-mgr`. */
-  async markLeftoverLeases(observed: ObservedState): Promise<ObservedState> {
+  /**
+   * If the leases in etcd would replace a Node's MAC, marks those that flanneld no longer uses: all of them if every node has moved to
+   * `--kube-subnet-mgr`, or those of the nodes that have moved to etcd's other store.
+   *
+   * @param etcd the provider that has read the leases
+   */
+  async markOutdatedLeases(
+    observed: ObservedState,
+    etcd = this.access.etcd.provider,
+  ): Promise<ObservedState> {
     const { leftoverLeaseCheck: check } = this.access;
-    const cluster = getKubernetesProvider(this.access);
-    if (!check || !cluster) return observed;
+    if (!check || !getRequiredProvider(this.access.nodes)) return observed;
 
     // Imported late, because the planner loads the YAML library, which would slow down the start of `list`.
     const { runsOnEveryNode, wouldReplaceNodeMac } = await import(
       '../core/plan/nodes/leftover-leases.ts'
     );
     if (!wouldReplaceNodeMac(observed, check.site)) return observed;
-    const daemonSet = await this.waitWithProgress(cluster, cluster.findKubeSubnetManager());
-    if (daemonSet === null || !runsOnEveryNode(daemonSet, observed)) return observed;
-    return { ...observed, leftoverLeases: { daemonSet: daemonSet.name } };
+
+    const cluster = getKubernetesProvider(this.access);
+    const daemonSet =
+      cluster && (await this.waitWithProgress(cluster, cluster.findKubeSubnetManager()));
+    if (daemonSet && runsOnEveryNode(daemonSet, observed))
+      return { ...observed, leftoverLeases: { daemonSet: daemonSet.name } };
+
+    if (!etcd || etcd.isOtherStoreUnreadable) return observed;
+    const { findSupersededLeases } = await import('./superseded-leases.ts');
+    const supersededLeases = await this.waitWithProgress(
+      etcd,
+      findSupersededLeases(etcd, observed, check.site),
+    );
+    return supersededLeases?.length ? { ...observed, supersededLeases } : observed;
   }
 
   /** Reads etcd and the Nodes again, and returns `before` with those two results replaced. */

@@ -14,10 +14,10 @@ import {
   type ObservedState,
   type WriteResult,
 } from '../core/model/state.ts';
+import { assessCutOffs, listPromptWarnings } from '../core/plan/cut-off/lease-warnings.ts';
 import { hasCreatedConfig } from '../core/plan/etcd/restart.ts';
 import { type Approval, getConfirmationValue } from '../core/plan/gate/approval.ts';
 import { decideWrites, previewWrites, type WriteDecision } from '../core/plan/gate/gate.ts';
-import { assessCutOffs, listPromptWarnings } from '../core/plan/lease-warnings.ts';
 import { writeDocument } from '../io/output/formats/json-yaml.ts';
 import { computeNetChanges } from '../io/output/plan/net-changes.ts';
 import { type RunReport, runReportToJson } from '../io/output/plan/plan-json.ts';
@@ -483,9 +483,9 @@ function findConfirmationValue({ siteName }: Job, { etcd }: ObservedState): stri
 
 function buildPlanTextOptions(job: Job, observed: ObservedState, plan: Plan): PlanTextOptions {
   const { siteName: site } = job;
-  const inSyncMessage = job.isIncomplete?.(plan)
-    ? 'The remaining differences from the backup cannot be rolled back automatically.'
-    : (job.describeNoChanges?.(observed, plan) ?? job.noChangesMessage);
+  const incompleteMessage = job.isIncomplete?.(plan) ? job.incompleteMessage : undefined;
+  const inSyncMessage =
+    incompleteMessage ?? job.describeNoChanges?.(observed, plan) ?? job.noChangesMessage;
   return {
     site,
     confirmation: findConfirmationValue(job, observed) ?? UNNAMED_CONFIRMATION,

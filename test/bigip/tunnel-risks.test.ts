@@ -91,6 +91,7 @@ describe('a team without etcd', () => {
   it.each([
     ['down', 0],
     ['up', 64],
+    ['unchecked', 64],
   ] as const)('changes the port with members that are %s, with status %i', async (state, exit) => {
     const { device, site, edit } = await createSite('applied');
     setMemberState(device, 23, state);
@@ -100,6 +101,16 @@ describe('a team without etcd', () => {
     });
     edit(OTHER_PORT, omitEtcd);
     expect(await site.run([...ONLY_BIGIP, '--yes'])).toEndWith(exit);
+  });
+
+  it('changes the port only with confirmation if the pools are unreadable', async () => {
+    const { device, site, edit, listWrites } = await createSite('applied');
+    device.fail({ path: 'ltm/pool', answer: 'role', times: 99 });
+    edit(OTHER_PORT, omitEtcd);
+
+    expect(await site.run([...ONLY_BIGIP, '--yes'])).toEndWith(64);
+    expect(listWrites()).toEqual([]);
+    expect(await site.run([...ONLY_BIGIP, ...CONFIRM])).toEndWith(0);
   });
 });
 

@@ -58,6 +58,7 @@ describe('without the opt-in', () => {
       /^\[1\/\d+\] lifecycle-static-routes\n( {2}flannel-bigip .*\n)+ {2}confirmed\n\[2\//m,
     );
     expect(listIds(stdout, 'not testable')).toEqual([
+      'bgp-instances',
       'member-of-down-node',
       'udp-monitor-without-reply',
       'icmp-monitor-list',

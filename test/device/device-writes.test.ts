@@ -34,6 +34,18 @@ it.each<[string, BigIpOptions, number, string, string]>([
   ]);
 });
 
+it.each([
+  ['/Common/0', 0, 'confirmed'],
+  ['0', 2, 'refuted'],
+])(
+  'bgp-instances with the route domain %s exits with %i, and is %s',
+  async (routeDomain, code, result) => {
+    const device = await startLabDevice();
+    device.put('net/routing/bgp', { name: 'peering', localAs: 64512, routeDomain });
+    expect(await runTest(device, 'bgp-instances')).toEqual([code, result, expect.any(String)]);
+  },
+);
+
 describe('accept-ip-options', () => {
   it('is also reset after a tunnel that `apply` creates', async () => {
     const device = await startLabDevice({ tunnelsEnableIpOptions: true });

@@ -3,11 +3,9 @@
  * tunnel, and so does the suite.
  */
 import { getStringField } from '../../src/providers/bigip/objects.ts';
-import { TM_URL } from '../../src/providers/bigip/urls.ts';
+import { TRAFFIC_CONTROL_URL } from '../../src/providers/bigip/urls.ts';
 import type { CleanupStep } from './cleanup.ts';
 import type { SuiteClient } from './client.ts';
-
-const TRAFFIC_CONTROL_URL = `${TM_URL}/ltm/global-settings/traffic-control`;
 
 export const IP_OPTIONS_SETTING = 'ltm global-settings traffic-control accept-ip-options';
 

@@ -1,9 +1,13 @@
 /** Assumptions about iControl REST, static routes and self IPs. */
 import { request } from 'undici';
 import { createDeviceAgent } from '../../src/providers/bigip/connection.ts';
-import { explainDeviceConnectionError } from '../../src/providers/bigip/errors.ts';
-import { getStringField } from '../../src/providers/bigip/objects.ts';
 import {
+  explainDeviceConnectionError,
+  ignoreDeviceRejection,
+} from '../../src/providers/bigip/errors.ts';
+import { getCollectionItems, getStringField } from '../../src/providers/bigip/objects.ts';
+import {
+  BGP_INSTANCES_URL,
   memberStatsUrl,
   objectUrl,
   PARTITIONS_URL,
@@ -82,6 +86,21 @@ export const REST_ASSUMPTIONS: readonly Assumption[] = [
       return confirmedIf(
         Number(ownPartition['defaultRouteDomain']) === ROUTE_DOMAIN,
         'The default route domain is missing or wrong.',
+      );
+    },
+  },
+  {
+    id: 'bgp-instances',
+    statement: 'The instances under `net routing bgp` can be listed, and name their route domains',
+    creates: [],
+    async test({ client }) {
+      // The suite creates no instance, because that would switch the whole BIG-IP to another mode of dynamic routing.
+      const reply = await client.get(BGP_INSTANCES_URL).catch(ignoreDeviceRejection);
+      const instances = getCollectionItems(reply);
+      if (instances.length === 0) return notTestable('The BIG-IP lists no BGP instance.');
+      return confirmedIf(
+        instances.every((instance) => getStringField(instance, 'routeDomain').startsWith('/')),
+        'An instance does not have the full path of its route domain.',
       );
     },
   },

@@ -111,6 +111,7 @@ describe.each([
       stdout: ['Pass the active unit', 'effect on a failover is unknown'],
     });
     expect(result.stdout).not.toContain('would lose traffic');
+    expect(result.stdout).not.toContain('management.url');
   });
 
   it('fails for a fault of the active unit', async () => {

@@ -70,26 +70,63 @@ describe('apply', () => {
 });
 
 describe('a saved plan that also annotates Nodes', () => {
+  const FRESH_RISK = 'A new port can give each node a new MAC';
+  const SAVED_RISK = 'A flanneld that already uses 4789 keeps that port even after a restart.';
+
   /** Turns a plan into the one that release 0.17 saved, which removed the port. */
-  function removePortFromSavedPlan(file: string): void {
+  function removePortFromSavedPlan(file: string, dangers: readonly string[]): void {
     const { checksum: _, ...plan } = JSON.parse(readFileSync(file, 'utf8'));
     const value = JSON.stringify(withPort());
     const fields = [{ field: 'Backend.Port', before: 4789, byDefault: 8472 }];
     Object.assign(plan.changes[0], { value, after: JSON.parse(value), fields });
+    plan.dangers = dangers;
     writeFileSync(file, JSON.stringify({ ...plan, checksum: fingerprintValue(plan) }));
   }
 
-  it.each([8472, undefined])('is applied as reviewed, with the Port %s', async (port) => {
-    const { cwd, run, confirm, declare } = await createSite(withPort(4789));
+  async function savePlan() {
+    const { cwd, run, declare } = await createSite(withPort(4789));
     const server = await startApiServer([nodeObject(151), nodeObject(152)]);
     onTestFinished(() => server.stop());
     const cluster = ['--kubeconfig', server.kubeconfig('admin')];
     declare(withPort());
     expect(await run('diff', '--save', 'plan.json', ...cluster)).toEndWith(2);
-    if (port === undefined) removePortFromSavedPlan(path.join(cwd, 'plan.json'));
 
-    expect(await confirm('apply', '--plan', 'plan.json', ...cluster)).toEndWith(0);
-    expect(await readConfig()).toEqual(withPort(port));
+    const applyPlan = (...flags: string[]) =>
+      run('apply', '--plan', 'plan.json', ...cluster, ...flags);
+    return { file: path.join(cwd, 'plan.json'), server, applyPlan };
+  }
+
+  it('writes 8472, and shows the risk of a new port', async () => {
+    const { applyPlan } = await savePlan();
+
+    expect(await applyPlan('--confirm', 'site-a')).toEndWith(0, { stdout: [FRESH_RISK] });
+    expect(await readConfig()).toEqual(withPort(8472));
+  });
+
+  it.each([false, true])(
+    'removes Port as reviewed, and shows the saved risk, with a new node: %s',
+    async (hasNewNode) => {
+      const { file, server, applyPlan } = await savePlan();
+      removePortFromSavedPlan(file, [SAVED_RISK]);
+      if (hasNewNode) {
+        server.store.create(nodeObject(153));
+        await client.put(formatLeaseKey(13), nodeLease('10.1.10.153', '5a:7d:2e:91:00:99'), 3600);
+      }
+
+      expect(await applyPlan()).toEndWith(64);
+      expect(await applyPlan('--confirm', 'site-a')).toEndWith(0, {
+        stdout: [SAVED_RISK, expect.not.stringContaining(FRESH_RISK)],
+      });
+      expect(await readConfig()).toEqual(withPort());
+    },
+  );
+
+  it('needs --confirm to remove Port from running nodes, even if it was saved without a risk', async () => {
+    const { file, applyPlan } = await savePlan();
+    removePortFromSavedPlan(file, []);
+
+    expect(await applyPlan()).toEndWith(64);
+    expect(await readConfig()).toEqual(withPort(4789));
   });
 });
 

@@ -221,6 +221,21 @@ describe("restore FILE and a BIG-IP's missing lease", skipWithoutV2Store(), () =
     expect((await client.all())[BIGIP_LEASE_KEY]).toBeUndefined();
   });
 
+  it('has the outcome differs while it skips the lease, and in-sync once the lease exists', async () => {
+    const { client, keys, declare, run } = await createSite('v2');
+    const restore = () => run('restore', 'keys.json', '--yes', '-o', 'json');
+    await client.remove(BIGIP_LEASE_KEY);
+    declare(NEW_DEVICE);
+
+    expect(await restore()).toEndWith(0, { stdout: ['"outcome": "differs"'] });
+    expect(await run('restore', 'keys.json', '--yes')).toEndWith(0, {
+      stdout: ["No changes. A BIG-IP's lease is still missing."],
+    });
+
+    await client.put(BIGIP_LEASE_KEY, keys[BIGIP_LEASE_KEY]?.value ?? '');
+    expect(await restore()).toEndWith(0, { stdout: ['"outcome": "in-sync"'] });
+  });
+
   it("restores it for an entry with vtepMAC: device and the backup's IP", async () => {
     const { client, keys, declare, run } = await createSite('v2');
     await client.remove(BIGIP_LEASE_KEY);

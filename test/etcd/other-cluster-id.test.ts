@@ -94,6 +94,36 @@ describe("another site's lease for the same BIG-IP subnet", () => {
   });
 });
 
+describe("a lease with a TTL in the BIG-IP's subnet, in an etcd with another ID", () => {
+  const TTL_SECONDS = 3_600;
+  const NODE_LEASE = nodeLease('10.1.10.202', '5a:7d:2e:91:00:ca');
+  beforeEach(() => otherClient.fill(buildFlannelKeys({ 11: 201 })));
+
+  it('stays with its node, until watch takes it back after the edit that it names', async () => {
+    await otherClient.put(BIGIP_LEASE_KEY, NODE_LEASE, TTL_SECONDS);
+    const { site, editSiteFile } = await createMisdirectedSite();
+    const watch = await startWatch(site);
+
+    const { reason, fix } = await watch.untilLogged('Failed to reconcile the lease of bigip-1');
+    expect(reason).toContain('held by the node with IP 10.1.10.202');
+    expect(fix).toMatch(matchEdit());
+    expect(await readOtherLease()).toBe(NODE_LEASE);
+
+    editSiteFile({ etcd: other, clusterId: readClusterId(other) });
+    await watch.until('the lease', async () => (await readOtherLease())?.includes('10.1.10.245'));
+  });
+
+  it("loses its TTL through watch if it has the BIG-IP's public IP", async () => {
+    const { site } = await createMisdirectedSite();
+    const value = (await ownClient.all())[BIGIP_LEASE_KEY]?.value ?? '';
+    await otherClient.put(BIGIP_LEASE_KEY, value, TTL_SECONDS);
+    const watch = await startWatch(site);
+
+    await watch.untilLogged('"place":"etcd","action"');
+    expect((await otherClient.all())[BIGIP_LEASE_KEY]).toEqual({ value, expires: false });
+  });
+});
+
 describe('a write to an etcd with another ID', () => {
   beforeEach(() => otherClient.fill(buildFlannelKeys({ 11: 201, 12: 202 })));
 
@@ -425,14 +455,5 @@ describe('a restored etcd', () => {
     await otherClient.put(formatLeaseKey(21), nodeLease('10.1.10.221', '5a:7d:2e:91:00:dd'), 3600);
     await watch.untilLogged('"risk":"cluster-id-differs"');
     expect(findGateway(device, 21)).toBeUndefined();
-  });
-
-  it("gets the BIG-IP's lease back from a node", async () => {
-    await otherClient.fill(buildFlannelKeys(SIX_NODES));
-    await otherClient.put(BIGIP_LEASE_KEY, nodeLease('10.1.10.157', '5a:7d:2e:91:00:9d'), 3600);
-    const { site } = await createMisdirectedSite();
-
-    const watch = await startWatch(site);
-    await watch.until('the lease', async () => (await readOtherLease())?.includes('10.1.10.245'));
   });
 });

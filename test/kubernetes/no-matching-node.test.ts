@@ -75,6 +75,37 @@ describe('if no Node matches a lease', () => {
   });
 });
 
+describe('--only nodes without a site file', () => {
+  async function createClusterWithoutSite(nodes: readonly NodeObject[], leases: number[]) {
+    const cluster = await startCluster(nodes, leases);
+    onTestFinished(() => cluster.api.stop());
+    rmSync(path.join(cluster.folder, 'flannel-bigip.yaml'), { force: true });
+    return (...args: string[]) => cluster.runAs('admin', [...args, '--only', 'nodes']);
+  }
+
+  it('fails if no Node matches a lease', async () => {
+    const run = await createClusterWithoutSite(STRANGERS, [21, 22]);
+
+    expect(await run('apply', '--yes')).toEndWith(1, { stderr: [NO_MATCH] });
+    expect(await run('diff')).toEndWith(2, { stdout: [NO_MATCH] });
+  });
+
+  it.each([
+    [
+      'a master is beside the lease of a removed worker',
+      [nodeObject(21), nodeObject(31)],
+      [21, 22],
+    ],
+    ['only the BIG-IP has a lease', STRANGERS, []],
+    ['there is no Node', [], [21, 22]],
+  ])('succeeds if %s', async (_, nodes, leases) => {
+    const run = await createClusterWithoutSite(nodes, leases);
+
+    expect(await run('apply', '--yes')).toEndWith(0);
+    expect((await run('diff')).stdout).not.toContain(NO_MATCH);
+  });
+});
+
 it.each([
   ['a master has no flanneld', [nodeObject(21), nodeObject(31)], [21], ''],
   [

@@ -337,7 +337,7 @@ describe('a node whose unit and program are called flannel', () => {
   });
 });
 
-it("compares the MAC for an existing device with the leases in the etcd of flanneld's unit", async () => {
+it("compares a new MAC with the leases in the etcd of flanneld's unit", async () => {
   const storeFile = path.join(host.folder, 'etcd.json');
   writeFileSync(storeFile, storeWith({ config: CONFIG }, OTHER_LEASE));
   writeFileSync(
@@ -347,13 +347,35 @@ it("compares the MAC for an existing device with the leases in the etcd of flann
   const pin = (mac: string, ...args: string[]) =>
     run('node', 'pin-mac', '--state-dir', 'state', '--mac', mac, ...args);
 
-  expect(await pin(MAC, '--interface', 'eth0')).toEndWith(0, { stderr: '' });
+  expect(await pin('5a:7d:2e:91:0c:45', '--interface', 'eth0')).toEndWith(1, {
+    stderr: ['Cannot create flannel.1', '10.70.24.0-24 (10.1.10.153)'],
+  });
+  expect(await pin(MAC, '--interface', 'eth0')).toEndWith(0);
   expect(await pin('5a:7d:2e:91:0c:45')).toEndWith(1, { stderr: ['10.70.24.0-24 (10.1.10.153)'] });
 
   writeFileSync(storeFile, 'unreadable');
   expect(await pin('5a:7d:2e:91:0c:45', '--force', '--yes')).toEndWith(0, {
     stderr: ['Continuing without etcd'],
   });
+});
+
+it("creates the device although flanneld's etcd is silent, and does not ask it about the saved MAC", async () => {
+  writeFileSync(
+    path.join(host.folder, 'units/flanneld.service'),
+    '[Service]\nExecStart=/opt/bin/flanneld -etcd-endpoints=http://10.1.10.9:2379\n',
+  );
+  // No host has this MAC, so the packets to etcd get no reply.
+  host.ip(...'neigh add 10.1.10.9 lladdr 02:00:00:00:00:09 dev eth0'.split(' '));
+  const pin = (...args: string[]) => run('node', 'pin-mac', '--state-dir', 'state', ...args);
+
+  expect(await pin('--mac', MAC, '--interface', 'eth0')).toEndWith(0, {
+    stderr: ['Continuing without etcd'],
+  });
+  for (const args of [['--mac', MAC], []]) {
+    host.ip('link', 'del', 'flannel.1');
+    expect(await pin(...args)).toEndWith(0, { stderr: '' });
+    expect(host.ip('link', 'show', 'flannel.1')).toContain(MAC);
+  }
 });
 
 describe("node pin-mac beside a unit with etcd's default endpoint", () => {

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
@@ -72,9 +72,48 @@ describe('node pin-mac --mac', () => {
     expect(await pin(requestedMac, '--force')).toEndWith(0, { stderr: '' });
   });
 
-  it("creates a missing device with another lease's MAC, as for a renumbered node", async () => {
-    host.ip('link', 'del', 'flannel.1');
-    expect(await pin(PEER_MAC, '--interface', 'eth0')).toEndWith(0, { stderr: '' });
+  describe('for a missing device', () => {
+    const create = (...args: string[]) => pin(...args, '--interface', 'eth0');
+    const deleteDevice = () => void host.ip('link', 'del', 'flannel.1');
+    beforeEach(deleteDevice);
+
+    it("neither creates it nor saves the MAC if only another host's lease has that MAC", async () => {
+      expect(await create(PEER_MAC)).toEndWith(1, { stderr: [PEER_LEASE, '--force'] });
+      expect(host.ip('link')).not.toContain('flannel.1');
+      expect(existsSync(path.join(host.folder, 'state'))).toBe(false);
+    });
+
+    it('warns and obeys with --force, and needs no --force once that MAC is saved', async () => {
+      const result = await create(PEER_MAC, '--force', '-o', 'json');
+      expect(result).toEndWith(0, { stderr: ['warning:', PEER_LEASE] });
+      expect(JSON.parse(result.stdout).problems).toMatchObject([{ rule: 'vtep-mac-shared' }]);
+
+      deleteDevice();
+      expect(await create(PEER_MAC)).toEndWith(0, { stderr: '' });
+      expect(host.ip('link', 'show', 'flannel.1')).toContain(PEER_MAC);
+    });
+
+    it('needs --force too if the saved address is gone', async () => {
+      expect(await create(MAC)).toEndWith(0);
+      deleteDevice();
+      host.ip('addr', 'del', `${IP}/24`, 'dev', 'eth0');
+      host.ip('addr', 'add', '10.1.10.160/24', 'dev', 'eth0');
+
+      expect(await create(PEER_MAC, '--wait', '0s')).toEndWith(1, { stderr: [PEER_LEASE] });
+    });
+
+    it.each([
+      ['no lease has', IP, MAC, OLD_MAC],
+      ["this host's lease has", IP, MAC, MAC],
+      ["this host's lease has too", IP, PEER_MAC, PEER_MAC],
+      ['the lease of its second address has', '10.1.10.160', MAC, MAC],
+    ])('creates it with a MAC that %s', async (_, leaseIP, leaseMac, requestedMac) => {
+      host.ip('addr', 'add', '10.1.10.160/24', 'dev', 'eth0');
+      await client.put(formatLeaseKey(20), nodeLease(leaseIP, leaseMac), 3600);
+
+      expect(await create(requestedMac)).toEndWith(0, { stderr: '' });
+      expect(host.ip('link', 'show', 'flannel.1')).toContain(requestedMac);
+    });
   });
 });
 
@@ -147,29 +186,6 @@ describe('node repair', () => {
   it("warns if only an FDB entry has a node's other MAC", async () => {
     host.bridge(...`fdb add ${OLD_MAC} dev flannel.1 dst ${PEER_IP} self permanent`.split(' '));
     expect(await run('repair')).toEndWith(0, { stdout: ['[lease-maybe-stale]'] });
-  });
-
-  it('warns each time that it moves the FDB entry of a shared MAC, and still moves it', async () => {
-    const otherIP = '10.1.10.153';
-    expect(await run('repair')).toEndWith(0);
-    await client.put(formatLeaseKey(22), nodeLease(otherIP, PEER_MAC), 3600);
-
-    for (const [from, to] of [
-      [PEER_IP, otherIP],
-      [otherIP, PEER_IP],
-    ]) {
-      const { stdout } = await run('repair');
-      for (const text of [
-        '[lease-maybe-stale]',
-        PEER_LEASE,
-        '10.244.22.0-24',
-        `can cut off ${from}`,
-        'is stale or belongs to a clone',
-      ])
-        expect(stdout).toContain(text);
-      expect(stdout).not.toContain('--etcd-api');
-      expect(host.bridge('fdb', 'show', 'dev', 'flannel.1')).toContain(`${PEER_MAC} dst ${to}`);
-    }
   });
 
   it('warns only if it replaces a MAC', async () => {

@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type NamespaceHost, startHost } from '../support/network/host.ts';
 import {
@@ -7,6 +9,7 @@ import {
   nodeLease,
   storeWith,
 } from '../support/sites.ts';
+import { createHostChecker } from './host-checks.ts';
 
 const NODE_MAC = '5a:7d:2e:91:0c:44';
 const OTHER_MAC = '5a:7d:2e:91:0c:21';
@@ -92,5 +95,82 @@ describe('node repair', () => {
       stderr: ['Cannot repair this node.', 'Nothing was changed.'],
     });
     expect(tables()).toEqual(before);
+  });
+});
+
+describe.each([99, 101])("a former lease 10.244.%i.0/24 with the BIG-IP's MAC", (octet) => {
+  const [CURRENT_IP, FORMER_IP] = ['10.1.10.245', '10.9.0.245'];
+  const { checkHost } = createHostChecker(() => host);
+  const listDestinations = () => tables().fdb.map((entry) => entry.split(' ')[2]);
+  const setEntry = (dst: string) =>
+    host.bridge(...`fdb replace ${BIGIP} dev flannel.1 dst ${dst} self permanent`.split(' '));
+  const runPrintedMove = (output: string) =>
+    host.exec('sh', '-c', /^ +bridge fdb replace .*/m.exec(output)?.[0] ?? 'false');
+
+  function writeStore(config = CONFIG_VALUE, formerIP = FORMER_IP): void {
+    const keys = {
+      config,
+      'subnets/10.244.20.0-24': nodeLease('10.1.10.151', NODE_MAC),
+      'subnets/10.244.100.0-24': LEASE_VALUE,
+      [`subnets/10.244.${octet}.0-24`]: nodeLease(formerIP, BIGIP),
+    };
+    writeFileSync(path.join(host.folder, 'etcd.json'), storeWith(keys));
+  }
+  beforeEach(() => writeStore());
+
+  it('does not get the FDB entry from node repair, but from the command that it prints', async () => {
+    setEntry(CURRENT_IP);
+    expect(await repair('etcd.json', '--yes')).toEndWith(0, {
+      stdout: ['[vtep-mac-shared]', 'Repaired and verified: 4 changes'],
+    });
+    expect(listDestinations()).toEqual([CURRENT_IP]);
+
+    const repeated = await repair('etcd.json', '--yes');
+    expect(repeated).toEndWith(0, { stdout: ['No changes.', `can cut off ${CURRENT_IP}`] });
+    expect(repeated.stdout).not.toContain('match the leases');
+    const report = JSON.parse((await repair('etcd.json', '--yes', '-o', 'json')).stdout);
+    expect(report.outcome).toBe('differs');
+
+    runPrintedMove(repeated.stdout);
+    expect(await repair('etcd.json', '--yes')).toEndWith(0, { stdout: ['No changes.'] });
+    expect(listDestinations()).toEqual([FORMER_IP]);
+  });
+
+  it.each([
+    ['is missing', () => {}],
+    ['leads to neither lease', () => setEntry('10.1.10.9')],
+  ])("leaves the entry to the site file's BIG-IP if it %s", async (_, prepare) => {
+    prepare();
+    expect(await repair('etcd.json', '--yes')).toEndWith(0, {
+      stdout: ['[vtep-mac-shared]', 'Repaired and verified'],
+    });
+    expect(listDestinations()).toEqual([CURRENT_IP]);
+  });
+
+  it('keeps its entry if DirectRouting bypasses the tunnel for the other lease', async () => {
+    const config = JSON.parse(CONFIG_VALUE);
+    writeStore(JSON.stringify({ ...config, Backend: { ...config.Backend, DirectRouting: true } }));
+    setEntry(FORMER_IP);
+
+    const result = await repair('etcd.json', '--yes');
+    expect(result).toEndWith(0);
+    expect(result.stdout).not.toContain('warning');
+    expect(listDestinations()).toEqual([FORMER_IP]);
+  });
+
+  it('causes no warning if it has the current IP too', async () => {
+    writeStore(CONFIG_VALUE, CURRENT_IP);
+    await repair('etcd.json', '--yes');
+    expect(await repair('etcd.json', '--yes')).toEndWith(0, { stdout: ['match the leases'] });
+  });
+
+  it('loses the entry through the command that doctor prints instead of node repair', async () => {
+    setEntry(FORMER_IP);
+    await repair('etcd.json', '--yes');
+
+    const { stdout } = await checkHost();
+    expect(stdout).not.toContain('node repair');
+    runPrintedMove(stdout);
+    expect(listDestinations()).toEqual([CURRENT_IP]);
   });
 });

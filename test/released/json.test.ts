@@ -65,6 +65,7 @@ it.each([
   ['list', 'list -o json'],
   ['doctor', 'doctor --only etcd,nodes,bigip -o json'],
   ['backup', 'backup kept.json -o json'],
+  ['show', 'show kept.json -o json'],
   ['backup list', 'backup list -o json'],
   ['backup list', 'backup prune --keep 0 --dry-run -o json'],
   ['validate', 'validate bad.json -o json'],

@@ -404,6 +404,219 @@ describe.each(['etcd', 'kubernetes'])('with leases in %s', (store) => {
     });
   });
 
+  describe("the tunnel's MAC on a unit of an HA pair", () => {
+    const FLOATING = '/Common/traffic-group-1';
+    const NON_FLOATING = '/Common/traffic-group-local-only';
+
+    function setFailoverState(failoverState: string): void {
+      device.put('cm/device', { ...device.list('cm/device')[0], failoverState });
+    }
+
+    /** Sets up an active unit, whose tunnel's address is a self IP in the given traffic group. */
+    async function setUpUnit(trafficGroup: string): Promise<void> {
+      await setUp([manage(device)]);
+      const underlay = device.list('net/self').find(({ name }) => name === 'underlay');
+      const own = { name: 'own', address: '10.1.10.243/24', vlan: '/Common/internal' };
+      device.put('net/self', own);
+      device.put('net/self', { ...underlay, trafficGroup });
+    }
+
+    async function findFailedLeaseCheck() {
+      const parts = store === 'etcd' ? 'etcd,bigip' : 'nodes,bigip';
+      const { stdout } = await site.run(['doctor', '--only', parts, '-o', 'json']);
+      const checks: { id: string; status: string; fix: string[] }[] = JSON.parse(stdout).checks;
+      const checkId = store === 'etcd' ? 'etcd-bigip-lease' : 'nodes-annotations';
+      return checks.find(({ id, status }) => id === checkId && status === 'fail');
+    }
+
+    it.each(['standby', 'offline', 'forced-offline'])(
+      'needs --confirm if the address floats, and the unit is %s',
+      async (state) => {
+        await setUpUnit(FLOATING);
+        setFailoverState(state);
+        await writeLease(IP, PEER_MAC);
+
+        const result = await site.run(['apply', '--yes', '-o', 'json']);
+        expect(result).toEndWith(64, { stdout: [`bigip-1 is ${state}`, 'management.url'] });
+        expect(await readLease()).not.toContain(MAC);
+
+        await apply([manage(device)]);
+        expect(await readLease()).toContain(MAC);
+      },
+    );
+
+    it('needs --confirm if a standby unit gets a new tunnel at a floating address', async () => {
+      await setUpUnit(FLOATING);
+      setFailoverState('standby');
+      device.drop('net/self/~Common~10.244.100.1');
+      device.drop('net/tunnels/tunnel/~Common~fl-tunnel');
+
+      expect(await site.run(['apply', '--yes'])).toEndWith(64, { stdout: ['vtep-mac-unverified'] });
+    });
+
+    it.each([
+      ['active', FLOATING],
+      ['standby', NON_FLOATING],
+      ['offline', NON_FLOATING],
+    ])('is written by apply --yes and watch if the unit is %s, in %s', async (state, group) => {
+      await setUpUnit(group);
+      setFailoverState(state);
+      await writeLease(IP, PEER_MAC);
+      expect(await site.run(['apply', '--yes'])).toEndWith(0);
+      expect(await readLease()).toContain(MAC);
+
+      await writeLease(IP, PEER_MAC);
+      await start();
+      await untilLease(IP, MAC);
+    });
+
+    it('does not keep apply --yes from repairing the IP in a lease that has this MAC', async () => {
+      await setUpUnit(FLOATING);
+      setFailoverState('standby');
+      await writeLease(TYPO, MAC);
+      expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    });
+
+    it.each(['before watch starts', 'while watch runs'])(
+      'is withheld after a failover %s, until the unit is active again',
+      async (when) => {
+        await setUpUnit(FLOATING);
+        if (when === 'while watch runs') {
+          await start('--interval=5s');
+          await watch.untilLogged('Connected to bigip-1');
+          await untilReady();
+        }
+        setFailoverState('standby');
+        await writeLease(IP, PEER_MAC);
+        if (when === 'before watch starts') await start('--interval=5s');
+
+        const { reason, fix } = await watch.untilLogged(WITHHELD);
+        expect(reason).toContain('bigip-1 is standby');
+        expect(fix).toContain('management.url');
+        await expectWithheld();
+
+        setFailoverState('active');
+        await untilLease(IP, MAC);
+      },
+    );
+
+    describe.each(
+      store === 'etcd' ? ['deleted', 'taken by a node'] : ['deleted', 'left without a MAC'],
+    )('if the lease is %s while the unit is standby', (mishap) => {
+      async function loseLease(): Promise<void> {
+        if (mishap === 'taken by a node') {
+          await etcdClient.put(BIGIP_LEASE_KEY, nodeLease('10.1.10.157', OLD_MAC), 3_600);
+        } else if (mishap === 'left without a MAC') {
+          const { metadata, ...node } = api.store.get('bigip-1');
+          const { [BACKEND_DATA]: _, ...annotations } = metadata.annotations ?? {};
+          api.store.update({ ...node, metadata: { ...metadata, annotations } });
+        } else if (store === 'etcd') await etcdClient.remove(BIGIP_LEASE_KEY);
+        else api.store.remove('bigip-1');
+      }
+
+      it('is withheld if the lease had another MAC, until the URL leads to the active unit', async () => {
+        const active = await startDevice({ macs: [PEER_MAC], macDelay: 0 });
+        await setUp([manage(active)]);
+        await setUpUnit(FLOATING);
+        setFailoverState('standby');
+        await writeLease(IP, PEER_MAC);
+        await start();
+        await watch.untilLogged(WITHHELD);
+        await loseLease();
+
+        const { reason, fix, risk } = await watch.untilLogged(`last had the MAC ${PEER_MAC}`);
+        expect(risk).toBe('address-unconfirmed');
+        expect(reason).toContain('bigip-1 is standby');
+        expect(fix).toContain('management.url');
+        await expectWithheld();
+
+        writeSite([manage(active)]);
+        await untilLease(IP, PEER_MAC);
+      });
+
+      if (store === 'kubernetes') {
+        it('is withheld if the unit fails the read before the repair', async () => {
+          await setUpUnit(FLOATING);
+          setFailoverState('standby');
+          await writeLease(IP, PEER_MAC);
+          await start('--interval=1000m');
+          await watch.untilLogged(WITHHELD);
+          await device.stop();
+          await loseLease();
+
+          await watch.untilLogged(`last had the MAC ${PEER_MAC}`);
+          expect(watch.listRecords(WRITE)).toEqual([]);
+        });
+      }
+
+      it('is written if the lease had this MAC', async () => {
+        await setUpUnit(FLOATING);
+        setFailoverState('standby');
+        await start();
+        await watch.untilLogged('Connected to bigip-1');
+        await untilReady();
+        await loseLease();
+        await untilLease(IP, MAC);
+      });
+    });
+
+    it('stays withheld from a deleted lease after the standby unit has become unreadable', async () => {
+      await setUpUnit(FLOATING);
+      writeSite([{ ...manage(device), vtepMAC: MAC }]);
+      setFailoverState('standby');
+      await writeLease(IP, PEER_MAC);
+      await start('--interval=5s');
+      await watch.untilLogged(WITHHELD);
+      await device.stop();
+      await watch.untilLogged('Failed to read from bigip-1');
+      if (store === 'etcd') await etcdClient.remove(BIGIP_LEASE_KEY);
+      else api.store.remove('bigip-1');
+
+      await watch.untilLogged(`last had the MAC ${PEER_MAC}`);
+      expect(watch.listRecords(WRITE)).toEqual([]);
+    });
+
+    it('is not advised by doctor for a deleted lease while the unit is standby', async () => {
+      await setUpUnit(FLOATING);
+      setFailoverState('standby');
+      if (store === 'etcd') await etcdClient.remove(BIGIP_LEASE_KEY);
+      else api.store.remove('bigip-1');
+
+      expect(await findFailedLeaseCheck()).toMatchObject({
+        advice: expect.stringMatching(/bigip-1 is standby.*management\.url.*apply/s),
+        fix: [],
+      });
+    });
+
+    it('is not advised by doctor if the address floats, and the unit is standby', async () => {
+      await setUpUnit(FLOATING);
+      setFailoverState('standby');
+      await writeLease(IP, PEER_MAC);
+
+      const check = await findFailedLeaseCheck();
+      expect(check).toMatchObject({
+        message: expect.stringMatching(`${PEER_MAC}.*${MAC}.*bigip-1 is standby`),
+        advice: expect.stringMatching(/management\.url.*is right.*Only if/s),
+        fix: [],
+      });
+      expect(JSON.stringify(check)).not.toContain('--confirm');
+    });
+
+    it.each([
+      ['active', FLOATING, IP, PEER_MAC],
+      ['standby', NON_FLOATING, IP, PEER_MAC],
+      ['standby', FLOATING, TYPO, MAC],
+    ])(
+      'is advised by doctor if the unit is %s, in %s, and the lease has %s and %s',
+      async (state, group, ip, mac) => {
+        await setUpUnit(group);
+        setFailoverState(state);
+        await writeLease(ip, mac);
+        expect((await findFailedLeaseCheck())?.fix).toEqual(['flannel-bigip apply']);
+      },
+    );
+  });
+
   describe('the alerts', () => {
     const LEASE_ALERT = '{alertname="FlannelBigipLeaseNotRestored",severity="warning"}';
     const NOT_READY_ALERT = '{alertname="FlannelBigipNotReady",severity="warning"}';

@@ -1,5 +1,7 @@
-/** Tests what `watch` logs while the repair of a lease in etcd waits for a BIG-IP. */
-import { beforeEach, expect, it } from 'vitest';
+/** Tests when the repair of a lease in etcd waits for a BIG-IP, and what `watch` logs meanwhile. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { holdNextRequest } from '../support/bigip/held-requests.ts';
 import { TUNNEL_MACS } from '../support/bigip/site.ts';
 import { BIGIP_LEASE_KEY, CONFIG_KEY, useEtcdSites } from '../support/etcd/etcd-site.ts';
@@ -90,4 +92,47 @@ it.each([
   list.release();
   await watch.untilLogged('Connected to bigip-1');
   expect(watch.listRecords(WAITING)).toEqual([]);
+});
+
+describe('a lease that is deleted right after an edit of the site file', () => {
+  /** Returns once `watch` has reloaded the site file, and its first read of the BIG-IP hangs. */
+  async function editAndDeleteLease(from: string, to: string) {
+    const watch = await start();
+    await watch.untilLogged('Connected to etcd');
+    const list = holdNextRequest(setup.device, 'net/arp');
+    const file = path.join(setup.site.folder, 'flannel-bigip.yaml');
+    writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
+    // The deletion blocks this process, so `watch` cannot reload the file first.
+    deleteLease();
+    await watch.untilLogged('Reloading');
+    await list.untilArrived();
+    return { watch, list };
+  }
+
+  it('is withheld after a read of the tunnel, if vtepMAC has a typo', async () => {
+    const { watch, list } = await editAndDeleteLease('"device"', `"${OLD_MAC}"`);
+    await watch.untilLogged(WAITING);
+    list.release();
+
+    await watch.untilLogged(`The tunnel's MAC is ${MAC}`);
+    expect(readLease()).toBe('');
+  });
+
+  it('returns after a read of the tunnel, if vtepMAC is right', async () => {
+    const { watch, list } = await editAndDeleteLease('"device"', `"${MAC}"`);
+    await watch.untilLogged(WAITING);
+    list.release();
+
+    await watch.untilLogged(LEASE_WRITE);
+    expect(readLease()).toContain(MAC);
+  });
+
+  it.each([
+    ['a comment', 'bigips:', '# Reviewed.\nbigips:'],
+    ['a setting of etcd', '"api":"v3"', '"api":"auto"'],
+  ])('returns although the BIG-IP hangs, if the edit is %s', async (_, from, to) => {
+    const { watch } = await editAndDeleteLease(from, to);
+    await watch.untilLogged(LEASE_WRITE);
+    expect(readLease()).toContain(MAC);
+  });
 });

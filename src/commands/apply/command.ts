@@ -118,7 +118,10 @@ export const applyCommand = defineCommand({
     const only = parseProviderFilter(flags.only, site.bigips);
     requireConnectableTarget(site, only);
 
-    const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
+    const access = await openSiteProviders(flags, loaded, only, runtime, {
+      comparesStores: true,
+      looksForBgp: true,
+    });
     const isWholeSite = flags.only === undefined;
     const request = { site, only, isWholeSite, planOptions };
     return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));
@@ -213,7 +216,7 @@ async function runSitePlan(
   const planOptions = { ...DEFAULT_APPLY_OPTIONS, ...savedOptions };
 
   // A target that the plan has not read is no part of this run's work, so missing access to it is no failure.
-  const overrides = { onMissingAccess: 'warn' } as const;
+  const overrides = { onMissingAccess: 'warn', looksForBgp: true } as const;
   const access = await openSiteProviders(planFlags, loaded, isOpened, runtime, overrides);
   const request = { site, only: isPlanned, isWholeSite: false, planOptions, restrictToSavedPlan };
   return applySite(request, addClusterChecks(access, site), createJobContext(flags, runtime));

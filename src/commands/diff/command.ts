@@ -115,7 +115,10 @@ export const diffCommand = defineCommand({
     }
 
     requireConnectableTarget(site, only);
-    const access = await openSiteProviders(flags, loaded, only, runtime, { comparesStores: true });
+    const access = await openSiteProviders(flags, loaded, only, runtime, {
+      comparesStores: true,
+      looksForBgp: true,
+    });
     const request = { site, only, planOptions, flags };
     return diffSite(request, addClusterChecks(access, site), runtime);
   },

@@ -8,8 +8,8 @@ import type { ObservedBigip, ObservedState, ReadResult } from '../../core/model/
 import { planApply } from '../../core/plan/apply.ts';
 import { adaptAdviceToTmsh } from '../../core/plan/bigip/tmsh-advice.ts';
 import { buildTmshListCommand } from '../../core/plan/bigip/tmsh-list-command.ts';
+import { assessCutOffs } from '../../core/plan/cut-off/lease-warnings.ts';
 import { previewWrites } from '../../core/plan/gate/gate.ts';
-import { assessCutOffs } from '../../core/plan/lease-warnings.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import { isUnallocatedSubnet } from '../../core/site/allocated-subnet.ts';

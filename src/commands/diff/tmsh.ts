@@ -37,7 +37,9 @@ export async function runTmshDiff(
 
   const isSelectedBigip: ProviderFilter = (providerName) =>
     bigips.some(({ name }) => name === providerName) && only(providerName);
-  const siteAccess = await openSiteProviders(flags, loaded, isSelectedBigip, runtime);
+  const siteAccess = await openSiteProviders(flags, loaded, isSelectedBigip, runtime, {
+    looksForBgp: true,
+  });
   const access = addClusterChecks(siteAccess, loaded.site);
 
   const request = { only: isSelectedBigip, planOptions, output: flags.output };

@@ -53,7 +53,8 @@ const PIN_OPTIONS = {
   force: {
     type: 'boolean',
     conflicts: 'adopt',
-    describe: "Overwrite the current MAC address of flannel's VXLAN device with the saved one",
+    describe:
+      "Overwrite the current MAC address of flannel's VXLAN device with the saved one, or use a --mac that another host's lease has",
   },
   adopt: {
     type: 'boolean',
@@ -92,8 +93,8 @@ export const nodePinMacCommand = defineCommand({
     const network = await readers.readConfigured();
     const vni = parseVni(flags.vni) ?? network?.vni ?? null;
 
-    const readLeasesWithMac = async (mac: string) => {
-      const known = network ?? (await readers.readAsFlanneld());
+    const readLeasesWithMac = async (mac: string, defaultTimeout?: string) => {
+      const known = network ?? (await readers.readAsFlanneld(defaultTimeout));
       return known?.listLeasesWithMac(mac) ?? [];
     };
 

@@ -14,8 +14,12 @@ import { escapeUnprintable } from '../../util/printable.ts';
 interface NetworkReaders {
   /** Uses the flags, the environment and the site file. */
   readConfigured(): Promise<PinNetwork | null>;
-  /** Uses the settings of this host's flanneld, unless the user has set the endpoints. */
-  readAsFlanneld(): Promise<PinNetwork | null>;
+  /**
+   * Uses the settings of this host's flanneld, unless the user has set the endpoints.
+   *
+   * @param defaultTimeout replaces the default of `--timeout`
+   */
+  readAsFlanneld(defaultTimeout?: string): Promise<PinNetwork | null>;
 }
 
 /**
@@ -39,23 +43,25 @@ export async function prepareNetworkReaders(
   if (isSiteFileUnusable)
     return { readConfigured: async () => null, readAsFlanneld: async () => null };
 
-  const readNetwork = async (etcdRuntime: Runtime) => {
-    const etcd = new EtcdProvider(await resolveEtcdAccess(flags, loaded, etcdRuntime));
+  const readNetwork = async (etcdRuntime: Runtime, defaultTimeout?: string) => {
+    const etcdFlags = { ...flags, timeout: flags.timeout ?? defaultTimeout };
+    const etcd = new EtcdProvider(await resolveEtcdAccess(etcdFlags, loaded, etcdRuntime));
     return etcd
       .read()
       .then(({ keys }) => extractPinMacSettings(keys))
       .finally(() => etcd.close());
   };
-  const readWithInheritedSettings = async () => {
+  const readWithInheritedSettings = async (defaultTimeout?: string) => {
     if (!(await readFlanneldUnit())?.usesEtcd) return null;
     const etcdRuntime = inheritFlanneldEtcdSettings(flags, loaded?.site ?? null, runtime);
-    return etcdRuntime && (await readNetwork(etcdRuntime));
+    return etcdRuntime && (await readNetwork(etcdRuntime, defaultTimeout));
   };
   return {
     async readConfigured() {
       if (loaded === null && !isEtcdSettingOverridden('endpoints', flags, runtime)) return null;
       return (await readNetwork(runtime).catch(warnAndContinue)) ?? null;
     },
-    readAsFlanneld: async () => (await readWithInheritedSettings().catch(warnAndContinue)) ?? null,
+    readAsFlanneld: async (defaultTimeout) =>
+      (await readWithInheritedSettings(defaultTimeout).catch(warnAndContinue)) ?? null,
   };
 }

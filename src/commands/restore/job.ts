@@ -42,6 +42,9 @@ export interface RestoreRequest extends SelectedBackups {
 
 const INCOMPLETE_ROLLBACK = 'The rollback is incomplete. The warnings above list what remains.';
 
+const REMAINING_DIFFERENCES =
+  'The remaining differences from the backup cannot be rolled back automatically.';
+
 /** Rolls back runs, or restores backup files, on the providers that the backups concern. */
 export function restoreBackups(
   request: RestoreRequest,
@@ -78,7 +81,9 @@ function createFileJob(
   site: Site | null,
   options: RunOptions,
 ): Job {
-  const isIncomplete = ({ findings }: Plan) => findings.some(isIncompleteRollbackFinding);
+  const isRollbackIncomplete = ({ findings }: Plan) => findings.some(isIncompleteRollbackFinding);
+  const skipsBigipLease = ({ findings }: Plan) =>
+    findings.some(({ rule }) => rule === 'bigip-lease-missing');
   const restoredKeys = `The network config and the ${request.includeNodes ? 'leases' : 'reservations'}`;
   const matchMessage =
     request.objects.length > 0
@@ -86,16 +91,17 @@ function createFileJob(
       : `${restoredKeys} match the backup.`;
   return {
     ...sharedParts,
-    describeNoChanges: (_, { findings }) =>
-      findings.some(({ rule }) => rule === 'bigip-lease-missing')
-        ? "A BIG-IP's lease is still missing."
-        : matchMessage,
+    describeNoChanges(_, plan) {
+      if (isRollbackIncomplete(plan)) return REMAINING_DIFFERENCES;
+      return skipsBigipLease(plan) ? "A BIG-IP's lease is still missing." : matchMessage;
+    },
     stepsAfterCreatingConfig: [adviseRepeatingLastRun(site)],
     plan: (observed) =>
       discountNodesWithoutReturnPath(planFileRestore(request, site, observed), site, observed),
-    isIncomplete,
-    describeConclusion: (plan) => (isIncomplete(plan) ? INCOMPLETE_ROLLBACK : null),
-    finish: async ({ plan }) => finishRollback(isIncomplete(plan), options),
+    // A skipped lease is a difference from the backup, but no failure, because `apply` writes the right lease.
+    isIncomplete: (plan) => isRollbackIncomplete(plan) || skipsBigipLease(plan),
+    describeConclusion: (plan) => (isRollbackIncomplete(plan) ? INCOMPLETE_ROLLBACK : null),
+    finish: async ({ plan }) => finishRollback(isRollbackIncomplete(plan), options),
   };
 }
 
@@ -131,6 +137,7 @@ function createRunJob(
     isDeletedByName: isRemoval,
     listUndoneRuns: () => undoneRuns,
     isIncomplete: isRunRollbackIncomplete,
+    incompleteMessage: REMAINING_DIFFERENCES,
     isKnownComplete: (plan) => !isRunRollbackIncomplete(plan) && !isEmptyAndUnverified(plan),
     describeConclusion(plan) {
       if (isRunRollbackIncomplete(plan)) return INCOMPLETE_ROLLBACK;

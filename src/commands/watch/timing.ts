@@ -36,6 +36,8 @@ export const OPTIONAL_READ_PATIENCE_MS = 1_000;
 
 /** A read or an event counts as current for this long, which saves repeating the read, for example for the HA peer. */
 export const FRESHNESS_MS = 2_000;
+/** A write counts as following a change in etcd for this long, because the write may first have waited for a slow BIG-IP. */
+export const RECENT_ETCD_CHANGE_MS = 60_000;
 /** Listing the Nodes takes about this long for each Node. That time extends `FRESHNESS_MS` for Node events, because a list would be no newer. */
 export const LIST_MS_PER_NODE = 1;
 /** A poll starts after `--interval` and takes a while. The old pools count for this much longer, so that a new node need not wait for it. */

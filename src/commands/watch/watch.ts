@@ -293,6 +293,7 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
     const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
     const origin = result.isFromEvent ? 'event' : 'list';
     session.ledger.origins.recordLeases(origin, knownLeases, keys.leases);
+    if (previous.state === 'read') session.leftoverMonitor.recordEtcdChange();
     session.updateObserved({ etcd: result });
   }
 }

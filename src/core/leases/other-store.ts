@@ -63,7 +63,7 @@ export function checkStoresAgree(
   }
   if (nodesWithOtherMac.length > 0) {
     sentences.push(
-      `The stores have different VTEP MACs for ${truncatedList(nodesWithOtherMac)}. If such a node uses the ${otherApi} store, a tunnel cannot reach its pods.`,
+      `The stores have different VTEP MACs for ${truncatedList(nodesWithOtherMac)}. If such a node uses the ${otherApi} store, a tunnel may not reach its pods.`,
     );
   }
   const migrate = citeCommand('migrate', '--from', api, '--to', otherApi);

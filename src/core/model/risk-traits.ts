@@ -69,6 +69,11 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
     holdsPeer: 'if-suspicion-has-live-member',
   },
 
+  // `watch` takes the first of these risks, and never makes the changes of the other two, so it reads no evidence for them.
+  'first-routes-override-protocol': { ...NEEDS_USER, comesFromNewRoute: true },
+  'tunnel-settings-in-use': NEEDS_USER,
+  'tunnel-mask-diverts-members': NEEDS_USER,
+
   'other-cluster': WRONG_SOURCE,
   'most-routes-redirected': WRONG_SOURCE,
   'most-fdb-records-deleted': WRONG_SOURCE,
@@ -91,8 +96,10 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'invalid-key-deleted': NEEDS_USER,
   'node-lease-deleted': NEEDS_USER,
   'lease-reclaimed': NEEDS_USER,
+  'flanneld-mac-replaced': NEEDS_USER,
   'bigip-node-recreated': NEEDS_USER,
   'bigip-node-readdressed': NEEDS_USER,
+  'first-pod-cidr-ipv6': { ...NEEDS_USER, failsReadiness: true },
   'address-unconfirmed': { ...NEEDS_USER, failsReadiness: true },
   'loss-predicted': NEEDS_USER,
   'saved-with-plan': NEEDS_USER,

@@ -19,9 +19,12 @@ export type RiskId =
   | 'wider-route-unmonitored'
   | 'dynamic-route-overridden'
   | 'unknown-path-in-use'
+  | 'first-routes-override-protocol'
   | 'foreign-members-diverted'
   | 'mixed-pool-diverted'
   | 'unready-node-in-use'
+  | 'tunnel-settings-in-use'
+  | 'tunnel-mask-diverts-members'
   // In etcd and on Nodes:
   | 'node-subnets-change'
   | 'tunnel-settings-change'
@@ -31,8 +34,10 @@ export type RiskId =
   | 'invalid-key-deleted'
   | 'node-lease-deleted'
   | 'lease-reclaimed'
+  | 'flanneld-mac-replaced'
   | 'bigip-node-recreated'
   | 'bigip-node-readdressed'
+  | 'first-pod-cidr-ipv6'
   | 'address-unconfirmed'
   // A warning of the plan predicts lost traffic, and has the same message:
   | 'loss-predicted'

@@ -165,6 +165,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'node-ambiguous': ORDINARY,
   'lease-without-node': { ...ORDINARY, topic: 'unmatched-node' },
   'leases-in-kubernetes': ORDINARY,
+  'lease-superseded': ORDINARY,
   'stale-arp-entry': ORDINARY,
   'node-name-taken': ORDINARY,
   'bigip-node-address': ORDINARY,

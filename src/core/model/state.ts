@@ -133,6 +133,8 @@ export interface ObservedState extends OptionalReadings {
   readonly leftoverUnit?: LeftoverUnit;
   /** Present if the leases in etcd count as unknown, because this DaemonSet runs every node's flanneld with `--kube-subnet-mgr`. */
   readonly leftoverLeases?: { readonly daemonSet: string } | undefined;
+  /** The leases whose Nodes have a newer MAC from etcd's other store. That store is compared only if a lease would replace a Node's MAC. */
+  readonly supersededLeases?: readonly SupersededLease[];
   /** The UID of the Service `default/kubernetes`. Absent if it was not requested or could not be read. */
   readonly kubernetesClusterId?: string;
   /** A warning that the cluster may use an unsupported CNI plugin. Absent if nothing suggests that. */
@@ -143,6 +145,14 @@ export interface ObservedState extends OptionalReadings {
   readonly watchHistory?: WatchHistory;
   /** The `doctor` checks that cannot run because their data is missing, as in an old support bundle. */
   readonly unread?: readonly string[] | undefined;
+}
+
+/** One revision of a node's lease in the selected store of etcd. The node's lease in the other store has another MAC, and expires later. */
+export interface SupersededLease {
+  readonly key: string;
+  readonly revision: string;
+  /** The MAC of the lease in the other store, which the Node has too. */
+  readonly newerMac: string;
 }
 
 /** What `watch` remembers of earlier states. Each part is passed only to the plans that need it. */
@@ -376,7 +386,7 @@ export interface WriteResult {
   readonly stored?: Attributes | null;
   /** The object's actual name, if the plan could not know it in advance. */
   readonly object?: string;
-  /** The podCIDR that Kubernetes allocated to a new Node. */
+  /** The IPv4 podCIDR that Kubernetes allocated to a new Node. */
   readonly podCIDR?: string | null;
 }
 

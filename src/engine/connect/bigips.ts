@@ -39,6 +39,8 @@ export interface BigipReadOptions {
   readonly isMacOptional?: boolean;
   /** Set by `restore`, whose backups may contain a tunnel even if the BIG-IP now uses static routes. */
   readonly mayRestoreTunnel?: boolean;
+  /** Set by `apply` and `diff`, whose plans ask for confirmation before a site's first static routes override BGP. */
+  readonly looksForBgp?: true;
   /**
    * By default, a run skips a target for which it has no credentials or kubeconfig, does its other work, and fails. With `warn`, the run
    * can succeed without the target. With `fail-read`, such a BIG-IP counts as unreachable, which blocks the changes that depend on it.
@@ -56,7 +58,12 @@ export function openSiteBigips(
   { site, folder }: LoadedSite,
   only: ProviderFilter,
   runtime: Runtime,
-  { isMacOptional = false, mayRestoreTunnel = false, onMissingAccess }: BigipReadOptions = {},
+  {
+    isMacOptional = false,
+    mayRestoreTunnel = false,
+    looksForBgp,
+    onMissingAccess,
+  }: BigipReadOptions = {},
 ): ReadonlyMap<string, ProviderSlot<BigipProvider>> {
   const createProvider = createBigipProviderFactory(flags, folder, runtime);
   const maySkipBigips = flags.only === undefined && onMissingAccess !== 'fail-read';
@@ -70,6 +77,8 @@ export function openSiteBigips(
     runtime.stderr.write(`${escapeUnprintable(warning)}\n`);
   }
 
+  const getRoutedSite = ({ mode }: BigIp) =>
+    looksForBgp && mode === 'static-routes' ? site : undefined;
   const openBigip = (bigip: BigIp): ProviderSlot<BigipProvider> => {
     const { name, management } = bigip;
     if (management === null) return { skipped: 'management.url is not set in the site file' };
@@ -84,8 +93,10 @@ export function openSiteBigips(
     const writesLeaseOrNode = !isMacOptional && (only('etcd') || only('nodes'));
     const needsMac = writesLeaseOrNode && bigip.mode === 'vxlan' && bigip.ipv4.vtepMAC === null;
     const needsTunnel = bigip.mode === 'vxlan' || mayRestoreTunnel;
+    const routedSite = getRoutedSite(bigip);
+    const names = resolveDeviceNames(bigip);
     return openForWriting(
-      createProvider({ name, names: resolveDeviceNames(bigip), management, needsMac, needsTunnel }),
+      createProvider({ name, names, management, needsMac, needsTunnel, routedSite }),
     );
   };
   return new Map(site.bigips.map((bigip) => [bigip.name, openBigip(bigip)]));
@@ -136,7 +147,10 @@ export function rememberBigipCredentials(
   acceptedCredentials.set(runtime.stdin, credentialsByUrl.set(url, credentials));
 }
 
-type ManagedBigip = Pick<BigipAccess, 'name' | 'names' | 'needsMac' | 'needsTunnel'> & {
+type ManagedBigip = Pick<
+  BigipAccess,
+  'name' | 'names' | 'needsMac' | 'needsTunnel' | 'routedSite'
+> & {
   readonly management: ManagementEndpoint;
 };
 
@@ -157,7 +171,8 @@ export function createBigipProviderFactory(
   const timeout = parseTimeout(flags.timeout);
   const sharedCredentials = createSharedCredentials(flags, runtime);
 
-  return ({ name, names, needsMac, needsTunnel = true, management: { url, ca, fingerprint } }) => {
+  return ({ name, names, needsMac, needsTunnel = true, routedSite, management }) => {
+    const { url, ca, fingerprint } = management;
     if (insecure && !hasWarnedAboutInsecure) warnAboutInsecureTls(name, url, runtime);
     const server = {
       url,
@@ -181,6 +196,7 @@ export function createBigipProviderFactory(
         ),
         needsMac,
         needsTunnel,
+        routedSite,
         clock: runtime.clock,
         async getCredentials() {
           credentials =

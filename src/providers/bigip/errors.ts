@@ -1,4 +1,4 @@
-import { CliError, type CliErrorOptions } from '../../core/model/errors.ts';
+import { CliError, type CliErrorOptions, EXIT } from '../../core/model/errors.ts';
 import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
 import {
   classifyConnectionError,
@@ -80,6 +80,12 @@ export function isDeviceRejection(error: unknown): error is DeviceError {
 /** Returns null for a rejected request, as in `promise.catch(ignoreDeviceRejection)`. Any other error is rethrown. */
 export function ignoreDeviceRejection(error: unknown): null {
   if (isDeviceRejection(error)) return null;
+  throw error;
+}
+
+/** Returns null for any failed request that the caller can do without. An interrupt and any other error are rethrown. */
+export function ignoreDeviceError(error: unknown): null {
+  if (error instanceof DeviceError && error.exit !== EXIT.interrupted) return null;
   throw error;
 }
 

@@ -23,7 +23,7 @@ import type {
   Provider,
   WriteResult,
 } from '../../core/model/state.ts';
-import type { DeviceNames } from '../../core/site/site.ts';
+import type { DeviceNames, Site } from '../../core/site/site.ts';
 import {
   clearUnsavedMarker,
   readUnsavedMarker,
@@ -33,6 +33,7 @@ import type { Clock } from '../../util/clock.ts';
 import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
+import { keepIpOptionsOff } from './ip-options.ts';
 import { LoginHistory } from './login-history.ts';
 import type { MemberStatistics, PoolsToSample } from './ltm/member-stats.ts';
 import { MonitorCache } from './ltm/monitors.ts';
@@ -49,6 +50,8 @@ export interface BigipAccess {
   readonly needsMac: boolean;
   /** Set to false for static routes, to skip the settings that only a tunnel needs. */
   readonly needsTunnel?: boolean;
+  /** The site whose static routes `apply` or `diff` plans. If it is set, a read also looks for BGP that the first routes may override. */
+  readonly routedSite?: Pick<Site, 'name'> | undefined;
   /** The file that records that the BIG-IP has unsaved changes. Null if no such file is used. */
   readonly unsavedStateFile: string | null;
   readonly clock: Clock;
@@ -144,8 +147,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const options = { needsMac, withPools, needsTunnel: needsTunnel || unsaved !== null };
     const state = await this.readDevice(reader, options);
     const deniedPools = findUnreadPart(state, 'pools');
-    const device =
+    const withAccess =
       withPools && !deniedPools ? await this.#partitionAccess.addTo(state, reader) : state;
+    const device = await this.addBgpInstance(reader, withAccess);
 
     const observed = {
       device,
@@ -156,6 +160,13 @@ export class BigipProvider implements Provider<ObservedBigip> {
     return 'unknownBecause' in onboarding
       ? { ...observed, onboardingUnknownBecause: onboarding.unknownBecause }
       : { ...observed, device: { ...device, hasOnboarding: onboarding.isInstalled } };
+  }
+
+  private async addBgpInstance(reader: StateReader, device: DeviceState): Promise<DeviceState> {
+    const { routedSite, names } = this.access;
+    if (routedSite === undefined) return device;
+    const { addBgpInstanceIfNeeded } = await import('./bgp-instances.ts');
+    return addBgpInstanceIfNeeded(reader, device, routedSite, names.routeDomain);
   }
 
   /** Reads enough to find out how the BIG-IP is set up, and keeps the replies for `takeOver`. */
@@ -219,7 +230,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const client = await this.connect();
     for (const change of changes as readonly DeviceChange[]) {
       if (signal.aborted) return;
-      const result = await applyChangeAndReportResult(client, change);
+      const result = await keepIpOptionsOff(client, change, () =>
+        applyChangeAndReportResult(client, change),
+      );
 
       const { unsavedStateFile } = this;
       const isSaved = isDeviceChange(change, 'saved-config') && result.status === 'done';

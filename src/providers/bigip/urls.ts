@@ -13,6 +13,8 @@ export const DEVICES_URL = `${TM_URL}/cm/device`;
 export const DEVICE_GROUPS_URL = `${TM_URL}/cm/device-group?expandSubcollections=true`;
 export const PARTITIONS_URL = `${TM_URL}/auth/partition?$select=name,fullPath,defaultRouteDomain`;
 export const ROUTE_DOMAINS_URL = `${TM_URL}/net/route-domain?$select=name,fullPath,id,vlans,routingProtocol`;
+export const BGP_INSTANCES_URL = `${TM_URL}/net/routing/bgp`;
+export const TRAFFIC_CONTROL_URL = `${TM_URL}/ltm/global-settings/traffic-control`;
 export const POOLS_URL = `${TM_URL}/ltm/pool?expandSubcollections=true`;
 export const POLICIES_URL = `${TM_URL}/ltm/policy?expandSubcollections=true`;
 export const VIRTUAL_SERVERS_URL = `${TM_URL}/ltm/virtual?$select=fullPath,destination,ipProtocol,disabled,pool,rules,ipForward,l2Forward,sourceAddressTranslation,translateAddress`;

@@ -5,7 +5,9 @@
 import type { V1Node } from '@kubernetes/client-node';
 import type { NodeChange } from '../../core/model/change.ts';
 import { CliError } from '../../core/model/errors.ts';
+import { parseIpv4PodSubnet } from '../../core/model/kube-node.ts';
 import type { WriteResult } from '../../core/model/state.ts';
+import { formatSubnet } from '../../util/net/address.ts';
 import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';
 
@@ -55,7 +57,7 @@ async function createBigipNode(client: KubernetesClient, change: NodeChange): Pr
   }
 }
 
-/** @throws CliError if Kubernetes allocates no pod CIDR to the new Node, or if a request fails */
+/** @throws CliError if Kubernetes allocates no IPv4 pod CIDR to the new Node, or if a request fails */
 async function annotateOnceAllocated(
   client: KubernetesClient,
   change: NodeChange,
@@ -65,9 +67,11 @@ async function annotateOnceAllocated(
     const node = await client.getNode(name);
     if (node === null)
       return buildConflictResult(change, 'was deleted immediately after it was created');
-    if (node.podCIDR !== null) {
+    // In a dual-stack cluster, the first pod CIDR may be IPv6, but the tunnel needs the IPv4 one.
+    const subnet = parseIpv4PodSubnet(node);
+    if (subnet !== null) {
       await client.patchNodeAnnotations(name, null, annotations);
-      return { change, status: 'done', podCIDR: node.podCIDR };
+      return { change, status: 'done', podCIDR: formatSubnet(subnet) };
     }
     await client.clock.sleep(POLL_INTERVAL_MS);
   }

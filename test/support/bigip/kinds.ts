@@ -39,6 +39,11 @@ const KINDS: Readonly<Record<string, CollectionSchema>> = {
   },
   'net/vlan': { type: 'VLAN', fields: [] },
   'net/route-domain': { type: 'route domain', fields: ['id', 'vlans'], immutableFields: ['id'] },
+  'net/routing/bgp': {
+    type: 'BGP instance',
+    fields: ['localAs', 'routeDomain'],
+    defaults: { routeDomain: '/Common/0' },
+  },
   'net/self': {
     type: 'self IP',
     fields: ['address', 'vlan', 'trafficGroup', 'allowService'],

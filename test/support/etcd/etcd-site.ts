@@ -93,6 +93,6 @@ export function useEtcdSites() {
       const result = await site.run(args);
       return { ...result, output: `${result.stdout} ${result.stderr}`.replace(/\s+/g, ' ') };
     };
-    return { site, device, run, editSiteFile };
+    return { site, device, server, run, editSiteFile };
   };
 }

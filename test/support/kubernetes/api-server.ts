@@ -73,6 +73,8 @@ export interface ApiServer {
   readonly lists: Map<string, readonly object[]>;
   /** The HTTP status with which every request for one of these paths fails, such as 403 for a missing permission. */
   readonly listFailures: Map<string, number>;
+  /** Every request for one of these paths waits for the promise. */
+  readonly listDelays: Map<string, Promise<void>>;
   /** The log lines of Deployments, by `NAMESPACE/NAME`. Each of these Deployments has one pod, which administrators can read. */
   readonly logs: Map<string, readonly string[]>;
   /** The path and query of all requests so far, for any resource. */
@@ -117,6 +119,7 @@ class FakeApiServer implements ApiServer {
   readonly configMaps = new Map<string, Readonly<Record<string, string>>>();
   readonly lists = new Map<string, readonly object[]>();
   readonly listFailures = new Map<string, number>();
+  readonly listDelays = new Map<string, Promise<void>>();
   readonly logs = new Map<string, readonly string[]>();
   readonly requestedUrls: string[] = [];
   readonly requests: ApiRequest[] = [];
@@ -185,7 +188,7 @@ class FakeApiServer implements ApiServer {
       rejectUnauthorized: false,
     };
     this.#server = https.createServer(options, (request, response) => {
-      void this.#handleRequest(request, response);
+      void this.#receiveRequest(request, response);
     });
     this.#server.on('connection', (socket: net.Socket) => {
       this.#sockets.add(socket);
@@ -208,9 +211,17 @@ class FakeApiServer implements ApiServer {
     return this.goOffline();
   }
 
-  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #receiveRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.methods.add(request.method ?? '');
     this.requestedUrls.push(request.url ?? '');
+
+    // Other requests must not wait at all, because a listener that records their bodies would consume them meanwhile.
+    const delay = this.listDelays.get(new URL(request.url ?? '', this.url).pathname);
+    if (delay) await delay;
+    await this.#handleRequest(request, response);
+  }
+
+  async #handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       const user = resolveImpersonation(authenticate(request, this.#tokens), request);
       const url = new URL(request.url ?? '', this.url);

@@ -29,7 +29,8 @@ export function applyEtcdPlan(
 ): Promise<ExitCode> {
   if (site !== null) requireUnchangedSiteFile(saved, site);
   const planWith = (planEtcdChanges: typeof planRemainingChanges, observed: ObservedState) => {
-    if (saved.kind === 'SitePlan') return resumeWithEtcdAlone(saved, site, observed);
+    if (saved.kind === 'SitePlan')
+      return addOtherClusterRisks(resumeWithEtcdAlone(saved, site, observed), site, observed);
 
     const { keys } = unwrapReadResult(observed.etcd);
     const plan = planEtcdChanges(saved, keys.snapshot);

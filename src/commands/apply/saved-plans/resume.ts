@@ -5,16 +5,11 @@
 // hashes in the saved plan's `inputs` are then compared instead. Nodes that have joined are tolerated if they only add changes, which
 // are left for the next plan.
 
-import { BACKEND_DATA } from '../../../core/flannel/annotations.ts';
-import { addDefaultPort } from '../../../core/flannel/default-port.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
-import { omitReplacedField } from '../../../core/leases/replaced-addresses.ts';
 import { RESOURCE_KINDS } from '../../../core/model/bigip/kinds.ts';
-import { addsTunnelToRouteDomainZero } from '../../../core/model/bigip/route-domain-vlans.ts';
 import {
   type Change,
   filterDeviceChanges,
-  isDeviceChange,
   isNotConfigSave,
   mergePlans,
   type Plan,
@@ -27,8 +22,9 @@ import type { ObservedState } from '../../../core/model/state.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../../../core/plan/bigip/plan-device.ts';
 import { buildDeviceStep } from '../../../core/plan/bigip/step.ts';
 import { computeEffectiveSite } from '../../../core/plan/effective-site.ts';
+import { replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
 import { viewCluster } from '../../../core/plan/nodes/node-reservations.ts';
-import { omitListFromNodeChange } from '../../../core/plan/replaced-lists.ts';
+import { addOtherClusterRisks } from '../../../core/plan/other-cluster.ts';
 import { discountNodesWithoutReturnPath } from '../../../core/plan/tunnel-return-path.ts';
 import type { Site } from '../../../core/site/site.ts';
 import {
@@ -50,6 +46,11 @@ import {
 } from '../../../engine/saved-plans/value-ids.ts';
 import type { PlanDocument, SitePlanDocument } from '../../../generated/documents.ts';
 import { measureSavedPlanProgress } from './progress.ts';
+import {
+  isOptionalChange,
+  omitReleaseDifferences,
+  omitsDefaultPort,
+} from './release-differences.ts';
 import { requireNoConflictingBigipObjects } from './started-plan.ts';
 
 /** @throws CliError (exit 1) if the site's name or desired state has changed since the plan was saved */
@@ -99,7 +100,8 @@ export function resumeSitePlan(
   if (remaining.length > 0) requireSameSelfIps(saved, site, observed);
 
   const differences = listDifferingObjects(remaining, currentPlan.changes);
-  if (differences.length === 0) return { ...currentPlan, changes: remaining };
+  if (differences.length === 0)
+    return restoreSavedPortRisk({ ...currentPlan, changes: remaining }, saved, currentPlan);
 
   const currentInputs = fingerprintInputs(site, observed, savedChanges);
   const modifiedInputs = listModifiedValues(saved.inputs, currentInputs);
@@ -114,16 +116,39 @@ export function resumeSitePlan(
         ? planSavedChangesOnly(remaining, currentPlan, simulate())
         : null;
     if (plan === null) throw createValuesChangedError(modifiedInputs.map(describePlanDependency));
-    return plan;
+    return restoreSavedPortRisk(plan, saved, currentPlan);
   }
   if (!isStarted && !isBeingWritten) throw createNewPlanDiffersError(differences);
   requireNoConflictingBigipObjects(remaining, currentPlan.changes, observed);
+  requireNoSupersededMac(remaining, currentPlan);
 
   const { risks: currentRisks, reach = [] } = simulate();
   // The user must confirm the saved plan's risks before the first write, but not again between writes.
   const savedRisks = isBeingWritten ? [] : toSavedRisks(saved.dangers);
-  const risks = remaining.some(isNotConfigSave) ? [...savedRisks, ...currentRisks] : [];
-  return { ...currentPlan, changes: remaining, risks, reach };
+  const risks = remaining.some(isNotConfigSave)
+    ? [...savedRisks, ...currentRisks, ...listNodeRisks(remaining, currentPlan)]
+    : [];
+  return addOtherClusterRisks({ ...currentPlan, changes: remaining, risks, reach }, site, observed);
+}
+
+/**
+ * Shows the reviewed risks if a plan removes `Port`. A new plan's risk describes a config with the default port, and so omits that
+ * flanneld keeps its old port even after a restart.
+ */
+function restoreSavedPortRisk(plan: Plan, { dangers }: SitePlanDocument, currentPlan: Plan): Plan {
+  if (dangers.length === 0 || !omitsDefaultPort(plan.changes, currentPlan.changes)) return plan;
+
+  const otherRisks = plan.risks.filter(({ id }) => id !== 'tunnel-settings-change');
+  return { ...plan, risks: [...toSavedRisks(dangers), ...otherRisks] };
+}
+
+/** Lists the risks of a new plan that concern the Nodes which the saved plan has yet to change. */
+function listNodeRisks(remaining: readonly Change[], { risks }: Plan): Risk[] {
+  const nodeChanges = remaining.filter(({ kind }) => kind === 'node');
+  const names = new Set(nodeChanges.map(({ object }) => object));
+  return risks.filter(
+    ({ place, objects }) => place === 'nodes' && objects.some((name) => names.has(name)),
+  );
 }
 
 /** Returns whether a new plan has the saved changes, plus only the routes, ARP entries, FDB records and annotations of new nodes. */
@@ -196,74 +221,39 @@ function requireNoChangeToRouteInUse(changes: readonly Change[], { findings }: P
     throw createStalePlanError(`pool members behind ${describeObject(change)} are now up`);
 }
 
+/** Rejects a saved plan that replaces the MAC of a machine's Node, if a new plan would leave that Node unchanged. */
+function requireNoSupersededMac(changes: readonly Change[], currentPlan: Plan): void {
+  const replacedNames = new Set(
+    currentPlan.changes.filter(replacesNodeMac).map(({ object }) => object),
+  );
+  const outdatedChanges = changes.filter(
+    (change) =>
+      change.about === null && replacesNodeMac(change) && !replacedNames.has(change.object),
+  );
+  const hasSupersededLease = currentPlan.findings.some(({ rule }) => rule === 'lease-superseded');
+  if (hasSupersededLease && outdatedChanges.length > 0)
+    throw createNewPlanDiffersError(outdatedChanges.map(describeObject));
+}
+
 /** Lists the objects for which a saved plan and a new plan would not write the same values. */
 function listDifferingObjects(saved: readonly Change[], current: readonly Change[]): string[] {
   const indexByContent = (changes: readonly Change[]) =>
     new Map(
       changes
         .filter(isNotConfigSave)
-        .flatMap(omitPortLockdown)
-        .map(omitReplacedList)
-        .map(omitVni)
-        .map(spellOutDefaultPort)
+        .flatMap(omitReleaseDifferences)
         .map((change) => [fingerprintChangeContent(change), change]),
     );
   const savedByContent = indexByContent(saved);
   const currentByContent = indexByContent(current);
 
-  // Releases up to 0.11 added no tunnel to route domain 0. Their saved plans are applied as reviewed.
-  const isOptional = (change: Change) =>
-    change.kind === 'device' && addsTunnelToRouteDomainZero(change);
   const unmatchedChanges = [
     ...[...savedByContent].filter(([content]) => !currentByContent.has(content)),
     ...[...currentByContent].filter(
-      ([content, change]) => !savedByContent.has(content) && !isOptional(change),
+      ([content, change]) => !savedByContent.has(content) && !isOptionalChange(change),
     ),
   ];
   return [...new Set(unmatchedChanges.map(([, change]) => describeObject(change)))];
-}
-
-/**
- * Removes the port lockdown from the change of a self IP, and drops a change that sets nothing else. Releases up to 0.6 planned to
- * close the ports. Their saved plans are still applied as they were reviewed, although a new plan keeps the ports open.
- */
-function omitPortLockdown(change: Change): Change[] {
-  if (!isDeviceChange(change, 'self-ip')) return [change];
-  const fields = change.fields.filter(({ field }) => field !== 'allowService');
-  // `fields` repeats the values of `before` and `after`.
-  return fields.length === 0 ? [] : [{ ...change, fields, before: null, after: null }];
-}
-
-/** Removes the list of replaced addresses from a change. Releases up to 0.17 wrote none, and their saved plans are applied as reviewed. */
-function omitReplacedList(change: Change): Change {
-  if (change.kind === 'node') return omitListFromNodeChange(change);
-  if (change.kind !== 'lease' || change.value === null) return change;
-  return { ...change, value: omitReplacedField(change.value) };
-}
-
-/**
- * Removes the VNI from the change of a BIG-IP's lease. Releases up to 0.8 wrote none, and 0.9 also wrote one above 65535. Their saved
- * plans are applied as reviewed.
- */
-function omitVni(change: Change): Change {
-  const strip = (json: string | null | undefined) =>
-    json?.replace(/"VNI":\d+,|,"VNI":\d+/g, '') ?? null;
-  // `fields` repeats the values of `before` and `after`, and in etcd so does `after` that of `value`.
-  if (change.kind === 'lease')
-    return { ...change, fields: [], after: null, value: strip(change.value) };
-  if (change.kind !== 'node' || !change.about) return change;
-  const { [BACKEND_DATA]: oldData, ...before } = change.before ?? {};
-  const { [BACKEND_DATA]: newData, ...after } = change.after;
-  // A change of only the VNI compares equal to no change of that annotation.
-  const data = strip(newData) === strip(oldData) ? {} : { [BACKEND_DATA]: strip(newData) };
-  return { ...change, fields: [], before, after: { ...after, ...data } };
-}
-
-/** Adds the default VXLAN port to a new config. Releases up to 0.17 removed `Port` instead. Their saved plans are applied as reviewed. */
-function spellOutDefaultPort(change: Change): Change {
-  if (change.kind !== 'config' || change.value === null) return change;
-  // `fields` and `after` repeat `value`.
-  return { ...change, fields: [], after: null, value: addDefaultPort(change.value) };
 }
 
 /** Hashes what a change writes. The revisions on which the write is conditional and its dependencies (`needs`) are omitted. */

@@ -7,6 +7,7 @@ import { NOTHING_LEFT_TO_APPLY } from '../../../engine/saved-plans/summary.ts';
 import type { SitePlanDocument } from '../../../generated/documents.ts';
 import { describeReadError, listDistinctReadErrors } from '../../../io/output/plan/read-errors.ts';
 import { measureSavedPlanProgress } from './progress.ts';
+import { isOnlyReleaseDifference } from './release-differences.ts';
 import { requireUnchangedSiteFile, resumeSitePlan } from './resume.ts';
 import { requireNoSkippedTarget } from './targets.ts';
 
@@ -34,9 +35,12 @@ export function createJobRestrictionToSavedPlan(
       return resumeSitePlan(saved, applyJob.plan(observed), site, observed, true);
     },
     planAfterWriting(observed) {
-      // The result is not needed. The call gives `applyJob` the latest state, on which its final warnings are based.
-      applyJob.plan(observed);
-      return { changes: measureSavedPlanProgress(getSavedChanges(saved), observed).remaining };
+      const { remaining } = measureSavedPlanProgress(getSavedChanges(saved), observed);
+      // A write can take effect and still be wrong, because its value has become outdated meanwhile. Only a new plan shows that.
+      const drift = applyJob
+        .plan(observed)
+        .changes.filter((change) => !isOnlyReleaseDifference(change));
+      return { changes: [...remaining, ...drift] };
     },
   });
 }

@@ -1,7 +1,7 @@
 import { citeCommand } from '../../../core/model/advice.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { isBlocking } from '../../../core/model/finding.ts';
-import { listConfirmationFlags } from '../../../core/plan/lease-warnings.ts';
+import { listConfirmationFlags } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';

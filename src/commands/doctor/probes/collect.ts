@@ -167,7 +167,9 @@ export async function diagnoseLive(
     const observations = await observe(providers);
     if (!areNodesDeferred || !hasLostRequestedPing(observations)) return observations;
     const clusterAccess = addClusterChecks({ ...NO_PROVIDERS, nodes: fullAccess.nodes }, site);
-    return withProviders(clusterAccess, runtime, (cluster) => addCluster(observations, cluster));
+    return withProviders(clusterAccess, runtime, (cluster) =>
+      addCluster(observations, cluster, providers.access),
+    );
   };
 
   const extent = { kind: context.hasSiteFile ? 'site' : 'host' } as const;
@@ -200,10 +202,17 @@ function areNodesOnlyForAdvice({ nodes }: ProviderAccess): boolean {
 }
 
 /** Reads the Nodes, the endpoints and the CIS Deployments, and adds them to observations that were made without Kubernetes. */
-async function addCluster(earlier: Observations, providers: ProviderSet): Promise<Observations> {
+async function addCluster(
+  earlier: Observations,
+  providers: ProviderSet,
+  earlierAccess: ProviderAccess,
+): Promise<Observations> {
   const { etcd, bigips, host } = earlier.observed;
   const clusterState = await providers.read();
-  const state = await providers.markLeftoverLeases({ ...clusterState, etcd, bigips, host });
+  const state = await providers.markOutdatedLeases(
+    { ...clusterState, etcd, bigips, host },
+    earlierAccess.etcd.provider,
+  );
   const observed = await addServicesAndSlices(providers, state, false);
   return {
     ...earlier,

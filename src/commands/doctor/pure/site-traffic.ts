@@ -10,6 +10,7 @@ import {
 } from '../../../core/model/state.ts';
 import { buildDesiredDevice } from '../../../core/plan/bigip/desired.ts';
 import { planVtep } from '../../../core/plan/bigip/vxlan/vtep.ts';
+import { applyNewerMacs } from '../../../core/plan/nodes/superseded-leases.ts';
 import { isUnallocatedSubnet } from '../../../core/site/allocated-subnet.ts';
 import type { BigIp, Site } from '../../../core/site/site.ts';
 import { ClusterView } from '../../../core/traffic/cluster-view.ts';
@@ -41,7 +42,8 @@ export function modelSiteTraffic(
   const { site, observed, cisDeployments, cisResources, ignoredNames } = input;
   const deployments =
     cisDeployments.state === 'read' ? { cisDeployments: cisDeployments.value } : {};
-  const cluster = new ClusterView(site, leases ?? [], { ...deployments, ...observed });
+  const currentLeases = applyNewerMacs(leases ?? [], observed, site);
+  const cluster = new ClusterView(site, currentLeases, { ...deployments, ...observed });
   const publications = listDeclaredPublications({ observed, cisDeployments, cisResources });
   return new Map(
     site.bigips.flatMap((bigip) => {

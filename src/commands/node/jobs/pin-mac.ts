@@ -6,6 +6,7 @@ import {
   decidePinStep,
   type FamilyName,
   formatFlannelDeviceName,
+  guardCreation,
   type PinFacts,
   type PinFlags,
   type PinStep,
@@ -18,6 +19,7 @@ import { writeAdvice } from '../../../io/output/terminal/write-wrapped.ts';
 import {
   createVxlanDevice,
   findInterfaceWithAddress,
+  readHostAddresses,
   readInterfaceAddresses,
   readSoleFlannelVni,
   readVxlanDevice,
@@ -39,14 +41,24 @@ import {
 /** How often the underlay interface is checked while waiting for it to come up. */
 const POLL_INTERVAL_MS = 200;
 
+/** At boot, flanneld waits for the device, and etcd may be down. */
+const ETCD_TIMEOUT_BEFORE_CREATION = '2s';
+
 interface PinRequest {
   readonly flags: PinFlags;
   readonly stateFile: string;
   /** The VXLAN devices and MAC addresses that an earlier run of `node pin-mac` saved in the state file. */
   readonly storedState: PinnedState;
   readonly network: PinNetwork | null;
-  /** May connect to etcd, so it is called only if the MAC of an existing device would change. */
-  readLeasesWithMac(mac: string): Promise<PinFacts['leasesWithRequestedMac']>;
+  /**
+   * May connect to etcd, so it is called only for a new MAC in `--mac`.
+   *
+   * @param defaultTimeout replaces the default of `--timeout`
+   */
+  readLeasesWithMac(
+    mac: string,
+    defaultTimeout?: string,
+  ): Promise<PinFacts['leasesWithRequestedMac']>;
   readonly vni: number | null;
   /** When to stop waiting for the underlay interface, as a value of `Clock.monotonicMs`. */
   readonly deadline: number;
@@ -65,7 +77,7 @@ export async function pinMacs(
   const results: PinResult[] = [];
   for (const family of ['ipv4', 'ipv6'] as const) {
     const result = await planVxlanDevice(family, request, runtime.clock);
-    if (result !== null) results.push(result);
+    if (result !== null) results.push(await checkRequestedMac(result, request));
   }
 
   for (const { message } of listPinWarnings(results))
@@ -150,6 +162,21 @@ async function readDeviceAndDecideStep(
       : [],
     flags,
   });
+}
+
+/** Compares the leases with the MAC in `--mac` before a device is created. The saved MAC is exempt, so that later boots need no etcd. */
+async function checkRequestedMac(
+  result: PinResult,
+  { flags, storedState, readLeasesWithMac }: PinRequest,
+): Promise<PinResult> {
+  const { name, family, step } = result;
+  if (step.do !== 'create' || family !== 'ipv4') return result;
+  if (flags.mac === null || flags.mac === storedState.ipv4?.mac) return result;
+
+  const leasesWithRequestedMac = await readLeasesWithMac(flags.mac, ETCD_TIMEOUT_BEFORE_CREATION);
+  const hostAddresses = (await readHostAddresses()) ?? [];
+  const facts = { name, leasesWithRequestedMac, flags };
+  return { ...result, step: guardCreation(step, facts, hostAddresses) };
 }
 
 function isNewMac(

@@ -1,6 +1,10 @@
 import type { ExitCode } from '../../../core/model/errors.ts';
 import { unwrapReadResult } from '../../../core/model/state.ts';
-import { describeRepairInSync, planHostRepair } from '../../../core/plan/host/repair.ts';
+import {
+  describeRepairInSync,
+  isRepairIncomplete,
+  planHostRepair,
+} from '../../../core/plan/host/repair.ts';
 import type { Site } from '../../../core/site/site.ts';
 import type { Job } from '../../../engine/job.ts';
 import {
@@ -31,6 +35,9 @@ export function repairHost(
     summaryVerb: 'Repaired',
     describeNoChanges: ({ etcd, host }) =>
       describeRepairInSync(unwrapReadResult(host), unwrapReadResult(etcd).keys),
+    isIncomplete: isRepairIncomplete,
+    incompleteMessage:
+      'A lease that shares its MAC still has no FDB entry of its own. See the warning above.',
     plan: ({ etcd, host }) =>
       planHostRepair(unwrapReadResult(host), unwrapReadResult(etcd).keys, site?.bigips ?? []),
   };

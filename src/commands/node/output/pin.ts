@@ -47,7 +47,7 @@ function describeResult({ name, step }: PinResult, isDryRun: boolean): string {
 
 export function listPinWarnings(results: readonly PinResult[]): Finding[] {
   return results.flatMap(({ name, step }) =>
-    step.do === 'set-mac' && step.warning ? liveWarning('vtep-mac-shared', name, step.warning) : [],
+    'warning' in step && step.warning ? liveWarning('vtep-mac-shared', name, step.warning) : [],
   );
 }
 

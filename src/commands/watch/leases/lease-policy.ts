@@ -10,6 +10,7 @@ import {
   hasReservationKey,
   matchesReservation,
 } from '../../../core/leases/bigip-lease.ts';
+import { checkClusterId } from '../../../core/leases/cluster-id.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
 import { RESTORE_LOST_KEYS } from '../../../core/leases/lost-keys.ts';
 import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../core/leases/rules.ts';
@@ -29,10 +30,13 @@ import {
   type ObservedState,
 } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
+import { checkLostPackets } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { fillKnownTunnelMacs } from '../../../core/plan/etcd/macs.ts';
-import { assessForeignLeaseRisks } from '../../../core/plan/etcd/risks.ts';
+import {
+  assessForeignLeaseRisks,
+  assessForeignNodeLeaseRisks,
+} from '../../../core/plan/etcd/risks.ts';
 import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
-import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
@@ -50,6 +54,7 @@ import {
   assessUnconfirmedAddress,
   describeUnconfirmedAddress,
   isUndo,
+  type LeaseEvidence,
 } from './unconfirmed-address.ts';
 
 /** A task that restores the lease of one BIG-IP in etcd. */
@@ -59,6 +64,8 @@ export interface LeaseTask extends ReconcileTask {
   readonly leaseState: string;
   /** The text of the lease that the task has found, if the key exists. */
   readonly leaseValue: string | undefined;
+  /** True if the lease has matched the BIG-IP's entry, and that entry was not edited since. */
+  readonly hasEntryMatched: boolean;
 }
 
 /** Creates one task for the lease of each BIG-IP in VXLAN mode. The task of a lease that is in sync has no changes. */
@@ -82,6 +89,7 @@ export function createLeaseTasks(
       bigip: bigip.name,
       leaseState,
       leaseValue: lease?.stored.value,
+      hasEntryMatched: matchedEntries.hasMatched(bigip),
       changes: NO_CHANGES,
       objection: null,
     };
@@ -103,6 +111,7 @@ export function createLeaseTasks(
     const risks = [
       ...plan.risks.filter(({ id }) => id !== 'foreign-lease-changed'),
       ...assessForeignLeaseRisks(changes, site, observed),
+      ...assessForeignNodeLeaseRisks(changes, site, observed),
       ...assessUnconfirmedAddress(bigip, changes, evidence),
     ];
     const leasePlan = { ...plan, changes, findings, risks };
@@ -112,9 +121,9 @@ export function createLeaseTasks(
       describeRefusedPrefix(decision) ??
       findNetworkConfigConflict(bigip, keys) ??
       findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
-      describeWithheldLease(decision) ??
+      describeWithheldLease(decision, lease, evidence) ??
       describePossibleNodeReservation(bigip, site, observed) ??
-      describeUnconfirmedAddress(bigip, decision.withheld, evidence) ??
+      describeUnconfirmedAddress(decision.withheld) ??
       (device && findTunnelMismatch(bigip, device)) ??
       (isUndo(bigip, changes, evidence) ? null : findUnverifiedPublicIP(bigip, observed)) ??
       findBlockingError(leasePlan);
@@ -207,11 +216,21 @@ function describeRefusedPrefix({ plan }: WriteDecision): Blocker | null {
   return error === undefined ? null : { objection: error.message, fix: error.fix };
 }
 
-function describeWithheldLease({ withheld }: WriteDecision): Blocker | null {
+function describeWithheldLease(
+  { withheld }: WriteDecision,
+  lease: StoredLease | undefined,
+  { site, observed }: LeaseEvidence,
+): Blocker | null {
   const risks = withheld.map(({ risk }) => risk).filter(({ id }) => id !== 'address-unconfirmed');
   const objection = listRiskMessages(risks).join(' ');
+  if (objection === '') return null;
+
+  // `apply` takes no lease from a node, but `watch` does once the site file has etcd's ID.
+  const [otherId] = checkClusterId(site, observed);
+  if (otherId && lease && isNodeLease(lease)) return { objection, fix: otherId.fix };
+
   const fix = advise`Check that watch reads the right etcd. If it does, run ${citeCommand('apply')}.`;
-  return objection === '' ? null : { objection, fix };
+  return { objection, fix };
 }
 
 function isLeaseInSync({ stored, value }: StoredLease, bigip: TunnelBigIp): boolean {

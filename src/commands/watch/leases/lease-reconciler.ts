@@ -78,9 +78,13 @@ async function reconcileLeases(
   return combineRoundResults(results);
 }
 
-/** Returns whether a task is blocked, or may cut off traffic. Such a task waits until its BIG-IP has been read for the first time. */
-function needsTunnelEvidence({ objection, warnings = [] }: LeaseTask): boolean {
-  return objection !== null || warnings.length > 0;
+/**
+ * Returns whether a task is blocked, may cut off traffic, or would write an entry that may have a typo. Such a task waits until the first
+ * read of its BIG-IP has succeeded or failed.
+ */
+function needsTunnelEvidence(task: LeaseTask): boolean {
+  const { changes, hasEntryMatched, objection, warnings = [] } = task;
+  return objection !== null || warnings.length > 0 || (changes.length > 0 && !hasEntryMatched);
 }
 
 /** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's subnet and IPs without the BIG-IP. */

@@ -1,5 +1,7 @@
+import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import type { Change } from '../../../core/model/change.ts';
+import { hasFailedTemporarily } from '../../../core/model/reading.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import { runsOnEveryNode, wouldReplaceNodeMac } from '../../../core/plan/nodes/leftover-leases.ts';
 import { checkLeftoverLeases } from '../../../core/plan/nodes/subnet-manager.ts';
@@ -7,7 +9,7 @@ import { vxlanBigips } from '../../../core/site/site.ts';
 import { getKubernetesProvider } from '../../../engine/providers.ts';
 import type { Clock } from '../../../util/clock.ts';
 import type { WatchedSite, WatchService } from '../service.ts';
-import { RESYNC_INTERVAL_MS } from '../timing.ts';
+import { OPTIONAL_READ_PATIENCE_MS, RECENT_ETCD_CHANGE_MS, RESYNC_INTERVAL_MS } from '../timing.ts';
 
 interface LeftoverContext {
   readonly clock: Clock;
@@ -17,7 +19,7 @@ interface LeftoverContext {
   readonly watched: WatchedSite;
   isConnected(source: string): boolean;
   updateObserved(update: Partial<ObservedState>): void;
-  waitForRead<T>(read: Promise<T>): Promise<T | null>;
+  waitForRead<T>(read: Promise<T>, timeLimitMs?: number): Promise<T | null>;
 }
 
 interface Check extends Pick<ObservedState, 'etcd' | 'nodes'> {
@@ -25,13 +27,26 @@ interface Check extends Pick<ObservedState, 'etcd' | 'nodes'> {
   readonly finished: Promise<void>;
 }
 
+/** A check that waits for the previous one. It reads the state only when it starts, so it serves all callers until then. */
+interface QueuedCheck {
+  replacesMac: boolean;
+  readonly finished: Promise<void>;
+}
+
 /** Marks the leases in etcd as leftovers of a move to `--kube-subnet-mgr`, by the same evidence as `apply`. Plans then ignore them. */
 export class LeftoverLeaseMonitor {
   #lastCheck: Check | null = null;
+  #queuedCheck: QueuedCheck | null = null;
+  /** The monotonic time at which etcd last changed. The first read is no change. */
+  #etcdChangedAt = Number.NEGATIVE_INFINITY;
   /** The state of etcd in which the leases were found to be leftovers. */
   #leftoverEtcd: ObservedState['etcd'] | null = null;
 
   constructor(readonly session: LeftoverContext) {}
+
+  recordEtcdChange(): void {
+    this.#etcdChangedAt = this.session.clock.monotonicMs();
+  }
 
   /** Returns whether changes must not be written, because they may have been planned from leftovers. */
   async preventsWrite(changes: readonly Change[]): Promise<boolean> {
@@ -48,8 +63,15 @@ export class LeftoverLeaseMonitor {
     if (awaitsNodes && deviceChanges.some(({ action }) => action !== 'create')) return true;
 
     // The reconciler of the Nodes has made this check with its own plan.
-    if (changes.some(({ kind }) => kind !== 'node')) await this.check();
+    if (changes.some(({ kind }) => kind !== 'node')) await this.checkBeforeWrite();
     return session.observed.leftoverLeases !== undefined;
+  }
+
+  /** A change in etcd suggests that the leases are in use, so a slow API server must not delay the repair. The last answer then holds. */
+  private async checkBeforeWrite(): Promise<void> {
+    const { session } = this;
+    const followsChange = session.clock.monotonicMs() - this.#etcdChangedAt < RECENT_ETCD_CHANGE_MS;
+    await session.waitForRead(this.check(), followsChange ? OPTIONAL_READ_PATIENCE_MS : undefined);
   }
 
   /**
@@ -64,17 +86,30 @@ export class LeftoverLeaseMonitor {
     const isSameState = last?.etcd === etcd && last.nodes === nodes;
     if (isSameState && now - last.startedAt < RESYNC_INTERVAL_MS) return last.finished;
 
-    const finished = Promise.resolve(last?.finished).then(() => this.updateMark(replacesMac));
+    this.#queuedCheck ??= this.queueCheck();
+    this.#queuedCheck.replacesMac ||= replacesMac;
+    const { finished } = this.#queuedCheck;
     this.#lastCheck = { etcd, nodes, startedAt: now, finished };
     return finished;
+  }
+
+  private queueCheck(): QueuedCheck {
+    const start = () => {
+      this.#queuedCheck = null;
+      return this.updateMark(queued.replacesMac);
+    };
+    const finished = Promise.resolve(this.#lastCheck?.finished).then(start);
+    const queued: QueuedCheck = { replacesMac: false, finished };
+    return queued;
   }
 
   private async updateMark(replacesMac: boolean): Promise<void> {
     const { session } = this;
     const { observed, watched } = session;
-    const leftoverLeases = await this.findLeftovers(observed, replacesMac);
-    if (session.hasEnded) return;
+    const answer = await this.findLeftovers(observed, replacesMac);
+    if (answer === null || session.hasEnded) return;
 
+    const { leftoverLeases } = answer;
     this.#leftoverEtcd = leftoverLeases ? observed.etcd : null;
     if (leftoverLeases?.daemonSet === observed.leftoverLeases?.daemonSet) return;
     session.updateObserved({ leftoverLeases });
@@ -85,20 +120,37 @@ export class LeftoverLeaseMonitor {
     session.service.conditions.update(this, conditions);
   }
 
+  /** Returns null if the list of DaemonSets has failed, and the last answer holds. */
   private async findLeftovers(
     observed: ObservedState,
     replacesMac: boolean,
-  ): Promise<ObservedState['leftoverLeases']> {
+  ): Promise<Pick<ObservedState, 'leftoverLeases'> | null> {
     const { leftoverLeases, ...unmarked } = observed;
     const { site, access } = this.session.watched;
     const cluster = getKubernetesProvider(access);
-    if (cluster === null || !(replacesMac || wouldReplaceNodeMac(unmarked, site))) return undefined;
-    // A flanneld that returns to etcd writes its lease. Until then, a pod that is briefly not ready or a failed request changes nothing.
-    if (observed.etcd === this.#leftoverEtcd) return leftoverLeases;
+    if (cluster === null || !(replacesMac || wouldReplaceNodeMac(unmarked, site))) return {};
+    // A flanneld that returns to etcd writes its lease. Until then, a pod that is briefly not ready changes nothing.
+    if (observed.etcd === this.#leftoverEtcd) return { leftoverLeases };
 
-    const daemonSet = await this.session.waitForRead(cluster.findKubeSubnetManager());
+    const reading = await this.session.waitForRead(cluster.readKubeSubnetManager());
+    if (reading === null || hasFailedTemporarily(reading)) return null;
+    // A denied list may never succeed again, so the leases themselves must show that they are in use.
+    if (reading.state !== 'read') return this.hasNodeWrittenLease(observed) ? {} : null;
+
+    const daemonSet = reading.value;
     return daemonSet && runsOnEveryNode(daemonSet, observed)
-      ? { daemonSet: daemonSet.name }
-      : undefined;
+      ? { leftoverLeases: { daemonSet: daemonSet.name } }
+      : {};
+  }
+
+  /** Returns whether a node's lease was created or renewed since the leases were found to be leftovers. Leftovers only expire. */
+  private hasNodeWrittenLease({ etcd }: ObservedState): boolean {
+    if (etcd.state !== 'read' || this.#leftoverEtcd?.state !== 'read') return false;
+
+    const leftovers = this.#leftoverEtcd.value.keys.leases;
+    const revisionByKey = new Map(leftovers.map(({ stored }) => [stored.key, stored.revision]));
+    return filterNodeLeases(etcd.value.keys.leases, this.session.watched.site.bigips).some(
+      ({ stored }) => stored.revision !== revisionByKey.get(stored.key),
+    );
   }
 }

@@ -5,15 +5,16 @@ import { getLeaseVtepMac } from '../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getLeaseProviderName } from '../../../core/leases/leases.ts';
 import { readChangeHistory } from '../../../core/leases/replaced-addresses.ts';
-import { advise } from '../../../core/model/advice.ts';
+import { type Advice, advise } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { Change } from '../../../core/model/change.ts';
-import type { Finding } from '../../../core/model/finding.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import { findIdleMacWrite } from '../../../core/plan/cut-off/idle-mac.ts';
+import { findIdleTunnel } from '../../../core/plan/cut-off/idle-tunnel.ts';
+import { checkLostPackets } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { listLeaseWrites } from '../../../core/plan/cut-off/lease-writes.ts';
 import type { Withholding } from '../../../core/plan/gate/gate.ts';
-import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
 import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
@@ -25,6 +26,19 @@ export interface LeaseEvidence {
   readonly site: Site;
   readonly observed: ObservedState;
   readonly matchedEntries: MatchedEntries;
+}
+
+/** A reason not to write an address without confirmation. */
+interface Doubt {
+  readonly sentences: readonly string[];
+  /** Follows the sentences if the tunnel was read, and agrees with the site file. */
+  readonly tunnelNote?: string;
+  readonly fix: Advice;
+}
+
+/** The risk carries its fix through the gate. Only this file creates risks with the id `address-unconfirmed`. */
+interface UnconfirmedAddressRisk extends Risk {
+  readonly fix: Advice;
 }
 
 /** Returns whether the changes to a BIG-IP's lease or Node only undo what another client has changed. */
@@ -52,115 +66,127 @@ export function listReturningAddresses(
 }
 
 /**
- * Lists the losses of other reservations if a missing lease is put back in etcd. Such a reservation may be the BIG-IP's new lease, after
- * a move to another subnet. The list of replaced addresses cannot show that move, because the list belongs to one key.
- */
-function listLossesOfOtherReservations(
-  bigip: TunnelBigIp,
-  changes: readonly Change[],
-  { site, observed }: LeaseEvidence,
-): Finding[] {
-  const leaseWrites = listLeaseWrites(changes, observed, site);
-  if (leaseWrites?.place !== 'etcd') return [];
-  if (leaseWrites.leases.some((lease) => findBigipForLease(lease, [bigip]))) return [];
-  return checkLostPackets({ changes, risks: [] }, observed, site);
-}
-
-/**
  * Returns a risk if the changes would undo a replacement, or put back a lease that takes the packets of another reservation. It also
  * returns one if they would redirect the packets of a lease, unless they undo another client's change, or the tunnel confirms them.
+ * An idle tunnel confirms no new MAC, even for a lease that is gone.
  */
 export function assessUnconfirmedAddress(
   bigip: TunnelBigIp,
   changes: readonly Change[],
   evidence: LeaseEvidence,
-): Risk[] {
+): UnconfirmedAddressRisk[] {
   // A replaced device still confirms its own addresses, so that no loss is predicted. The replacement must therefore be tested first.
-  const message =
-    describeUndoneReplacement(bigip, changes, evidence) ??
-    describeUndoneMove(bigip, changes, evidence) ??
-    describeRedirection(bigip, changes, evidence);
-  if (message === null) return [];
+  const doubt =
+    findUndoneReplacement(bigip, changes, evidence) ??
+    findUndoneMove(bigip, changes, evidence) ??
+    findRedirection(bigip, changes, evidence) ??
+    findReplacementOfLastMac(bigip, changes, evidence);
+  if (doubt === null) return [];
 
+  const tunnelFact = describeTunnel(bigip, evidence.observed) ?? doubt.tunnelNote ?? [];
+  const message = doubt.sentences.concat(tunnelFact).join(' ');
   const objects = changes.map(({ object }) => object);
   const place = getLeaseProviderName(evidence.site);
-  return [{ id: 'address-unconfirmed', place, objects, message }];
+  return [{ id: 'address-unconfirmed', place, objects, message, fix: doubt.fix }];
 }
 
-function describeUndoneReplacement(
+function findUndoneReplacement(
   bigip: TunnelBigIp,
   changes: readonly Change[],
   evidence: LeaseEvidence,
-): string | null {
+): Doubt | null {
   const addresses = listReturningAddresses(bigip, changes, evidence);
   if (addresses.length === 0) return null;
 
-  const undo = `Writing ${addresses.join(' and ')} would undo a replacement by \`add\` or \`apply\`.`;
-  const tunnelFact = describeTunnel(bigip, evidence.observed);
-  return tunnelFact === null ? undo : `${undo} ${tunnelFact}`;
+  return {
+    sentences: [
+      `Writing ${addresses.join(' and ')} would undo a replacement by \`add\` or \`apply\`.`,
+    ],
+    fix: advise`To keep the replacement, give watch the new site file. To undo it, run ${citeApplyWithConfirmFlag(evidence.site)} with the site file that watch reads.`,
+  };
 }
 
-function describeUndoneMove(
+/**
+ * Finds the losses of other reservations if a missing lease is put back in etcd. Such a reservation may be the BIG-IP's new lease, after
+ * a move to another subnet. The list of replaced addresses cannot show that move, because the list belongs to one key.
+ */
+function findUndoneMove(
   bigip: TunnelBigIp,
   changes: readonly Change[],
-  evidence: LeaseEvidence,
-): string | null {
-  const losses = listLossesOfOtherReservations(bigip, changes, evidence);
+  { site, observed }: LeaseEvidence,
+): Doubt | null {
+  const leaseWrites = listLeaseWrites(changes, observed, site);
+  if (leaseWrites?.place !== 'etcd') return null;
+  if (leaseWrites.leases.some((lease) => findBigipForLease(lease, [bigip]))) return null;
+  const losses = checkLostPackets({ changes, risks: [] }, observed, site);
   if (losses.length === 0) return null;
 
-  const tunnelFact = describeTunnel(bigip, evidence.observed) ?? [];
-  return [losses.map(({ message }) => message), tunnelFact].flat().join(' ');
+  return {
+    sentences: losses.map(({ message }) => message),
+    fix: advise`If ${bigip.name} has moved to the other lease, give watch the new site file. If the site file that watch reads is right, run ${citeApplyWithConfirmFlag(site)}.`,
+  };
 }
 
-function describeRedirection(
+function findRedirection(
   bigip: TunnelBigIp,
   changes: readonly Change[],
   evidence: LeaseEvidence,
-): string | null {
+): Doubt | null {
   const { site, observed } = evidence;
   const losses = checkLostPackets({ changes, risks: [] }, observed, site);
   if (losses.length === 0 || isUndo(bigip, changes, evidence)) return null;
 
-  const tunnelFact =
-    describeTunnel(bigip, observed) ??
-    `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`;
-  return [...losses.map(({ message }) => message), tunnelFact].join(' ');
-}
-
-/** Reports the changes that the gate withholds because of `assessUnconfirmedAddress`, or returns null. */
-export function describeUnconfirmedAddress(
-  bigip: TunnelBigIp,
-  withholdings: readonly Withholding[],
-  evidence: LeaseEvidence,
-): Blocker | null {
-  const withholding = withholdings.find(({ risk }) => risk.id === 'address-unconfirmed');
-  if (withholding === undefined) return null;
-  const { site, observed } = evidence;
-  const { risk, objects, changes } = withholding;
-  const blocker = {
-    objection: risk.message,
-    withheld: { risk: risk.id, place: risk.place, objects },
-  };
+  const sentences = losses.map(({ message }) => message);
   const apply = citeApplyWithConfirmFlag(site);
-
-  if (listReturningAddresses(bigip, changes, evidence).length > 0) {
-    const fix = advise`To keep the replacement, give watch the new site file. To undo it, run ${apply} with the site file that watch reads.`;
-    return { ...blocker, fix };
-  }
-
-  if (listLossesOfOtherReservations(bigip, changes, evidence).length > 0) {
-    const fix = advise`If ${bigip.name} has moved to the other lease, give watch the new site file. If the site file that watch reads is right, run ${apply}.`;
-    return { ...blocker, fix };
+  const idleTunnel = findIdleTunnel(bigip.name, changes, observed);
+  if (idleTunnel && losses.some(({ rule }) => rule === 'vtep-mac-unverified')) {
+    return { sentences, fix: advise`${idleTunnel.fix} If the new MAC is right, run ${apply}.` };
   }
 
   const tunnel = getObservedDevice(observed, bigip.name)?.tunnel;
   const publicIP = addressToString(bigip.ipv4.publicIP);
   const mayUseNat = tunnel && stripRouteDomainAndMask(tunnel.localAddress) !== publicIP;
   const natNote = mayUseNat
-    ? ` If ${publicIP} leads to the tunnel through NAT, add --only ${risk.place}.`
+    ? ` If ${publicIP} leads to the tunnel through NAT, add --only ${getLeaseProviderName(site)}.`
     : '';
-  const fix = advise`If the site file that watch reads is right, run ${apply}.${natNote} Otherwise, correct that file.`;
-  return { ...blocker, fix };
+  return {
+    sentences,
+    tunnelNote: `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`,
+    fix: advise`If the site file that watch reads is right, run ${apply}.${natNote} Otherwise, correct that file.`,
+  };
+}
+
+/** A lease that is deleted or taken has no packets left to lose, but its last MAC may still be that of the active unit. */
+function findReplacementOfLastMac(
+  bigip: TunnelBigIp,
+  changes: readonly Change[],
+  { site, observed, matchedEntries }: LeaseEvidence,
+): Doubt | null {
+  const lastMac = matchedEntries.getLastMac(bigip);
+  const write = findIdleMacWrite(matchedEntries.getIdleMac(bigip), changes, observed, site);
+  if (lastMac === null || write === null || write.mac === lastMac) return null;
+
+  return {
+    sentences: [
+      `The lease of ${bigip.name} last had the MAC ${lastMac}, and would get ${write.mac}.`,
+      write.cause,
+    ],
+    fix: `${write.fix} watch restores the lease once it reads the active unit.`,
+  };
+}
+
+/** Reports the changes that the gate withholds because of `assessUnconfirmedAddress`, or returns null. */
+export function describeUnconfirmedAddress(withholdings: readonly Withholding[]): Blocker | null {
+  for (const { risk, objects } of withholdings) {
+    if (!isUnconfirmedAddressRisk(risk)) continue;
+    const { id, place, message, fix } = risk;
+    return { objection: message, fix, withheld: { risk: id, place, objects } };
+  }
+  return null;
+}
+
+function isUnconfirmedAddressRisk(risk: Risk): risk is UnconfirmedAddressRisk {
+  return risk.id === 'address-unconfirmed';
 }
 
 /** Returns null if the tunnel was read, and agrees with the site file. */

@@ -1,9 +1,11 @@
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
-import type { Risk } from '../../../core/model/risk.ts';
+import type { Plan } from '../../../core/model/change.ts';
+import type { Risk, RiskId } from '../../../core/model/risk.ts';
 import { isCausedByUnreadPools } from '../../../core/model/risk-traits.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
 import type { Withholding } from '../../../core/plan/gate/gate.ts';
+import { listNodesWithFlanneldMac } from '../../../core/plan/nodes/mac-replacements.ts';
 import {
   createVtepInUseRisk,
   findLiveMemberPerNode,
@@ -35,8 +37,8 @@ interface Evidence {
 }
 
 /**
- * Assesses the risks of the annotation changes that `watch` found in a full list of the leases or Nodes. All other changes have no
- * risk, and cause no request to a BIG-IP. A BIG-IP that cannot be read adds no risk either.
+ * Assesses the risks of the annotation changes that `watch` found in a full list of the leases or Nodes. All other changes
+ * cause no request to a BIG-IP. A BIG-IP that cannot be read adds no risk either.
  */
 export class AnnotationGuard {
   /** The evidence by BIG-IP name. It is discarded when a list reveals a new difference, so that no older read decides about it. */
@@ -47,15 +49,11 @@ export class AnnotationGuard {
     readonly pollers: readonly BigipPoller[],
   ) {}
 
-  /**
-   * Returns the risks without waiting for a BIG-IP. Call it in every round.
-   *
-   * @param hasDrift false if no Node needs a change, which saves comparing them again
-   */
-  assess(observed: ObservedState, hasDrift: boolean): Risk[] {
+  /** Returns the risks that the plan lacks, without waiting for a BIG-IP. Call it in every round. */
+  assess(observed: ObservedState, plan: Plan): Risk[] {
     const { site } = this.session.watched;
     const { origins } = this.session.ledger;
-    const needsComparison = hasDrift && origins.mayHaveListedVtepChanges;
+    const needsComparison = plan.changes.length > 0 && origins.mayHaveListedVtepChanges;
     const changes = needsComparison ? listVtepChanges(site, observed) : [];
     const { listed, hasNewChange } = origins.recordVtepChanges(changes);
     if (hasNewChange || listed.length === 0) {
@@ -65,8 +63,11 @@ export class AnnotationGuard {
 
     return listCisBigips(site).flatMap((bigip) => {
       const risk = listed.length > 0 ? this.assessOnBigip(listed, bigip) : null;
-      const withheldCount = risk && !isCausedByUnreadPools(risk) ? risk.objects.length : 0;
-      this.session.setWithheldCount(bigip.name, 'annotations', withheldCount);
+      const withheldNames = new Set([
+        ...(risk && !isCausedByUnreadPools(risk) ? risk.objects : []),
+        ...listNodesWithFlanneldMac(plan.risks),
+      ]);
+      this.session.setWithheldCount(bigip.name, 'annotations', withheldNames.size);
       return risk ?? [];
     });
   }
@@ -147,6 +148,18 @@ const OTHER_CLUSTER_CONDITION = {
   fix: 'Check that watch reads the right etcd and the right Kubernetes cluster.',
 } as const;
 
+const FLANNELD_MAC_CONDITION = {
+  message: 'Withholding Node annotations that would replace a MAC from flanneld',
+  fix: advise`If flanneld runs with --kube-subnet-mgr, replace etcd with subnetManager: kubernetes in the site file. Otherwise, run ${citeCommand('apply')} to review and confirm the change.`,
+  level: 'warn',
+  isHarmless: true,
+} as const;
+
+function selectCondition(id: RiskId) {
+  if (id === 'cluster-id-differs') return OTHER_CLUSTER_CONDITION;
+  return id === 'flanneld-mac-replaced' ? FLANNELD_MAC_CONDITION : LIVE_TRAFFIC_CONDITION;
+}
+
 /** Reports the annotations that the gate withholds. The wait for a BIG-IP's first read is omitted, because it ends within seconds. */
 export function describeWithheldAnnotations(withheld: readonly Withholding[]): Condition[] {
   return withheld
@@ -154,7 +167,7 @@ export function describeWithheldAnnotations(withheld: readonly Withholding[]): C
     .map(({ risk: { id, place, message }, objects }) => ({
       about: 'the withheld Node annotations',
       reason: message,
-      ...(id === 'cluster-id-differs' ? OTHER_CLUSTER_CONDITION : LIVE_TRAFFIC_CONDITION),
+      ...selectCondition(id),
       withheld: { risk: id, place, objects },
     }));
 }

@@ -24,6 +24,7 @@ import {
   type LeaseEvidence,
   listReturningAddresses,
 } from '../leases/unconfirmed-address.ts';
+import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
 import type { ReconcileTask } from '../writer.ts';
 
 /** A public IP or MAC that a Node has, and to which a change gives another value. A missing value is not replaced, but filled in. */
@@ -66,7 +67,15 @@ export function createBigipNodeTask(
   const otherCluster = decision.withheld.find(({ risk }) => risk.id === 'cluster-id-differs');
   if (otherCluster) return { ...EMPTY_NODE_TASK, objection: otherCluster.risk.message };
 
-  const blocker = describeUnconfirmedAddress(bigip, decision.withheld, evidence);
+  const podCidrOrder = decision.withheld.find(({ risk }) => risk.id === 'first-pod-cidr-ipv6');
+  if (podCidrOrder) {
+    const { risk, objects } = podCidrOrder;
+    const withheld = { risk: risk.id, place: risk.place, objects };
+    const fix = advise`To restore the traffic at once despite that risk, run ${citeApplyWithConfirmFlag(evidence.site)}.`;
+    return { ...EMPTY_NODE_TASK, objection: risk.message, fix, withheld };
+  }
+
+  const blocker = describeUnconfirmedAddress(decision.withheld);
   const undoesReplacement = listReturningAddresses(bigip, plannedChanges, evidence).length > 0;
   if (change.action === 'delete' && blocker && undoesReplacement)
     return { ...EMPTY_NODE_TASK, ...blocker };
@@ -87,7 +96,7 @@ export function createBigipNodeTask(
   return {
     changes,
     objection: null,
-    ...(describeUnconfirmedAddress(bigip, report.withheld, evidence) ?? blocker),
+    ...(describeUnconfirmedAddress(report.withheld) ?? blocker),
     replacedAddresses: nodeChanges.flatMap(listReplacedAddresses),
     warnings: nodeChanges.flatMap((approved) => warnIfNotTunnelAddress(approved, device)),
   };
@@ -121,10 +130,12 @@ const REJECTED_ADDRESS_RULES: readonly Finding['rule'][] = [
 ];
 
 function reportRejectedAddress(name: string, { findings }: Plan): BigipNodeTask {
-  const error = findings.find(
-    ({ about, severity, rule }) =>
-      about === name && severity === 'error' && REJECTED_ADDRESS_RULES.includes(rule),
-  );
+  const errors = findings.filter(({ about, severity }) => about === name && severity === 'error');
+  const networkError = errors.find(({ rule }) => rule === 'outside-cluster-cidr');
+  if (networkError)
+    return { ...EMPTY_NODE_TASK, objection: networkError.message, fix: networkError.fix };
+
+  const error = errors.find(({ rule }) => REJECTED_ADDRESS_RULES.includes(rule));
   if (error === undefined) return EMPTY_NODE_TASK;
   const fix = advise`Check subnet, publicIP, vtepMAC and management.url of ${name} in the site file that watch reads. If they are right, run ${citeCommand('diff')} to see the correction.`;
   return { ...EMPTY_NODE_TASK, objection: error.message, fix };

@@ -4,7 +4,7 @@ import type { Finding } from '../../../core/model/finding.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
 import { planApply } from '../../../core/plan/apply.ts';
-import { checkLostPackets } from '../../../core/plan/lease-warnings.ts';
+import { checkLostPackets } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
@@ -61,9 +61,9 @@ export class BigipNodeRestorer {
     // A new address that the last poll contradicts may come from a move, which only another read shows.
     const mayHaveMoved = task.withheld !== undefined && address !== (this.#lastAddress ?? address);
     if (task.replacedAddresses.length > 0 || mayHaveMoved) {
-      const isReadCurrent = await this.rereadBigip();
+      const isReadCurrent = await this.rereadBigip(observed);
       if (!isReadCurrent) return;
-      task = this.planAgain(plan, { ...observed, bigips: session.observed.bigips });
+      task = this.planAgain(plan, task, { ...observed, bigips: session.observed.bigips });
     }
 
     this.#lastAddress = address;
@@ -101,21 +101,30 @@ export class BigipNodeRestorer {
   }
 
   /** @returns false if the Node changed during the read, which may then have missed the cause of that change */
-  private async rereadBigip(): Promise<boolean> {
+  private async rereadBigip(planned: ObservedState): Promise<boolean> {
     const { session } = this;
     if (session.writer.areWritesDisabled || !session.watched.only('nodes')) return true;
 
     const nodeBeforeRead = this.findNode();
     await this.poller?.rereadBeforeRepair();
     const node = this.findNode();
-    return !session.hasEnded && node !== undefined && isNodeUnchanged(nodeBeforeRead, node);
+    if (session.hasEnded) return false;
+    if (node === undefined) return this.findNode(planned) === undefined;
+    return isNodeUnchanged(nodeBeforeRead, node);
   }
 
   /** If the BIG-IP has just become unreadable, the earlier plan stays, but the tunnel no longer confirms anything. */
-  private planAgain(earlierPlan: Plan, observed: ObservedState): BigipNodeTask {
+  private planAgain(
+    earlierPlan: Plan,
+    earlierTask: BigipNodeTask,
+    observed: ObservedState,
+  ): BigipNodeTask {
     const { service, watched } = this.session;
     service.matchedEntries.record(watched.site, observed);
     const isUnreadable = observed.bigips.get(this.bigip.name)?.state === 'failed';
+    // A failed read must not release a withheld MAC, which the earlier plan may have taken from an idle tunnel.
+    if (isUnreadable && earlierTask.replacedAddresses.length === 0) return earlierTask;
+
     const plan = isUnreadable
       ? earlierPlan
       : planApply(watched.site, observed, (providerName) => providerName === 'nodes');
@@ -142,8 +151,8 @@ export class BigipNodeRestorer {
     };
   }
 
-  private findNode(): KubeNode | undefined {
-    return findBigipNode(this.bigip, getKnownNodes(this.session.observed.nodes));
+  private findNode({ nodes }: ObservedState = this.session.observed): KubeNode | undefined {
+    return findBigipNode(this.bigip, getKnownNodes(nodes));
   }
 }
 

@@ -7,10 +7,15 @@ import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts'
 import { planApply } from '../../../core/plan/apply.ts';
 import { decideWrites } from '../../../core/plan/gate/gate.ts';
 import { replacesNodeMac } from '../../../core/plan/nodes/annotations.ts';
+import { listNodesWithFlanneldMac } from '../../../core/plan/nodes/mac-replacements.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { vxlanBigips } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
+import {
+  type SupersededLeaseContext,
+  updateSupersededLeases,
+} from '../leases/other-store-monitor.ts';
 import { Postponement } from '../postponement.ts';
 import {
   combineRoundResults,
@@ -27,6 +32,7 @@ import { BigipNodeRestorer } from './bigip-node-restorer.ts';
 import type { NodeFeed } from './node-feed.ts';
 
 type NodeReconcilerContext = AnnotationGuardContext &
+  SupersededLeaseContext &
   Pick<
     WatchSession,
     | 'activity'
@@ -101,12 +107,24 @@ export class NodeReconciler implements Reconciler {
       if (observed.leftoverLeases || session.observed.leftoverLeases)
         return { conditions: [], isDone: true };
     }
-    this.logFindings(plan.findings);
+    if (replacesMac && (await this.hasOtherStoreChanged(observed)))
+      return { conditions: [], isDone: true };
+
+    this.logFindings(omitNeedlessCisRestart(plan));
     return this.annotateNodes(plan, observed, nodes);
   }
 
   getTimeUntilNextRoundMs(): number {
     return this.#postponement.remainingMs;
+  }
+
+  /**
+   * Compares the leases with etcd's other store again, because a node may have moved there since the last poll. Returns whether other
+   * leases are superseded than in the planned state, which starts another round.
+   */
+  private async hasOtherStoreChanged(planned: ObservedState): Promise<boolean> {
+    await updateSupersededLeases(this.session, planned);
+    return this.session.observed.supersededLeases !== planned.supersededLeases;
   }
 
   /** Returns whether only the annotations that `watch` wrote have changed. It is false while the guard still has to assess a full list. */
@@ -130,7 +148,7 @@ export class NodeReconciler implements Reconciler {
     nodes: Map<string, KubeNode>,
   ): Promise<RoundResult> {
     const { session, feed } = this;
-    const risks = this.#guard.assess(observed, plan.changes.length > 0);
+    const risks = this.#guard.assess(observed, plan);
     const guardedPlan = { ...plan, risks: [...plan.risks, ...risks] };
     const { changes, withheld } = decideWrites(guardedPlan, observed, { level: 'unattended' });
 
@@ -200,6 +218,15 @@ export class NodeReconciler implements Reconciler {
       if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
     }
   }
+}
+
+/** Returns the plan's findings. CIS needs no restart if each new MAC is withheld because flanneld wrote the present one. */
+function omitNeedlessCisRestart({ changes, findings, risks }: Plan): readonly Finding[] {
+  const withheldNames = new Set(listNodesWithFlanneldMac(risks));
+  const writesNewMac = changes.some(
+    (change) => !withheldNames.has(change.object) && replacesNodeMac(change),
+  );
+  return writesNewMac ? findings : findings.filter(({ rule }) => rule !== 'stale-arp-entry');
 }
 
 function addAnnotations(node: KubeNode, change: Change | undefined): KubeNode {

@@ -117,6 +117,11 @@ export interface DeviceState extends PoolListing {
   readonly routeDomainVlans?: readonly Named<RouteDomain>[];
   /** The dynamic routing protocols by route domain ID. Absent if no route domain runs one, and null without permission to read them. */
   readonly routingProtocols?: Readonly<Record<number, readonly string[]>> | null;
+  /**
+   * True if the site's route domain has an instance under `net routing bgp`, which `routingProtocols` omits. It is read only for the risk
+   * of a site's first static routes, so its absence proves nothing.
+   */
+  readonly hasBgpInstance?: true;
   /** The parts that could not be read, whose properties are therefore empty. Absent if there are none. */
   readonly unreadParts?: readonly UnreadPart[];
 }

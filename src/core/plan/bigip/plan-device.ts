@@ -6,7 +6,7 @@ import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { areLeasesUnknown } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
-import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
+import { EMPTY_PLAN, filterDeviceChanges, type Plan } from '../../model/change.ts';
 import { type Finding, isBlocking } from '../../model/finding.ts';
 import { listReadItems } from '../../model/reading.ts';
 import type { ObservedState } from '../../model/state.ts';
@@ -23,6 +23,7 @@ import { Traffic } from '../../traffic/traffic.ts';
 import { viewCluster } from '../nodes/node-reservations.ts';
 import { DEFAULT_APPLY_OPTIONS, type DevicePlanInput, type DevicePlanTask } from '../options.ts';
 import { assessOtherClusterId } from './cluster-id-risk.ts';
+import { assessFirstRoutes } from './first-route-risks.ts';
 import { assessMembersOfLeftoverNodes } from './leftover-node-risks.ts';
 import { addTmshCommandsToFixes } from './manual-steps.ts';
 import { describeMissingObject } from './path-wording.ts';
@@ -41,6 +42,7 @@ import { assessUnknownPaths } from './unknown-path-risks.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
 import { orderArpEntriesAroundSelfIps } from './vxlan/arp-entry-order.ts';
 import { reportDeadTunnel } from './vxlan/dead-tunnel.ts';
+import { assessMemberPaths } from './vxlan/member-path-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 
 /**
@@ -226,14 +228,17 @@ function buildPlanWithRisks(
   const takeovers = assessWiderRouteTakeovers(traffic, coveredSubnets, after);
   const moves = before === after ? [] : listRouteMoves(before, after);
   const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
+  const impact = { ...context, lost, coveredSubnets, before, after, moves };
   const risks = [
     // In a wrong cluster, the site's routes seem to belong to another site of the same name. `input` omits such routes, and the
     // evidence keeps them.
     ...assessOtherClusterId(evidence?.input ?? input, changes),
-    ...assessRisks({ ...context, lost, coveredSubnets, before, after, moves }),
+    ...assessRisks(impact),
+    ...assessMemberPaths(impact, filterDeviceChanges(changes, bigip.name)),
     ...takeovers.risks,
     ...assessMembersOfLeftoverNodes(traffic, after),
     ...assessUnknownPaths(input, moves),
+    ...assessFirstRoutes(input, moves),
     ...assessRisksOfUnreadState(input, changes, moves),
   ];
   const findingsWithAdvice = addTmshCommandsToFixes(findings, {

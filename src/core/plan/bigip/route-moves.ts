@@ -1,9 +1,10 @@
 // Compares the node to which each route leads before and after a plan. The comparison uses only the BIG-IP's configuration, so it
 // also works while the leases or the pools are unreadable.
 
-import { parseBigipSubnet } from '../../model/bigip/addresses.ts';
+import { parseBigipSubnet, parseRouteDestination } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { StaticRoute } from '../../model/bigip/objects.ts';
+import type { ForwardingEntry } from '../../traffic/routing/forwarding-table.ts';
 import { getResolver } from '../../traffic/routing/resolver.ts';
 
 /** A change in where a network's traffic goes: its route is created or deleted, or gets another node or VTEP MAC as its target. */
@@ -41,6 +42,8 @@ interface NewRoutes {
   readonly covered: readonly string[];
   /** The networks in which some addresses matched no static route and no self IP. */
   readonly uncovered: readonly string[];
+  /** The networks in which some addresses matched a wider blackhole route. They can also be in one of the other groups. */
+  readonly blackholed: readonly string[];
 }
 
 export function classifyNewRoutes(
@@ -50,8 +53,9 @@ export function classifyNewRoutes(
 ): NewRoutes {
   const covered: string[] = [];
   const uncovered: string[] = [];
+  const blackholed: string[] = [];
   const creations = moves.filter(({ isNew }) => isNew);
-  if (creations.length === 0) return { covered, uncovered };
+  if (creations.length === 0) return { covered, uncovered, blackholed };
 
   const resolver = getResolver(before);
   const table = resolver.getTable(routeDomain);
@@ -69,6 +73,14 @@ export function classifyNewRoutes(
     );
     if (leadsElsewhere) covered.push(network);
     else if (entries.includes(undefined)) uncovered.push(network);
+    if (subnet && entries.some((entry) => isBlackholeWiderThan(entry, subnet.length)))
+      blackholed.push(network);
   }
-  return { covered, uncovered };
+  return { covered, uncovered, blackholed };
+}
+
+function isBlackholeWiderThan(entry: ForwardingEntry | undefined, prefixLength: number): boolean {
+  if (entry?.kind !== 'route' || !entry.object.blackhole) return false;
+  const destination = parseRouteDestination(entry.object.network);
+  return destination !== null && destination.length < prefixLength;
 }

@@ -25,7 +25,7 @@ export function assessRisksOfUnreadState(
   ];
 }
 
-/** A self IP on a tunnel attracts the traffic to its whole network, without any route. */
+/** A self IP on a tunnel attracts the traffic to its whole network, without any route. The tunnel's port decides whether that traffic arrives. */
 function assessTunnelChangesWithUnknownPools(
   { bigip, unreadPools }: DevicePlanInput,
   changes: readonly Change[],
@@ -41,7 +41,7 @@ function assessTunnelChangesWithUnknownPools(
 function mayDivertTunnelTraffic(change: Change): boolean {
   if (change.kind !== 'device') return false;
   if (change.target === 'self-ip') return change.action === 'create' || altersExistingPath(change);
-  return change.target === 'tunnel' && altersExistingPath(change);
+  return ['tunnel', 'profile'].includes(change.target) && altersExistingPath(change);
 }
 
 function assessUnknownPools(input: DevicePlanInput, moves: readonly RouteMove[]): Risk[] {

@@ -2,10 +2,10 @@ import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { listTunnelChanges } from '../../flannel/compare-config.ts';
-import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
-import { hasBigipPublicIP } from '../../leases/bigip-lease.ts';
+import { filterNodeLeases, hasBigipPublicIP } from '../../leases/bigip-lease.ts';
 import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { findReservationInUnconfirmedSubnet } from '../../leases/unconfirmed-subnet.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
@@ -116,6 +116,30 @@ export function assessForeignLeaseRisks(
     const message = `Lease ${lease.name} has the public IP ${addressToString(publicIP)}, which belongs to no BIG-IP of site ${site.name}. If another site's BIG-IP holds the lease, that BIG-IP would no longer reach its pods.`;
     return [{ id: 'foreign-lease-changed', place: 'etcd', objects: [lease.object], message }];
   });
+}
+
+/**
+ * Describes the risk of taking a lease back from a node, in an etcd whose ID differs from the site file. A BIG-IP's own lease may have a
+ * TTL too, so only the public IP shows that a node holds the lease.
+ */
+export function assessForeignNodeLeaseRisks(
+  changes: readonly Change[],
+  site: Site,
+  observed: ObservedState,
+): Risk[] {
+  if (findUnexpectedClusterId(site, observed) === null || observed.etcd.state !== 'read') return [];
+
+  const message = `etcd's ID differs from clusterId in the site file, so the node may belong to another cluster than that of site ${site.name}. Without the lease, its pods would become unreachable.`;
+  return filterNodeLeases(observed.etcd.value.keys.leases, site.bigips)
+    .filter(
+      (lease) => isReadableLease(lease) && changes.some(({ object }) => object === lease.object),
+    )
+    .map(({ object }) => ({
+      id: 'foreign-lease-changed',
+      place: 'etcd',
+      objects: [object],
+      message,
+    }));
 }
 
 /** Without a valid config in etcd, only the leases that flanneld renews show the settings with which the nodes run. */

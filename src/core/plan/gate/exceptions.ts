@@ -39,6 +39,8 @@ const UNATTENDED_EXCEPTIONS: readonly Exception[] = [
   { risks: ['foreign-members-diverted'], requires: 'routed-earlier' },
   // In one of the cluster's own pools, an unmonitored member that is no pod may be a forgotten pod IP, which would leave a node without its route for good.
   { risks: ['mixed-pool-diverted'], requires: null },
+  // BGP often only advertises virtual addresses. Without this exception, such a BIG-IP would never get a route to unmonitored members.
+  { risks: ['first-routes-override-protocol'], requires: null },
 ];
 
 /** Creates a function that tests whether `watch` may make a change despite a risk, given the destinations of the routes that the change affects. */

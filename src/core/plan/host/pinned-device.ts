@@ -78,6 +78,8 @@ interface PinCreation {
   readonly movedFrom: string | null;
   /** The saved MAC, if the device gets a random MAC because this host may be a clone. */
   readonly replacedMac?: string;
+  /** Says whom the MAC may cut off, if `--force` has allowed that. */
+  readonly warning?: string;
 }
 
 export type PinStep =
@@ -125,7 +127,7 @@ function decidePinStepForExistingDevice(
   }
   if (flags.adopt) return { do: 'remember', device: { ...device, mac: current.mac } };
 
-  const warning = describeLossOfOtherHost(leasesWithRequestedMac, device);
+  const warning = describeLossOfOtherHost(leasesWithRequestedMac, device.mac, [device.local]);
   // `--force` is obeyed, because a node with a new address looks the same until its old lease expires.
   if (flags.force) return { do: 'set-mac', device, from: current.mac, ...(warning && { warning }) };
   if (warning) {
@@ -155,13 +157,36 @@ function decidePinStepForExistingDevice(
   };
 }
 
+/** Requires `--force` to create the device with a MAC from `--mac` that only the leases of other hosts have. */
+export function guardCreation(
+  creation: PinCreation,
+  {
+    name,
+    leasesWithRequestedMac,
+    flags,
+  }: Pick<PinFacts, 'name' | 'leasesWithRequestedMac' | 'flags'>,
+  hostAddresses: readonly string[],
+): Extract<PinStep, { do: 'create' | 'refuse' }> {
+  const { mac, local } = creation.device;
+  const warning = describeLossOfOtherHost(leasesWithRequestedMac, mac, [local, ...hostAddresses]);
+  if (warning === null) return creation;
+  if (flags.force) return { ...creation, warning };
+  return {
+    do: 'refuse',
+    why: `Cannot create ${name}. ${warning} Nothing was changed.`,
+    fix: "Choose a MAC that no other lease has. If that lease is this node's own, as behind NAT or after a change of address, pass --force.",
+  };
+}
+
 /** Says whom the device would cut off. Returns null unless only the leases of other addresses have its MAC. */
 function describeLossOfOtherHost(
   leases: PinFacts['leasesWithRequestedMac'],
-  { mac, local }: VxlanDevice,
+  mac: string,
+  ownAddresses: readonly string[],
 ): string | null {
   const [lease] = leases;
-  if (lease === undefined || leases.some(({ publicIP }) => publicIP === local)) return null;
+  const hasOwnLease = leases.some(({ publicIP }) => ownAddresses.includes(publicIP));
+  if (lease === undefined || hasOwnLease) return null;
   return `The lease ${lease.name} (${lease.publicIP}) already has the MAC ${mac}. If another node or a BIG-IP holds that lease, it may no longer reach the pods on other hosts, because nodes send all packets for one MAC to one address.`;
 }
 

@@ -34,6 +34,7 @@ import {
   identifyHostNode,
   writesOnlyFdbEntries,
 } from './host-node.ts';
+import { assignFdbEntries, warnOfFdbConflict } from './shared-macs.ts';
 
 const DOCTOR_COMMAND = ifSiteFile(citeCommand('doctor'), citeCommand('doctor', '--only', 'host'));
 
@@ -50,12 +51,13 @@ export function planHostRepair(
 ): Plan {
   const node = requireRepairableNode(host, store, bigips);
   const { compared, stale } = compareKernelEntries(node, store.leases);
+  const { holders, conflicts } = assignFdbEntries(compared, bigips);
 
-  const repairs = compared.flatMap(({ entries, misdirectedFdb, fdb, arp, route }): HostChange[] => {
+  const repairs = compared.flatMap((comparison): HostChange[] => {
+    const { entries, arp, route } = comparison;
     const bigipName = findBigipForLease(entries.lease, bigips)?.name ?? null;
     return [
-      ...misdirectedFdb.map((entry) => planFdbRemoval(entry, bigipName)),
-      ...planCommandUnlessCorrect(fdb, buildFdbReplaceCommand(entries), bigipName),
+      ...(holders.has(comparison) ? planFdbEntry(comparison, bigipName) : []),
       ...planCommandUnlessCorrect(arp, buildArpReplaceCommand(entries), bigipName),
       ...planCommandUnlessCorrect(route, buildRouteReplaceCommand(entries), bigipName),
     ];
@@ -69,7 +71,7 @@ export function planHostRepair(
   return {
     ...EMPTY_PLAN,
     changes: [...addressChanges, ...repairs, ...networkRoute, ...removals],
-    findings: [...warnOfReplacedMacs(compared, stale.fdb), ...warnOfMovedFdbEntries(compared)],
+    findings: [...warnOfReplacedMacs(compared, stale.fdb), ...conflicts.map(warnOfFdbConflict)],
   };
 }
 
@@ -97,21 +99,9 @@ export function warnOfReplacedMacs(
   ];
 }
 
-/** A MAC has one FDB entry. If two leases share a MAC, correcting that entry for one lease takes it from the other. */
-export function warnOfMovedFdbEntries(compared: readonly ComparedEntries[]): Finding[] {
-  const tunneled = compared.map(({ entries }) => entries).filter(({ direct }) => direct === null);
-  return compared.flatMap(({ entries: { lease, dev, mac, publicIP }, misdirectedFdb }) =>
-    misdirectedFdb.flatMap(({ dst }) => {
-      const holder = tunneled.find(
-        (other) => other.dev === dev && other.mac === mac && other.publicIP === dst,
-      );
-      if (holder === undefined) return [];
-
-      const message = `The leases ${holder.lease.name} (${dst}) and ${lease.name} (${publicIP}) have the same MAC. The repair takes that MAC's FDB entry from the first lease, which can cut off ${dst} from this host's pods.`;
-      const fix = `Continue only if ${dst} no longer uses the MAC ${mac}. Otherwise, find out whether the lease ${lease.name} is stale or belongs to a clone.`;
-      return { ...liveWarning('lease-maybe-stale', undefined, message, fix), place: 'host' };
-    }),
-  );
+/** Returns whether a repair leaves a lease without its FDB entry, because another lease has the same MAC. */
+export function isRepairIncomplete({ findings }: Plan): boolean {
+  return findings.some(({ rule }) => rule === 'vtep-mac-shared');
 }
 
 /** Says what a repair without changes has compared. */
@@ -191,6 +181,16 @@ function planCommandUnlessCorrect(
   const change = buildHostChange(before === null ? 'create' : 'update', command, bigipName);
   const fields = before === null ? [] : [{ field: 'entry', before, after: change.object }];
   return [{ ...change, before, after: change.object, fields }];
+}
+
+function planFdbEntry(
+  { entries, fdb, misdirectedFdb }: ComparedEntries,
+  bigipName: string | null,
+): HostChange[] {
+  return [
+    ...misdirectedFdb.map((entry) => planFdbRemoval(entry, bigipName)),
+    ...planCommandUnlessCorrect(fdb, buildFdbReplaceCommand(entries), bigipName),
+  ];
 }
 
 function planFdbRemoval(entry: FdbEntry, bigipName: string | null): HostChange {

@@ -3,6 +3,7 @@
  * not write them when it stores its leases in etcd.
  */
 
+import { oncePerObject, oncePerObjectAndSettings } from '../../../util/once-per-object.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { CCCL_FLANNEL_NAME_WARNING } from '../../cis/advice.ts';
 import { type CisRestart, explainHowToRestart, mayKeepStaleEntries } from '../../cis/restart.ts';
@@ -37,12 +38,16 @@ import {
 } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import type { ObservedState } from '../../model/state.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { DOCTOR_PING_LINE } from '../../traffic/tunnel-test.ts';
 import { assessCisRestart } from './cis-restart.ts';
+import { assessFlanneldMacs, hasAnyMacFromFlanneld } from './mac-replacements.ts';
 import { type MatchedNode, matchNodesToLeases } from './match-nodes.ts';
+import { checkAnyNodeMatches } from './no-matching-node.ts';
 import { checkForWrongLeaseStore, planNoChanges } from './subnet-manager.ts';
+import { reportSupersededLeases, separateSupersededLeases } from './superseded-leases.ts';
 
 /** Cites the commands that keep a node's MAC across reboots. */
 export function citePinMacCommands(...installFlags: string[]): Advice {
@@ -58,7 +63,7 @@ export function needsAnnotations(site: Site): boolean {
 }
 
 /**
- * Plans the annotations of the observed Nodes, so that each Node reflects its lease.
+ * Plans the annotations of the observed Nodes, so that each Node reflects its lease, unless that lease is superseded.
  *
  * @param isPartial true if only some of the cluster's Nodes were read
  */
@@ -79,12 +84,18 @@ export function planAnnotations(
 
   const { matched, findings } = matchManagedNodesToLeases(nodes.value, leases, site, isPartial);
   const isConfigMissing = etcd.state === 'read' && etcd.value.keys.snapshot.config === null;
-  return planMatchedAnnotations(
-    matched,
-    nodes.value,
-    site,
-    isConfigMissing ? findings.map(deferToMissingConfig) : findings,
-  );
+  const { current, superseded } = separateSupersededLeases(matched, observed);
+  return planMatchedAnnotations(current, nodes.value, site, [
+    ...(isConfigMissing ? findings.map(deferToMissingConfig) : findings),
+    ...reportSupersededLeases(superseded, observed),
+  ]);
+}
+
+/** Reports the risk that the annotations replace a MAC that flanneld wrote. */
+export function assessReplacedMacs(observed: ObservedState, site: Site | null): Risk[] {
+  if (!hasAnyMacFromFlanneld(observed)) return [];
+  const { current } = separateSupersededLeases(matchObservedNodes(observed, site), observed);
+  return assessFlanneldMacs(current, observed);
 }
 
 /**
@@ -148,24 +159,46 @@ export function matchManagedNodesToLeases(
   site: Site | null,
   isPartial = false,
 ) {
-  const managedNodes = filterManagedNodes(nodes, site);
-  const managedNodeSet = new Set(managedNodes);
-  return matchNodesToLeases(managedNodes, leases, {
-    bigips: site?.bigips ?? [],
-    publicIPsByNode: site?.kubernetes.nodes ?? {},
-    isPartial,
-    ignoredNodes: nodes.filter((node) => !managedNodeSet.has(node)),
-  });
+  return getNodeMatcher(leases)(nodes, { site, isPartial });
+}
+
+/** Before `watch` writes one annotation, the plan and each of its checks need the matches of all Nodes. */
+const getNodeMatcher = oncePerObject((leases: readonly Lease[]) =>
+  oncePerObjectAndSettings(
+    (
+      nodes: readonly KubeNode[],
+      { site, isPartial }: { site: Site | null; isPartial: boolean },
+    ) => {
+      const managedNodes = filterManagedNodes(nodes, site);
+      const managedNodeSet = new Set(managedNodes);
+      return matchNodesToLeases(managedNodes, leases, {
+        bigips: site?.bigips ?? [],
+        publicIPsByNode: site?.kubernetes.nodes ?? {},
+        isPartial,
+        ignoredNodes: nodes.filter((node) => !managedNodeSet.has(node)),
+      });
+    },
+  ),
+);
+
+/** Pairs the observed Nodes that the site file does not ignore with their leases. The list is empty if either is unknown. */
+export function matchObservedNodes(observed: ObservedState, site: Site | null): MatchedNode[] {
+  const leases = getObservedLeases(observed, site) ?? [];
+  return matchManagedNodesToLeases(getKnownNodes(observed.nodes), leases, site).matched;
 }
 
 /** Plans the annotations of all Nodes without a site file. Plans no changes if flanneld itself maintains the annotations. */
 export function planAnnotationsWithoutSite(observed: ObservedState): Plan {
   const finding = checkForWrongLeaseStore(observed, getObservedLeases(observed, null), []);
-  if (finding === null) return planAnnotations(observed, null);
+  if (finding?.severity === 'error') return planNoChanges('nodes', finding);
 
-  const findingPlan = planNoChanges('nodes', finding);
-  if (finding.severity === 'error') return findingPlan;
-  return mergePlans([planAnnotations(observed, null), findingPlan]);
+  const annotationsPlan = planAnnotations(observed, null);
+  const plan = {
+    ...annotationsPlan,
+    findings: [...checkAnyNodeMatches(null, observed), ...annotationsPlan.findings],
+    risks: assessReplacedMacs(observed, null),
+  };
+  return finding === null ? plan : mergePlans([plan, planNoChanges('nodes', finding)]);
 }
 
 /** Plans removing the flannel annotations that flannel-bigip manages from the Nodes. */

@@ -4,6 +4,7 @@ import {
   addressToString,
   formatSubnet,
   parseSubnet,
+  type Subnet,
   sameSubnet,
   subnetContains,
   subnetsOverlap,
@@ -77,7 +78,7 @@ export function checkBigipNodeAllowed(
   bigip: TunnelBigIp,
   nodes: readonly KubeNode[],
   bigipNode: KubeNode | undefined,
-  { clusterCidr }: ObservedState,
+  observed: ObservedState,
 ): Finding | null {
   const { name, ipv4, entry } = bigip;
   const toError = (rule: RuleId, message: string, fix: Advice, object = name): Finding => ({
@@ -116,10 +117,7 @@ export function checkBigipNodeAllowed(
     return advise`${omitSubnet} Next, run ${removeCommand}. ${nextSteps}`;
   };
 
-  const clusterRange = getReadValue(clusterCidr)
-    ?.split(',')
-    .map(parseSubnet)
-    .find((range) => range?.family === 4);
+  const clusterRange = findIpv4ClusterCidr(observed);
   if (clusterRange && !subnetContains(clusterRange, ipv4.subnet)) {
     const message = `Subnet ${subnet} of ${name} is outside the cluster CIDR ${formatSubnet(clusterRange)} (--cluster-cidr). kube-controller-manager cannot restart while a Node has such a podCIDR.`;
     // The suggested `remove` command deletes the self IP as well as the Node. Otherwise, the new Node would get the same subnet
@@ -155,8 +153,14 @@ export function checkBigipNodeAllowed(
   return toError('subnet-held-by-node', message, fix, conflictingNode.name);
 }
 
+/** Returns the IPv4 range of kube-controller-manager's `--cluster-cidr`, or null if it is unknown. */
+export function findIpv4ClusterCidr({ clusterCidr }: ObservedState): Subnet | null {
+  const ranges = getReadValue(clusterCidr)?.split(',').map(parseSubnet);
+  return ranges?.find((range) => range?.family === 4) ?? null;
+}
+
 /** Names the keys of the site file from which a new Node gets the BIG-IP's subnet. Returns null if no key sets that subnet. */
-function nameKeysThatSetSubnet({ entry, ipv4 }: TunnelBigIp): string | null {
+export function nameKeysThatSetSubnet({ entry, ipv4 }: TunnelBigIp): string | null {
   const hasSelfIP = isAddressInSubnet(entry.selfIP ?? '', ipv4.subnet);
   if (entry.subnet === undefined) return hasSelfIP ? 'the selfIP key' : null;
   return hasSelfIP ? 'the subnet and selfIP keys' : 'the subnet key';

@@ -1,21 +1,16 @@
 // A BIG-IP's subnet may come from its Node or its tunnel instead of the site file. Validation has not seen such a subnet, so the
 // same rules are applied to it here.
 
-import {
-  addressToString,
-  formatSubnet,
-  type Subnet,
-  subnetContains,
-} from '../../../util/net/address.ts';
+import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
-import { isMachineNode } from '../../leases/from-nodes.ts';
 import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
-import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import type { KubeNode } from '../../model/kube-node.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import { checkBigipSubnet } from '../../site/rules/bigip-subnet.ts';
 import { checkTunnelSelfIp } from '../../site/rules/bigips.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
+import { areAllMachinesOutside } from './bigip-node-pod-cidr.ts';
 
 /** Returns the error for a subnet that the site file could not declare for this BIG-IP, or null. */
 export function checkAllocatedSubnet(
@@ -49,11 +44,6 @@ export function checkAllocatedSubnet(
       )
     : adviseReplacingSubnet(name, bigipNode);
   return { ...liveError(violation.rule, bigipNode?.name ?? name, message, fix), leavesOut: true };
-}
-
-function areAllMachinesOutside(network: Subnet, nodes: readonly KubeNode[]): boolean {
-  const subnets = nodes.filter(isMachineNode).flatMap((node) => parseIpv4PodSubnet(node) ?? []);
-  return subnets.length > 0 && !subnets.some((subnet) => subnetContains(network, subnet));
 }
 
 function adviseReplacingSubnet(name: string, bigipNode: KubeNode | undefined): Advice {

@@ -23,7 +23,7 @@ import { type Change, EMPTY_PLAN, type NodeChange, type Plan } from '../../model
 import { liveWarning } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findBigipNode, isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import {
   type BigIp,
@@ -47,6 +47,7 @@ import {
   warnIfSelfIpUnusable,
   warnNodeNeverReady,
 } from './bigip-node-findings.ts';
+import { assessPodCidrOrder, checkClusterUsesNetwork } from './bigip-node-pod-cidr.ts';
 import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
 import { checkTunnelMatchesCluster } from './cluster-checks.ts';
 import { guardNodeCorrection } from './misaddressed-node.ts';
@@ -150,16 +151,34 @@ function planBigipNode(
   }
 
   const creation = { ...buildNodeCreation(bigip, mac, config), ...bigipFields };
+  const listedCreation = node ? addListToNodeChange(creation, node, recordsReplacements) : creation;
+  return planNodeCreation(bigip, listedCreation, node, site, observed);
+}
+
+/** @param node the BIG-IP's existing Node, which has another subnet */
+function planNodeCreation(
+  bigip: TunnelBigIp,
+  creation: NodeChange,
+  node: KubeNode | undefined,
+  site: Site,
+  observed: ObservedState,
+): Plan {
+  const nodes = getKnownNodes(observed.nodes);
+  const networkError = checkClusterUsesNetwork(bigip, nodes, site, observed);
+  if (networkError !== null) return { ...EMPTY_PLAN, findings: [networkError] };
+
+  const risks = assessPodCidrOrder(bigip, observed);
   if (node === undefined) {
     const findings = [
       ...warnIfSelfIpUnusable(bigip),
       ...checkUnknownCloudProvider(bigip, nodes),
       ...warnNodeNeverReady(bigip, observed),
     ];
-    return { ...EMPTY_PLAN, changes: [creation], findings };
+    return { ...EMPTY_PLAN, changes: [creation], findings, risks };
   }
 
-  return planNodeReplacement(bigip, node, addListToNodeChange(creation, node, recordsReplacements));
+  const replacement = planNodeReplacement(bigip, node, creation);
+  return { ...replacement, risks: [...replacement.risks, ...risks] };
 }
 
 /** A Node with another subnet must be replaced: a podCIDR is immutable, and flanneld misses one that is added after the annotations. */

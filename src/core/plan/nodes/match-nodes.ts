@@ -285,16 +285,16 @@ export function formatLeasePublicIP(lease: Pick<Lease, 'value'>): string | null 
  *
  * @param publicIPsByNode the public IPs from the site file, by Node name
  */
-export function createLeaseLookupByNode(
-  leases: readonly Lease[],
+export function createLeaseLookupByNode<L extends Lease>(
+  leases: readonly L[],
   publicIPsByNode: Readonly<Record<string, string>> = {},
-): (node: KubeNode) => readonly Lease[] {
+): (node: KubeNode) => readonly L[] {
   const leasesByIP = groupBy(leases, (lease) => formatLeasePublicIP(lease) ?? '');
-  let leasesByMac: ReadonlyMap<string, readonly Lease[]> | undefined;
+  let leasesByMac: ReadonlyMap<string, readonly L[]> | undefined;
 
   // `watch` looks up every Node after each change of a lease, and `flatMap` is several times slower than this loop.
   const findLeasesWithIPs = (addresses: readonly (string | undefined)[]) => {
-    const matches: Lease[] = [];
+    const matches: L[] = [];
     for (const ip of addresses) {
       const leasesWithIP = ip ? leasesByIP.get(ip) : undefined;
       if (leasesWithIP) matches.push(...leasesWithIP);

@@ -9,12 +9,16 @@ import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { needsNodeAnnotations, type Site } from '../../site/site.ts';
 import { createLeaseLookupByNode } from './match-nodes.ts';
 
-/** Reports an outage if the site needs annotations, and no Node matches a lease. Ignored Nodes and their leases do not count. */
-export function checkAnyNodeMatches(site: Site, observed: ObservedState): Finding[] {
-  if (!needsNodeAnnotations(site)) return [];
+/**
+ * Reports an outage if the annotations are needed, and no Node matches a lease. Ignored Nodes and their leases do not count.
+ *
+ * @param site null if the user has asked for the annotations without a site file
+ */
+export function checkAnyNodeMatches(site: Site | null, observed: ObservedState): Finding[] {
+  if (site !== null && !needsNodeAnnotations(site)) return [];
 
-  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site);
-  const findLeases = createLeaseLookupByNode(leases, site.kubernetes.nodes);
+  const leases = filterPodLeases(getObservedLeases(observed, site) ?? [], site ?? { bigips: [] });
+  const findLeases = createLeaseLookupByNode(leases, site?.kubernetes.nodes ?? {});
   const nodes = getKnownNodes(observed.nodes);
   const managedNodes = filterManagedNodes(nodes, site);
   if (managedNodes.length === 0 || managedNodes.some((node) => findLeases(node).length > 0))

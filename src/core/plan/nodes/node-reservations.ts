@@ -16,6 +16,7 @@ import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { ClusterView } from '../../traffic/cluster-view.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from './match-nodes.ts';
+import { applyNewerMacs } from './superseded-leases.ts';
 
 /**
  * Finds the reservations that belong to Nodes. The placeholder Node from F5's guide does not count, because it stands for a BIG-IP.
@@ -91,5 +92,6 @@ export function viewCluster(
     ...observed,
     serviceSlices: mapReading(observed.serviceSlices, omitCustomSlices),
   };
-  return new ClusterView(site, getLeasesForReachability(observed, site, leases) ?? [], state);
+  const knownLeases = getLeasesForReachability(observed, site, leases) ?? [];
+  return new ClusterView(site, applyNewerMacs(knownLeases, observed, site), state);
 }

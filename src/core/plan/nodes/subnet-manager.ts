@@ -62,7 +62,7 @@ export function checkForKubeSubnetManager(
   return liveWarning(rule, undefined, message, fix);
 }
 
-/** Returns an error if `markLeftoverLeases` has found that the leases in etcd are leftovers. */
+/** Returns an error if `markOutdatedLeases` has found that the leases in etcd are leftovers. */
 export function checkLeftoverLeases(
   { leftoverLeases }: ObservedState,
   bigips: readonly BigIp[],

@@ -3,19 +3,20 @@
 
 import type { Subnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import { resolveRouteDomain } from '../../leases/resolve-site.ts';
 import { type DeviceState, scopeToRouteDomain } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import type { Risk } from '../../model/risk.ts';
-import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { isMarkedUp } from '../../traffic/member-state.ts';
 import { getResolver, type Resolver } from '../../traffic/routing/resolver.ts';
-import { matchManagedNodesToLeases } from './annotations.ts';
+import { assessReplacedMacs, matchObservedNodes } from './annotations.ts';
+import { parseNodeMac, separateSupersededLeases } from './superseded-leases.ts';
 
 /** A Node whose annotations name another VTEP MAC or address than its lease does. */
 export interface VtepChange {
@@ -31,14 +32,14 @@ export interface VtepChange {
 export function listVtepChanges(site: Site, observed: ObservedState): VtepChange[] {
   const leases = getObservedLeases(observed, site) ?? [];
   const subnetsByKey = new Map(leases.map(({ object, subnets }) => [object, subnets]));
-  const { matched } = matchManagedNodesToLeases(getKnownNodes(observed.nodes), leases, site);
+  const { current } = separateSupersededLeases(matchObservedNodes(observed, site), observed);
 
-  return matched.flatMap(({ node: { name, annotations }, lease: { key, mac, publicIP } }) => {
-    const annotatedMac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
-    const annotatedIP = annotations[PUBLIC_IP];
+  return current.flatMap(({ node, lease: { key, mac, publicIP } }) => {
+    const annotatedMac = parseNodeMac(node);
+    const annotatedIP = node.annotations[PUBLIC_IP];
     if (!annotatedMac || (annotatedMac === mac && annotatedIP === publicIP)) return [];
     return {
-      nodeName: name,
+      nodeName: node.name,
       subnets: subnetsByKey.get(key) ?? [],
       annotated: { mac: annotatedMac, publicIP: annotatedIP },
       leased: { mac, publicIP },
@@ -51,8 +52,13 @@ export function listCisBigips(site: Site): TunnelBigIp[] {
   return vxlanBigips(site).filter(({ cis }) => cis);
 }
 
-/** Reports the annotation changes that would cut off pool members that are up. A BIG-IP that was not read adds no risk. */
+/** Reports the annotation changes that may replace a working VTEP with an outdated one. */
 export function assessVtepChanges(site: Site, observed: ObservedState): Risk[] {
+  return [...assessReplacedMacs(observed, site), ...assessLiveMembers(site, observed)];
+}
+
+/** Reports the annotation changes that would cut off pool members that are up. A BIG-IP that was not read adds no risk. */
+function assessLiveMembers(site: Site, observed: ObservedState): Risk[] {
   const unitsWithMembers = listCisBigips(site).flatMap((bigip) => {
     const device = getObservedDevice(observed, bigip.name);
     return device !== null && device.members.length > 0 ? { bigip, device } : [];

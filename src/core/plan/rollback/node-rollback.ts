@@ -109,9 +109,9 @@ function listCreatedNodes(records: readonly RollbackRecord[], observed: Observed
 }
 
 /** A podCIDR cannot be changed, so a Node with another one than the runs gave it was created again by someone else. */
-function hasOtherSubnet({ podCIDR }: KubeNode, entries: readonly RollbackEntry[]): boolean {
+function hasOtherSubnet({ podCIDRs }: KubeNode, entries: readonly RollbackEntry[]): boolean {
   const recordedSubnets = entries.flatMap((entry) => entry.podCIDR ?? []);
-  return recordedSubnets.length > 0 && !recordedSubnets.includes(podCIDR ?? '');
+  return recordedSubnets.length > 0 && !recordedSubnets.some((subnet) => podCIDRs.includes(subnet));
 }
 
 function listNodeHistories(

@@ -291,6 +291,7 @@ describe('the rules for leases in etcd', () => {
       'node-ambiguous',
       'lease-without-node',
       'leases-in-kubernetes',
+      'lease-superseded',
       'stale-arp-entry',
       'node-name-taken',
       'bigip-node-address',

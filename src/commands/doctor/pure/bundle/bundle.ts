@@ -113,6 +113,8 @@ export interface SupportBundleRecord {
   readonly leftoverUnit?: ObservedState['leftoverUnit'];
   /** Bundles from flannel-bigip 0.16.0 and earlier omit this field. */
   readonly leftoverLeases?: ObservedState['leftoverLeases'];
+  /** Bundles from flannel-bigip 0.17 and earlier omit this field. */
+  readonly supersededLeases?: ObservedState['supersededLeases'];
   readonly host: RecordedResult<HostState>;
   /** Lists the checks that cannot pass, because flannel-bigip 0.1 wrote the bundle and did not record all the data that they need. */
   readonly unread?: readonly CheckId[];
@@ -183,6 +185,7 @@ export function createBundleRecord(
     ...(observed.clusterWarning ? { clusterWarning: observed.clusterWarning } : {}),
     ...(observed.leftoverUnit ? { leftoverUnit: observed.leftoverUnit } : {}),
     ...(observed.leftoverLeases ? { leftoverLeases: observed.leftoverLeases } : {}),
+    ...(observed.supersededLeases ? { supersededLeases: observed.supersededLeases } : {}),
     host: encodeHost(observed.host),
   };
   return redactSecrets(record, secrets) as SupportBundleRecord;
@@ -299,6 +302,7 @@ export function decodeObservedState(record: SupportBundleRecord): ObservedState 
     ...(record.clusterWarning ? { clusterWarning: record.clusterWarning } : {}),
     ...(record.leftoverUnit ? { leftoverUnit: record.leftoverUnit } : {}),
     ...(record.leftoverLeases ? { leftoverLeases: record.leftoverLeases } : {}),
+    ...(record.supersededLeases ? { supersededLeases: record.supersededLeases } : {}),
     host: decodeReadResult(host, (value) => value),
   };
 }

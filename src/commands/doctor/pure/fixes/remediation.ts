@@ -14,14 +14,14 @@ import type { CisDeployment } from '../../../../core/model/cis.ts';
 import { isBlocking } from '../../../../core/model/finding.ts';
 import { listRiskMessages, listSiteEdits } from '../../../../core/model/risk.ts';
 import { rejectsBackend } from '../../../../core/plan/bigip/vxlan/rejected-backend.ts';
-import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
-import { previewWrites, type WriteDecision } from '../../../../core/plan/gate/gate.ts';
-import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import {
   assessCutOffs,
   listConfirmationFlags,
   listCutOffWarnings,
-} from '../../../../core/plan/lease-warnings.ts';
+} from '../../../../core/plan/cut-off/lease-warnings.ts';
+import { describeAddedAddresses, warnOfExcludedNodes } from '../../../../core/plan/etcd/restart.ts';
+import { previewWrites, type WriteDecision } from '../../../../core/plan/gate/gate.ts';
+import { warnAboutOtherNetwork } from '../../../../core/plan/gate/misplaced-prefix.ts';
 import { listKnownNodeLeases } from '../../../../core/plan/nodes/node-reservations.ts';
 import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';

@@ -12,7 +12,10 @@ import {
 } from '../../../../core/plan/etcd/restart.ts';
 import { compareKernelEntries } from '../../../../core/plan/host/compare-entries.ts';
 import type { HostNode } from '../../../../core/plan/host/host-node.ts';
-import { warnOfMovedFdbEntries } from '../../../../core/plan/host/repair.ts';
+import {
+  describeSharedMac,
+  listCurrentFdbConflicts,
+} from '../../../../core/plan/host/shared-macs.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import {
@@ -72,6 +75,10 @@ function isFlanneldAction(command: FixCommand): command is FlanneldAction {
   return typeof command === 'object' && 'verb' in command;
 }
 
+function isLocalAction({ on, where }: FlanneldAction): boolean {
+  return on === undefined && where === undefined;
+}
+
 function describeNodes({ on, where }: Omit<FlanneldAction, 'verb'>): string | undefined {
   return on === undefined ? where : `on ${[on].flat().join(', ')}`;
 }
@@ -116,18 +123,21 @@ function runsApply({ commands }: Remediation): boolean {
   );
 }
 
-/** `node repair` corrects the entries of all leases, whichever fault it is advised for. */
+/** A starting flanneld writes the FDB entries of all leases, whichever fault the restart is advised for. */
 function describeMovedFdbEntries(
   { commands }: Remediation,
   localNode: HostNode | null,
   { etcd }: ObservedState,
 ): string {
-  const runsRepair = listOwnCommands(commands).some(({ name }) => name === 'node repair');
-  if (!runsRepair || localNode === null || etcd.state !== 'read') return 'nothing';
+  const restartsLocalFlanneld = commands.filter(isFlanneldAction).some(isLocalAction);
+  if (!restartsLocalFlanneld || localNode === null || etcd.state !== 'read') return 'nothing';
 
   const { compared } = compareKernelEntries(localNode, etcd.value.keys.leases);
-  const warnings = warnOfMovedFdbEntries(compared);
-  return warnings.map(({ message }) => message).join(' ') || 'nothing';
+  const impacts = listCurrentFdbConflicts(compared).map(
+    (conflict) =>
+      `${describeSharedMac(conflict)} When flanneld starts, it may move that MAC's FDB entry, which can cut off ${conflict.holder.entries.publicIP} from this host's pods.`,
+  );
+  return impacts.join(' ') || 'nothing';
 }
 
 /**
@@ -143,7 +153,7 @@ function describeSubnetLoss(
   const { config = null, leases = [] } = etcd.state === 'read' ? etcd.value.keys : {};
   if (action === undefined || config === null || Array.isArray(action.on)) return 'nothing';
 
-  const isLocal = action.on === undefined && action.where === undefined;
+  const isLocal = isLocalAction(action);
   const names = filterNodeLeases(leases, site.bigips)
     .filter((lease) => !keepsSubnetOnRestart(lease, config))
     .map(({ name }) => name)

@@ -1,26 +1,20 @@
 // A tunnel carries traffic only if it has the UDP port and the VNI of the nodes. A run that changes only a BIG-IP takes both from the
 // site file, so they are compared with flannel's own network config here.
 
-import { parseAddress } from '../../../../util/net/address.ts';
 import { effectiveVxlanPort } from '../../../flannel/compare-config.ts';
 import { isVxlan, type NetworkConfig } from '../../../flannel/network-config.ts';
-import {
-  isInSelfIpNetwork,
-  parseRouteDomain,
-  stripRouteDomainAndMask,
-} from '../../../model/bigip/addresses.ts';
-import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../../model/bigip/objects.ts';
 import { type Change, type DeviceChange, filterDeviceChanges } from '../../../model/change.ts';
 import { getReadValue } from '../../../model/reading.ts';
 import type { Risk } from '../../../model/risk.ts';
-import type { ObservedBigip, ObservedState } from '../../../model/state.ts';
-import { mayCarryTraffic } from '../../../traffic/member-state.ts';
+import type { ObservedState } from '../../../model/state.ts';
+import { isUntested } from '../../../traffic/member-state.ts';
 import { getResolver } from '../../../traffic/routing/resolver.ts';
 import { parseFlannelConfig } from '../../nodes/cluster-checks.ts';
 import { simulateChanges } from '../simulate.ts';
 
-/** Reports each tunnel that the changes give a port or VNI that flannel does not have, or another port while the tunnel is in use. */
+/** Reports each tunnel that the changes give a port or VNI that flannel does not have, or an unverified port while the tunnel may be in use. */
 export function assessTunnelSettings(changes: readonly Change[], observed: ObservedState): Risk[] {
   const { etcd, flannelConfig, bigips } = observed;
   // A change of the network config has its own risk.
@@ -39,7 +33,7 @@ export function assessTunnelSettings(changes: readonly Change[], observed: Obser
 
     const messages = storedConfig
       ? describeMismatches(name, result.value.device, deviceChanges, storedConfig)
-      : describeUnverifiedPort(name, result.value, deviceChanges);
+      : describeUnverifiedPort(name, result.value.device, deviceChanges);
     return messages.map(
       (message): Risk => ({ id: 'tunnel-settings-change', place: name, objects: [], message }),
     );
@@ -54,57 +48,66 @@ function describeMismatches(
   config: NetworkConfig,
 ): string[] {
   if (!isVxlan(config)) return [];
-  const settings = [
-    {
-      label: 'UDP port',
-      before: findTunnelPort(device, []),
-      after: findTunnelPort(device, changes),
-      expected: effectiveVxlanPort(config),
-    },
-    {
-      label: 'VNI',
-      before: device.tunnel?.key,
-      after: simulateChanges(device, changes).tunnel?.key,
-      expected: config.vxlan.vni,
-    },
-  ];
-  return settings
+  const expected = { 'UDP port': effectiveVxlanPort(config), VNI: config.vxlan.vni };
+  return listTunnelSettings(device, changes)
     .filter(
-      ({ before, after, expected }) =>
-        after !== undefined && after !== before && after !== expected,
+      ({ label, before, after }) =>
+        after !== undefined && after !== before && after !== expected[label],
     )
     .map(
-      ({ label, after, expected }) =>
-        `The tunnel on ${name} would use ${label} ${after}, but the network config in etcd has ${expected}. The tunnel would carry no traffic to nodes that use ${label} ${expected}.`,
+      ({ label, after }) =>
+        `The tunnel on ${name} would use ${label} ${after}, but the network config in etcd has ${expected[label]}. The tunnel would carry no traffic to nodes that use ${label} ${expected[label]}.`,
     );
 }
 
-/** Without flannel's config, only the pool members can show that the current port works. */
+/** Without flannel's config, unmonitored members count as using the current port. `member-path-risks.ts` protects those that are up. */
 function describeUnverifiedPort(
   name: string,
-  { device, unreadPools }: ObservedBigip,
+  device: DeviceState,
   changes: readonly DeviceChange[],
 ): string[] {
   const oldPort = findTunnelPort(device, []);
   const newPort = findTunnelPort(device, changes);
   if (oldPort === undefined || newPort === undefined || oldPort === newPort) return [];
 
-  const mayBeInUse =
-    unreadPools !== undefined ||
-    device.members.some((member) => mayCarryTraffic(member) && isBehindTunnel(member, device));
+  const mayBeInUse = device.members.some(
+    (member) => isUntested(member) && isBehindTunnel(member, device),
+  );
   if (!mayBeInUse) return [];
   return [
     `The tunnel on ${name} would change from UDP port ${oldPort} to ${newPort}, although pool members may be using it. flannel's network config was not read. If the nodes still use port ${oldPort}, their pods become unreachable.`,
   ];
 }
 
-/** Returns whether a self IP of the tunnel has the member in its network, or has the next hop of the member's route there. */
-function isBehindTunnel({ address }: PoolMember, device: DeviceState): boolean {
-  const memberIp = parseAddress(stripRouteDomainAndMask(address));
-  const entry =
-    memberIp && getResolver(device).getTable(parseRouteDomain(address)).lookup(memberIp);
-  const nextHop = entry?.kind === 'route' ? (entry.object.gateway ?? '') : address;
-  return listTunnelSelfIps(device).some((selfIp) => isInSelfIpNetwork(nextHop, selfIp.address));
+/** A value that a tunnel must share with the nodes. It is undefined if there is no tunnel, or if the tunnel's profile is unknown. */
+interface TunnelSetting {
+  readonly label: 'UDP port' | 'VNI';
+  readonly before: number | undefined;
+  readonly after: number | undefined;
+}
+
+/** Lists the tunnel's port and VNI before and after the changes. */
+export function listTunnelSettings(
+  device: DeviceState,
+  changes: readonly DeviceChange[],
+): TunnelSetting[] {
+  return [
+    {
+      label: 'UDP port',
+      before: findTunnelPort(device, []),
+      after: findTunnelPort(device, changes),
+    },
+    {
+      label: 'VNI',
+      before: device.tunnel?.key,
+      after: simulateChanges(device, changes).tunnel?.key,
+    },
+  ];
+}
+
+/** Returns whether the BIG-IP sends a member's packets into the site's tunnel. */
+export function isBehindTunnel({ address }: PoolMember, device: DeviceState): boolean {
+  return getResolver(device).resolveAddress(address)?.isInTunnel ?? false;
 }
 
 /** Returns the port of the profile that the tunnel uses after the changes. That need not be the profile that the site file names. */

@@ -197,6 +197,22 @@ describe('the placeholder Node of a BIG-IP', () => {
     expect(rules[0]).toBe(`${severity} outside-cluster-cidr`);
   });
 
+  it('is no risk if Kubernetes allocates its subnet, although IPv6 comes first', () => {
+    const podCIDR = 'fd00:244:0:11::/64';
+    const nodes = [machine(11, { podCIDR, podCIDRs: [podCIDR, '10.244.11.0/24'] })];
+    expect(plan(nodes)).toMatchObject({ changes: ['create bigip-1'], risks: [] });
+    expect(plan(nodes, { subnet: '10.244.100.0/24' }).risks).toMatchObject([
+      { id: 'first-pod-cidr-ipv6' },
+    ]);
+  });
+
+  it("is not recreated with another subnet if all machines are outside the site's network", () => {
+    const moved = machine(11, { podCIDR: '10.80.11.0/24', podCIDRs: ['10.80.11.0/24'] });
+    const nodes = [moved, buildManualNode({ isReady: false })];
+    const { changes, rules } = plan(nodes, { subnet: '10.244.100.0/24' }, NETWORK, null);
+    expect({ changes, rules }).toEqual({ changes: [], rules: ['error outside-cluster-cidr'] });
+  });
+
   it("gets the subnet of selfIP, with the prefix length of the machines' podCIDRs", () => {
     const otherDevice = buildManualNode({ annotations: {} });
     const node = machine(11, { podCIDR: '10.244.11.0/25', podCIDRs: ['10.244.11.0/25'] });

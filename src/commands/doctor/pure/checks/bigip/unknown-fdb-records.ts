@@ -3,6 +3,7 @@ import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
 import type { KubeNode } from '../../../../../core/model/kube-node.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
 import { IGNORE_NODE_ADVICE } from '../../../../../core/plan/nodes/match-nodes.ts';
+import { applyNewerMacs } from '../../../../../core/plan/nodes/superseded-leases.ts';
 import { parseIpv4 } from '../../../../../util/net/address.ts';
 import { buildLocalMac } from '../../../../../util/net/mac.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
@@ -22,7 +23,7 @@ export function reportFdbRecordsWithoutLease(
   const nodes = getKnownNodes(observed.nodes);
   const managedNodes = new Set(filterManagedNodes(nodes, site));
   const expectedMacs = new Set([
-    ...leases.map(getLeaseVtepMac),
+    ...applyNewerMacs(leases, observed, site).map(getLeaseVtepMac),
     ...nodes.filter((node) => !managedNodes.has(node)).flatMap(listMadeUpMacs),
   ]);
   const unknown = fdb.filter(

@@ -65,6 +65,7 @@ import { hasVerifiedTunnel } from '../../paths/path-analysis.ts';
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
+import { describeIdleMacDrift } from '../bigip/idle-mac.ts';
 import {
   compareWithExistingTunnel,
   KEEP_TUNNEL_FIX,
@@ -289,6 +290,7 @@ function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext
     found: liveValue ?? 'no such key',
     ...fix,
     ...(updatesForNewTunnel && adaptToExistingTunnel(name, context)),
+    ...describeIdleMacDrift(name, [change], 'lease', context),
     ...(straySelfIp && {
       message: straySelfIp.message,
       advice: joinAdvice([applyFix.advice ?? [], straySelfIp.advice].flat(), '\n'),

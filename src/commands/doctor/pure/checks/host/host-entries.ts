@@ -16,6 +16,11 @@ import {
   writesOnlyFdbEntries,
 } from '../../../../../core/plan/host/host-node.ts';
 import { warnOfReplacedMacs } from '../../../../../core/plan/host/repair.ts';
+import {
+  type FdbConflict,
+  listCurrentFdbConflicts,
+  warnOfFdbConflict,
+} from '../../../../../core/plan/host/shared-macs.ts';
 import type { Site } from '../../../../../core/site/site.ts';
 import { pluralize, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckId } from '../../check.ts';
@@ -77,6 +82,12 @@ export function checkKernelEntries(
   }
 
   const processed = compared.filter((comparison) => !isMissedByFlanneld(comparison));
+  // `node repair` does not take an FDB entry from another lease, so it is no fix for these conflicts.
+  const conflicts = listCurrentFdbConflicts(compared);
+  const displacedLeases = new Set(conflicts.map(({ displaced }) => displaced));
+  const isRepairable = (comparison: ComparedEntries, table: KernelTable) =>
+    isEntryFaulty(comparison[table]) && !(table === 'fdb' && displacedLeases.has(comparison));
+
   const comparedTables = listComparableTables(node);
   for (const { id, table, noun } of KERNEL_TABLES) {
     if (!comparedTables.includes(table)) {
@@ -84,7 +95,7 @@ export function checkKernelEntries(
       continue;
     }
 
-    const incorrect = processed.filter((comparison) => isEntryFaulty(comparison[table]));
+    const incorrect = processed.filter((comparison) => isRepairable(comparison, table));
     const example = incorrect[0]?.[table];
     if (example !== undefined) {
       // One flanneld failure breaks routes, ARP entries and FDB entries alike, so only the first of these checks is reported as failed.
@@ -114,7 +125,8 @@ export function checkKernelEntries(
       report.pass(id, `Correct ${noun} for ${describeRemoteLeases(compared.length)}`);
     }
   }
-  // Reported earlier, this failure would count as the cause of the faulty entries above.
+  // Reported earlier, these failures would count as the cause of the faulty entries above.
+  reportFdbConflicts(conflicts, getOwnerName, report);
   if (hiddenBridge) reportHiddenBridge(hiddenBridge, report);
   reportStaleKernelEntries(stale, repairImpact, node, report);
 
@@ -123,6 +135,25 @@ export function checkKernelEntries(
       ? `is tracking ${pluralize(compared.length, 'remote lease')}`
       : 'is running';
   report.pass('linux-flanneld', `${describeFlanneld(node)} ${status}`);
+}
+
+function reportFdbConflicts(
+  conflicts: readonly FdbConflict[],
+  getOwnerName: (lease: Lease) => string,
+  report: Report,
+): void {
+  for (const conflict of conflicts) {
+    const { entries, fdb } = conflict.displaced;
+    const { message, fix } = warnOfFdbConflict(conflict);
+    report.problem('linux-fdb', {
+      message,
+      subjects: [getOwnerName(entries.lease)],
+      found: fdb.found,
+      advice: fix,
+      impact: MAY_BREAK_LOCAL_NODE,
+      causedBy: [failureOf(['etcd-leases'])],
+    });
+  }
 }
 
 function suggestRepair(

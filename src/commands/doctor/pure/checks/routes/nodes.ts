@@ -15,10 +15,12 @@ import type { KubeNode } from '../../../../../core/model/kube-node.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
+import { listNodesWithFlanneldMac } from '../../../../../core/plan/nodes/mac-replacements.ts';
 import {
   createLeaseLookupByNode,
   IGNORE_NODE_ADVICE,
 } from '../../../../../core/plan/nodes/match-nodes.ts';
+import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
 import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
@@ -112,6 +114,8 @@ function omitIgnoredNodesWithoutLease(
 function isCurrentProblem({ rule }: Finding, context: CheckContext): boolean {
   // This rule warns about what would happen after `apply`.
   if (rule === 'stale-arp-entry') return false;
+  // The check of the annotations reports this rule.
+  if (rule === 'lease-superseded') return false;
 
   // Without a site file, a BIG-IP that was not read is assumed to use static routes, although it may have a tunnel.
   const { site, isSiteDerived, trafficByBigip } = context;
@@ -207,9 +211,19 @@ function createMissingLeaseError({ name }: KubeNode): Finding {
 function checkAnnotations(
   plan: Plan,
   { nodesWithoutLease }: UnmatchedNodes,
-  { cisVersion, report }: CheckContext,
+  context: CheckContext,
 ): void {
-  const changes = plan.changes as readonly NodeChange[];
+  const { cisVersion, report } = context;
+  const supersededWarning = plan.findings.find(({ rule }) => rule === 'lease-superseded');
+  if (supersededWarning)
+    report.planFinding('nodes-annotations', supersededWarning, { impact: BREAKS_NOTHING });
+  const namesWithFlanneldMac = listNodesWithFlanneldMac(plan.risks);
+  if (namesWithFlanneldMac.length > 0) reportMacsFromFlanneld(namesWithFlanneldMac, plan, context);
+
+  const reportedNames = new Set(namesWithFlanneldMac);
+  const changes = (plan.changes as readonly NodeChange[]).filter(
+    ({ object }) => !reportedNames.has(object),
+  );
   const fix = suggestApply(plan);
   const parseMac = getCisBehavior(cisVersion)?.parsesMacByQuotes
     ? parseVtepMacByQuotes
@@ -249,6 +263,26 @@ function checkAnnotations(
   } else {
     report.pass('nodes-annotations', "Every Node's annotations match its lease");
   }
+}
+
+/** The Nodes look the same after a move to `--kube-subnet-mgr` and after a move back, so the report names both readings. */
+function reportMacsFromFlanneld(
+  names: readonly string[],
+  plan: Plan,
+  { site, report }: CheckContext,
+): void {
+  const fix = suggestApply(plan);
+  const readings = advise`If flanneld runs with --kube-subnet-mgr, the Nodes are right, so do not copy the leases. ${adviseOnKubernetesLeases(site.bigips)}`;
+  const lastStep =
+    fix.advice ??
+    advise`Only if flanneld has moved back to etcd, run ${citeCommand('apply')}, and confirm the change.`;
+  report.problem('nodes-annotations', {
+    rule: 'node-not-annotated',
+    message: `flanneld wrote the VTEP MAC of ${truncatedList(names)} while it ran with --kube-subnet-mgr, and etcd has another MAC. One of the two is outdated.`,
+    subjects: names,
+    advice: advise`Check flanneld's command line on ${names[0] ?? ''}. ${readings}\n${lastStep}`,
+    impact: MAY_BREAK_ALL_PATHS,
+  });
 }
 
 /** Returns whether Kubernetes itself sets the taint while a Node is down, and removes it when the Node recovers. */

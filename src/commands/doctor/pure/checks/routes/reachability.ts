@@ -88,10 +88,12 @@ export function checkNodeReachability(
   const { site, leases, report } = context;
   const { name } = bigip;
 
-  const tracedLeases = new Set(paths.map(({ lease }) => lease));
+  const tracedObjects = new Set(paths.map(({ lease }) => lease.object));
   const nodesInOtherFamily = filterPodLeases(leases, site).filter(
     (lease) =>
-      isPathToRunningNode({ lease }) && lease.subnets.length > 0 && !tracedLeases.has(lease),
+      isPathToRunningNode({ lease }) &&
+      lease.subnets.length > 0 &&
+      !tracedObjects.has(lease.object),
   );
   if (nodesInOtherFamily.length > 0) {
     report.problem('bigip-routes', describeMissingAddressFamily(name, nodesInOtherFamily));

@@ -1,37 +1,35 @@
 // Nodes send their replies to a BIG-IP according to its lease. These warnings say whom a finished plan may cut off, whichever command
 // made the plan. A real move looks like a typo, so each warning that predicts a loss is also a risk, which the user must confirm.
 
-import { groupBy } from '../../util/group-by.ts';
-import { addressToString } from '../../util/net/address.ts';
-import { formatShellOption } from '../../util/shell-quote.ts';
-import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { groupBy } from '../../../util/group-by.ts';
+import { addressToString } from '../../../util/net/address.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import {
   filterPodLeases,
   findBigipForLease,
   hasBigipPublicIP,
   isBigipLease,
-} from '../leases/bigip-lease.ts';
-import { listsOldAddress } from '../leases/replaced-addresses.ts';
-import { advise, citeCommand } from '../model/advice.ts';
-import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
-import { type Change, filterDeviceChanges, type Plan } from '../model/change.ts';
-import type { Finding } from '../model/finding.ts';
-import type { Risk } from '../model/risk.ts';
-import { getRuleTraits } from '../model/rule-traits.ts';
-import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { routedBigips, type Site } from '../site/site.ts';
-import { simulateChanges } from './bigip/simulate.ts';
-import { isTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
-import { describeLosses } from './cut-off/describe-loss.ts';
-import { listLeaseWrites } from './cut-off/lease-writes.ts';
-import { findLosses, type Loss } from './cut-off/lost-packets.ts';
-import { checkSelfIpMoves } from './cut-off/self-ip-moves.ts';
-import {
-  checkTunnelInterruptions,
-  predictsLossAfterReplacement,
-} from './cut-off/tunnel-interruptions.ts';
-import { checkGbpChange } from './etcd/restart.ts';
-import type { WriteDecision } from './gate/gate.ts';
+} from '../../leases/bigip-lease.ts';
+import { listsOldAddress } from '../../leases/replaced-addresses.ts';
+import { advise, citeCommand } from '../../model/advice.ts';
+import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { type Change, filterDeviceChanges, type Plan } from '../../model/change.ts';
+import type { Finding } from '../../model/finding.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getRuleTraits } from '../../model/rule-traits.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { routedBigips, type Site } from '../../site/site.ts';
+import { simulateChanges } from '../bigip/simulate.ts';
+import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
+import { checkGbpChange } from '../etcd/restart.ts';
+import type { WriteDecision } from '../gate/gate.ts';
+import { describeLosses } from './describe-loss.ts';
+import { findIdleTunnel, type IdleTunnel } from './idle-tunnel.ts';
+import { listLeaseWrites } from './lease-writes.ts';
+import { findLosses, type Loss } from './lost-packets.ts';
+import { checkSelfIpMoves } from './self-ip-moves.ts';
+import { checkTunnelInterruptions, predictsLossAfterReplacement } from './tunnel-interruptions.ts';
 
 /** Lists the warnings that the confirmation prompt repeats. */
 export function listPromptWarnings(findings: readonly Finding[]): string[] {
@@ -177,7 +175,9 @@ function listLostLeases(
   );
 
   return [...groupBy(allLosses, ({ before }) => before.lease)].flatMap(([lease, losses]) => {
-    const warning = describeLosses(lease, losses, bigips);
+    const holder = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]));
+    const idleTunnel = holder ? findIdleTunnel(holder.name, changes, observed) : null;
+    const warning = mentionIdleTunnel(describeLosses(lease, losses, bigips), idleTunnel);
     // No risk says that a new MAC needs checking.
     const isNamed =
       warning.rule !== 'vtep-mac-unverified' && risks.some((risk) => namesLoss(risk, lease, site));
@@ -185,9 +185,15 @@ function listLostLeases(
   });
 }
 
+/** The usual fix compares the new MAC with the BIG-IP's tunnel, which would mislead if that tunnel is idle. */
+function mentionIdleTunnel(warning: Finding, idleTunnel: IdleTunnel | null): Finding {
+  if (idleTunnel === null || warning.rule !== 'vtep-mac-unverified') return warning;
+  return { ...warning, message: `${warning.message} ${idleTunnel.cause}`, fix: idleTunnel.fix };
+}
+
 /** Returns whether a BIG-IP that was read holds the lease, and will either have left its subnet or be the new destination. */
 function agreesWithBigip(
-  { before: { lease, subnet }, after }: Loss,
+  { before: { lease, subnet, mac }, after }: Loss,
   name: string,
   changes: readonly Change[],
   observed: ObservedState,
@@ -212,8 +218,10 @@ function agreesWithBigip(
 
   // The engine compares the MAC of a new tunnel before it writes the lease.
   const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
+  const isMacConfirmed =
+    hasNewMac && (after.mac === mac || findIdleTunnel(name, changes, observed) === null);
   const isNewDestination =
-    hasNewMac && after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
+    isMacConfirmed && after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
   const leavesSubnet =
     !staysInSubnet && device.selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
   return isNewDestination || leavesSubnet;

@@ -1,0 +1,82 @@
+// kube-controller-manager does not start while a Node has a podCIDR that does not fit its `--cluster-cidr`. The API server accepts such
+// a Node, so the harm shows only at the next restart. The machines' podCIDRs show what fits, also where the flag cannot be read.
+
+import {
+  formatSubnet,
+  parseSubnet,
+  type Subnet,
+  subnetContains,
+} from '../../../util/net/address.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import { asSiteEdit, nameCommand } from '../../model/advice.ts';
+import { listTunnelSelfIps } from '../../model/bigip/device-state.ts';
+import { type Finding, liveError } from '../../model/finding.ts';
+import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
+import type { Risk } from '../../model/risk.ts';
+import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
+import type { Site, TunnelBigIp } from '../../site/site.ts';
+import { findIpv4ClusterCidr, nameKeysThatSetSubnet } from './bigip-node-findings.ts';
+
+/** Returns whether the machines have IPv4 podCIDRs, and all of them lie outside a network. */
+export function areAllMachinesOutside(network: Subnet, nodes: readonly KubeNode[]): boolean {
+  const subnets = nodes.filter(isMachineNode).flatMap((node) => parseIpv4PodSubnet(node) ?? []);
+  return subnets.length > 0 && !subnets.some((subnet) => subnetContains(network, subnet));
+}
+
+/** Returns the error for a new Node whose podCIDR would lie in a network that the cluster does not use, or null. */
+export function checkClusterUsesNetwork(
+  { name, ipv4 }: TunnelBigIp,
+  nodes: readonly KubeNode[],
+  site: Site,
+  observed: ObservedState,
+): Finding | null {
+  const network = site.network.config.ipv4?.network;
+  if (!network || isUnallocatedSubnet(ipv4.subnet)) return null;
+  if (findIpv4ClusterCidr(observed) || !areAllMachinesOutside(network, nodes)) return null;
+
+  const message = `Cannot create the Node of ${name} with the podCIDR ${formatSubnet(ipv4.subnet)}, because the podCIDRs of all nodes are outside the site's network ${formatSubnet(network)}. kube-controller-manager cannot restart while a Node has a podCIDR outside the cluster CIDR.`;
+  const fix = asSiteEdit(
+    `Set network.Network in the site file to the cluster CIDR. If ${name} has subnet or selfIP, move them into that network too.`,
+  );
+  return { ...liveError('outside-cluster-cidr', name, message, fix), leavesOut: true };
+}
+
+/**
+ * Assesses a new Node that gets only an IPv4 podCIDR. kube-controller-manager compares a Node's first podCIDR with the first range of
+ * `--cluster-cidr`, whatever their address families.
+ */
+export function assessPodCidrOrder(bigip: TunnelBigIp, observed: ObservedState): Risk[] {
+  const { name, ipv4 } = bigip;
+  if (isUnallocatedSubnet(ipv4.subnet)) return [];
+  const firstSubnets = getKnownNodes(observed.nodes)
+    .filter(isMachineNode)
+    .flatMap(({ podCIDR }) => parseSubnet(podCIDR ?? '') ?? []);
+  if (firstSubnets.length === 0 || firstSubnets.some(({ family }) => family === 4)) return [];
+
+  const message = [
+    `The first podCIDR of each node is IPv6, but the Node of ${name} would have only ${formatSubnet(ipv4.subnet)}.`,
+    'kube-controller-manager may not restart while that Node exists.',
+    'Kubernetes can allocate the subnet instead.',
+    ...listStepsBeforeAllocation(bigip, observed),
+  ].join(' ');
+  return [{ id: 'first-pod-cidr-ipv6', place: 'nodes', objects: [name], message }];
+}
+
+/** A new Node gets its subnet from the site file or from the tunnel's self IP. Kubernetes allocates one only if neither has it. */
+function listStepsBeforeAllocation(bigip: TunnelBigIp, observed: ObservedState): string[] {
+  const keys = nameKeysThatSetSubnet(bigip);
+  const steps = keys === null ? [] : [`Remove ${keys} from the site file.`];
+
+  const device = getObservedDevice(observed, bigip.name);
+  if (device === null) {
+    steps.push(
+      "If the tunnel has a self IP, move that self IP to the Node's new subnet afterwards.",
+    );
+  } else if (listTunnelSelfIps(device).length > 0) {
+    steps.push(
+      `Delete the tunnel's self IP on ${bigip.name}. ${nameCommand('apply')} then creates one in the new subnet.`,
+    );
+  }
+  return steps;
+}
