@@ -143,7 +143,10 @@ async function recordEtcdFiles() {
   for (const name of ['site.yaml', 'store.json', 'plan.json', 'backup.json']) saveSample(name);
 }
 
-/** Records the store and the backups that `add` leaves, and those after `add`, its rollback and a second `add`. */
+/**
+ * Records the store and the backups that `add` leaves, and those after `add`, its rollback and a second `add`. The last sample has a
+ * lease that lists its replaced MAC.
+ */
 async function recordRuns() {
   const runInFolder = (commandLine) =>
     runCli(
@@ -161,6 +164,9 @@ async function recordRuns() {
   await runInFolder(`restore ${run}`);
   await runInFolder(add);
   saveSample('run', 'undone-run');
+
+  await runInFolder(`${add.replace('db:2e', 'db:99')} --confirm ${PREFIX}`);
+  saveSample('run/store.json', 'replaced-lease.json');
 }
 
 /** Records the state file of a migration from etcd v2 to v3. Its name contains the etcd cluster id. */

@@ -455,6 +455,31 @@ it.each(listReleasesWith('undone-run'))(
   },
 );
 
+it.each(listReleasesWith('replaced-lease.json'))(
+  'a lease in which version %s listed a replaced MAC is in sync, and keeps its list',
+  async (release) => {
+    const cwd = copyReleasedFiles(release);
+    const run = (line: string) =>
+      runCliFast(`${line} -f site.yaml --endpoints file:replaced-lease.json`.split(' '), { cwd });
+    const editMac = (from: string, to: string) => {
+      const siteFile = path.join(cwd, 'site.yaml');
+      writeFileSync(siteFile, readFileSync(siteFile, 'utf8').replace(from, to));
+    };
+
+    editMac('db:2e', 'db:99');
+    const { changes } = JSON.parse((await run('diff -o json')).stdout);
+    expect(changes).not.toContainEqual(expect.objectContaining({ object: LEASE }));
+
+    editMac('db:99', 'db:77');
+    expect(await run('apply --confirm site-a')).toEndWith(0);
+    const { keys } = JSON.parse(readFileSync(path.join(cwd, 'replaced-lease.json'), 'utf8'));
+    expect(JSON.parse(keys[LEASE].value).Replaced).toEqual([
+      '00:0c:29:2e:db:2e',
+      '00:0c:29:2e:db:99',
+    ]);
+  },
+);
+
 it.each(listReleasesWith('site-plan.json'))(
   'a plan for a BIG-IP that version %s saved still opens, with a valid checksum',
   (release) => {
