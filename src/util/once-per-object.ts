@@ -1,12 +1,15 @@
 import { dequal as isDeepEqual } from 'dequal';
 
 /** Returns a function that computes a value once for each object, and retains the value while the object exists. The object must not change. */
-export function oncePerObject<Input extends object, Result extends object>(
+export function oncePerObject<Input extends object, Result extends NonNullable<unknown> | null>(
   compute: (input: Input) => Result,
 ): (input: Input) => Result {
   const resultByInput = new WeakMap<Input, Result>();
   return (input) => {
-    const result = resultByInput.get(input) ?? compute(input);
+    const known = resultByInput.get(input);
+    if (known !== undefined) return known;
+
+    const result = compute(input);
     resultByInput.set(input, result);
     return result;
   };

@@ -1,5 +1,6 @@
 /** Tells whether Container Ingress Services (CIS) can write the ARP entries for a Node's pods from the Node's annotations. */
 
+import { oncePerObject } from '../../util/once-per-object.ts';
 import {
   BACKEND_DATA,
   PUBLIC_IP,
@@ -9,10 +10,10 @@ import {
 import type { KubeNode } from '../model/kube-node.ts';
 
 /** CIS needs a MAC in `backend-data`, and any value in `public-ip` (`vxlanMgr.go`). */
-export function isAnnotatedForCis({ annotations }: KubeNode): boolean {
+export const isAnnotatedForCis = oncePerObject(({ annotations }: KubeNode): boolean => {
   const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '');
   return Boolean(mac) && annotations[PUBLIC_IP] !== undefined;
-}
+});
 
 /** Returns whether a release that splits `backend-data` at its quotes would take another value for the Node's MAC. */
 export function isMacMisreadByOldCis({ annotations }: KubeNode): boolean {

@@ -35,7 +35,7 @@ export function buildFlannelAnnotations(
 ): Readonly<Record<ManagedAnnotation, string>> {
   return {
     // Every version of CIS reads VtepMAC correctly if it is the only key.
-    [BACKEND_DATA]: JSON.stringify({ VtepMAC: mac }),
+    [BACKEND_DATA]: `{"VtepMAC":"${mac}"}`,
     [BACKEND_TYPE]: 'vxlan',
     [KUBE_SUBNET_MANAGER]: 'true',
     [PUBLIC_IP]: publicIP,

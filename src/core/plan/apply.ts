@@ -1,3 +1,4 @@
+import { once } from '../../util/once.ts';
 import type { Lease } from '../flannel/lease.ts';
 import { checkClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { areLeasesUnknown, getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
@@ -141,7 +142,7 @@ function planDevices(
   const isBackendRejected =
     !options.includesRejectedBackend && rejectsBackend(site, observed, only);
 
-  const cluster = viewCluster(observed, site, leases);
+  const getCluster = once(() => viewCluster(observed, site, leases));
 
   const plans = new Map<string, DevicePlan>();
   for (const bigip of site.bigips) {
@@ -158,7 +159,7 @@ function planDevices(
       bigip,
       site,
       leases,
-      cluster,
+      cluster: getCluster(),
       pods,
       canMoveRoutes,
       isLeaseStoreUnusable,

@@ -1,5 +1,14 @@
 import { expect, it, vi } from 'vitest';
-import { oncePerObjectAndSettings } from '../../../src/util/once-per-object.ts';
+import { oncePerObject, oncePerObjectAndSettings } from '../../../src/util/once-per-object.ts';
+
+it('computes once for each object, even if the result is null', () => {
+  const compute = vi.fn((items: number[]) => items[0] ?? null);
+  const findFirst = oncePerObject(compute);
+  const empty: number[] = [];
+
+  expect([findFirst(empty), findFirst(empty), findFirst([7])]).toEqual([null, null, 7]);
+  expect(compute).toHaveBeenCalledTimes(2);
+});
 
 it('computes once for each object and each value of the settings', () => {
   const compute = vi.fn((items: number[], { factor }: { factor: number }) =>

@@ -33,14 +33,17 @@ export function listDoubtfulLeases(
   matched: readonly MatchedNode[],
   { etcd, watchHistory }: ObservedState,
 ): DoubtfulLease[] {
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const differing = matched.filter(({ node, lease }) => parseNodeMac(node) !== lease.mac);
+  const keys = new Set(differing.map(({ lease }) => lease.key));
+  const allLeases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = allLeases.filter(({ object }) => keys.has(object));
   const leaseByKey = new Map(leases.map((lease) => [lease.object, lease]));
   const formerAddresses = watchHistory?.leaseEvents?.formerAddresses;
 
-  return matched.flatMap(({ node, lease: { key, mac } }) => {
+  return differing.flatMap(({ node, lease: { key } }) => {
     const nodeMac = parseNodeMac(node);
     const lease = leaseByKey.get(key);
-    if (!lease || !nodeMac || nodeMac === mac) return [];
+    if (!lease || !nodeMac) return [];
     const hadNodeMac = lease.subnets.some((subnet) =>
       formerAddresses?.get(formatSubnet(subnet))?.has(nodeMac),
     );

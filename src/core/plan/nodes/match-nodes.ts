@@ -3,6 +3,7 @@
 import { groupBy } from '../../../util/group-by.ts';
 import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { buildLocalMac, isAssignableMac } from '../../../util/net/mac.ts';
+import { oncePerObject } from '../../../util/once-per-object.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
 import {
@@ -72,22 +73,17 @@ export function matchNodesToLeases(
   { bigips, publicIPsByNode, isPartial, ignoredNodes }: NodeMatchOptions,
 ) {
   const candidates = leases.filter((lease) => findBigipForLease(lease, bigips) === undefined);
-  const usableLeases = new Map<Lease, ValidVxlanLease>();
-  for (const lease of candidates) {
-    const usable = toValidVxlanLease(lease);
-    if (usable) usableLeases.set(lease, usable);
-  }
-
-  const findLeases = createLeaseLookupByNode([...usableLeases.keys()], publicIPsByNode);
-  const unusableLeases = candidates.filter((lease) => !usableLeases.has(lease));
+  const usableLeases = candidates.filter((lease) => toValidVxlanLease(lease) !== null);
+  const unusableLeases = candidates.filter((lease) => toValidVxlanLease(lease) === null);
+  const findLeases = createLeaseLookupByNode(usableLeases, publicIPsByNode);
   const findUnusableLeases = createLeaseLookupByNode(unusableLeases, publicIPsByNode);
   const matched: MatchedNode[] = [];
   const matchedKeys = new Set<string>();
   const unmatchedNodeFindings: Finding[] = [];
   for (const node of nodes) {
     const matches = findLeases(node)
-      .map((lease) => usableLeases.get(lease))
-      .filter((lease) => lease !== undefined);
+      .map(toValidVxlanLease)
+      .filter((lease) => lease !== null);
     for (const { key } of matches) matchedKeys.add(key);
 
     const [lease] = matches;
@@ -124,14 +120,14 @@ export function matchNodesToLeases(
 }
 
 /** Extracts the VTEP address and MAC from a VXLAN lease. Returns null if either is missing or invalid. */
-export function toValidVxlanLease(lease: Lease): ValidVxlanLease | null {
+export const toValidVxlanLease = oncePerObject((lease: Lease): ValidVxlanLease | null => {
   const { object, name, value } = lease;
   if (!isReadableLeaseValue(value) || value.backendType !== 'vxlan') return null;
   const publicIP = formatLeasePublicIP(lease);
   const { vtepMAC: mac } = value;
   if (publicIP === null || mac === null || !isAssignableMac(mac)) return null;
   return { key: object, name, publicIP, mac };
-}
+});
 
 function reportUnusableLease(node: string, { name, value }: Lease): Finding {
   const isVxlanLease = isReadableLeaseValue(value) && value.backendType === 'vxlan';
@@ -273,10 +269,10 @@ function checkLeasesWithoutNode(
 }
 
 /** Formats a lease's IPv4 public IP. Returns null if the lease has none or flannel cannot read it. */
-export function formatLeasePublicIP(lease: Pick<Lease, 'value'>): string | null {
+export const formatLeasePublicIP = oncePerObject((lease: Pick<Lease, 'value'>): string | null => {
   const publicIP = findByFamily(4, leasePublicIPs(lease));
   return publicIP && addressToString(publicIP);
-}
+});
 
 /**
  * Indexes leases, and returns a function that finds a Node's leases. The function looks for a lease's public IP in the Node's

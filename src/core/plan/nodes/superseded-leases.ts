@@ -2,6 +2,7 @@
 // has an outdated MAC. It is *superseded* if the node's lease in the other store has the Node's MAC, and expires later. The expiry alone
 // shows nothing, because a restored backup has new TTLs. So the other store only ever confirms a MAC that a Node already has.
 
+import { oncePerObject } from '../../../util/once-per-object.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { BACKEND_DATA, parseVtepMacAsJson } from '../../flannel/annotations.ts';
 import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
@@ -12,10 +13,11 @@ import type { ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import type { MatchedNode } from './match-nodes.ts';
 
-/** Returns the MAC in a Node's annotations in lower case, or undefined if it has none. */
-export function parseNodeMac({ annotations }: KubeNode): string | undefined {
-  return parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
-}
+/** Returns the MAC in a Node's annotations in lower case, or null if it has none. */
+export const parseNodeMac = oncePerObject(
+  ({ annotations }: KubeNode): string | null =>
+    parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase() ?? null,
+);
 
 /** Maps the key of each superseded lease to the newer MAC. A lease that was written since the comparison is omitted. */
 function indexNewerMacs({
