@@ -195,7 +195,7 @@ export class ProviderSet {
     if (daemonSet && runsOnEveryNode(daemonSet, observed))
       return { ...observed, leftoverLeases: { daemonSet: daemonSet.name } };
 
-    if (!etcd || etcd.isOtherStoreUnreadable) return observed;
+    if (!etcd) return observed;
     const { findSupersededLeases } = await import('./superseded-leases.ts');
     const supersededLeases = await this.waitWithProgress(
       etcd,

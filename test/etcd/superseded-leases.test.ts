@@ -2,6 +2,7 @@
 
 import { assert, describe, expect, it } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
+import { startEtcdGrpcProxy } from '../support/etcd/etcd-grpc-proxy.ts';
 import {
   BIGIP_LEASE_KEY,
   buildFlannelKeys,
@@ -75,6 +76,16 @@ describe.each([
     expect(await run('apply', '--yes')).toEndWith(0, expected);
     expect(await runWithoutSite('apply', '--only', 'nodes', '--yes')).toEndWith(0, expected);
     expect(await runWithoutSite('add', ...bigipFlags, '--yes')).toEndWith(0, expected);
+    expect(readMac()).toBe(NEW_MAC);
+  });
+
+  it('keeps that MAC if the first endpoint is a gRPC proxy, which hides the v2 store', async () => {
+    const { run, editSiteFile, readMac, moveNode } = await startMigration();
+    const proxy = await startEtcdGrpcProxy(String(etcd.endpoints[0]));
+    editSiteFile({ etcd: { endpoints: [proxy, ...etcd.endpoints] } });
+    await moveNode();
+
+    expect(await run('apply', '--yes')).toEndWith(0, { stdout: [RULE] });
     expect(readMac()).toBe(NEW_MAC);
   });
 

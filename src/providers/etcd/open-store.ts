@@ -104,23 +104,29 @@ export async function openAvailableStores(
   return openBothStores(connection);
 }
 
+interface OtherStoreOptions {
+  /** Throw a StoreError if the store cannot be read. */
+  readonly isRequired?: boolean;
+  /** Ask the other endpoints if one lacks the v2 API, although a silent endpoint then delays the result. */
+  readonly searchesForV2?: boolean;
+}
+
 /**
  * Opens and reads etcd's v3 store if `api` is v2, and its v2 store if `api` is v3.
  *
- * @param isRequired throw a StoreError if that store cannot be read
  * @returns null for a file store, or if the other store is disabled or inaccessible
  */
 export async function openOtherStore(
   connection: EtcdConnection,
   api: StoreApi,
-  isRequired: boolean,
+  { isRequired = false, searchesForV2 = isRequired }: OtherStoreOptions = {},
 ): Promise<OpenStore | null> {
   if (api === 'file' || connection.transport) return null;
   try {
     const pendingStore =
       api === 'v2'
         ? createV3Store({ ...connection, isV3Optional: !isRequired })
-        : createV2Store({ ...connection, shouldSearchForV2: async () => isRequired });
+        : createV2Store({ ...connection, shouldSearchForV2: async () => searchesForV2 });
     return await readStore(await pendingStore);
   } catch (error) {
     if (error instanceof CliError && !isRequired) return null;
@@ -166,7 +172,7 @@ async function openV2Store(connection: EtcdConnection): Promise<OpenStore> {
   } catch (error) {
     const mayBeGrpcPort =
       error instanceof StoreError && ['tls-mismatch', 'closed'].includes(error.failure);
-    const v3Store = mayBeGrpcPort ? await openOtherStore(connection, 'v2', false) : null;
+    const v3Store = mayBeGrpcPort ? await openOtherStore(connection, 'v2') : null;
     v3Store?.store.close();
     throw mayBeGrpcPort && v3Store ? explainOnlyV3Responded(error, connection) : error;
   }

@@ -117,10 +117,6 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     return this.#store?.readOnly ?? null;
   }
 
-  get isOtherStoreUnreadable(): boolean {
-    return this.#isOtherStoreUnreadable;
-  }
-
   private get store(): KeyStore {
     if (this.#store === null) throw new Error('etcd must be read before it is written or watched.');
     return this.#store;
@@ -171,7 +167,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
     const needsOtherStore =
       isOtherRequired || (!this.#isOtherStoreUnreadable && readOtherStore(keys));
     const other = needsOtherStore
-      ? await openOtherStore(this.#connection, store.api, isOtherRequired)
+      ? await openOtherStore(this.#connection, store.api, { isRequired: isOtherRequired })
       : null;
     if (needsOtherStore && other === null) this.#isOtherStoreUnreadable = true;
 
@@ -209,7 +205,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
 
   /** Reads the store (v2 or v3) that was not selected. Returns null if it is disabled or unreadable. */
   async readOtherStore(): Promise<DecodedSnapshot | null> {
-    const other = await openOtherStore(this.#connection, this.store.api, false);
+    const other = await openOtherStore(this.#connection, this.store.api);
     other?.store.close();
     return other && decodeSnapshot(other.snapshot);
   }
@@ -223,8 +219,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   async readTtlsInBothStores<Pair extends LeasePair>(
     selectPairs: (otherKeys: DecodedSnapshot) => readonly Pair[],
   ) {
-    const other = await openOtherStore(this.#connection, this.store.api, false);
-    this.#isOtherStoreUnreadable = other === null;
+    const other = await openOtherStore(this.#connection, this.store.api, { searchesForV2: true });
     if (other === null) return null;
 
     try {
