@@ -1,5 +1,5 @@
 /** Tests which writes of `watch` wait for a slow API server, whose Nodes and DaemonSets show whether the leases in etcd are leftovers. */
-import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import {
   BIGIP_LEASE_KEY,
@@ -62,6 +62,14 @@ function holdList(path: string): () => void {
   return release;
 }
 
+/** Keeps each timer from ending that is longer than a limit, so that a write that waits for one never happens. */
+function stopTimersLongerThan(limitMs: number): void {
+  const startTimer = watch.clock.startTimer.bind(watch.clock);
+  vi.spyOn(watch.clock, 'startTimer').mockImplementation((delayMs, onTimeout) =>
+    delayMs > limitMs ? () => undefined : startTimer(delayMs, onTimeout),
+  );
+}
+
 const countDaemonSetLists = () =>
   api.requestedUrls.filter((url) => url.includes(DAEMON_SETS)).length;
 const findArpEntry = (mac: string) =>
@@ -89,10 +97,11 @@ function moveToKubernetes(): void {
   setup.device.put('net/arp', { ...findArpEntry(OLD_MAC), macAddress: NEW_MAC });
 }
 
-it('follows changes in etcd while the list of DaemonSets hangs, and annotates the Node afterwards', async () => {
+it('waits one second at most for a hanging list of DaemonSets after a change in etcd, and annotates the Node afterwards', async () => {
   await start();
   await watch.untilLogged('Connected to kubernetes');
   const release = holdList(DAEMON_SETS);
+  stopTimersLongerThan(1_000);
 
   for (const mac of ['5a:7d:2e:91:0c:01', '5a:7d:2e:91:0c:02', NEW_MAC]) {
     await writeNodeLease(mac);
