@@ -115,6 +115,57 @@ describe('a cluster whose first podCIDRs are IPv6', () => {
     expect(listBigipNodes()).toEqual([]);
   });
 
+  it('names the routes that keep the self IP from being deleted, and apply creates them again', async () => {
+    const { api, device, site, writeSiteFile } = await createSite(...IPV6_FIRST);
+    writeSiteFile('10.70', 'cis: false,');
+    allocatePodCidrs(api.store, 'fd00:70:0:9::/64,10.70.9.0/24');
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+
+    api.store.remove('bigip-1');
+    expect(await site.run(['apply', '--yes'])).toEndWith(64, {
+      stderr: ["delete the site's routes and static ARP entries, and then"],
+    });
+
+    const selfIps = device.list('net/self').filter(({ vlan }) => vlan === '/Common/fl-tunnel');
+    const objectsByCollection = {
+      'net/route': device.list('net/route'),
+      'net/arp': device.list('net/arp'),
+      'net/self': selfIps,
+    };
+    for (const [collection, objects] of Object.entries(objectsByCollection)) {
+      for (const { fullPath } of objects)
+        device.drop(`${collection}/${String(fullPath).replaceAll('/', '~')}`);
+    }
+    allocatePodCidrs(api.store, 'fd00:70:0:a::/64,10.70.10.0/24');
+    expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['2/2 after apply'] });
+    expect(api.store.get('bigip-1').spec?.podCIDRs).toHaveLength(2);
+  });
+
+  it('advises no deletion on the BIG-IP if its Node already has a working subnet', async () => {
+    const { api, site, writeSiteFile } = await createSite(...IPV6_FIRST);
+    writeSiteFile('10.70', 'cis: false,');
+    allocatePodCidrs(api.store, 'fd00:70:0:9::/64,10.70.9.0/24');
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+
+    writeSiteFile('10.70', 'cis: false, subnet: 10.70.100.0/24,');
+    expect(await site.run(['apply', '--yes'])).toEndWith(64, {
+      stderr: ['remove the subnet key', expect.not.stringContaining('elete the tunnel')],
+    });
+
+    writeSiteFile('10.70', 'cis: false,');
+    expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it('needs confirmation to give a Node with both podCIDRs an unverified MAC', async () => {
+    const { api, site, writeSiteFile } = await createSite(...IPV6_FIRST);
+    writeSiteFile('10.70', '');
+    allocatePodCidrs(api.store, 'fd00:70:0:9::/64,10.70.9.0/24');
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+
+    writeSiteFile('10.70', 'vtepMAC: "00:0c:29:00:00:01",');
+    expect(await site.run(['apply', '--only', 'nodes', '--yes'])).toEndWith(64);
+  });
+
   it('gets no Node from watch, which says why', async () => {
     const { site, listBigipNodes } = await createSite(...IPV6_FIRST);
     const watch = await startWatch(site);

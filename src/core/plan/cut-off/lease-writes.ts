@@ -1,6 +1,5 @@
 /** Presents the changes of a plan as flanneld sees them: as leases that are written or deleted, in etcd or on Nodes. */
 
-import { parseSubnet } from '../../../util/net/address.ts';
 import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import {
   buildUnreadKey,
@@ -12,7 +11,7 @@ import { isMachineNode, parseFlannelAnnotations } from '../../leases/from-nodes.
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import type { Change, EtcdChange, NodeChange } from '../../model/change.ts';
-import type { KubeNode } from '../../model/kube-node.ts';
+import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { MAC_FROM_DEVICE, type Site } from '../../site/site.ts';
 
@@ -65,7 +64,7 @@ function listNodeWrites(changes: readonly Change[], nodes: readonly KubeNode[]):
       const annotations = Object.entries({ ...node?.annotations, ...change.after });
       const after = convertToReservation({
         name: object,
-        podCIDR: change.podCIDR ?? node?.podCIDR ?? null,
+        podCIDRs: change.podCIDR ? [change.podCIDR] : (node?.podCIDRs ?? []),
         annotations: Object.fromEntries(annotations.map(([key, value]) => [key, value ?? ''])),
       });
       return { object, after: keepPendingMac(after, change) };
@@ -79,8 +78,8 @@ function listNodeWrites(changes: readonly Change[], nodes: readonly KubeNode[]):
   return { place: 'nodes', leases, writes };
 }
 
-function convertToReservation(node: Pick<KubeNode, 'name' | 'podCIDR' | 'annotations'>): Lease {
-  const subnet = parseSubnet(node.podCIDR ?? '');
+function convertToReservation(node: Pick<KubeNode, 'name' | 'podCIDRs' | 'annotations'>): Lease {
+  const subnet = parseIpv4PodSubnet(node);
   return {
     name: node.name,
     object: node.name,

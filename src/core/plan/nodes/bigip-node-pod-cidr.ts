@@ -15,7 +15,7 @@ import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
-import type { Site, TunnelBigIp } from '../../site/site.ts';
+import { hasPodRoutes, type Site, type TunnelBigIp } from '../../site/site.ts';
 import { findIpv4ClusterCidr, nameKeysThatSetSubnet } from './bigip-node-findings.ts';
 
 /** Returns whether the machines have IPv4 podCIDRs, and all of them lie outside a network. */
@@ -46,7 +46,11 @@ export function checkClusterUsesNetwork(
  * Assesses a new Node that gets only an IPv4 podCIDR. kube-controller-manager compares a Node's first podCIDR with the first range of
  * `--cluster-cidr`, whatever their address families.
  */
-export function assessPodCidrOrder(bigip: TunnelBigIp, observed: ObservedState): Risk[] {
+export function assessPodCidrOrder(
+  bigip: TunnelBigIp,
+  replacedNode: KubeNode | undefined,
+  observed: ObservedState,
+): Risk[] {
   const { name, ipv4 } = bigip;
   if (isUnallocatedSubnet(ipv4.subnet)) return [];
   const firstSubnets = getKnownNodes(observed.nodes)
@@ -57,16 +61,23 @@ export function assessPodCidrOrder(bigip: TunnelBigIp, observed: ObservedState):
   const message = [
     `The first podCIDR of each node is IPv6, but the Node of ${name} would have only ${formatSubnet(ipv4.subnet)}.`,
     'kube-controller-manager may not restart while that Node exists.',
-    'Kubernetes can allocate the subnet instead.',
-    ...listStepsBeforeAllocation(bigip, observed),
+    adviseKeepingSubnet(bigip, replacedNode) ?? adviseAllocation(bigip, observed),
   ].join(' ');
   return [{ id: 'first-pod-cidr-ipv6', place: 'nodes', objects: [name], message }];
 }
 
-/** A new Node gets its subnet from the site file or from the tunnel's self IP. Kubernetes allocates one only if neither has it. */
-function listStepsBeforeAllocation(bigip: TunnelBigIp, observed: ObservedState): string[] {
+/** Returns null unless the plan replaces a Node that has both podCIDRs, only because the site file asks for another subnet. */
+function adviseKeepingSubnet(bigip: TunnelBigIp, node: KubeNode | undefined): string | null {
   const keys = nameKeysThatSetSubnet(bigip);
-  const steps = keys === null ? [] : [`Remove ${keys} from the site file.`];
+  if (node === undefined || node.podCIDRs.length < 2 || keys === null) return null;
+  return `To keep the Node that has the podCIDRs ${node.podCIDRs.join(' and ')}, remove ${keys} from the site file.`;
+}
+
+/** A new Node gets its subnet from the site file or from the tunnel's self IP. Kubernetes allocates one only if neither has it. */
+function adviseAllocation(bigip: TunnelBigIp, observed: ObservedState): string {
+  const steps = ['Kubernetes can allocate the subnet instead.'];
+  const keys = nameKeysThatSetSubnet(bigip);
+  if (keys !== null) steps.push(`Remove ${keys} from the site file.`);
 
   const device = getObservedDevice(observed, bigip.name);
   if (device === null) {
@@ -74,9 +85,15 @@ function listStepsBeforeAllocation(bigip: TunnelBigIp, observed: ObservedState):
       "If the tunnel has a self IP, move that self IP to the Node's new subnet afterwards.",
     );
   } else if (listTunnelSelfIps(device).length > 0) {
-    steps.push(
-      `Delete the tunnel's self IP on ${bigip.name}. ${nameCommand('apply')} then creates one in the new subnet.`,
-    );
+    steps.push(adviseDeletingSelfIp(bigip));
   }
-  return steps;
+  return steps.join(' ');
+}
+
+/** A BIG-IP refuses to delete a self IP while a route has its next hop in that self IP's network. */
+function adviseDeletingSelfIp(bigip: TunnelBigIp): string {
+  const apply = nameCommand('apply');
+  return hasPodRoutes(bigip)
+    ? `On ${bigip.name}, delete the site's routes and static ARP entries, and then the tunnel's self IP. ${apply} creates them again for the new subnet.`
+    : `Delete the tunnel's self IP on ${bigip.name}. ${apply} then creates one in the new subnet.`;
 }

@@ -167,7 +167,7 @@ function planNodeCreation(
   const networkError = checkClusterUsesNetwork(bigip, nodes, site, observed);
   if (networkError !== null) return { ...EMPTY_PLAN, findings: [networkError] };
 
-  const risks = assessPodCidrOrder(bigip, observed);
+  const risks = assessPodCidrOrder(bigip, node, observed);
   if (node === undefined) {
     const findings = [
       ...warnIfSelfIpUnusable(bigip),
