@@ -54,7 +54,9 @@ describe('if no Node matches a lease', () => {
     rmSync(path.join(folder, 'flannel-bigip.yaml'));
 
     expect(await run(['diff', ...LEASE])).toEndWith(2);
-    expect(await run(['add', ...LEASE, '--yes'])).toEndWith(1, { stderr: [NO_MATCH] });
+    expect(await run(['add', ...LEASE, '--yes'])).toEndWith(1, {
+      stderr: [NO_MATCH, 'init --from-live'],
+    });
     expect(hasBigipLease()).toBe(true);
     expect(await run(['diff', ...LEASE])).toEndWith(1, { stdout: [NO_MATCH] });
   });

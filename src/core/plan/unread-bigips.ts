@@ -82,9 +82,14 @@ function changesNodeEndpoint(change: Change): boolean {
   return before.current.some((address) => !after.current.includes(address));
 }
 
-export function createBlockedChangeWarning({ kind, about: bigipName, object }: Change): Finding {
+export function createBlockedChangeWarning(change: Change): Finding {
+  const { kind, action, place, about: bigipName, object } = change;
   const noun = kind === 'node' ? 'Node' : 'lease';
   const message = `The ${noun} of ${bigipName} is not updated. The BIG-IP could not be read, so its tunnel address is unknown.`;
-  const fix = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
+  const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
+  const fix =
+    action === 'update'
+      ? advise`${retry} If you know that its tunnel already has the new values, you can instead run ${citeCommand('apply', '--only', place)}.`
+      : retry;
   return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
 }

@@ -4,6 +4,7 @@ import { isNodeLease } from '../../flannel/lease.ts';
 import { filterPodLeases } from '../../leases/bigip-lease.ts';
 import { filterManagedNodes } from '../../leases/from-nodes.ts';
 import { getObservedLeases } from '../../leases/leases.ts';
+import { advise, citeCommand, ifSiteFile, nameCommand } from '../../model/advice.ts';
 import { type Finding, liveError, toOutageError } from '../../model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { needsNodeAnnotations, type Site } from '../../site/site.ts';
@@ -29,8 +30,11 @@ export function checkAnyNodeMatches(site: Site | null, observed: ObservedState):
 
   const message =
     'No Node matches a lease in etcd, so no Node can be annotated. CIS needs the annotations to reach pods through a tunnel.';
-  const fix =
-    "Check that the kubeconfig and etcd belong to the same cluster. If flanneld uses other IPs than the kubelets, list flanneld's IP for each Node under kubernetes.nodes in a site file.";
+  const siteFile = ifSiteFile(
+    'the site file.',
+    advise`a site file. Create one with ${citeCommand('init', '--from-live')}, and run ${nameCommand('apply')} after the edit.`,
+  );
+  const fix = advise`Check that the kubeconfig and etcd belong to the same cluster. If flanneld uses other IPs than the kubelets, list flanneld's IP for each Node under kubernetes.nodes in ${siteFile}`;
   const error = toOutageError(liveError('node-without-lease', undefined, message, fix));
   return [{ ...error, place: 'nodes' }];
 }
