@@ -107,7 +107,7 @@ describe('apply of a whole site', () => {
     });
     const env = { BIGIP_PASSWORD: 'wrong' };
     expect(await site.run(['apply', '--yes'], { env })).toEndWith(1, {
-      stdout: ['The lease of bigip-1 is not updated', 'apply --only etcd'],
+      stdout: ['The lease of bigip-1 is not updated', 'publicIP and vtepMAC', 'apply --only etcd'],
     });
     expect(readBigipLeaseValue(site)).toEqual(VALUE(MAC));
     expect(await site.run(['apply', '--confirm', 'site-a', '--only', 'etcd'])).toEndWith(0);

@@ -138,7 +138,7 @@ describe('a cluster whose first podCIDRs are IPv6', () => {
     }
     allocatePodCidrs(api.store, 'fd00:70:0:a::/64,10.70.10.0/24');
     expect(await site.run(['apply', '--yes'])).toEndWith(0, { stdout: ['2/2 after apply'] });
-    expect(api.store.get('bigip-1').spec?.podCIDRs).toHaveLength(2);
+    expect(api.store.get('bigip-1')['spec']).toMatchObject({ podCIDR: 'fd00:70:0:a::/64' });
   });
 
   it('advises no deletion on the BIG-IP if its Node already has a working subnet', async () => {
@@ -154,6 +154,22 @@ describe('a cluster whose first podCIDRs are IPv6', () => {
 
     writeSiteFile('10.70', 'cis: false,');
     expect(await site.run(['diff'])).toEndWith(0);
+  });
+
+  it('says to delete a Node with only an IPv4 podCIDR, whose subnet apply would keep', async () => {
+    const { api, site, writeSiteFile } = await createSite(...IPV6_FIRST);
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+
+    writeSiteFile('10.70', 'subnet: 10.70.101.0/24,');
+    expect(await site.run(['apply', '--yes'])).toEndWith(64, {
+      stderr: ['Remove the subnet key', 'delete node bigip-1'],
+    });
+
+    writeSiteFile('10.70', '');
+    api.store.remove('bigip-1');
+    allocatePodCidrs(api.store, 'fd00:70:0:9::/64,10.70.9.0/24');
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    expect(api.store.get('bigip-1')['spec']).toMatchObject({ podCIDR: 'fd00:70:0:9::/64' });
   });
 
   it('needs confirmation to give a Node with both podCIDRs an unverified MAC', async () => {

@@ -55,7 +55,7 @@ describe('if no Node matches a lease', () => {
 
     expect(await run(['diff', ...LEASE])).toEndWith(2);
     expect(await run(['add', ...LEASE, '--yes'])).toEndWith(1, {
-      stderr: [NO_MATCH, 'init --from-live'],
+      stderr: [NO_MATCH, 'flannel-bigip init'],
     });
     expect(hasBigipLease()).toBe(true);
     expect(await run(['diff', ...LEASE])).toEndWith(1, { stdout: [NO_MATCH] });

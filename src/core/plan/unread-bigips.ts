@@ -89,7 +89,7 @@ export function createBlockedChangeWarning(change: Change): Finding {
   const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
   const fix =
     action === 'update'
-      ? advise`${retry} If you know that its tunnel already has the new values, you can instead run ${citeCommand('apply', '--only', place)}.`
+      ? advise`${retry} If the site file has both publicIP and vtepMAC, and you know that the tunnel has those values now, you can instead run ${citeCommand('apply', '--only', place)}.`
       : retry;
   return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
 }

@@ -7,6 +7,7 @@ import {
   type Subnet,
   subnetContains,
 } from '../../../util/net/address.ts';
+import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { asSiteEdit, nameCommand } from '../../model/advice.ts';
 import { listTunnelSelfIps } from '../../model/bigip/device-state.ts';
@@ -61,7 +62,7 @@ export function assessPodCidrOrder(
   const message = [
     `The first podCIDR of each node is IPv6, but the Node of ${name} would have only ${formatSubnet(ipv4.subnet)}.`,
     'kube-controller-manager may not restart while that Node exists.',
-    adviseKeepingSubnet(bigip, replacedNode) ?? adviseAllocation(bigip, observed),
+    adviseKeepingSubnet(bigip, replacedNode) ?? adviseAllocation(bigip, replacedNode, observed),
   ].join(' ');
   return [{ id: 'first-pod-cidr-ipv6', place: 'nodes', objects: [name], message }];
 }
@@ -73,11 +74,20 @@ function adviseKeepingSubnet(bigip: TunnelBigIp, node: KubeNode | undefined): st
   return `To keep the Node that has the podCIDRs ${node.podCIDRs.join(' and ')}, remove ${keys} from the site file.`;
 }
 
-/** A new Node gets its subnet from the site file or from the tunnel's self IP. Kubernetes allocates one only if neither has it. */
-function adviseAllocation(bigip: TunnelBigIp, observed: ObservedState): string {
+/** Kubernetes allocates a subnet only if the site file, the BIG-IP's Node and the tunnel's self IP all have none. */
+function adviseAllocation(
+  bigip: TunnelBigIp,
+  node: KubeNode | undefined,
+  observed: ObservedState,
+): string {
   const steps = ['Kubernetes can allocate the subnet instead.'];
   const keys = nameKeysThatSetSubnet(bigip);
   if (keys !== null) steps.push(`Remove ${keys} from the site file.`);
+  if (node && parseIpv4PodSubnet(node)) {
+    steps.push(
+      `Run \`kubectl delete node ${quoteShellWord(node.name)}\`, which cuts off ${bigip.name} until ${nameCommand('apply')} has created a new Node.`,
+    );
+  }
 
   const device = getObservedDevice(observed, bigip.name);
   if (device === null) {

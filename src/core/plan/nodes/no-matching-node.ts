@@ -32,7 +32,7 @@ export function checkAnyNodeMatches(site: Site | null, observed: ObservedState):
     'No Node matches a lease in etcd, so no Node can be annotated. CIS needs the annotations to reach pods through a tunnel.';
   const siteFile = ifSiteFile(
     'the site file.',
-    advise`a site file. Create one with ${citeCommand('init', '--from-live')}, and run ${nameCommand('apply')} after the edit.`,
+    advise`a site file. Create one for your BIG-IP with ${citeCommand('init')}, and run ${nameCommand('apply')} after the edit.`,
   );
   const fix = advise`Check that the kubeconfig and etcd belong to the same cluster. If flanneld uses other IPs than the kubelets, list flanneld's IP for each Node under kubernetes.nodes in ${siteFile}`;
   const error = toOutageError(liveError('node-without-lease', undefined, message, fix));
