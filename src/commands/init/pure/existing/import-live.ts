@@ -21,6 +21,7 @@ import {
   parseSubnet,
 } from '../../../../util/net/address.ts';
 import { parseMac } from '../../../../util/net/mac.ts';
+import { once } from '../../../../util/once.ts';
 import { type SourceNode, toPlainValue } from '../../../../util/syntax/ast.ts';
 import { parseJsonText } from '../../../../util/syntax/json.ts';
 import type { SiteNotes } from '../render-site.ts';
@@ -113,13 +114,13 @@ function normalizeClusterCidrs(
 export function importReservations(draft: SiteDraft, etcdState: DecodedSnapshot) {
   const offered: BigipDocument[] = [];
   const rejected: { name: string; reason: string }[] = [];
-  const leaseFindings = checkLeases(etcdState);
+  const getLeaseFindings = once(() => checkLeases(etcdState));
 
   for (const lease of listSortedReservations(etcdState)) {
     const preceding = [...draft.bigips, ...offered];
     const entry = convertLeaseToEntry(lease, generateBigipName(preceding));
     if (typeof entry === 'string') {
-      const reason = leaseFindings.get(lease.stored.key)?.[0]?.message ?? entry;
+      const reason = getLeaseFindings().get(lease.stored.key)?.[0]?.message ?? entry;
       rejected.push({ name: lease.name, reason });
       continue;
     }
