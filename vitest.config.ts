@@ -1,5 +1,4 @@
 import { defineConfig } from 'vitest/config';
-import { LATE_OPTIMIZATION_OPTIONS } from './test/support/node-options.ts';
 import { QUICK_INTEGRATION_TESTS } from './test/support/vitest/quick-tests.ts';
 import { SlowFirstSequencer } from './test/support/vitest/slow-first-sequencer.ts';
 
@@ -8,7 +7,6 @@ const QUICK_TESTS = ['test/unit/**/*.test.ts', ...QUICK_INTEGRATION_TESTS];
 const WORKER_NODE_OPTIONS = [
   // The cost of starting a child process grows with the worker's heap, which V8 collects sooner under a limit.
   '--max-old-space-size=1024',
-  ...LATE_OPTIMIZATION_OPTIONS,
 ];
 
 export default defineConfig(({ mode }) => ({

@@ -3,7 +3,7 @@ import { EXIT, fileAccessError } from './core/model/errors.ts';
 import { closeTrackedSockets, trackAnnouncedSockets } from './io/files/client-sockets.ts';
 import { tolerateClosedTerminal } from './io/files/closed-terminal.ts';
 import { isHangUpIgnored } from './io/files/ignored-signals.ts';
-import { optimizeForLowMemory, optimizeForShortRun } from './io/files/runtime.ts';
+import { optimizeForLowMemory } from './io/files/runtime.ts';
 import { openStandardStream } from './io/files/standard-stream.ts';
 import { clearProgress } from './io/output/terminal/progress.ts';
 import { systemClock } from './system-clock.ts';
@@ -75,7 +75,6 @@ export async function start(): Promise<void> {
   });
 
   const args = process.argv.slice(2);
-  if (args[0] === 'doctor') optimizeForShortRun();
 
   trackAnnouncedSockets();
   const exitCode = await main(args, {

@@ -60,7 +60,7 @@ const { metafile, outputFiles } = await build({
   splitting: true,
   format: 'esm',
   platform: 'node',
-  target: 'node20.19',
+  target: 'node26',
   mainFields: ['module', 'main'],
   // CommonJS libraries expect `require`, `__dirname` and `__filename`, which ES modules do not define.
   banner: {

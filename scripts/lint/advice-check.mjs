@@ -2,9 +2,10 @@
 // change of a BIG-IP belongs in the finding's `byHand`, so that the planner simulates it before recommending it.
 import { readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { root } from '../lib/root.mjs';
 import { findLiteralCommands } from './literal-commands.mjs';
+import { parseTypeScript } from './parse-typescript.mjs';
 
 const PLAN_FOLDER = path.join(root, 'src/core/plan');
 
@@ -57,7 +58,7 @@ const isCallOf = (node, names) => ts.isCallExpression(node) && names.has(node.ex
 function listTexts(node) {
   // The arguments of a recommended command are data, not prose.
   if (isCallOf(node, COMMAND_BUILDERS)) return [];
-  if (ts.isStringLiteralLike(node)) return [node.text];
+  if (ts.isStringLiteralLikeNode(node)) return [node.text];
   if (ts.isTemplateExpression(node)) {
     const spans = node.templateSpans.map(({ literal }) => `...${literal.text}`);
     const nestedTexts = node.templateSpans.flatMap(({ expression }) => listTexts(expression));
@@ -71,12 +72,7 @@ function listTexts(node) {
 
 /** Lists the advice in a file: variables and properties named `fix`, and the fixes passed to finding builders. */
 function listAdvice(file) {
-  const source = ts.createSourceFile(
-    file,
-    readFileSync(file, 'utf8'),
-    ts.ScriptTarget.Latest,
-    true,
-  );
+  const source = parseTypeScript(readFileSync(file, 'utf8'));
   const advice = [];
   const visit = (node) => {
     const isNamedValue = ts.isVariableDeclaration(node) || ts.isPropertyAssignment(node);

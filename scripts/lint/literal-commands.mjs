@@ -1,8 +1,9 @@
 // Finds flannel-bigip commands that are written out in a string. Such a command misses the user's flags, such as --file.
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
-import ts from 'typescript';
+import * as ts from 'typescript/ast';
 import { root } from '../lib/root.mjs';
+import { parseTypeScript } from './parse-typescript.mjs';
 
 const COMMAND_NAMES = readdirSync(path.join(root, 'src/commands'), { withFileTypes: true })
   .filter((entry) => entry.isDirectory())
@@ -21,7 +22,7 @@ const SIGNATURE = /(?:Checked by|Status of|Written by|<testsuites name=") ?flann
 
 /** Returns the text of a string or template, with `...` in place of interpolated values other than the program's name. */
 function readText(node) {
-  if (ts.isStringLiteralLike(node)) return node.text;
+  if (ts.isStringLiteralLikeNode(node)) return node.text;
   if (!ts.isTemplateExpression(node)) return '';
   const spans = node.templateSpans.map(
     ({ expression, literal }) =>
@@ -39,6 +40,6 @@ export function findLiteralCommands(sourceText) {
     if (LITERAL_COMMAND.test(text.replace(SIGNATURE, ''))) texts.push(text);
     node.forEachChild(visit);
   };
-  visit(ts.createSourceFile('source.ts', sourceText, ts.ScriptTarget.Latest, true));
+  visit(parseTypeScript(sourceText));
   return texts;
 }

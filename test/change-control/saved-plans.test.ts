@@ -390,7 +390,7 @@ describe('a saved plan for an HA pair with auto-sync', () => {
     const site = createCalicoSite(pair);
     expect(await site.run([...SAVE, '--adopt'])).toEndWith(2);
 
-    for (let outcome = 'partial'; outcome === 'partial'; ) {
+    for (let outcome = 'partial'; outcome === 'partial';) {
       allowOneWrite(pair);
       const { stdout, stderr } = await site.run([...APPLY, '-o', 'json']);
       outcome = JSON.parse(stdout).outcome;

@@ -1,6 +1,6 @@
 // With --file and connection flags, every printed command that reads a site must address the same site.
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { parseCommandLine } from '../../src/cli/main.ts';
 import { systemClock } from '../../src/system-clock.ts';

@@ -209,7 +209,7 @@ describe.each(['v2', 'v3'] as const)('the %s store of a busy etcd', (api) => {
           refusals += 1;
           response.writeHead(429, { connection: 'close' }).end('Too Many Requests');
         })
-      : http2.createServer().on('stream', (stream) => {
+      : http2.createServer().on('stream', (stream: http2.ServerHttp2Stream) => {
           refusals += 1;
           // ErrGRPCTooManyRequests of etcd's rpctypes/error.go.
           const text = { 'grpc-status': '8', 'grpc-message': 'etcdserver: too many requests' };

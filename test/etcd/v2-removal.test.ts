@@ -122,7 +122,7 @@ async function eventsUnder(key: string, since: number): Promise<string[]> {
   const end = await http.put('/end-of-events', '');
   await http.put(key, 'end');
   const actions: string[] = [];
-  for (let index = since + 1; ; ) {
+  for (let index = since + 1; ;) {
     const event = await http.send('GET', key, { wait: 'true', waitIndex: String(index) });
     index = (event.node?.modifiedIndex ?? 0) + 1;
     if (index > (end.node?.modifiedIndex ?? 0)) return actions;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { UNPRINTABLE_PIECES } from './malformed.ts';
 
 /** Names that plain objects have without being given them. */

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** Values that fit nearly nowhere, as JSON; YAML reads them too. */
 const SCALARS = [

@@ -1,7 +1,7 @@
 import http2 from 'node:http2';
 import net from 'node:net';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import type { Dispatcher } from 'undici';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
@@ -282,7 +282,7 @@ describe('a server that speaks gRPC', () => {
     session.on('error', () => undefined);
     session.once('close', () => sessions.delete(session));
   });
-  server.on('stream', (stream) => serve(stream, served));
+  server.on('stream', (stream: http2.ServerHttp2Stream) => serve(stream, served));
   beforeAll(async () => {
     endpoint = `http://127.0.0.1:${await listenOnFreePort(server)}`;
   });

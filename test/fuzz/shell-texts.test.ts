@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect } from 'vitest';
 import { readFlanneldEnvironment } from '../../src/core/flannel/flanneld-environment.ts';
 import { quoteShellWord } from '../../src/util/shell-quote.ts';

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { assert, describe, expect } from 'vitest';
 import { formatBackupList, formatBackupResult } from '../../src/commands/backup/output/backups.ts';
 import { decodeSnapshot } from '../../src/core/flannel/snapshot.ts';

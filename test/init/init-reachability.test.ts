@@ -1,7 +1,7 @@
 /** Property: after `init --yes` and `apply --yes`, the BIG-IP reaches every node, or `init` has said what is missing. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished } from 'vitest';
 import { testInBatches } from '../support/batches.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';

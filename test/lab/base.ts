@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { LATE_OPTIMIZATION_OPTIONS } from '../support/node-options.ts';
 import type { LabInfrastructure } from './infrastructure.ts';
 import type { LabMachine } from './machine.ts';
 import { type PingRequest, pingOnce } from './ping.ts';
@@ -244,14 +243,7 @@ export abstract class LabBase {
     env: Readonly<Record<string, string>>,
   ): Promise<ChildProcess> {
     const agentFile = path.join(import.meta.dirname, 'agent.js');
-    const command = [
-      process.execPath,
-      ...LATE_OPTIMIZATION_OPTIONS,
-      agentFile,
-      this.root,
-      this.folder,
-      ...forwardedPorts,
-    ];
+    const command = [process.execPath, agentFile, this.root, this.folder, ...forwardedPorts];
     const [program = '', ...args] = [...namespacePrefix, ...command];
     const child = spawn(program, args, {
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

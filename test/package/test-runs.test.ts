@@ -51,7 +51,7 @@ it.each([
   ['', 1],
   ['42', 42],
 ])('with FUZZ_SEED=%s, a property without its own seed gets the seed %i', async (value, seed) => {
-  const source = `import fc from 'fast-check';
+  const source = `import * as fc from 'fast-check';
     it('has the seed', () => expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(${seed}));`;
 
   expect(await runVitest(source, [], { FUZZ_SEED: value })).toEndWith(0);

@@ -1,5 +1,5 @@
 /** Turns seeds into histories, and shrinks a history that fails. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatHistory } from './histories/format.ts';
 import { anyHistory } from './histories/generate.ts';
 import type { History } from './histories/history.ts';

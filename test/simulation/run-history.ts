@@ -101,7 +101,7 @@ class Simulation implements Stage {
   async #awaitConvergence(watch: Actor): Promise<void> {
     const { world, oracle } = this;
     await this.#advanceBy(world.faultsEndAt - world.now);
-    for (let waitedMs = 0; waitedMs < CONVERGENCE_LIMIT_MS; ) {
+    for (let waitedMs = 0; waitedMs < CONVERGENCE_LIMIT_MS;) {
       await this.#advanceBy(REST_CHECK_INTERVAL_MS);
       waitedMs += REST_CHECK_INTERVAL_MS;
       if (oracle.violation !== null || oracle.isAtRest(watch, waitedMs)) break;

@@ -1,5 +1,5 @@
 /** Spreads the cases of a long property test over several tests, so that each stays far below its time limit on a slow machine. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
 
 export interface BatchOptions<Result> {

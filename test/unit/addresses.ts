@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Family, Subnet } from '../../src/util/net/address.ts';
 
 /** Arbitrary values that several property tests draw from. */

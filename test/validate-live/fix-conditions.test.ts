@@ -1,5 +1,5 @@
 // Checks `validate --live --fix` on random clusters, against plain arithmetic on the subnets' third octets.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { configOf, createWorkspace, type Range, readRange, subnetOf } from './cluster.ts';
 

@@ -12,7 +12,6 @@ export function trackAnnouncedSockets(): void {
   subscribe('net.client.socket', (message) => trackSocket((message as { socket: Socket }).socket));
 }
 
-/** Tracks a socket that the runtime may not announce. Node.js 20 announces no TLS socket. */
 export function trackSocket(socket: Socket): void {
   // A `close` listener would not do, because grpc-js removes all listeners from a socket to a proxy.
   for (const earlierSocket of openSockets) {

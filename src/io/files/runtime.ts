@@ -27,12 +27,3 @@ export function optimizeForLowMemory(): void {
   // A static import of node:v8 would slow down the start of every command.
   process.getBuiltinModule('node:v8').setFlagsFromString(flag);
 }
-
-/**
- * Makes Node.js 20 wait about 15 times as long before it optimizes a function. On a large site, `doctor` runs hundreds of loops only once,
- * and compiling them takes more CPU time than it saves. V8's flags change between releases, so other runtimes retain their defaults.
- */
-export function optimizeForShortRun(): void {
-  if (BUN_VERSION !== undefined || !process.versions.node.startsWith('20.')) return;
-  process.getBuiltinModule('node:v8').setFlagsFromString('--interrupt-budget=1000000');
-}

@@ -18,7 +18,7 @@ export function openStandardStream(
   const fileStream = new Writable({
     write(chunk: Buffer, _encoding, done) {
       try {
-        for (let offset = 0; offset < chunk.length; ) offset += writeSync(fd, chunk, offset);
+        for (let offset = 0; offset < chunk.length;) offset += writeSync(fd, chunk, offset);
       } catch (error) {
         onError(error as NodeJS.ErrnoException);
       }

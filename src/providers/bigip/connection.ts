@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, rootCertificates, type TLSSocket } from 'node:tls';
-import { Agent } from 'undici';
+import type { Agent } from 'undici';
 import { fileAccessError } from '../../core/model/errors.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
 import { buildTlsOptions, readSystemCas } from '../tls/client-options.ts';
-import { createTrackedConnector } from '../tls/http-connection.ts';
+import { createHttp1Agent, createHttp1Connector } from '../tls/http-connection.ts';
 import { DeviceError } from './errors.ts';
 
 /** The address, TLS settings and credentials for connecting to one BIG-IP. */
@@ -51,14 +51,14 @@ export function createDeviceAgent(access: DeviceAccess): Agent {
   // A pinned certificate is verified after the handshake instead, by `checkPinnedCertificate`.
   const skipsVerification = fingerprint !== null || insecure;
   const material = skipsVerification ? {} : { ca: loadTrustedCas(access.ca) };
-  const connector = createTrackedConnector({
+  const connector = createHttp1Connector({
     ...buildTlsOptions(material, { skipsVerification }),
     // A resumed TLS session presents no certificate to compare with the fingerprint.
     maxCachedSessions: 0,
     timeout,
   });
 
-  return new Agent({
+  return createHttp1Agent({
     connections: MAX_DEVICE_CONNECTIONS,
     pipelining: 1,
     connect: (options, callback) =>

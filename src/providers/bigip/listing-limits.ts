@@ -30,7 +30,7 @@ export function checkListingSize(text: string): void {
     throw new ListingLimitError(`it has more than ${formatLimit(exceeded.limit)} ${exceeded.unit}`);
   }
 
-  for (let start = 0; text.length - start > MAX_LINE_LENGTH; ) {
+  for (let start = 0; text.length - start > MAX_LINE_LENGTH;) {
     const lastBreak = text.lastIndexOf('\n', start + MAX_LINE_LENGTH);
     if (lastBreak < start) {
       throw new ListingLimitError(`it has a line longer than ${MAX_LINE_LENGTH / MIB} MiB`);

@@ -1,9 +1,12 @@
 import { createConnection, type Socket } from 'node:net';
 import { SocksClient } from 'socks';
-import { Agent, type buildConnector, type Dispatcher } from 'undici';
-import { trackSocket } from '../../io/files/client-sockets.ts';
+import type { buildConnector, Dispatcher } from 'undici';
 import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
-import { createProxyAgent, createTrackedConnector } from '../tls/http-connection.ts';
+import {
+  createHttp1Agent,
+  createHttp1Connector,
+  createProxyAgent,
+} from '../tls/http-connection.ts';
 
 type ConnectOptions = TlsOptions & { readonly timeout: number };
 
@@ -14,11 +17,11 @@ type ConnectOptions = TlsOptions & { readonly timeout: number };
  */
 export function createKubeDispatcher(options: ConnectOptions, proxy: string | null): Dispatcher {
   const connect = { ...options, keepAliveInitialDelay: 30_000 };
-  if (proxy === null) return new Agent({ connect: createConnector(connect) });
+  if (proxy === null) return createHttp1Agent({ connect: createConnector(connect) });
 
   const url = new URL(proxy);
   if (url.protocol.startsWith('socks'))
-    return new Agent({ connect: createSocksConnector(url, connect) });
+    return createHttp1Agent({ connect: createSocksConnector(url, connect) });
   return createProxyAgent(proxy, connect, url.protocol === 'https:' ? buildTlsOptions({}) : {});
 }
 
@@ -27,7 +30,7 @@ export function createKubeDispatcher(options: ConnectOptions, proxy: string | nu
  * instead, and Bun would send `hostname`, so TLS starts on an open socket, with only its IP address.
  */
 function createConnector(tlsOptions: TlsOptions): buildConnector.connector {
-  const connect = createTrackedConnector(tlsOptions);
+  const connect = createHttp1Connector(tlsOptions);
   if (tlsOptions.servername !== '') return connect;
 
   return (options, callback) => {
@@ -61,7 +64,6 @@ function createSocksConnector(proxy: URL, tlsOptions: ConnectOptions): buildConn
     const isHttps = options.protocol === 'https:';
     const port = Number(options.port || (isHttps ? 443 : 80));
     const proxySocket = createConnection(address);
-    trackSocket(proxySocket);
     SocksClient.createConnection({
       proxy: { ...address, type: 5, ...credentials },
       existing_socket: proxySocket,

@@ -64,7 +64,7 @@ export function splitYamlList(text: string): { envelope: string; items: string[]
   const items: string[] = [];
   let envelope = '';
   let isInItems = false;
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     const end = partEnd.test(text) ? partEnd.lastIndex : text.length;
     const part = text.slice(start, end);
     if (part.startsWith(itemPrefix) && (isInItems || indent === '')) {

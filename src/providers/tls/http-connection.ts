@@ -1,13 +1,14 @@
-// undici ignores a request's abort signal while it connects, and closing its agent does not end the attempt either. These wrappers keep a
-// server or proxy that drops packets from delaying a command.
+// All requests through undici use HTTP/1.1. On etcd's port, HTTP/2 can lead to the gRPC server, and one stalled HTTP/2 connection would
+// hold up every request to its server.
 
-import type { Socket } from 'node:net';
-import { buildConnector, type Dispatcher, Pool, ProxyAgent, request } from 'undici';
-import { trackSocket } from '../../io/files/client-sockets.ts';
+import { Agent, buildConnector, type Dispatcher, Pool, ProxyAgent, request } from 'undici';
 
 type RequestOptions = Parameters<typeof request>[1] & { readonly signal: AbortSignal };
 
-/** Sends a request that fails as soon as its signal aborts. undici does not send an aborted request if it connects later. */
+/**
+ * Sends a request that fails as soon as its signal aborts. undici ignores the signal while it connects, so a server that drops packets
+ * would delay the command. undici does not send an aborted request if it connects later.
+ */
 export function sendRequest(
   url: string,
   options: RequestOptions,
@@ -23,17 +24,15 @@ export function sendRequest(
   });
 }
 
-/** Creates a connector whose sockets are closed when the command ends. */
-export function createTrackedConnector(
+export function createHttp1Connector(
   options: buildConnector.BuildOptions,
 ): buildConnector.connector {
-  const connect = buildConnector(options);
-  return (target, callback) => {
-    // undici's connector returns the socket, although its type declares no return value.
-    const socket: unknown = connect(target, callback);
-    trackSocket(socket as Socket);
-    return socket;
-  };
+  return buildConnector({ ...options, allowH2: false });
+}
+
+/** Creates a connection pool. Its `connect` option must use a connector from `createHttp1Connector`. */
+export function createHttp1Agent(options: Agent.Options): Agent {
+  return new Agent({ ...options, allowH2: false });
 }
 
 /** Creates a connection pool that tunnels through an HTTP proxy. The timeout in `requestTls` also applies to connecting to the proxy. */
@@ -42,9 +41,16 @@ export function createProxyAgent(
   requestTls: buildConnector.BuildOptions & { readonly timeout: number },
   proxyTls: buildConnector.BuildOptions = {},
 ): ProxyAgent {
-  const connector = createTrackedConnector({ ...proxyTls, timeout: requestTls.timeout });
+  const connector = createHttp1Connector({ ...proxyTls, timeout: requestTls.timeout });
   // undici would send a proxy's IP address as the TLS server name, which Bun rejects. Without a name, it sends only a host name.
   const connect: buildConnector.connector = (target, callback) =>
     connector({ ...target, servername: '' }, callback);
-  return new ProxyAgent({ uri, requestTls, clientFactory: (url) => new Pool(url, { connect }) });
+  return new ProxyAgent({
+    uri,
+    allowH2: false,
+    requestTls: { ...requestTls, allowH2: false },
+    // undici would otherwise tunnel only to https:// servers.
+    proxyTunnel: true,
+    clientFactory: (url) => new Pool(url, { connect, allowH2: false }),
+  });
 }

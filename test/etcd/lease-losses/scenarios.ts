@@ -1,5 +1,5 @@
 /** Generates working networks, and the edits, mistaken or harmless, that a user makes to the values of their BIG-IPs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Store } from './lease-events.ts';
 
 const IPV4_FIELDS = ['subnet', 'publicIP', 'vtepMAC'] as const;

@@ -1,6 +1,6 @@
 /** Generates a healthy production-like site from a seed, and then injects its faults. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ADDITIONS, type Addition } from './additions.ts';
 import { FAULTS, type Fault, injectFault } from './faults.ts';
 import {

@@ -1,5 +1,5 @@
 /** Generates the setups that `doctor` has to diagnose: a site, whoever wrote its routes, and what happened to it afterwards. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { makeConsistent } from '../histories/generate.ts';
 import type { NodeEvent, SiteOptions, UnitEvent } from '../histories/history.ts';
 

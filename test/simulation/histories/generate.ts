@@ -1,5 +1,5 @@
 /** Generates random histories: a site, the outline of a mishap, and unrelated events before, inside and after it. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ForeignServerOptions, History, SiteOptions, Step } from './history.ts';
 import { MISHAPS, type Mishap } from './mishaps.ts';
 import { NODE_MISHAPS } from './node-mishaps.ts';

@@ -2,7 +2,7 @@
  * Most outages need several events in a certain order, which independent random events would rarely produce. A mishap is the
  * outline of such a sequence, with random details.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SimulationEvent, SiteOptions, Trigger } from './history.ts';
 import {
   anyApproval,

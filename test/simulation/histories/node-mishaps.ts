@@ -1,5 +1,5 @@
 /** The mishaps in which many routes are wrong at once: either the nodes have really changed, or the leases are another cluster's. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SiteOptions } from './history.ts';
 import { AT_ONCE, LATER, type Mishap, SOON } from './mishaps.ts';
 import {

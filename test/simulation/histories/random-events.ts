@@ -1,5 +1,5 @@
 /** Generates single events and triggers. Each list starts with its simplest value, towards which fast-check shrinks. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Approval, SimulationEvent, Trigger } from './history.ts';
 
 export type RandomEvent = fc.Arbitrary<SimulationEvent>;

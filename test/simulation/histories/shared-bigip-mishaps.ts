@@ -1,5 +1,5 @@
 /** The mishaps in which the BIG-IP has more than the site's routes and pods, or in which only EndpointSlices identify a member. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ForeignServerOptions } from './history.ts';
 import { anyApply, anyMove, anyWriter, LATER, type Mishap, SOON, withApproval } from './mishaps.ts';
 import {

@@ -1,5 +1,5 @@
 /** A situation is a mishap with an event of its own, which the generator also mixes into the other situations. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { SiteOptions } from './history.ts';
 import { AT_ONCE, anyApply, anyMove, anyWriter, LATER, type Mishap, SOON } from './mishaps.ts';
 import { ONCE_CONNECTED, workingSite } from './node-mishaps.ts';

@@ -1,5 +1,5 @@
 /** A history of the original job: flannel's keys at the start, and what flannel-bigip, nodes and a colleague then do to them. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** The bounds of an allocation range. Here and below, a subnet is the third octet of a /24 in 10.244.0.0/20. */
 export interface Bounds {

@@ -22,7 +22,7 @@ export async function readV2Events(
   const events: V2Event[] = [];
   const rootResponse = await fetch(`${endpoint}/v2/keys/`);
   const latestIndex = Number(rootResponse.headers.get('x-etcd-index'));
-  for (let index = afterIndex + 1; index <= latestIndex; ) {
+  for (let index = afterIndex + 1; index <= latestIndex;) {
     const url = `${endpoint}/v2/keys${folder}?wait=true&recursive=true&waitIndex=${index}`;
     // etcd sends the headers immediately, but blocks the body until there is an event.
     const event = await fetch(url, { signal: AbortSignal.timeout(1_000) })

@@ -23,7 +23,7 @@ export async function startGrpcProxy(upstream: string) {
 
   const server = http2.createServer();
   server.on('session', (session) => sessions.add(session));
-  server.on('stream', (stream, headers) => {
+  server.on('stream', (stream: http2.ServerHttp2Stream, headers) => {
     const method = headers[':path']?.split('/').at(-1) ?? '';
     const call = { method, response: '', isClosed: false };
     calls.push(call);

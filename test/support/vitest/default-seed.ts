@@ -1,4 +1,4 @@
 // Gives each property test without its own seed the same cases in every run, so that a failure can be repeated.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 fc.configureGlobal({ seed: Number(process.env['FUZZ_SEED'] || 1) });

@@ -7,10 +7,9 @@ type ExpectedText = string | RegExp | readonly unknown[];
 type OutputName = 'stdout' | 'stderr' | 'screen';
 
 declare module 'vitest' {
-  // biome-ignore lint/suspicious/noExplicitAny: must match Vitest's declaration
-  interface Matchers<T = any> {
+  interface Matchers<R extends void | Promise<void> = void | Promise<void>, T = unknown> {
     /** Asserts the exit code of a command and, optionally, its output. */
-    toEndWith(code: number | null, expectedOutput?: Partial<Record<OutputName, ExpectedText>>): T;
+    toEndWith(code: number | null, expectedOutput?: Partial<Record<OutputName, ExpectedText>>): R;
   }
 }
 

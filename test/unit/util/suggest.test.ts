@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { COMMAND_LOADERS } from '../../../src/commands/index.ts';
 import { ALL_BACKEND_KEYS } from '../../../src/core/flannel/backends.ts';

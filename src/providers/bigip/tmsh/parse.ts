@@ -103,7 +103,7 @@ export function parseTmshListing(text: string): TmshListing {
 
   const source = lines.filter((line) => !PAGER_PROMPT.test(line)).join('\n');
   const parser = new ListingParser();
-  for (let offset = 0; offset < source.length; ) {
+  for (let offset = 0; offset < source.length;) {
     const newline = source.indexOf('\n', offset);
     const lineEnd = newline === -1 ? source.length : newline;
     const line = source.slice(offset, lineEnd);

@@ -1,8 +1,9 @@
-import { Agent, type Dispatcher } from 'undici';
+import type { Agent, Dispatcher } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
 import {
+  createHttp1Agent,
+  createHttp1Connector,
   createProxyAgent,
-  createTrackedConnector,
   sendRequest,
 } from '../../tls/http-connection.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
@@ -38,7 +39,7 @@ export class V2Client {
     const tls = loadTlsOptions(connection);
     const { credentials, proxy, timeout } = connection;
     this.endpoints = new EndpointPool(connection, tls);
-    this.#directAgent = new Agent({ connect: createTrackedConnector({ ...tls, timeout }) });
+    this.#directAgent = createHttp1Agent({ connect: createHttp1Connector({ ...tls, timeout }) });
     this.#proxyAgent = proxy && createProxyAgent(proxy.url, { ...tls, timeout });
 
     const userAndPassword =

@@ -1,5 +1,5 @@
 /** Combines every edit with every lease store, kind of access and order of steps. The seed chooses the remaining details. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Backend, LeaseStore } from './clusters.ts';
 import { createEntry, type Entry } from './devices.ts';
 import { type Edit, MOVES, SECOND_SUCCESSOR, SLIPS } from './edits.ts';

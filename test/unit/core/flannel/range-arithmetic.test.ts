@@ -1,6 +1,6 @@
 // The product computes these results with ip-num. The expected values come from listing the addresses of a small network one by one.
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findRangeGaps } from '../../../../src/core/allocation/narrow-range.ts';
 import { isBigipSubnetInRange } from '../../../../src/core/flannel/allocation.ts';

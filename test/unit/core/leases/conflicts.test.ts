@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatLeaseKey } from '../../../../src/core/flannel/lease-key.ts';
 import { checkLeasesForConflicts } from '../../../../src/core/leases/conflicts.ts';

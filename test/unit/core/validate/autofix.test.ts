@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyAutomaticFixes, checkDocument } from '../../../../src/core/validate/document.ts';
 import type { Subnet } from '../../../../src/util/net/address.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isMulticastMac, isZeroMac, parseMac } from '../../../../src/util/net/mac.ts';
 import { macText } from '../../addresses.ts';

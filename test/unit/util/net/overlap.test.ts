@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { subnetsOverlap } from '../../../../src/util/net/address.ts';
 import { createOverlapTest, subnetToRange } from '../../../../src/util/net/overlap.ts';

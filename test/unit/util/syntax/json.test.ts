@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MAX_NESTING_DEPTH } from '../../../../src/util/syntax/ast.ts';
 import { parseJsonText } from '../../../../src/util/syntax/json.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { StoredKey } from '../../../../../src/core/flannel/snapshot.ts';
 import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';

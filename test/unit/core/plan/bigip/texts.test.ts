@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { readManagementSection } from '../../../../../src/core/site/read-management.ts';
 import { DEFAULT_DEVICE_NAMES } from '../../../../../src/core/site/site.ts';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type DecodedSnapshot, decodeSnapshot } from '../../../../../src/core/flannel/snapshot.ts';
 import { filterPodLeases } from '../../../../../src/core/leases/bigip-lease.ts';

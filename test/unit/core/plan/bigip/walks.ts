@@ -2,7 +2,7 @@
  * A walk is a sequence of named events, such as `apply` or the boot of a node. no-node-lost.test.ts runs the hand-written walks and the
  * first random ones, and test/release/random-walks.test.ts runs all random ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { type Lease, leasePublicIPs } from '../../../../../src/core/flannel/lease.ts';
 import { getObservedLeases } from '../../../../../src/core/leases/leases.ts';

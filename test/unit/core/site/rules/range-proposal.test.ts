@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chooseRangeExcluding } from '../../../../../src/core/allocation/narrow-range.ts';
 import type { AllocationRange } from '../../../../../src/core/flannel/network-config.ts';
