@@ -32,11 +32,9 @@ export function buildTlsOptions(
   { skipsVerification = false } = {},
 ): TlsOptions {
   const ca = skipsVerification ? undefined : (material.ca ?? loadDefaultCas());
-  // As in Go, an intermediate CA or the server's own certificate can be trusted without its root.
-  // Without a list of CAs, this option would make Node.js 20 forget `NODE_EXTRA_CA_CERTS`.
-  const allowPartialTrustChain = ca !== undefined;
   return {
-    secureContext: createSecureContext({ ...material, ca, allowPartialTrustChain }),
+    // As in Go, an intermediate CA or the server's own certificate can be trusted without its root.
+    secureContext: createSecureContext({ ...material, ca, allowPartialTrustChain: true }),
     // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: !skipsVerification,
   };

@@ -176,7 +176,6 @@ export function evaluateSubnetPaths(
 
     const hasReply = evidence.proof !== null || pingedIPs.some((ip) => scale.hasResponded(ip));
     const carriesPackets = hasReply && !isLost && coversWholeSubnet(trace, subnetMembers, scale);
-    // The spread comes last, because Node.js 20 would otherwise give each row a hidden class of its own.
     return { members: subnetMembers, doubt, routeDoubt, evidence, carriesPackets, ...trace };
   });
 

@@ -176,13 +176,14 @@ function evaluateMember(
   monitors: MonitorIndex,
 ): Member {
   const { node, endpoint } = locateMember(member, kind, cluster);
-  // With `{ ...member, kind }`, Node.js 20 gives every member a hidden class of its own, which slows down all code that reads members.
-  return Object.assign({}, member, monitors.weigh(member), {
+  return {
+    ...member,
+    ...monitors.weigh(member),
     kind,
     state: getMemberState(member),
     node,
     endpoint,
-  });
+  };
 }
 
 function locateMember(
