@@ -56,7 +56,7 @@ runs:
         PACKAGE: ${{ inputs.package }}
       run: |
         if ! command -v npm >/dev/null; then
-          echo "::error::flannel-bigip requires Node.js 20.19 or later. Run actions/setup-node first."
+          echo "::error::flannel-bigip requires Node.js 26 or later. Run actions/setup-node first."
           exit 1
         fi
         quiet=(--no-audit --no-fund --loglevel=error)

@@ -13,6 +13,9 @@ updates:
       # The types describe the oldest supported Node.js.
       - dependency-name: '@types/node'
         update-types: ['version-update:semver-major']
+      # etcd3 accepts only the policies of the major version that it uses.
+      - dependency-name: cockatiel
+        update-types: ['version-update:semver-major']
 
   - package-ecosystem: github-actions
     directory: /

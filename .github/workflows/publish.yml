@@ -27,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci --ignore-scripts
       - name: Check the tag and the variables, and package the chart
         id: prepare
@@ -146,7 +146,7 @@ jobs:
     steps:
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           registry-url: ${{ vars.NPM_REGISTRY }}
       - uses: actions/download-artifact@v8
         with:

@@ -12,7 +12,7 @@ permissions:
   contents: read
 
 env:
-  NODE_VERSION: 20 # the oldest that is supported
+  NODE_VERSION: 26 # the oldest that is supported
 
 jobs:
   check:
@@ -32,13 +32,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
         shard: [1, 2, 3]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: ${{ env.NODE_VERSION }}
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
@@ -55,15 +54,11 @@ jobs:
   demo:
     runs-on: macos-latest
     timeout-minutes: 10
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     steps:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: ${{ env.NODE_VERSION }}
       - run: npm ci
       - run: npm run demo -- --all
 
@@ -94,8 +89,6 @@ jobs:
         with:
           init-shell: none
       - run: chmod o+x "$HOME"
-      # Node.js 20 comes with npm 10.8, which cannot install from a Git URL over an existing copy, as one test does.
-      - run: npm install --global npm@11
       - run: sudo env "PATH=$PATH" npm ci --ignore-scripts
       - run: sudo env "PATH=$PATH" npm run test:setup -- --all
       - run: sudo env "PATH=$PATH" CI=true npm run test:release

@@ -13,7 +13,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       # The action is not published. Replace <your-org> with the owner of your own copy of the repository.
       # The repository has no tags. Create this tag in your copy, or replace it with the ID of a commit.
       - uses: <your-org>/flannel-bigip@v0.18.0

@@ -2,7 +2,7 @@
 # flannel-bigip is not published on npmjs.com, so do not install it by name. Replace the URL in both jobs with that of
 # your own copy of the repository. The repository has no tags. Create this tag in your copy, or replace it with the ID of a commit.
 flannel-validate:
-  image: node:22
+  image: node:26
   script:
     - npm install --global --allow-git=all git+https://git.example.com/your-org/flannel-bigip.git#v0.18.0
     - flannel-bigip validate 'sites/**/*.yaml' -o junit > flannel-junit.xml
@@ -12,7 +12,7 @@ flannel-validate:
       junit: flannel-junit.xml
 
 flannel-drift:
-  image: node:22
+  image: node:26
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   script:

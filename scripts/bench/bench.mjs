@@ -5,7 +5,7 @@
 // With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
 // None of them needs the executable. A second argument names another built checkout to measure.
 // `--node` is the path of the Node.js binary that runs this build and the baseline release:
-//   node scripts/bench/bench.mjs node-changes --node /opt/node24/bin/node
+//   node scripts/bench/bench.mjs node-changes --node /opt/node/bin/node
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
