@@ -8,7 +8,7 @@ for (const event of ['SIGINT', 'SIGTERM', 'SIGHUP', 'disconnect']) {
 
 const { generateHistory, runHistory } = await importSimulation();
 process.on('message', async ({ seed }) => {
-  const { violation, exemptions } = await runHistory(generateHistory(seed));
+  const { violation, exemptions } = await runHistory(await generateHistory(seed));
   process.send({ violation, exemptions });
 });
 process.send('ready');

@@ -92,7 +92,7 @@ it.each([
   ['doctor --only etcd', 'taken subnet'],
   ['doctor --only etcd -o json', 'expiring lease'],
 ] as const)('%s prints only commands for the same site (etcd: %s)', async (line, store) => {
-  const property = fc.asyncProperty(targets, async (target) => {
+  const property = fc.property(targets, async (target) => {
     const args = [...line.split(' '), ...toFlags(target)];
     const options = { columns: 2000, env: { NO_COLOR: '1' } };
     const { screen } = await runWithPromptsInProcess(

@@ -37,12 +37,14 @@ export function fuzzWaiting<T>(
   check: (input: T) => Promise<void>,
 ): void {
   it(target, { timeout: 60_000 * TIMES }, async () => {
-    const parameters = { seed: SEED, numRuns: Math.ceil(count * TIMES) };
-    const details = await fc.check(fc.asyncProperty(arbitrary, check), parameters);
-    if (!details.failed) return;
-    const repeat = `Repeat it with FUZZ_SEED=${SEED} FUZZ_RUNS=${TIMES}`;
-    const cause = details.errorInstance;
-    throw new Error(`${fc.defaultReportMessage(details)}\n${repeat}`, { cause });
+    const property = fc.property(arbitrary, (input) => check(input));
+    try {
+      await fc.assert(property, { seed: SEED, numRuns: Math.ceil(count * TIMES) });
+    } catch (error) {
+      if (error instanceof Error)
+        error.message += `\nRepeat it with FUZZ_SEED=${SEED} FUZZ_RUNS=${TIMES}`;
+      throw error;
+    }
   });
 }
 

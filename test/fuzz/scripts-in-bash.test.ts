@@ -124,7 +124,7 @@ function runInBash(scripts: readonly string[]): unknown[] {
   });
 }
 
-it('reports no error about a config that bash delivers valid, and fully accepts no other', () => {
+it('reports no error about a config that bash delivers valid, and fully accepts no other', async () => {
   const values = fc.constantFrom(GOOD_VALUE, GOOD_VALUE, ...BAD_VALUES);
   const anyScript = fc
     .tuple(
@@ -139,7 +139,7 @@ it('reports no error about a config that bash delivers valid, and fully accepts 
         `#!/bin/bash\n${surround(`${assign(first, last)}\n${write(last, first)}`, first)}\n`,
     );
 
-  const scripts = fc.sample(anyScript, {
+  const scripts = await fc.sample(anyScript, {
     seed: Number(process.env['FUZZ_SEED'] ?? 1),
     numRuns: Number(process.env['SCRIPT_RUNS'] ?? 500),
   });

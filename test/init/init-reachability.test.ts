@@ -57,7 +57,7 @@ const EXAMPLES: Scenario[] = [
 ];
 const CASE_COUNT = Number(process.env['FUZZ_RUNS'] ?? 12);
 const SEED = Number(process.env['FUZZ_SEED'] ?? 1);
-const CASES = fc.sample(scenarios, { seed: SEED, numRuns: CASE_COUNT, examples: EXAMPLES });
+const CASES = await fc.sample(scenarios, { seed: SEED, numRuns: CASE_COUNT, examples: EXAMPLES });
 
 async function createSite({ leases, underlay, hasOldLease }: Scenario) {
   const store = createEtcdTestClient(etcd, 'v3');

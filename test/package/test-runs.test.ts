@@ -52,7 +52,8 @@ it.each([
   ['42', 42],
 ])('with FUZZ_SEED=%s, a property without its own seed gets the seed %i', async (value, seed) => {
   const source = `import * as fc from 'fast-check';
-    it('has the seed', () => expect(fc.check(fc.property(fc.nat(), () => true)).seed).toBe(${seed}));`;
+    it('has the seed', () =>
+      expect(fc.assert(fc.property(fc.nat(), () => false))).rejects.toThrow('{ seed: ${seed},'));`;
 
   expect(await runVitest(source, [], { FUZZ_SEED: value })).toEndWith(0);
 });

@@ -56,7 +56,7 @@ testInBatches(
   async (seeds) => {
     const metFeatures: string[] = [];
     for (const seed of seeds) {
-      const recipe = generateRecipe(seed);
+      const recipe = await generateRecipe(seed);
       const { violations, features } = await examineSite(recipe);
       expect.soft(violations, `Seed ${seed}: ${JSON.stringify(recipe)}`).toEqual([]);
       metFeatures.push(...features);
@@ -78,7 +78,7 @@ testInBatches(
   'the shipped alert rules page for the outages of generated sites, and for nothing else',
   { caseCount: SEED_COUNT, batchSize: 20, checkCoverage: checkRequiredAlerts },
   async (seeds) => {
-    const recipes = seeds.map((seed) => generateRecipe(seed));
+    const recipes = await Promise.all(seeds.map((seed) => generateRecipe(seed)));
     const worlds = recipes.map((recipe) => withAdditions(buildWorld(recipe), recipe.additions));
     const alertsBySite = listFiringAlerts(await Promise.all(worlds.map(scrapeDryRun)));
 

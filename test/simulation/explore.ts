@@ -1,5 +1,6 @@
 /** Turns seeds into histories, and shrinks a history that fails. */
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../support/sample.ts';
 import { formatHistory } from './histories/format.ts';
 import { anyHistory } from './histories/generate.ts';
 import type { History } from './histories/history.ts';
@@ -14,12 +15,8 @@ export { EXEMPTIONS } from './oracle/exemptions.ts';
 export { runHistory };
 
 /** Each history has its own seed, so that a failure can be repeated without the histories before it. */
-function selectHistory(seed: number) {
-  return { seed, numRuns: 1, unbiased: true };
-}
-
-export function generateHistory(seed: number): History {
-  const [history] = fc.sample(anyHistory, selectHistory(seed));
+export async function generateHistory(seed: number): Promise<History> {
+  const [history] = await sampleUnbiased(anyHistory, seed);
   if (history === undefined) throw new Error(`Seed ${seed} generated no history.`);
   return history;
 }
@@ -28,9 +25,20 @@ export function generateHistory(seed: number): History {
 export async function explainFailure(seed: number, invariant: Invariant): Promise<string> {
   const violates = async (history: History) =>
     (await runHistory(history)).violation?.invariant === invariant;
-  const property = fc.asyncProperty(anyHistory, async (history) => !(await violates(history)));
-  const { counterexample } = await fc.check(property, selectHistory(seed));
-  let history = counterexample?.[0] ?? generateHistory(seed);
+  const property = fc.property(anyHistory, async (history) => !(await violates(history)));
+  let history = await generateHistory(seed);
+  const keepCounterexample: fc.Plugin<[History]> = () => ({
+    onAllRunsComplete({ counterexample }) {
+      if (counterexample) [history] = counterexample;
+    },
+  });
+  await fc.assert<[History]>(property, {
+    seed,
+    numRuns: 1,
+    plugins: [fc.unbiased(), keepCounterexample],
+    // The default plugin throws when the property fails, which is the expected result here.
+    noDefaultPlugins: true,
+  });
 
   // fast-check does not remove the steps that outline a mishap.
   for (const step of history.steps.toReversed()) {

@@ -25,7 +25,7 @@ export function testInvariants(simulation: typeof Simulation, range: SeedRange):
 
   describe('a random history violates no invariant', { timeout: TIMEOUT_MS }, () => {
     test.each(listSeeds(range))('seed %i', async (seed) => {
-      const { violation } = await runHistory(generateHistory(seed));
+      const { violation } = await runHistory(await generateHistory(seed));
       const report = violation ? await explainFailure(seed, violation.invariant) : '';
       expect(violation, report).toBeNull();
     });
@@ -36,7 +36,7 @@ export function testRepeatability(simulation: typeof Simulation, range: SeedRang
   const { generateHistory, runHistory } = simulation;
   // Only the name of the temporary folder differs.
   const trace = async (seed: number) =>
-    (await runHistory(generateHistory(seed))).trace.join('\n').replace(/simulation-\w+/g, '');
+    (await runHistory(await generateHistory(seed))).trace.join('\n').replace(/simulation-\w+/g, '');
 
   describe('a random history has the same events and writes at the same times in every run', () => {
     test.each(listSeeds(range))('seed %i', async (seed) => {

@@ -26,7 +26,7 @@ async function checkHistory(title: string, history: History, store: Store): Prom
 async function checkSeeds(seeds: readonly number[], store: Store): Promise<Outcome[]> {
   const outcomes: Outcome[] = [];
   for (const seed of seeds)
-    outcomes.push(await checkHistory(`Seed ${seed}`, generateHistory(seed), store));
+    outcomes.push(await checkHistory(`Seed ${seed}`, await generateHistory(seed), store));
   return outcomes;
 }
 

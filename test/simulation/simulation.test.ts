@@ -27,9 +27,9 @@ describe('known limits', () => {
   });
 });
 
-describe('situations', () => {
+describe('situations', async () => {
   const seeds = Array.from({ length: ALL_SEEDS.invariants }, (_, index) => 1 + index);
-  const histories = JSON.stringify(seeds.map((seed) => generateHistory(seed)));
+  const histories = JSON.stringify(await Promise.all(seeds.map((seed) => generateHistory(seed))));
 
   test.each([
     'sharedPodIps',

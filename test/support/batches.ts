@@ -51,7 +51,7 @@ export function testPropertyInBatches<Input, Result>(
     const property = fc.property(arbitrary, (input) => {
       results.push(check(input));
     });
-    fc.assert(property, {
+    await fc.assert(property, {
       seed,
       examples: examples.map((example): [Input] => [example]),
       // A path without a colon skips that many cases.

@@ -1,9 +1,11 @@
 import * as fc from 'fast-check';
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { testPropertyInBatches } from '../support/batches.ts';
 
 const anyList = fc.array(fc.integer());
-const checkCoverage = vi.fn();
+// Vitest clears the calls of a mock before each test, so an array records them.
+const coverageChecks: (readonly number[][])[] = [];
+const checkCoverage = (lists: readonly number[][]) => coverageChecks.push(lists);
 
 testPropertyInBatches(
   'a property in batches',
@@ -12,12 +14,12 @@ testPropertyInBatches(
   (list) => list,
 );
 
-it('has run the cases of a single fc.assert, and checked their coverage once', () => {
+it('has run the cases of a single fc.assert, and checked their coverage once', async () => {
   const expectedCases: number[][] = [];
   const property = fc.property(anyList, (list) => {
     expectedCases.push(list);
   });
-  fc.assert(property, { seed: 1, numRuns: 25, examples: [[[7]]] });
+  await fc.assert(property, { seed: 1, numRuns: 25, examples: [[[7]]] });
 
-  expect(checkCoverage).toHaveBeenCalledExactlyOnceWith(expectedCases);
+  expect(coverageChecks).toEqual([expectedCases]);
 });

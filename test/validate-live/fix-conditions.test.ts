@@ -45,7 +45,7 @@ const FULL_RANGE = {
 it('writes a range only if nothing is guessed, and changes nothing in a second run', async () => {
   const outcomes = { written: 0, withheld: 0, passed: 0 };
 
-  const property = fc.asyncProperty(cluster, async (world) => {
+  const property = fc.property(cluster, async (world) => {
     const { nodes, bigips, fileRange, etcdRange } = world;
     const reserved = [
       ...world.otherReservations,

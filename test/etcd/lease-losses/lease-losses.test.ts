@@ -144,8 +144,8 @@ function checkCoverage(results: readonly Awaited<ReturnType<typeof runCase>>[]):
   }
 }
 
-describe('a command that writes leases', skipWithoutV2Store(), () => {
-  const scenarios = sampleScenarios(SEED, CASE_COUNT);
+describe('a command that writes leases', skipWithoutV2Store(), async () => {
+  const scenarios = await sampleScenarios(SEED, CASE_COUNT);
 
   testInBatches(
     'cuts off a lease without TTL only with a risk or on request, and does not warn about a harmless plan',

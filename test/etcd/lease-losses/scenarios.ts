@@ -1,5 +1,6 @@
 /** Generates working networks, and the edits, mistaken or harmless, that a user makes to the values of their BIG-IPs. */
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../../support/sample.ts';
 import type { Store } from './lease-events.ts';
 
 const IPV4_FIELDS = ['subnet', 'publicIP', 'vtepMAC'] as const;
@@ -130,6 +131,6 @@ const SCENARIOS = fc
   )
   .chain((network) => generateScenario(...network));
 
-export function sampleScenarios(seed: number, count: number): Scenario[] {
-  return fc.sample(SCENARIOS, { seed, numRuns: count, unbiased: true });
+export function sampleScenarios(seed: number, count: number): Promise<Scenario[]> {
+  return sampleUnbiased(SCENARIOS, seed, count);
 }

@@ -1,6 +1,7 @@
 /** Generates a healthy production-like site from a seed, and then injects its faults. */
 
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../../support/sample.ts';
 import { ADDITIONS, type Addition } from './additions.ts';
 import { FAULTS, type Fault, injectFault } from './faults.ts';
 import {
@@ -135,14 +136,14 @@ const anyInbandUse = fc.option(
   { freq: 2 },
 );
 
-export function generateRecipe(seed: number): Recipe {
-  const [recipe] = fc.sample(anyRecipe, { seed, numRuns: 1, unbiased: true });
+export async function generateRecipe(seed: number): Promise<Recipe> {
+  const [recipe] = await sampleUnbiased(anyRecipe, seed);
   if (recipe === undefined) throw new Error(`Seed ${seed} generated no site.`);
 
   // The seeds take turns at the kinds of fault, so that a short run meets them all.
   const kind = FAULTS[seed % (FAULTS.length + HEALTHY_SITES_PER_ROUND)];
   const [firstFault, ...otherFaults] = recipe.faults;
-  const [inband] = fc.sample(anyInbandUse, { seed: -seed, numRuns: 1, unbiased: true });
+  const [inband] = await sampleUnbiased(anyInbandUse, -seed);
   return {
     ...recipe,
     setup: {

@@ -26,7 +26,7 @@ async function checkSetup(
   { diagnoseSetup, generateSetup }: typeof Simulation,
   seed: number,
 ): Promise<Sample> {
-  const setup = generateSetup(seed);
+  const setup = await generateSetup(seed);
   const diagnosis = await diagnoseSetup(setup);
   const truth = classify(setup, diagnosis);
 

@@ -1,5 +1,6 @@
 /** Generates the setups that `doctor` has to diagnose: a site, whoever wrote its routes, and what happened to it afterwards. */
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../../support/sample.ts';
 import { makeConsistent } from '../histories/generate.ts';
 import type { NodeEvent, SiteOptions, UnitEvent } from '../histories/history.ts';
 
@@ -74,8 +75,8 @@ const anySetup: fc.Arbitrary<Setup> = fc.record({
   events: fc.array(fc.oneof(anyRouteEdit, anyRouteEdit, anyOtherEvent), { maxLength: 2 }),
 });
 
-export function generateSetup(seed: number): Setup {
-  const [setup] = fc.sample(anySetup, { seed, numRuns: 1, unbiased: true });
+export async function generateSetup(seed: number): Promise<Setup> {
+  const [setup] = await sampleUnbiased(anySetup, seed);
   if (setup === undefined) throw new Error(`Seed ${seed} generated no setup.`);
   // CIS routes to the subnets in Kubernetes, so it cannot maintain a cluster whose leases are in etcd.
   const { start, leases, members, hasIcmpMonitors, hasClients } = setup.site;

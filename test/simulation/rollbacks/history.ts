@@ -1,5 +1,6 @@
 /** A history of the original job: flannel's keys at the start, and what flannel-bigip, nodes and a colleague then do to them. */
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../../support/sample.ts';
 
 /** The bounds of an allocation range. Here and below, a subnet is the third octet of a /24 in 10.244.0.0/20. */
 export interface Bounds {
@@ -221,8 +222,8 @@ const anyHistory: fc.Arbitrary<History> = fc
     steps: [...firstNodes.map((event) => ({ event })), ...sequences.flat()],
   }));
 
-export function generateHistory(seed: number): History {
-  const [history] = fc.sample(anyHistory, { seed, numRuns: 1, unbiased: true });
+export async function generateHistory(seed: number): Promise<History> {
+  const [history] = await sampleUnbiased(anyHistory, seed);
   if (history === undefined) throw new Error(`Seed ${seed} generated no history.`);
   return history;
 }

@@ -28,9 +28,9 @@ describe('redaction', () => {
     expect(redactText(text, [])).toBe(text);
   });
 
-  it('masks a known secret everywhere, including in keys', () => {
+  it('masks a known secret everywhere, including in keys', async () => {
     const secret = fc.string({ minLength: 6, maxLength: 20 }).filter((text) => !/^\*+$/.test(text));
-    fc.assert(
+    await fc.assert(
       fc.property(secret, fc.string(), (known, around) => {
         fc.pre(!'********'.includes(known));
         const value = { [`a${known}`]: [`${around}${known}`, { deep: `${known}${around}` }] };

@@ -76,17 +76,17 @@ describe('the spelling suggestion', () => {
     expect(didYouMean(word, known)).toBeUndefined();
   });
 
-  it('for a known word is the word itself', () => {
-    fc.assert(
+  it('for a known word is the word itself', async () => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray(COMMAND_NAMES, { minLength: 1 }), (known) => {
         for (const name of known) expect(findClosestWord(name, known)).toBe(name);
       }),
     );
   });
 
-  it('does not depend on the order of the known words', () => {
+  it('does not depend on the order of the known words', async () => {
     const words = fc.uniqueArray(fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 6 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom('a', 'b', 'c') }), words, (word, known) => {
         expect(findClosestWord(word, known.toReversed())).toBe(findClosestWord(word, known));
       }),

@@ -1,5 +1,6 @@
 /** Combines every edit with every lease store, kind of access and order of steps. The seed chooses the remaining details. */
 import * as fc from 'fast-check';
+import { sampleUnbiased } from '../../../support/sample.ts';
 import type { Backend, LeaseStore } from './clusters.ts';
 import { createEntry, type Entry } from './devices.ts';
 import { type Edit, MOVES, SECOND_SUCCESSOR, SLIPS } from './edits.ts';
@@ -145,11 +146,11 @@ function listSequels(
   );
 }
 
-export function sampleHistories(seed: number, numRuns: number) {
-  const sample = (histories: fc.Arbitrary<History>[]) =>
-    fc.sample(fc.tuple(...histories), { seed, numRuns, unbiased: true }).flat();
+export async function sampleHistories(seed: number, numRuns: number) {
+  const sample = async (histories: fc.Arbitrary<History>[]) =>
+    (await sampleUnbiased(fc.tuple(...histories), seed, numRuns)).flat();
   return {
-    slips: sample(listSettings(SLIPS).flatMap(generateSlips)),
-    moves: sample(listSettings(MOVES).flatMap(generateMoves)),
+    slips: await sample(listSettings(SLIPS).flatMap(generateSlips)),
+    moves: await sample(listSettings(MOVES).flatMap(generateMoves)),
   };
 }

@@ -17,7 +17,7 @@ import { RunningSite } from './site.ts';
 import type { Excuse } from './timeline.ts';
 
 const SEED = Number(process.env['FUZZ_SEED'] || 1);
-const { slips, moves } = sampleHistories(SEED, Number(process.env['FUZZ_RUNS'] || 1));
+const { slips, moves } = await sampleHistories(SEED, Number(process.env['FUZZ_RUNS'] || 1));
 const BATCH_SIZE = 8;
 
 type Result = Awaited<ReturnType<typeof playHistory>>;

@@ -52,8 +52,8 @@ function overlap(a: Subnet, b: Subnet): boolean {
 }
 
 describe('the proposed subnet', () => {
-  it('is inside the pod network, is not its first subnet, and overlaps no used subnet', () => {
-    fc.assert(
+  it('is inside the pod network, is not its first subnet, and overlaps no used subnet', async () => {
+    await fc.assert(
       fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
         const taken = [...nodeSubnets, ...reserved];
         const subnet = proposeBigipSubnet(range, taken, nodeSubnets);
@@ -66,8 +66,8 @@ describe('the proposed subnet', () => {
     );
   });
 
-  it('is the highest free one above the range, if there is one', () => {
-    fc.assert(
+  it('is the highest free one above the range, if there is one', async () => {
+    await fc.assert(
       fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
         const taken = [...nodeSubnets, ...reserved];
         const free = Array.from({ length: BLOCKS }, (_, n) => blockAt(n))
@@ -82,8 +82,8 @@ describe('the proposed subnet', () => {
     );
   });
 
-  it('is null only if every subnet is in use', () => {
-    fc.assert(
+  it('is null only if every subnet is in use', async () => {
+    await fc.assert(
       fc.property(ranges, nodes, reservations, (range, nodeSubnets, reserved) => {
         const taken = [...nodeSubnets, ...reserved];
         const free = Array.from({ length: BLOCKS - 1 }, (_, n) => blockAt(n + 1)).filter(
@@ -110,8 +110,8 @@ describe('the proposed subnet', () => {
 });
 
 describe('the proposed range', () => {
-  it('excludes every BIG-IP, includes every node, and is within the original range', () => {
-    fc.assert(
+  it('excludes every BIG-IP, includes every node, and is within the original range', async () => {
+    await fc.assert(
       fc.property(ranges, reservations, nodes, (range, bigips, nodeSubnets) => {
         const proposed = proposeAllocationRange(range, bigips, nodeSubnets);
         if (proposed === null) return;
@@ -129,8 +129,8 @@ describe('the proposed range', () => {
     );
   });
 
-  it('is null only if no suitable range exists', () => {
-    fc.assert(
+  it('is null only if no suitable range exists', async () => {
+    await fc.assert(
       fc.property(ranges, reservations, nodes, (range, bigips, nodeSubnets) => {
         const subnetsInRange = nodeSubnets.filter((lease) => overlapsAllocationRange(lease, range));
         const [first, last] = [range.subnetMin, range.subnetMax];

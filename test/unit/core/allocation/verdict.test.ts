@@ -86,7 +86,7 @@ describe('the verdict on an allocation range', () => {
     });
   });
 
-  it('offers a range exactly if one has all nodes and no BIG-IP', () => {
+  it('offers a range exactly if one has all nodes and no BIG-IP', async () => {
     const octets = fc.uniqueArray(fc.integer({ min: 1, max: 255 }), { minLength: 1, maxLength: 4 });
     const property = fc.property(octets, octets, (bigips, nodes) => {
       const verdict = assessAllocationRange(
@@ -105,7 +105,7 @@ describe('the verdict on an allocation range', () => {
       expect(nodes.filter(isIncluded)).toEqual(nodes);
       expect(bigips.filter(isIncluded)).toEqual([]);
     });
-    fc.assert(property, { seed: 1, numRuns: 300 });
+    await fc.assert(property, { seed: 1, numRuns: 300 });
   });
 });
 

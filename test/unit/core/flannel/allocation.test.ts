@@ -56,8 +56,8 @@ function blocksOf(range: AllocationRange) {
 }
 
 describe('the allocation range', () => {
-  it('has the same number of free subnets as a brute-force count', () => {
-    fc.assert(
+  it('has the same number of free subnets as a brute-force count', async () => {
+    await fc.assert(
       fc.property(ranges, leases, (range, subnets) => {
         const blocks = blocksOf(range);
         const free = blocks.filter(
@@ -72,8 +72,8 @@ describe('the allocation range', () => {
     );
   });
 
-  it('overlaps a subnet exactly when one of its blocks does', () => {
-    fc.assert(
+  it('overlaps a subnet exactly when one of its blocks does', async () => {
+    await fc.assert(
       fc.property(ranges, leases, (range, subnets) => {
         const blocks = blocksOf(range);
         expect(subnets.map((subnet) => overlapsAllocationRange(subnet, range))).toEqual(
@@ -85,8 +85,8 @@ describe('the allocation range', () => {
     );
   });
 
-  it('never overlaps a subnet of the other address family', () => {
-    fc.assert(
+  it('never overlaps a subnet of the other address family', async () => {
+    await fc.assert(
       fc.property(ranges, subnetOf(6, { min: 0, max: 127 }), (range, subnet) => {
         expect(overlapsAllocationRange(subnet, range)).toBe(false);
       }),

@@ -64,7 +64,7 @@ describe('the annotations of a Node', () => {
     expect(differences.map(({ annotation }) => annotation)).toEqual(wanted);
   });
 
-  it("are left unchanged exactly when both of CIS's parsers read the correct MAC", () => {
+  it("are left unchanged exactly when both of CIS's parsers read the correct MAC", async () => {
     const text = fc.oneof(
       fc.json(),
       fc
@@ -74,7 +74,7 @@ describe('the annotations of a Node', () => {
         ),
       fc.string(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (backendData) => {
         const annotations = { ...RIGHT, [BACKEND_DATA]: backendData };
         const isUnchanged = diffFlannelAnnotations(annotations, '10.1.10.151', MAC).length === 0;

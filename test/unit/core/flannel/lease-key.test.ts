@@ -8,8 +8,8 @@ const ipv6 = subnetOf(6, { min: 0, max: 127 });
 const dualKey = fc.tuple(ipv4, ipv6);
 
 describe('a lease key', () => {
-  it('round-trips under both flannel versions if it is IPv4-only', () => {
-    fc.assert(
+  it('round-trips under both flannel versions if it is IPv4-only', async () => {
+    await fc.assert(
       fc.property(ipv4, (subnet) => {
         const key = [subnet];
         const text = formatLeaseKey(key);
@@ -19,8 +19,8 @@ describe('a lease key', () => {
     );
   });
 
-  it('round-trips under v0.20 if it is dual-stack, while v0.12 reads only its IPv4 part', () => {
-    fc.assert(
+  it('round-trips under v0.20 if it is dual-stack, while v0.12 reads only its IPv4 part', async () => {
+    await fc.assert(
       fc.property(dualKey, (key) => {
         const text = formatLeaseKey(key);
         expect(parseLeaseKey(text, 'v0.20.0')).toEqual(key);
@@ -29,8 +29,8 @@ describe('a lease key', () => {
     );
   });
 
-  it('can follow any path', () => {
-    fc.assert(
+  it('can follow any path', async () => {
+    await fc.assert(
       fc.property(dualKey, fc.stringMatching(/^[/a-z]*\/$/), (key, path) => {
         expect(parseLeaseKey(path + formatLeaseKey(key), 'v0.20.0')).toEqual(key);
       }),

@@ -36,9 +36,9 @@ describe('the value of a reservation', () => {
     );
   });
 
-  it('round-trips through the parser', () => {
+  it('round-trips through the parser', async () => {
     const side = { ip: ipv4Value, ipv6: ipv6Value, mac: macText, macv6: macText };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record(side), fc.boolean(), ({ ip, ipv6, mac, macv6 }, dual) => {
         const changedBigip: TunnelBigIp = {
           ...bigip,
@@ -126,7 +126,7 @@ describe('a lease value in etcd', () => {
     });
   });
 
-  it("is parsed identically by the fast path for flanneld's format and by the full parser", () => {
+  it("is parsed identically by the fast path for flanneld's format and by the full parser", async () => {
     const parts = fc.record({
       PublicIP: fc.oneof(
         ipv4Value.map((value) => formatAddress(4, value)),
@@ -143,7 +143,7 @@ describe('a lease value in etcd', () => {
       ),
       BackendV6Data: fc.option(fc.constant(null), { nil: undefined }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(parts, (value) => {
         const text = JSON.stringify(value);
         expect(parseLeaseValue(text)).toEqual(parseLeaseValue(` ${text}`));

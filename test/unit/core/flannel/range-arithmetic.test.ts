@@ -51,16 +51,16 @@ describe.each([
     });
   });
 
-  it('counts each node subnet once, and none if its bounds are reversed', () => {
-    fc.assert(
+  it('counts each node subnet once, and none if its bounds are reversed', async () => {
+    await fc.assert(
       fc.property(ranges, (range) => {
         expect(countAllocatableSubnets(range)).toBe(BigInt(listNodeSubnets(range).length));
       }),
     );
   });
 
-  it("includes a BIG-IP's subnet exactly if they share an address", () => {
-    fc.assert(
+  it("includes a BIG-IP's subnet exactly if they share an address", async () => {
+    await fc.assert(
       fc.property(ranges, subnets, (range, subnet) => {
         const isShared = listNodeSubnets(range).some((node) => sharesAddress(node, subnet));
         expect(isBigipSubnetInRange(subnet, range)).toBe(isShared);
@@ -75,8 +75,8 @@ describe.each([
     expect(isBigipSubnetInRange(everything, range)).toBe(false);
   });
 
-  it('has one gap for each run of node subnets that no BIG-IP uses', () => {
-    fc.assert(
+  it('has one gap for each run of node subnets that no BIG-IP uses', async () => {
+    await fc.assert(
       fc.property(ranges, fc.array(subnets, { maxLength: 4 }), (range, bigipSubnets) => {
         const freeBases = listNodeSubnets(range).filter(
           (node) => !bigipSubnets.some((subnet) => sharesAddress(node, subnet)),

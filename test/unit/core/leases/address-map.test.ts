@@ -170,8 +170,8 @@ describe('for any set of leases', () => {
     expires: fc.boolean(),
   });
 
-  it('each address is counted once, by its holder', () => {
-    fc.assert(
+  it('each address is counted once, by its holder', async () => {
+    await fc.assert(
       fc.property(
         fc.array(lease, { maxLength: 8 }),
         fc.constantFrom(4, 8, 16),

@@ -69,8 +69,8 @@ describe('overlap detection', () => {
     { maxLength: 10, selector: formatSubnet },
   );
 
-  it('reports exactly the leases that lie inside a larger lease', () => {
-    fc.assert(
+  it('reports exactly the leases that lie inside a larger lease', async () => {
+    await fc.assert(
       fc.property(subnets, (list) => {
         const inside = list.filter((lease) =>
           list.some((other) => other.length < lease.length && subnetsOverlap(lease, other)),

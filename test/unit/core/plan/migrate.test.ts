@@ -107,8 +107,8 @@ describe('a migration', () => {
   const leases = fc.uniqueArray(lease, { selector: ({ key }) => key, maxLength: 8 });
   const configs = fc.constantFrom(NETWORK, { ...NETWORK, SubnetMax: '10.244.50.0' }, null);
 
-  it('finishes in one run, and overwrites only keys that it wrote itself', () => {
-    fc.assert(
+  it('finishes in one run, and overwrites only keys that it wrote itself', async () => {
+    await fc.assert(
       fc.property(leases, leases, configs, configs, fc.array(fc.boolean()), (a, b, c, d, ours) => {
         const source = buildSnapshot({ leases: a, config: c });
         const target = buildSnapshot({ leases: b, config: d });

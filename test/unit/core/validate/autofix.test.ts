@@ -243,8 +243,8 @@ describe('--fix on arbitrary configs', () => {
       ({ severity }) => severity === 'error',
     ).length;
 
-  it('is idempotent, adds no errors, and adds only the range keys', () => {
-    fc.assert(
+  it('is idempotent, adds no errors, and adds only the range keys', async () => {
+    await fc.assert(
       fc.property(config, fc.constantFrom(0, 2), (value, indent) => {
         const text = JSON.stringify(value, null, indent);
         const fixed = applyAutomaticFixes(text, 'n.json', { reserved: RESERVED }).text;

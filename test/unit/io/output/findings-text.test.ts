@@ -108,11 +108,11 @@ describe('the text of a finding', () => {
       expect(shown(long, 'VALUE', style)).toEqual(lines);
     });
 
-    it('without splitting a grapheme, at any terminal width', () => {
+    it('without splitting a grapheme, at any terminal width', async () => {
       const letters = fc
         .array(fc.constantFrom('、', '（', '…', '𠮷', '👨‍👩‍👧', 'e\u0301', 'a'), { maxLength: 90 })
         .map((characters) => characters.join(''));
-      fc.assert(
+      await fc.assert(
         fc.property(letters, letters, fc.integer({ min: 28, max: 100 }), (left, right, width) => {
           const [source = '', caret = ''] = shown(`${left}VALUE${right}`, 'VALUE', on(width));
           expect(stringWidth(source)).toBeLessThanOrEqual(width);

@@ -102,12 +102,12 @@ describe('a table', () => {
       expect(on(32).slice(-2)).toEqual(['PROBLEMS  lease-host-bits,', '          mac-zero']);
     });
 
-    it('is never wider than the terminal, as long as one fits', () => {
+    it('is never wider than the terminal, as long as one fits', async () => {
       const cells = fc.array(fc.constantFrom(...'、（…–𠮷野a', '👨‍👩‍👧', 'e\u0301'), {
         maxLength: 30,
       });
       const row = fc.tuple(cells, cells, cells).map((row) => row.map((cell) => cell.join('')));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(row), fc.integer({ min: 80, max: 140 }), (rows, width) => {
           const text = formatTable(['A', 'B', 'C'], rows, { ...PLAIN, width });
           expect(

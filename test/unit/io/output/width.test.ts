@@ -46,9 +46,9 @@ describe('truncating a text', () => {
     expect(truncateToWidth(limit, text, '…')).toBe(shown);
   });
 
-  it('never exceeds the width or splits a grapheme', () => {
+  it('never exceeds the width or splits a grapheme', async () => {
     const texts = fc.array(fc.constantFrom(...PIECES)).map((pieces) => pieces.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(texts, fc.nat(30), fc.constantFrom('…', '...'), (text, limit, ellipsis) => {
         const cut = truncateToWidth(limit, text, ellipsis);
         expect(stringWidth(cut)).toBeLessThanOrEqual(limit);
@@ -60,8 +60,8 @@ describe('truncating a text', () => {
     );
   });
 
-  it('never exceeds the width, for any text', () => {
-    fc.assert(
+  it('never exceeds the width, for any text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'grapheme' }), fc.nat(30), (text, limit) => {
         expect(stringWidth(truncateToWidth(limit, text, '…'))).toBeLessThanOrEqual(limit);
       }),

@@ -48,8 +48,8 @@ describe('wrapping text', () => {
     expect(wrapLine(text, { width }, 4)).toBe(text);
   });
 
-  it('keeps every word, and stays within the width if each word fits', () => {
-    fc.assert(
+  it('keeps every word, and stays within the width if each word fits', async () => {
+    await fc.assert(
       fc.property(texts, fc.integer({ min: 20, max: 60 }), (text, width) => {
         const wrapped = wrapLine(text, { width }, 2);
         const blankless = (input: string) => input.replace(/\s/g, '');

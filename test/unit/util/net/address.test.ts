@@ -54,8 +54,8 @@ function spellings(value: bigint): string[] {
 }
 
 describe('an IPv4 address', () => {
-  it('is parsed and formatted like in ip-num', () => {
-    fc.assert(
+  it('is parsed and formatted like in ip-num', async () => {
+    await fc.assert(
       fc.property(ipv4Value, (value) => {
         expect(parseIpv4(dotted(value))).toBe(value);
         expect(formatAddress(4, value)).toBe(dotted(value));
@@ -85,8 +85,8 @@ describe('an IPv4 address', () => {
 });
 
 describe('an IPv6 address', () => {
-  it('is parsed from every notation to the same value as in ip-num', () => {
-    fc.assert(
+  it('is parsed from every notation to the same value as in ip-num', async () => {
+    await fc.assert(
       fc.property(ipv6Value, (value) => {
         const oracle = IPv6.fromString(groupsOf(value).join(':')).getValue();
         expect(spellings(value).map(parseIpv6)).toEqual(spellings(value).map(() => oracle));
@@ -94,8 +94,8 @@ describe('an IPv6 address', () => {
     );
   });
 
-  it('is written in the canonical form of RFC 5952, which the URL parser of Node knows too', () => {
-    fc.assert(
+  it('is written in the canonical form of RFC 5952, which the URL parser of Node knows too', async () => {
+    await fc.assert(
       fc.property(ipv6Value, (value) => {
         const text = groupsOf(value).join(':');
         expect(`[${formatAddress(6, value)}]`).toBe(new URL(`http://[${text}]`).hostname);
@@ -142,8 +142,8 @@ describe('an IPv6 address', () => {
     expect(parseAddress(text)).toBeNull();
   });
 
-  it('converts to IPv4 only if it is IPv4-mapped, as in Go', () => {
-    fc.assert(
+  it('converts to IPv4 only if it is IPv4-mapped, as in Go', async () => {
+    await fc.assert(
       fc.property(ipv4Value, (value) => {
         const mapped = toIpv6({ family: 4, value });
         expect(formatAddress(6, mapped).startsWith('::ffff:')).toBe(true);
@@ -192,16 +192,16 @@ describe.each([
       return [first, { family, base, length }];
     });
 
-  it('is parsed with its host bits preserved', () => {
-    fc.assert(
+  it('is parsed with its host bits preserved', async () => {
+    await fc.assert(
       fc.property(subnet, (subnet) => {
         expect(parseSubnet(formatSubnet(subnet))).toEqual(subnet);
       }),
     );
   });
 
-  it('begins and ends where ip-num says', () => {
-    fc.assert(
+  it('begins and ends where ip-num says', async () => {
+    await fc.assert(
       fc.property(subnet, (subnet) => {
         const range = oracle(subnet);
         const [first, last] = [range.getFirst().getValue(), range.getLast().getValue()];
@@ -213,8 +213,8 @@ describe.each([
     );
   });
 
-  it('contains the same addresses as in ip-num, including at its boundaries', () => {
-    fc.assert(
+  it('contains the same addresses as in ip-num, including at its boundaries', async () => {
+    await fc.assert(
       fc.property(subnet, address, (subnet, other) => {
         const { first, last } = subnetRange(subnet);
         const adjacentValues = [first - 1n, last + 1n].filter(
@@ -228,8 +228,8 @@ describe.each([
     );
   });
 
-  it('overlaps and contains other subnets as ip-num says', () => {
-    fc.assert(
+  it('overlaps and contains other subnets as ip-num says', async () => {
+    await fc.assert(
       fc.property(neighbours, ([a, b]) => {
         const overlap = overlapInOracle(a, b);
         expect({ a: subnetsOverlap(a, b), b: subnetsOverlap(b, a) }).toEqual({
@@ -241,8 +241,8 @@ describe.each([
     );
   });
 
-  it('is ordered by base, then by length, and equal only to itself', () => {
-    fc.assert(
+  it('is ordered by base, then by length, and equal only to itself', async () => {
+    await fc.assert(
       fc.property(neighbours, ([a, b]) => {
         const expected =
           a.base === b.base ? Math.sign(a.length - b.length) : a.base < b.base ? -1 : 1;
@@ -252,8 +252,8 @@ describe.each([
     );
   });
 
-  it('never overlaps or equals a subnet of the other family', () => {
-    fc.assert(
+  it('never overlaps or equals a subnet of the other family', async () => {
+    await fc.assert(
       fc.property(subnet, (subnet) => {
         const other: Subnet = { family: family === 4 ? 6 : 4, base: 0n, length: 0 };
         expect({

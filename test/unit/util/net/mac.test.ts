@@ -6,8 +6,8 @@ import { macText } from '../../addresses.ts';
 const withDots = (mac: string) => mac.replaceAll(':', '').replace(/(....)(?=.)/g, '$1.');
 
 describe('a MAC address', () => {
-  it('is read from colons, dashes, dots and either case, and normalized', () => {
-    fc.assert(
+  it('is read from colons, dashes, dots and either case, and normalized', async () => {
+    await fc.assert(
       fc.property(macText, (mac) => {
         const plain = [mac, mac.replaceAll(':', '-'), withDots(mac)];
         const spelt = [...plain, ...plain.map((text) => text.toUpperCase())];
@@ -33,8 +33,8 @@ describe('a MAC address', () => {
     expect(parseMac(text)).toBeNull();
   });
 
-  it('is a group address exactly when the lowest bit of its first octet is set', () => {
-    fc.assert(
+  it('is a group address exactly when the lowest bit of its first octet is set', async () => {
+    await fc.assert(
       fc.property(macText, (mac) => {
         expect(isMulticastMac(mac)).toBe(/^.[13579bdf]/.test(mac));
       }),

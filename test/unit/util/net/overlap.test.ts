@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { subnetsOverlap } from '../../../../src/util/net/address.ts';
 import { createOverlapTest, subnetToRange } from '../../../../src/util/net/overlap.ts';
 
-it('finds the same overlaps as a comparison with every subnet', () => {
+it('finds the same overlaps as a comparison with every subnet', async () => {
   const anySubnet = fc
     .tuple(fc.constantFrom(4 as const, 6 as const), fc.bigInt(0n, 255n), fc.nat(6))
     .map(([family, base, hostBits]) => ({
@@ -17,7 +17,7 @@ it('finds the same overlaps as a comparison with every subnet', () => {
       subnets.some((other) => subnetsOverlap(other, subnet)),
     );
   });
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 it('lets text that is no address overlap nothing', () => {

@@ -17,8 +17,8 @@ function rootOf(text: string): SourceNode {
 }
 
 describe('a parsed document', () => {
-  it('has the value that JSON.parse gives', () => {
-    fc.assert(
+  it('has the value that JSON.parse gives', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value, null, 1);
         expect(toPlainValue(rootOf(text))).toEqual(JSON.parse(text));
@@ -26,8 +26,8 @@ describe('a parsed document', () => {
     );
   });
 
-  it('has compact JSON as its raw text', () => {
-    fc.assert(
+  it('has compact JSON as its raw text', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), (value) => {
         const text = JSON.stringify(value);
         expect(rootOf(text).raw).toBe(text);
@@ -35,8 +35,8 @@ describe('a parsed document', () => {
     );
   });
 
-  it('resolves JSON pointers with arbitrary keys', () => {
-    fc.assert(
+  it('resolves JSON pointers with arbitrary keys', async () => {
+    await fc.assert(
       fc.property(fc.string(), fc.string(), (first, second) => {
         const root = rootOf(JSON.stringify({ [first]: [{ [second]: 'here' }] }));
         const { node, entry, found } = followPointer(
@@ -80,12 +80,12 @@ describe('a parsed document', () => {
 });
 
 describe('line and column', () => {
-  it('match a manual count', () => {
+  it('match a manual count', async () => {
     const textAndOffset = fc
       .array(fc.constantFrom('a', '\n', '\r\n', 'é', '😀', ' '), { minLength: 1 })
       .map((parts) => parts.join(''))
       .chain((text) => fc.tuple(fc.constant(text), fc.nat(text.length)));
-    fc.assert(
+    await fc.assert(
       fc.property(textAndOffset, ([text, offset]) => {
         const lines = text.slice(0, offset).split('\n');
         expect(new LineIndex(text).at(offset)).toEqual({

@@ -104,7 +104,7 @@ describe('JSON text', () => {
     expect(problemsOf(text)).toEqual([{ span: end, message: 'The document ends unexpectedly.' }]);
   });
 
-  it('is rejected exactly when JSON.parse rejects it', () => {
+  it('is rejected exactly when JSON.parse rejects it', async () => {
     const scrap = fc.constantFrom(
       ...'{}[],:"\\u0e1.-+ \ntruefalsnx/*\t\u0001\u00a0\u2028'.split(''),
     );
@@ -122,7 +122,7 @@ describe('JSON text', () => {
         return false;
       }
     };
-    fc.assert(
+    await fc.assert(
       fc.property(changed, (text) => parseJsonText(text).ok === isJson(text)),
       { numRuns: 1_000 },
     );

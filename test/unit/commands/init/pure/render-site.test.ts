@@ -41,13 +41,13 @@ describe('the text of a site file', () => {
     expect(renderSiteFile(DRAFT, NO_NOTES)).not.toContain(renameComment);
   });
 
-  it('preserves arbitrary strings, in YAML 1.2 and 1.1', () => {
+  it('preserves arbitrary strings, in YAML 1.2 and 1.1', async () => {
     const word = fc.oneof(
       fc.string({ unit: 'grapheme', minLength: 1 }),
       fc.constantFrom('yes', 'null', '1e3', '0x10', '12:30:45', '# no', '- x', 'a: b', '~', 'on'),
       fc.constantFrom('fd00::', 'fd00:10:244::/48', '11:22:33:44:55:11', '2026-11-23'),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, word, (name, key, value) => {
         const network = { ...NETWORK, Backend: { Type: 'vxlan', Name: value } };
         const draft = { ...DRAFT, name, etcd: { ...DRAFT.etcd, key }, network };
@@ -59,9 +59,9 @@ describe('the text of a site file', () => {
     );
   });
 
-  it('keeps arbitrary notes inside comments', () => {
+  it('keeps arbitrary notes inside comments', async () => {
     const note = fc.string({ unit: 'binary' });
-    fc.assert(
+    await fc.assert(
       fc.property(note, note, note, (network, range, bigips) => {
         const notes = { network: [network], range: [range], bigips: [bigips] };
         for (const draft of [DRAFT, { ...DRAFT, bigips: [] }]) {

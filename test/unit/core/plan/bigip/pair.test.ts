@@ -254,8 +254,8 @@ const PAIR: World = {
   leases: [node(11), node(12)],
 };
 
-function walkFrom(start: World): void {
-  fc.assert(
+async function walkFrom(start: World): Promise<void> {
+  await fc.assert(
     fc.property(WALKS, (walk) => {
       walk.reduce((world, name) => EVENTS[name]?.(world) ?? world, start);
     }),
@@ -270,11 +270,11 @@ it.each([true, false])(
 
 it.each([true, false])(
   'the routes of a unit stay correct when it gets a peer with different gateways (auto-sync: %s)',
-  (isAuto) => {
+  async (isAuto) => {
     const pairWithOwnGateways = { ...PAIR, isAuto, hasOwnWays: true };
     const alone = copied(applied(pairWithOwnGateways, 'bigip-1'), 0);
     expect(listReachableNodes(alone)).toEqual(['bigip-1 11', 'bigip-1 12']);
-    walkFrom({ ...alone, isShared: false });
+    await walkFrom({ ...alone, isShared: false });
   },
 );
 

@@ -57,8 +57,8 @@ MAC Address   00:0C:29:2E:DB:2E
     });
   });
 
-  it('is rejected if it is arbitrary text', () => {
-    fc.assert(
+  it('is rejected if it is arbitrary text', async () => {
+    await fc.assert(
       fc.property(fc.string({ minLength: 1 }), (text) => {
         expect(() => parseTmshListing(text)).toThrow(InvalidListingError);
       }),

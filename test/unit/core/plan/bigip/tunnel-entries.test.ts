@@ -89,8 +89,8 @@ const wanted = (nodes: Macs) =>
 const FOREIGN = { mac: '0a:0a:0a:01:0a:99', endpoint: '10.1.10.153', description: 'a printer' };
 
 describe('the plan for FDB records, ARP entries and routes without CIS', () => {
-  it('converges from any set of nodes to any other', () => {
-    fc.assert(
+  it('converges from any set of nodes to any other', async () => {
+    await fc.assert(
       fc.property(NODES, NODES, (before, next) => {
         const first = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const second = stateAfter(first, plan(first, next).steps);
@@ -108,8 +108,8 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
     );
   });
 
-  it('keeps remaining nodes reachable, wherever a run is interrupted', () => {
-    fc.assert(
+  it('keeps remaining nodes reachable, wherever a run is interrupted', async () => {
+    await fc.assert(
       fc.property(BOOTED, BOOTED, (before, next) => {
         let state = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const staying = Object.keys(wanted(before)).filter((network) => network in wanted(next));
@@ -122,8 +122,8 @@ describe('the plan for FDB records, ARP entries and routes without CIS', () => {
     );
   });
 
-  it('never changes a foreign FDB record', () => {
-    fc.assert(
+  it('never changes a foreign FDB record', async () => {
+    await fc.assert(
       fc.property(NODES, NODES, (before, next) => {
         const configured = stateAfter(IN_SYNC_DEVICE, plan(IN_SYNC_DEVICE, before).steps);
         const shared = { ...configured, fdb: [...configured.fdb, FOREIGN] };

@@ -66,8 +66,8 @@ describe('the plan for a VXLAN tunnel', () => {
     });
   });
 
-  it('converges from any state, and keeps every FDB record', () => {
-    fc.assert(
+  it('converges from any state, and keeps every FDB record', async () => {
+    await fc.assert(
       fc.property(STATES, (state) => {
         const { steps } = planVtep(DESIRED, state);
         const next = stateAfter(state, steps);
@@ -79,8 +79,8 @@ describe('the plan for a VXLAN tunnel', () => {
     );
   });
 
-  it('reaches the same state after an interruption at any step', () => {
-    fc.assert(
+  it('reaches the same state after an interruption at any step', async () => {
+    await fc.assert(
       fc.property(STATES, fc.nat(12), (state, cut) => {
         const { steps, records } = planVtep(DESIRED, state);
         const halfway = stateAfter(state, steps.slice(0, cut));
@@ -98,8 +98,8 @@ describe('the plan for a VXLAN tunnel', () => {
     );
   });
 
-  it('keeps the port lockdown of an existing self IP, even after an interruption', () => {
-    fc.assert(
+  it('keeps the port lockdown of an existing self IP, even after an interruption', async () => {
+    await fc.assert(
       fc.property(STATES, fc.nat(12), (state, cut) => {
         const lostSelfIps = listTunnelSelfIps(state);
         const halfway = stateAfter(state, planVtep(DESIRED, state).steps.slice(0, cut));
@@ -123,8 +123,8 @@ describe('the plan for a VXLAN tunnel', () => {
     ]);
   });
 
-  it('creates objects after their dependencies, and deletes them before', () => {
-    fc.assert(
+  it('creates objects after their dependencies, and deletes them before', async () => {
+    await fc.assert(
       fc.property(STATES, (state) => {
         const order = planVtep(DESIRED, state).steps.map(
           ({ action, target }) => `${action} ${target}`,
@@ -142,8 +142,8 @@ describe('the plan for a VXLAN tunnel', () => {
     );
   });
 
-  it('updates in place where possible, and explains why a tunnel must be recreated', () => {
-    fc.assert(
+  it('updates in place where possible, and explains why a tunnel must be recreated', async () => {
+    await fc.assert(
       fc.property(STATES, (state) => {
         const { recreateReason: recreate, steps } = planVtep(DESIRED, state);
         const needsReplacement =
@@ -253,8 +253,8 @@ describe('an undeclared floating self IP on the tunnel', () => {
 });
 
 describe('the removal of a tunnel', () => {
-  it('deletes everything that apply created, even after an interrupted apply', () => {
-    fc.assert(
+  it('deletes everything that apply created, even after an interrupted apply', async () => {
+    await fc.assert(
       fc.property(fc.nat(4), (cut) => {
         const { steps } = planVtep(DESIRED, UNCONFIGURED_DEVICE);
         const state = stateAfter(UNCONFIGURED_DEVICE, steps.slice(0, cut));

@@ -124,8 +124,8 @@ function freeBlocks(range: AllocationRange, subnets: readonly Subnet[]): boolean
 }
 
 describe.each([4, 6] as const)('the suggested IPv%i allocation range', (family) => {
-  it('resolves the finding, and exists whenever a subnet is free', () => {
-    fc.assert(
+  it('resolves the finding, and exists whenever a subnet is free', async () => {
+    await fc.assert(
       fc.property(layouts(family), ({ range, subnets }) => {
         const text = siteText(range, subnets);
         const free = freeBlocks(range, subnets);
@@ -146,8 +146,8 @@ describe.each([4, 6] as const)('the suggested IPv%i allocation range', (family) 
     );
   });
 
-  it('is a maximal run of free subnets', () => {
-    fc.assert(
+  it('is a maximal run of free subnets', async () => {
+    await fc.assert(
       fc.property(layouts(family), ({ range, subnets }) => {
         const free = freeBlocks(range, subnets);
         const size = subnetSize(range.family, range.subnetLen);
