@@ -71,8 +71,6 @@ const { metafile, outputFiles } = await build({
     __filename: 'import.meta.filename',
     'import.meta.etcdProtoJson': JSON.stringify(readEtcdProtoAsJson()),
   },
-  // Dependencies of the Kubernetes client import Node.js's deprecated punycode module (DEP0040). The npm package is its replacement.
-  alias: { punycode: 'punycode/punycode.js' },
   plugins: [resolveEtcdProtoLoader],
   metafile: true,
   write: false,
