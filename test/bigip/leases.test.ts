@@ -107,13 +107,24 @@ describe('apply of a whole site', () => {
     });
     const env = { BIGIP_PASSWORD: 'wrong' };
     expect(await site.run(['apply', '--yes'], { env })).toEndWith(1, {
-      stdout: ['The lease of bigip-1 is not updated', 'publicIP and vtepMAC', 'apply --only etcd'],
+      stdout: ['The lease of bigip-1 is not updated', expect.not.stringContaining('--only')],
     });
     expect(readBigipLeaseValue(site)).toEqual(VALUE(MAC));
     expect(await site.run(['apply', '--confirm', 'site-a', '--only', 'etcd'])).toEndWith(0);
     expect(readBigipLeaseValue(site)).toBe(
       withReplacedList(VALUE(MAC).replace('245', '246'), '10.1.10.245'),
     );
+  });
+
+  it('names --only for the lease of an unreadable BIG-IP if the site file has its MAC', async () => {
+    const bigip = await device();
+    const site = new BigIpSite([bigip], {
+      'flannel-bigip.yaml': bigipSiteYaml([bigip], { vtepMAC: `"${MAC}"` }),
+      'store.json': bigipStoreJson({ '10.244.100.0': OTHER_MAC }),
+    });
+    expect(await site.run(['apply', '--yes'], { env: { BIGIP_PASSWORD: 'wrong' } })).toEndWith(1, {
+      stdout: ['publicIP and vtepMAC', 'apply --only etcd'],
+    });
   });
 
   it('suggests the BIG-IPs that can be changed while etcd is unreachable', async () => {

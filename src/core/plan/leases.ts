@@ -93,7 +93,7 @@ function planKubernetesLeases(
   const changes = nodesPlan.changes.map((change) => addBigipDependency(change, devicePlans));
   return [
     { ...EMPTY_PLAN, findings },
-    blockNodesOfFailedBigips({ ...nodesPlan, changes }, observed, only),
+    blockNodesOfFailedBigips({ ...nodesPlan, changes }, site, observed, only),
     planLeftoverBigipNodes(site, observed, prune, bigipsNeedingOldLease),
   ];
 }
@@ -172,7 +172,7 @@ function planEtcdLeases(
     findings: [
       ...plan.findings,
       ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels),
-      ...[...blockedChanges].map(createBlockedChangeWarning),
+      ...[...blockedChanges].map((change) => createBlockedChangeWarning(change, site)),
     ],
   };
 }

@@ -55,6 +55,7 @@ export function changesLeaseEndpoint({ action, before, fields }: EtcdChange): bo
 /** Makes the changes to a BIG-IP's Node wait for the BIG-IP, if they would delete the Node or replace one of its addresses. */
 export function blockNodesOfFailedBigips(
   plan: Plan,
+  site: Site,
   observed: ObservedState,
   only: ProviderFilter,
 ): Plan {
@@ -70,7 +71,7 @@ export function blockNodesOfFailedBigips(
       ? { ...change, needs: [change.about] }
       : change,
   );
-  const warnings = blockingChanges.map(createBlockedChangeWarning);
+  const warnings = blockingChanges.map((change) => createBlockedChangeWarning(change, site));
   return { ...plan, changes, findings: [...plan.findings, ...warnings] };
 }
 
@@ -82,14 +83,18 @@ function changesNodeEndpoint(change: Change): boolean {
   return before.current.some((address) => !after.current.includes(address));
 }
 
-export function createBlockedChangeWarning(change: Change): Finding {
+export function createBlockedChangeWarning(change: Change, site: Site): Finding {
   const { kind, action, place, about: bigipName, object } = change;
   const noun = kind === 'node' ? 'Node' : 'lease';
   const message = `The ${noun} of ${bigipName} is not updated. The BIG-IP could not be read, so its tunnel address is unknown.`;
   const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
+  // Without a MAC in the site file, `--only` would pair the new IP with the MAC that the lease has now, which may be another device's.
+  const hasDeclaredMac = vxlanBigips(site).some(
+    ({ name, ipv4 }) => name === bigipName && ipv4.vtepMAC !== null,
+  );
   const fix =
-    action === 'update'
-      ? advise`${retry} If the site file has both publicIP and vtepMAC, and you know that the tunnel has those values now, you can instead run ${citeCommand('apply', '--only', place)}.`
+    action === 'update' && hasDeclaredMac
+      ? advise`${retry} If you know that the tunnel already has the site file's publicIP and vtepMAC, you can instead run ${citeCommand('apply', '--only', place)}.`
       : retry;
   return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
 }
