@@ -5,6 +5,7 @@ import type { Runtime } from '../../src/io/output/runtime.ts';
 afterEach(() => {
   vi.restoreAllMocks();
   vi.doUnmock('../../src/cli/main.ts');
+  vi.doUnmock('node:diagnostics_channel');
   vi.resetModules();
   process.exitCode = undefined;
 });
@@ -17,6 +18,8 @@ async function runCommand(signalName: string | null): Promise<Socket> {
     return process;
   });
 
+  // A real subscription would outlive the test, and close the sockets of all later tests in this process.
+  vi.doMock('node:diagnostics_channel', () => ({ subscribe: vi.fn() }));
   vi.resetModules();
   const { trackSocket } = await import('../../src/io/files/client-sockets.ts');
   const socket = new Socket();

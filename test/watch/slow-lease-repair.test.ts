@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { holdNextRequest } from '../support/bigip/held-requests.ts';
+import { holdAllRequests, holdNextRequest } from '../support/bigip/held-requests.ts';
 import { TUNNEL_MACS } from '../support/bigip/site.ts';
 import { BIGIP_LEASE_KEY, CONFIG_KEY, useEtcdSites } from '../support/etcd/etcd-site.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -99,7 +99,8 @@ describe('a lease that is deleted right after an edit of the site file', () => {
   async function editAndDeleteLease(from: string, to: string) {
     const watch = await start();
     await watch.untilLogged('Connected to etcd');
-    const list = holdNextRequest(setup.device, 'net/arp');
+    // A read from before the reload may be the next request.
+    const list = holdAllRequests(setup.device, 'net/arp');
     const file = path.join(setup.site.folder, 'flannel-bigip.yaml');
     writeFileSync(file, readFileSync(file, 'utf8').replace(from, to));
     // The deletion blocks this process, so `watch` cannot reload the file first.

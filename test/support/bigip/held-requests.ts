@@ -4,6 +4,19 @@ import type { BigIpSimulator } from './device.ts';
 
 /** Delays the answer to the next request for a path, such as `net/arp`, until `release` is called or the test ends. */
 export function holdNextRequest(device: BigIpSimulator, pathEnding: string, onlyMethod?: string) {
+  return holdRequests(device, pathEnding, { onlyMethod, holdsAll: false });
+}
+
+/** Works like `holdNextRequest`, but also delays the later requests for that path. */
+export function holdAllRequests(device: BigIpSimulator, pathEnding: string) {
+  return holdRequests(device, pathEnding, { holdsAll: true });
+}
+
+function holdRequests(
+  device: BigIpSimulator,
+  pathEnding: string,
+  { onlyMethod, holdsAll }: { onlyMethod?: string | undefined; holdsAll: boolean },
+) {
   let hasArrived = false;
   let release = (): void => undefined;
   const released = new Promise<void>((resolve) => {
@@ -13,7 +26,7 @@ export function holdNextRequest(device: BigIpSimulator, pathEnding: string, only
 
   device.before(async ({ method, path }) => {
     if (onlyMethod !== undefined && method !== onlyMethod) return;
-    if (hasArrived || !path.endsWith(pathEnding)) return;
+    if ((hasArrived && !holdsAll) || !path.endsWith(pathEnding)) return;
     hasArrived = true;
     await released;
   });
