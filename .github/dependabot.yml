@@ -16,6 +16,9 @@ updates:
       # etcd3 accepts only the policies of the major version that it uses.
       - dependency-name: cockatiel
         update-types: ['version-update:semver-major']
+      # @grpc/proto-loader reads what the build writes with protobufjs, so both need the same major version.
+      - dependency-name: protobufjs
+        update-types: ['version-update:semver-major']
 
   - package-ecosystem: github-actions
     directory: /

@@ -18,22 +18,18 @@ function listBundledPackageFolders({ outputs }) {
   return [...new Set(folders.filter(Boolean))].toSorted();
 }
 
-/** Reads a package's licence. An MIT package without a licence file gets the standard text with its author's name. */
+/** @throws if the package has no licence file */
 function readPackageLicence(folder) {
   const absoluteFolder = path.join(root, folder);
-  const { name, version, license, author } = JSON.parse(
+  const { name, version, license } = JSON.parse(
     readFileSync(path.join(absoluteFolder, 'package.json'), 'utf8'),
   );
   const texts = readdirSync(absoluteFolder)
     .filter((file) => LICENCE_FILE_NAME.test(file))
     .toSorted()
     .map((file) => readText(path.join(absoluteFolder, file)));
-  const title = `${name} ${version} (${license})`;
-  if (texts.length > 0) return { title, text: texts.join('\n\n') };
-
-  const holder = author?.name ?? author;
-  if (license !== 'MIT' || !holder) throw new Error(`${folder} has no text of its licence`);
-  return { title, text: `Copyright (c) ${holder}\n\n${readLegalText('MIT')}` };
+  if (texts.length === 0) throw new Error(`${folder} has no text of its licence`);
+  return { title: `${name} ${version} (${license})`, text: texts.join('\n\n') };
 }
 
 /** Returns one section for each distinct licence text, headed by the packages that use it. */

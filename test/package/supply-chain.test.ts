@@ -41,8 +41,6 @@ describe('the dependency tree', () => {
 
     expect([...new Set(named)].sort()).toEqual([...listBundledPackages()].sort());
     for (const part of [
-      // tr46 has no licence file, and yargs has one.
-      /^tr46 0\.0\.3 \(MIT\)\n\nCopyright \(c\) Sebastian Mayr <npm@smayr.name>\n\nPermission is/m,
       /^yargs 18\S+ \(MIT\)\n\nMIT License\n\nCopyright 2010 James Halliday/m,
       /^Bun 1\.5\.0 \(MIT, /m,
       /^ +GNU LIBRARY GENERAL PUBLIC LICENSE\n +Version 2, June 1991$/m,
