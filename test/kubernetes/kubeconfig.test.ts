@@ -41,6 +41,40 @@ const createClient = (kubeconfig: string, env = {}) => createNodesTestClient(kub
 const listRequestUsers = () => api.requests.map(({ user }) => user);
 
 describe('a kubeconfig, as kubectl reads it', () => {
+  it('may share settings through YAML merge keys', async () => {
+    const { clusters, users } = read(api.kubeconfig('reader'));
+    const kubeconfig = `preferences:
+  cluster: &cluster ${JSON.stringify(clusters[0].cluster)}
+  user: &user ${JSON.stringify(users[0].user)}
+clusters: [{ name: a, cluster: { <<: *cluster } }]
+users: [{ name: a, user: { <<: *user } }]
+contexts: [{ name: a, context: { cluster: a, user: a } }]
+current-context: a
+`;
+    await createClient(path.join(temporaryFolder({ kubeconfig }), 'kubeconfig')).listNodes();
+
+    expect(listRequestUsers()).toEqual(['reader']);
+  });
+
+  it.each([
+    ['gcp', 'gke-gcloud-auth-plugin'],
+    ['azure', 'kubelogin convert-kubeconfig'],
+  ])('is rejected if its only credentials are from auth-provider: %s', async (name, fix) => {
+    const authProvider = { 'auth-provider': { name, config: { 'access-token': 'cached' } } };
+    const withoutToken = createEditedKubeconfig('reader', ({ users: [entry] }) => {
+      entry.user = authProvider;
+    });
+    expect(() => createClient(withoutToken)).toThrow(
+      expect.objectContaining({ fix: expect.stringContaining(fix) }),
+    );
+
+    const withToken = createEditedKubeconfig('reader', ({ users: [{ user }] }) => {
+      Object.assign(user, authProvider);
+    });
+    await createClient(withToken).listNodes();
+    expect(listRequestUsers()).toEqual(['reader']);
+  });
+
   it('may have a relative tokenFile, which is reread for each request', async () => {
     const set = ({ users: [{ user }] }: Kubeconfig) => {
       user['tokenFile'] = 'token';

@@ -18,7 +18,7 @@ export interface KubeconfigUser {
   readonly 'as-user-extra'?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Parses a kubeconfig that the client library has already validated. */
+/** Parses a kubeconfig as kubectl does. The result has the declared shape only if the client library accepts it. */
 export function parseKubeconfig(text: string): KubeconfigDocument {
   // Suppress parser warnings, because they quote lines that may contain a token.
   return parse(text, { merge: true, logLevel: 'error' });

@@ -85,9 +85,11 @@ function loadKubeconfigFile(file: string): KubeconfigFile {
   const config = new KubeConfig();
   const text = readFileText(file, '');
   try {
-    config.loadFromString(text);
+    // The client library's own YAML parser ignores merge keys, which would drop credentials silently.
+    const document = parseKubeconfig(text);
+    config.loadFromString(JSON.stringify(document));
     config.makePathsAbsolute(path.dirname(file));
-    return { file, config, document: parseKubeconfig(text) };
+    return { file, config, document };
   } catch {
     // The parser's error may quote a key or a token, so it is hidden even from --verbose.
     const separator = findSpecialSpaceInYamlSyntax(text);

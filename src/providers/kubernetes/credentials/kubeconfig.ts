@@ -90,6 +90,7 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   const plugin = shouldRunPlugin
     ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
     : null;
+  if (!plugin && !tokenFile && !hasStaticCredentials(user)) rejectRemovedAuthProvider(user, file);
 
   return {
     config: createLibraryConfig(cluster, staticCredentials, { tokenFile, plugin }, access.clock),
@@ -123,6 +124,22 @@ function createLibraryConfig(
   else if (tokenFile) config.addAuthenticator(createTokenFileAuthenticator(tokenFile));
   else if (plugin) config.addAuthenticator(plugin);
   return config;
+}
+
+/** kubectl 1.26 and the client library have removed these providers, so the requests would be anonymous. */
+function rejectRemovedAuthProvider({ authProvider }: User, file: string): void {
+  const fixByProvider = new Map([
+    [
+      'gcp',
+      'Install gke-gcloud-auth-plugin, and run `gcloud container clusters get-credentials CLUSTER`.',
+    ],
+    ['azure', 'Install kubelogin, and run `kubelogin convert-kubeconfig`.'],
+  ]);
+  const fix = fixByProvider.get(authProvider?.name);
+  if (fix === undefined) return;
+
+  const message = `The user in ${file} has auth-provider: ${authProvider.name}, which a credential plugin has replaced.`;
+  throw new CliError(message, { exit: EXIT.invalid, fix });
 }
 
 /** As in kubectl, a token, user name or client certificate takes precedence over a credential plugin. */
