@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { runCli, temporaryFolder } from '../support/cli/process.ts';
+import { EXECUTABLE, runCli, temporaryFolder } from '../support/cli/process.ts';
 
 /** A script as npm runs it. */
 const script = (name: string, args: readonly string[] = [], root = process.cwd()) =>
@@ -103,6 +103,19 @@ describe('a clone in which nothing was installed', () => {
     expect(await script(name, [], bareClone())).toEndWith(1, { stdout: '', stderr });
   });
 });
+
+it.each([
+  ['24.9.0', /^warning: flannel-bigip needs Node\.js 26 or later, but this is 24\.9\.0\./],
+  ['26.0.0', ''],
+])(
+  'the command starts on Node.js %s, with a warning if that is too old',
+  async (version, stderr) => {
+    const setVersion = `data:text/javascript,Object.defineProperty(process.versions,"node",{value:"${version}"})`;
+    const command = [process.execPath, '--import', setVersion, EXECUTABLE] as const;
+
+    expect(await runCli(['--version'], { command })).toEndWith(0, { stderr });
+  },
+);
 
 it('npm run test:setup lists the missing programs on a system without apt-get', async () => {
   const result = await runWithOnlyNode('scripts/test/test-setup.mjs');
