@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
 import type { Advice } from '../../core/model/advice.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
-import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
+import { buildTlsOptions, createTlsContext, type TlsOptions } from '../tls/client-options.ts';
 import { StoreError } from './errors.ts';
 
 export interface EtcdConnection {
@@ -137,7 +136,7 @@ function checkClientCertificate(
 
   let expiresAt: Date;
   try {
-    createSecureContext({ cert, key });
+    createTlsContext({ cert, key });
     expiresAt = new Date(new X509Certificate(cert).validTo);
   } catch (cause) {
     const { message } = cause as Error;

@@ -30,7 +30,7 @@ export interface CertificateOptions {
   readonly isClient?: boolean;
   readonly isExpired?: boolean;
   /** The default is an EC key. A certificate with an RSA key needs an issuer with an EC key. */
-  readonly hasRsaKey?: boolean;
+  readonly rsaKeyBits?: number;
   /** A combination of `KeyUsageFlags`. By default, the certificate does not limit its key's usage. */
   readonly keyUsage?: number;
 }
@@ -50,8 +50,8 @@ export function issueCertificate(
   options: CertificateOptions,
 ): KeyPair {
   const { issuer, subject = `/CN=${name}`, isExpired } = options;
-  const { publicKey, privateKey } = options.hasRsaKey
-    ? generateKeyPairSync('rsa', { modulusLength: 2048 })
+  const { publicKey, privateKey } = options.rsaKeyBits
+    ? generateKeyPairSync('rsa', { modulusLength: options.rsaKeyBits })
     : generateKeyPairSync('ec', { namedCurve: 'prime256v1' });
   const publicKeyDer = publicKey.export({ type: 'spki', format: 'der' });
 

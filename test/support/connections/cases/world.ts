@@ -41,11 +41,11 @@ function issueCertificates() {
 
   const intermediate = issue('intermediate', { isCa: true });
   const indirectClient = issue('indirect-client', { issuer: intermediate, isClient: true });
-  const rsaServer = { hosts: LOOPBACK_HOSTS, hasRsaKey: true };
+  const rsaServer = { hosts: LOOPBACK_HOSTS, rsaKeyBits: 2048 };
   const encipherment = KeyUsageFlags.keyEncipherment | KeyUsageFlags.dataEncipherment;
   return {
     ...common,
-    rsaClient: issue('rsa-client', { isClient: true, hasRsaKey: true }),
+    rsaClient: issue('rsa-client', { isClient: true, rsaKeyBits: 2048 }),
     chainedClient: {
       cert: concatenate('chain.pem', indirectClient.cert, intermediate.cert),
       key: indirectClient.key,
