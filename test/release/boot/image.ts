@@ -8,7 +8,9 @@ import packageJson from '../../../package.json' with { type: 'json' };
 import { findOwnCgroups } from './cgroups.ts';
 import { runProgramOrThrow } from './run.ts';
 
-const PACKAGES = 'systemd,systemd-sysv,dbus,iproute2,iputils-ping,procps,curl,jq,etcd-client';
+/** Node.js needs libatomic1. */
+const PACKAGES =
+  'systemd,systemd-sysv,dbus,iproute2,iputils-ping,procps,curl,jq,etcd-client,libatomic1';
 
 const ARCHITECTURE = process.arch === 'arm64' ? 'arm64' : 'amd64';
 

@@ -1,4 +1,5 @@
 /** Tells when `watch` has finished reacting, even if it logs and writes nothing. All its servers run in the test's process. */
+import { createHook } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { EventEmitter, once } from 'node:events';
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
@@ -22,8 +23,24 @@ const REQUEST_LISTENERS: Record<string, (request: HttpRequest) => unknown> = {
   error: (request) => pendingRequests.delete(request),
 };
 
-/** Lets `waitUntilIdle` see the HTTP requests of the current test file. */
+/** `getActiveResourcesInfo` does not list the jobs of `readFile` and `writeFile`. */
+const pendingFileJobs = new Set<number>();
+const fileJobHook = createHook({
+  trackPromises: false,
+  init(id, type) {
+    if (type === 'FSREQCALLBACK') pendingFileJobs.add(id);
+  },
+  after: (id) => void pendingFileJobs.delete(id),
+});
+
+/** Lets `waitUntilIdle` see the HTTP requests and file jobs of the current test file. */
 export function useRequestTracking(): void {
+  beforeAll(() => void fileJobHook.enable());
+  afterAll(() => {
+    fileJobHook.disable();
+    pendingFileJobs.clear();
+  });
+
   for (const [event, onRequest] of Object.entries(REQUEST_LISTENERS)) {
     const listener = (message: unknown) => {
       onRequest((message as { request: HttpRequest }).request);
@@ -35,6 +52,7 @@ export function useRequestTracking(): void {
 }
 
 const hasPendingFileAccess = () =>
+  pendingFileJobs.size > 0 ||
   process.getActiveResourcesInfo().some((resource) => /FSReq|CloseReq/.test(resource));
 
 export async function waitUntilIdle(): Promise<void> {
