@@ -56,6 +56,16 @@ current-context: a
     expect(listRequestUsers()).toEqual(['reader']);
   });
 
+  it('may have an unquoted name that looks like a huge number, as a Git hash can', async () => {
+    const file = createEditedKubeconfig('reader', ({ users }) => {
+      users.push({ name: '12e4567', user: {} });
+    });
+    writeFileSync(file, readFileSync(file, 'utf8').replace('"12e4567"', '12e4567'));
+    await createClient(file).listNodes();
+
+    expect(listRequestUsers()).toEqual(['reader']);
+  });
+
   it.each([
     ['gcp', 'gke-gcloud-auth-plugin'],
     ['azure', 'kubelogin convert-kubeconfig'],

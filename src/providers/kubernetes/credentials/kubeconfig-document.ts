@@ -1,4 +1,4 @@
-import { parse } from 'yaml';
+import { parse, type Tags } from 'yaml';
 
 /** The parts of a kubeconfig that kubectl reads and the client library does not. */
 export interface KubeconfigDocument {
@@ -21,7 +21,12 @@ export interface KubeconfigUser {
 /** Parses a kubeconfig as kubectl does. The result has the declared shape only if the client library accepts it. */
 export function parseKubeconfig(text: string): KubeconfigDocument {
   // Suppress parser warnings, because they quote lines that may contain a token.
-  return parse(text, { merge: true, logLevel: 'error' });
+  return parse(text, { merge: true, logLevel: 'error', customTags: omitExponents });
+}
+
+/** kubectl does not quote a name such as `12e4567`, which YAML would otherwise take for an infinite number. */
+function omitExponents(tags: Tags): Tags {
+  return tags.filter((tag) => typeof tag === 'string' || tag.format !== 'EXP');
 }
 
 /** Returns the credential plugin settings from a cluster's `extensions`, or undefined if it has none. */
