@@ -1,9 +1,11 @@
 import { X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
 import type { Advice } from '../../core/model/advice.ts';
 import type { Transport } from '../../core/model/transport.ts';
 import { NotTextError, readFileText } from '../../io/files/text-file.ts';
 import type { Clock } from '../../util/clock.ts';
-import { buildTlsOptions, createTlsContext, type TlsOptions } from '../tls/client-options.ts';
+import { SHORT_KEY_FIX } from '../../util/net/errors.ts';
+import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
 import { StoreError } from './errors.ts';
 
 export interface EtcdConnection {
@@ -136,10 +138,15 @@ function checkClientCertificate(
 
   let expiresAt: Date;
   try {
-    createTlsContext({ cert, key });
+    createSecureContext({ cert, key });
     expiresAt = new Date(new X509Certificate(cert).validTo);
   } catch (cause) {
     const { message } = cause as Error;
+    if (/key too small/i.test(message)) {
+      const problem = `The client key ${keyPath} is too short.`;
+      throw new StoreError('tls-file', problem, { cause, fix: SHORT_KEY_FIX });
+    }
+
     const [reason, fix] = /mismatch/i.test(message)
       ? ['do not match', 'Pass the private key that belongs to the certificate.']
       : ['cannot be loaded', 'Use a certificate and its key in PEM format.'];

@@ -6,12 +6,9 @@ import {
   type ConnectionOptions,
   checkServerIdentity,
   createSecureContext,
-  DEFAULT_CIPHERS,
   rootCertificates,
-  type SecureContext,
   type SecureContextOptions,
 } from 'node:tls';
-import { BUN_VERSION } from '../../io/files/runtime.ts';
 
 export type TlsOptions = Pick<
   ConnectionOptions,
@@ -26,15 +23,6 @@ const SYSTEM_CA_BUNDLES = [
 ];
 
 /**
- * Creates a context that accepts RSA keys of 1024 bits, as Go and Bun do. OpenSSL's default security level would reject the certificates
- * of some old clusters. A level in Node.js's `--tls-cipher-list` comes later in the list, and so takes precedence.
- */
-export function createTlsContext(options: SecureContextOptions): SecureContext {
-  if (BUN_VERSION !== undefined) return createSecureContext(options);
-  return createSecureContext({ ...options, ciphers: `@SECLEVEL=1:${DEFAULT_CIPHERS}` });
-}
-
-/**
  * Builds the options of `tls.connect`. Connections should share the result, because parsing certificates is slow.
  *
  * @throws if a certificate or key is invalid
@@ -46,7 +34,7 @@ export function buildTlsOptions(
   const ca = skipsVerification ? undefined : (material.ca ?? loadDefaultCas());
   return {
     // As in Go, an intermediate CA or the server's own certificate can be trusted without its root.
-    secureContext: createTlsContext({ ...material, ca, allowPartialTrustChain: true }),
+    secureContext: createSecureContext({ ...material, ca, allowPartialTrustChain: true }),
     // This is always set, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
     rejectUnauthorized: !skipsVerification,
   };

@@ -10,6 +10,7 @@ export const TLS_FAILURE_KINDS = [
   'tls-name',
   'tls-expired',
   'tls-key-usage',
+  'tls-key-length',
   'tls-mismatch',
   'tls-version',
 ] as const;
@@ -90,6 +91,10 @@ export const REFUSED_FAILURE: KnownFailure = {
 export const KEY_USAGE_FIX =
   'Give the server a new certificate with digitalSignature, or install the npm build, which does not require it.';
 
+/** Only OpenSSL, in Node.js, has a security level. flannel-bigip does not lower it, because it may be the host's policy. */
+export const SHORT_KEY_FIX =
+  'Replace the key with one of at least 2048 bits. Until then, the environment variable NODE_OPTIONS=--tls-cipher-list=DEFAULT:@SECLEVEL=1 allows keys of 1024 bits.';
+
 /** The text of a server or library is truncated to this length in messages. */
 const MAX_QUOTE_LENGTH = 200;
 
@@ -148,6 +153,12 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
     explanation:
       'the key usage of its certificate does not include digitalSignature, which this build of flannel-bigip requires',
     fix: () => KEY_USAGE_FIX,
+  },
+  {
+    pattern: /key too (weak|small)/i,
+    kind: 'tls-key-length',
+    explanation: 'the key of the server, the client or a CA is too short',
+    fix: () => SHORT_KEY_FIX,
   },
   {
     pattern: /alert certificate expired|expired certificate/i,

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import net from 'node:net';
 import tls from 'node:tls';
 import { loadTrustedCas } from '../../../providers/bigip/connection.ts';
-import { createTlsContext } from '../../../providers/tls/client-options.ts';
 import type { Clock } from '../../../util/clock.ts';
 import type { Probe } from '../pure/trace/probe/probe-plan.ts';
 import {
@@ -33,7 +32,7 @@ export function sendProbes(
   clock: Clock,
 ): Promise<ProbeResult[]> {
   const usesTls = probes.some(({ request }) => request?.scheme === 'https');
-  const secureContext = createTlsContext(usesTls ? { ca: loadTrustedCas(null) } : {});
+  const secureContext = tls.createSecureContext(usesTls ? { ca: loadTrustedCas(null) } : {});
 
   const makeAttempt = async (probe: Probe): Promise<ProbeAttempt> => {
     const startedAt = clock.monotonicMs();
