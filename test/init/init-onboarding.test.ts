@@ -75,7 +75,9 @@ describe('a bare init', () => {
 
     expect(result).toEndWith(0, { screen: ['Applied and verified'] });
     const [interview = ''] = result.screen.split('Wrote flannel-bigip.yaml');
-    expect(interview.match(/✔ /g)).toHaveLength(12);
+    // Lines are counted, because a prompt draws its check mark twice on its line after a slow validation.
+    const finishedPrompts = interview.split('\n').filter((line) => line.includes('✔ '));
+    expect(finishedPrompts).toHaveLength(12);
     expect((await store.all())[BIGIP_LEASE_KEY]?.value).toContain(TUNNEL_MACS[0]);
     expect(bigip.list('net/route').map(({ network }) => network)).toEqual([
       '10.244.23.0/24',
