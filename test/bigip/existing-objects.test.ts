@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
+import { holdNextRequest } from '../support/bigip/held-requests.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
@@ -102,10 +103,30 @@ bigips:
     expect(listPublicIps()).toEqual(COMPLETED);
   });
 
+  it("makes watch log no error about the tunnel's MAC while the BIG-IP's first read is in progress", async () => {
+    const { device, site, listPublicIps } = await createSite('10.244.100.0/24');
+    const firstRead = holdNextRequest(device, 'net/arp');
+    const watch = await startWatch(site);
+    watch.clock.skipTimersToo();
+    await watch.untilLogged('Waiting for bigip-1');
+
+    firstRead.release();
+    await watch.until('the annotations', () => listPublicIps()['lb']);
+    expect(watch.listRecords('"level":"error"')).toEqual([]);
+  });
+
+  it("makes watch report the missing MAC once the BIG-IP's first read has failed", async () => {
+    const { device, site } = await createSite('10.244.100.0/24');
+    await device.stop();
+    const watch = await startWatch(site);
+    expect(await watch.untilLogged('tunnel-missing')).toMatchObject({ level: 'error' });
+  });
+
   it('is left alone by watch if the tunnel has another address than the site file', async () => {
     const { site, listPublicIps } = await createSite('10.244.100.0/24', '10.1.10.254');
     const watch = await startWatch(site);
-    await watch.untilLogged('bigip-node-address');
+    // Findings are logged before a round's writes, and this condition after them.
+    await watch.untilLogged('Failed to reconcile the Node of bigip-1');
     expect(listPublicIps()).toEqual({ ...COMPLETED, lb: undefined });
   });
 

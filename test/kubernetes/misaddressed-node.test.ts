@@ -133,6 +133,27 @@ it('keeps a Node that matches the tunnel if the site file has the wrong address'
   expect(await site.run(['diff'])).toEndWith(0);
 });
 
+describe("a manually named Node with the tunnel's address and an old MAC", () => {
+  const readNodeData = () =>
+    api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/backend-data`];
+  beforeEach(() => createManualNode(TUNNEL_ADDRESS, NEW_MAC));
+
+  it("gets the tunnel's MAC from watch if the site file has that address", async () => {
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('the repair', () => !readNodeData()?.includes(NEW_MAC));
+    expect(readNodeData()).toContain(OLD_MAC);
+  });
+
+  it('is left alone by watch if the site file has another address', async () => {
+    writeSiteFile('10.1.10.246', SUBNET_LINES);
+    const watching = startWatch(['watch'], { cwd: site.folder, env: site.env });
+    await watching.clock.advanceUntil('the end of the round', () =>
+      watching.stderr().includes('Failed to reconcile the Node of bigip-1'),
+    );
+    expect(readNodeData()).toContain(NEW_MAC);
+  });
+});
+
 describe('a manually named Node whose tunnel was recreated on another IP', () => {
   const NEW_ADDRESS = '10.1.10.246';
   const readNodeData = () =>

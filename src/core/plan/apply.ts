@@ -65,7 +65,7 @@ export function planApply(
   const isSafeToPrune = (name: string) =>
     inSync.has(name) && variants.get(name)?.pruningLeftovers !== null;
   const bigipsNeedingOldLease = findBigipsNeedingOldLease(site, observed, isSafeToPrune);
-  const leasePlans = planLeaseStores(site, observed, devicePlans, only, {
+  const leasePlans = planLeaseStores(effective.siteForLeases, observed, devicePlans, only, {
     ...options,
     bigipsNeedingOldLease,
   });

@@ -24,6 +24,11 @@ export interface EffectiveSite {
    * written has its current tunnel settings here, instead of those in the site file.
    */
   readonly site: Site;
+  /**
+   * The site for which leases and Nodes are planned. Unlike `site`, it has the site file's address for a BIG-IP whose manually created
+   * Node was rejected. With the tunnel's own address, that Node's correction would always seem to be confirmed by the tunnel.
+   */
+  readonly siteForLeases: Site;
   /** The error that prevents writing a BIG-IP's lease or placeholder Node, by the name of the BIG-IP. */
   readonly rejections: ReadonlyMap<string, Finding>;
   /** The BIG-IPs whose lease or Node cannot be written and that have no working tunnel yet. Nothing is planned for them. */
@@ -42,6 +47,8 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
   }
 
   const skippedBigips = new Set<string>();
+  if (rejections.size === 0) return { site, siteForLeases: site, rejections, skippedBigips };
+
   const bigips = site.bigips.map((bigip) => {
     if (bigip.mode !== 'vxlan' || !rejections.has(bigip.name)) return bigip;
     const device = getObservedDevice(observed, bigip.name);
@@ -49,7 +56,15 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
     if (current === null) skippedBigips.add(bigip.name);
     return current ?? bigip;
   });
-  return { site: rejections.size === 0 ? site : { ...site, bigips }, rejections, skippedBigips };
+  const bigipsForLeases = site.bigips.map((bigip, index) =>
+    rejections.get(bigip.name)?.rule === 'bigip-node-address' ? bigip : (bigips[index] ?? bigip),
+  );
+  return {
+    site: { ...site, bigips },
+    siteForLeases: { ...site, bigips: bigipsForLeases },
+    rejections,
+    skippedBigips,
+  };
 }
 
 function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): readonly Finding[] {

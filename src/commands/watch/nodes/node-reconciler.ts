@@ -194,7 +194,11 @@ export class NodeReconciler implements Reconciler {
     await Promise.all(this.#restorers.map((restorer) => restorer.updateTask(plan, observed)));
 
     const unverifiedMacs = this.#restorers.flatMap((restorer) => restorer.unverifiedMacs);
-    this.logFindings([...unverifiedMacs, ...plan.findings]);
+    // Before a BIG-IP's first read, the plan knows neither its tunnel's MAC nor which manually created Node represents it.
+    const findings = plan.findings.filter(
+      ({ about }) => about === undefined || observed.bigips.get(about)?.state !== 'pending',
+    );
+    this.logFindings([...unverifiedMacs, ...findings]);
     if (!watched.only('nodes')) return { conditions: [], isDone: true };
 
     const blockedRestorers = this.#restorers.filter(({ task }) => task.objection !== null);
