@@ -1,7 +1,6 @@
 #!/usr/bin/env node
-// Starts the bundle in dist/. A fresh clone has no bundle until it is built.
-
-// npm only warns about an older Node.js. The command still runs, because a node may need `node pin-mac` to boot with its MAC.
+// npm installs the package on an older Node.js too. That is no error here, because a cluster node keeps its MAC only if
+// `flannel-bigip node pin-mac` runs at boot.
 const { node: nodeVersion } = process.versions;
 if (Number.parseInt(nodeVersion, 10) < 26) {
   console.error(
@@ -9,6 +8,7 @@ if (Number.parseInt(nodeVersion, 10) < 26) {
   );
 }
 
+// A fresh clone has no bundle in dist/ until it is built.
 const { start } = await import('../dist/start.js').catch((error) => {
   const isBundleMissing =
     error.code === 'ERR_MODULE_NOT_FOUND' && /dist.start\.js/.test(error.message);

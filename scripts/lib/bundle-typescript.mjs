@@ -1,4 +1,4 @@
-// Lets scripts use the TypeScript code in src/ and test/. Node.js cannot run that code directly, because it has parameter properties.
+// Lets scripts use the TypeScript code in src/ and test/. That code has parameter properties, so Node.js cannot run it directly.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';

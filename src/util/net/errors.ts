@@ -91,7 +91,7 @@ export const REFUSED_FAILURE: KnownFailure = {
 export const KEY_USAGE_FIX =
   'Give the server a new certificate with digitalSignature, or install the npm build, which does not require it.';
 
-/** Only OpenSSL, in Node.js, has a security level. flannel-bigip does not lower it, because it may be the host's policy. */
+/** OpenSSL's security level sets the minimum key length. Only the user lowers that level, because it may be the host's policy. */
 export const SHORT_KEY_FIX =
   'Replace the key with one of at least 2048 bits. Until then, the environment variable NODE_OPTIONS=--tls-cipher-list=DEFAULT:@SECLEVEL=1 allows keys of 1024 bits.';
 

@@ -85,7 +85,7 @@ function loadKubeconfigFile(file: string): KubeconfigFile {
   const config = new KubeConfig();
   const text = readFileText(file, '');
   try {
-    // The client library's own YAML parser ignores merge keys, which would drop credentials silently.
+    // The client library gets JSON, because its YAML parser ignores merge keys, and would silently lose merged credentials.
     const document = parseKubeconfig(text);
     config.loadFromString(JSON.stringify(document));
     config.makePathsAbsolute(path.dirname(file));

@@ -126,7 +126,7 @@ function createLibraryConfig(
   return config;
 }
 
-/** kubectl 1.26 and the client library have removed these providers, so the requests would be anonymous. */
+/** kubectl 1.26 and the client library have removed the auth providers `gcp` and `azure`. Such a user's requests would be anonymous. */
 function rejectRemovedAuthProvider({ authProvider }: User, file: string): void {
   const fixByProvider = new Map([
     [
@@ -138,7 +138,7 @@ function rejectRemovedAuthProvider({ authProvider }: User, file: string): void {
   const fix = fixByProvider.get(authProvider?.name);
   if (fix === undefined) return;
 
-  const message = `The user in ${file} has auth-provider: ${authProvider.name}, which a credential plugin has replaced.`;
+  const message = `The user in ${file} has auth-provider: ${authProvider.name}, which is no longer supported.`;
   throw new CliError(message, { exit: EXIT.invalid, fix });
 }
 
