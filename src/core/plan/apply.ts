@@ -266,19 +266,20 @@ function findBigipsNeedingOldLease(
   return [...routed, ...inOldSubnet];
 }
 
-/** Reports why a BIG-IP's lease or placeholder Node cannot be written, unless `leasePlans` already has a finding about that BIG-IP. */
+/** Reports why a BIG-IP's lease or placeholder Node cannot be written, unless `leasePlans` already has that error. */
 function reportUnwritableBigipLeases(
   { site, rejections }: EffectiveSite,
   leasePlans: readonly Plan[],
   only: ProviderFilter,
 ): Finding[] {
-  const reportedBigips = new Set(
-    leasePlans.flatMap(({ findings }) => findings.map(({ about }) => about)),
-  );
+  const errors = leasePlans
+    .flatMap(({ findings }) => findings)
+    .filter(({ severity }) => severity === 'error');
   const leaseProviderName = getLeaseProviderName(site);
   return [...rejections].flatMap(([name, finding]) => {
     const providerName = [name, leaseProviderName].find(only);
-    if (reportedBigips.has(name) || providerName === undefined) return [];
+    const isReported = errors.some(({ about, rule }) => about === name && rule === finding.rule);
+    if (isReported || providerName === undefined) return [];
     return [{ ...finding, place: providerName, leavesOut: true }];
   });
 }

@@ -1,3 +1,4 @@
+import { dequal as isDeepEqual } from 'dequal';
 import {
   clearHostBits,
   containsAddress,
@@ -13,7 +14,13 @@ import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addres
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
+import {
+  type BigIp,
+  listBigipPublicIPs,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../site/site.ts';
 import { planBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkNodesRunVxlan } from './nodes/node-backend.ts';
 
@@ -25,8 +32,8 @@ export interface EffectiveSite {
    */
   readonly site: Site;
   /**
-   * The site for which leases and Nodes are planned. Unlike `site`, it has the site file's address for a BIG-IP whose manually created
-   * Node was rejected. With the tunnel's own address, that Node's correction would always seem to be confirmed by the tunnel.
+   * The site for which leases and Nodes are planned. It has a BIG-IP's current tunnel settings only if the tunnel has the site file's
+   * public IP. Otherwise, the BIG-IP may be behind NAT, so its entry stays rejected, and its lease or Node stays as it is.
    */
   readonly siteForLeases: Site;
   /** The error that prevents writing a BIG-IP's lease or placeholder Node, by the name of the BIG-IP. */
@@ -56,15 +63,20 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
     if (current === null) skippedBigips.add(bigip.name);
     return current ?? bigip;
   });
-  const bigipsForLeases = site.bigips.map((bigip, index) =>
-    rejections.get(bigip.name)?.rule === 'bigip-node-address' ? bigip : (bigips[index] ?? bigip),
-  );
+  const bigipsForLeases = site.bigips.map((declared, index) => {
+    const current = bigips[index];
+    return current && haveSamePublicIPs(current, declared) ? current : declared;
+  });
   return {
     site: { ...site, bigips },
     siteForLeases: { ...site, bigips: bigipsForLeases },
     rejections,
     skippedBigips,
   };
+}
+
+function haveSamePublicIPs(a: BigIp, b: BigIp): boolean {
+  return isDeepEqual(listBigipPublicIPs(a), listBigipPublicIPs(b));
 }
 
 function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): readonly Finding[] {

@@ -1,0 +1,119 @@
+/** Tests what happens to a BIG-IP's working lease or Node while its entry in the site file has the subnet of a node. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
+import { BigIpSite } from '../support/bigip/site.ts';
+import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
+import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
+import { siteFileHeader } from '../support/sites.ts';
+
+const TUNNEL_IP = '10.1.10.245';
+const NAT_IP = '192.0.2.10';
+const OWN_SUBNET = { subnet: '10.244.100.0/24', selfIP: '10.244.100.1' };
+const NODE_SUBNET = { subnet: '10.244.23.0/24', selfIP: '10.244.23.1' };
+const REJECTION = { stdout: ['[subnet-held-by-node]'] };
+const END_OF_ROUND = 'Failed to reconcile the Node of bigip-1';
+
+const startDevice = useBigipSimulators();
+const { startWatch } = useWatchedSites();
+
+/**
+ * Sets up a tunnel on `TUNNEL_IP`, and then gives the BIG-IP's lease or Node the public IP.
+ *
+ * @param storeLines the site file's keys that say where flannel stores its leases
+ */
+async function createSite(storeLines: string, place: 'etcd' | 'nodes', publicIP: string) {
+  const device = await startDevice();
+  const site = new BigIpSite([device]);
+  const writeEntry = (keys: object) => {
+    const management = { url: device.url, ca: device.ca };
+    const vtepMAC = place === 'etcd' ? 'device' : undefined;
+    const entry = { name: 'bigip-1', publicIP, vtepMAC, management, ...keys };
+    const text = `${siteFileHeader('prod')}${storeLines}\nbigips: [${JSON.stringify(entry)}]\n`;
+    writeFileSync(path.join(site.folder, 'flannel-bigip.yaml'), text);
+  };
+
+  writeEntry({ ...OWN_SUBNET, publicIP: TUNNEL_IP });
+  expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+  writeEntry(OWN_SUBNET);
+  expect(await site.run(['apply', '--only', place, '--confirm', 'prod'])).toEndWith(0);
+  return { site, writeEntry };
+}
+
+describe('with leases in Kubernetes', () => {
+  async function createKubernetesSite(publicIP: string) {
+    const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
+    onTestFinished(() => api.stop());
+    const storeLines = `subnetManager: kubernetes
+kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }
+network: { Network: 10.244.0.0/16, Backend: { Type: vxlan, Port: 8472 } }`;
+    const findNode = (name = 'bigip-1') =>
+      api.store.all().find(({ metadata }) => metadata.name === name);
+    return { ...(await createSite(storeLines, 'nodes', publicIP)), api, findNode };
+  }
+
+  it.each([
+    ["the tunnel's address", TUNNEL_IP],
+    ['an address behind NAT', NAT_IP],
+  ])('the run fails, and a Node with %s stays', async (_, publicIP) => {
+    const { site, writeEntry, findNode } = await createKubernetesSite(publicIP);
+    const node = structuredClone(findNode());
+    writeEntry(NODE_SUBNET);
+
+    expect(await site.run(['diff'])).toEndWith(2, REJECTION);
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, REJECTION);
+    expect(findNode()).toEqual(node);
+
+    const watch = await startWatch(site);
+    await watch.untilLogged(END_OF_ROUND);
+    expect((await watch.fetchReadiness()).ok).toBe(false);
+    expect(findNode()).toEqual(node);
+  });
+
+  it("a manually created Node does not get the tunnel's address if the site file has another", async () => {
+    const { site, writeEntry, api, findNode } = await createKubernetesSite(NAT_IP);
+    api.store.remove('bigip-1');
+    api.store.create({ metadata: { name: 'lb' }, spec: { podCIDR: OWN_SUBNET.subnet } });
+    writeEntry(NODE_SUBNET);
+
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, REJECTION);
+    const watch = await startWatch(site);
+    await watch.untilLogged(END_OF_ROUND);
+    expect(findNode('lb')?.metadata.annotations?.[PUBLIC_IP]).toBeUndefined();
+    expect(findNode()).toBeUndefined();
+  });
+
+  it('watch restores a deleted Node with its former subnet if the tunnel has the publicIP', async () => {
+    const { site, writeEntry, api, findNode } = await createKubernetesSite(TUNNEL_IP);
+    const backendData = findNode()?.metadata.annotations?.[BACKEND_DATA];
+    api.store.remove('bigip-1');
+    writeEntry(NODE_SUBNET);
+
+    const watch = await startWatch(site);
+    expect(await watch.until('the Node', () => findNode())).toMatchObject({
+      metadata: { annotations: { [PUBLIC_IP]: TUNNEL_IP, [BACKEND_DATA]: backendData } },
+      spec: { podCIDR: OWN_SUBNET.subnet },
+    });
+  });
+});
+
+describe('with leases in etcd', () => {
+  it.each([
+    ["the tunnel's address", TUNNEL_IP],
+    ['an address behind NAT', NAT_IP],
+  ])('apply fails, and a lease with %s stays', async (_, publicIP) => {
+    const storeLines = `etcd: { endpoints: ["file:store.json"] }
+network: { Network: 10.244.0.0/16, SubnetMin: 10.244.30.0, SubnetMax: 10.244.99.0, Backend: { Type: vxlan } }`;
+    const { site, writeEntry } = await createSite(storeLines, 'etcd', publicIP);
+    const readStore = () => readFileSync(path.join(site.folder, 'store.json'), 'utf8');
+    const store = readStore();
+    writeEntry(NODE_SUBNET);
+
+    expect(await site.run(['apply', '--yes'])).toEndWith(1, REJECTION);
+    expect(await site.run(['apply', '--prune', '--confirm', 'prod'])).toEndWith(1, REJECTION);
+    expect(readStore()).toBe(store);
+  });
+});
