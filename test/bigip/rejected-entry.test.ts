@@ -1,17 +1,19 @@
-/** Tests what happens to a BIG-IP's working lease or Node while its entry in the site file has the subnet of a node. */
+/** Tests what happens to a BIG-IP's working lease or Node while its entry in the site file has the subnet or IP of a node. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
-import { BigIpSite } from '../support/bigip/site.ts';
+import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { siteFileHeader } from '../support/sites.ts';
+import { ETCD_PREFIX, siteFileHeader } from '../support/sites.ts';
 
 const TUNNEL_IP = '10.1.10.245';
 const NAT_IP = '192.0.2.10';
+const NODE_IP = '10.1.10.151';
+const [, NEW_MAC = ''] = TUNNEL_MACS;
 const OWN_SUBNET = { subnet: '10.244.100.0/24', selfIP: '10.244.100.1' };
 const NODE_SUBNET = { subnet: '10.244.23.0/24', selfIP: '10.244.23.1' };
 const REJECTION = { stdout: ['[subnet-held-by-node]'] };
@@ -28,8 +30,8 @@ const { startWatch } = useWatchedSites();
 async function createSite(storeLines: string, place: 'etcd' | 'nodes', publicIP: string) {
   const device = await startDevice();
   const site = new BigIpSite([device]);
-  const writeEntry = (keys: object) => {
-    const management = { url: device.url, ca: device.ca };
+  const writeEntry = (keys: object, profile?: string) => {
+    const management = { url: device.url, ca: device.ca, profile };
     const vtepMAC = place === 'etcd' ? 'device' : undefined;
     const entry = { name: 'bigip-1', publicIP, vtepMAC, management, ...keys };
     const text = `${siteFileHeader('prod')}${storeLines}\nbigips: [${JSON.stringify(entry)}]\n`;
@@ -73,6 +75,17 @@ network: { Network: 10.244.0.0/16, Backend: { Type: vxlan, Port: 8472 } }`;
     expect(findNode()).toEqual(node);
   });
 
+  it('a Node behind NAT gets the MAC of a recreated tunnel, and keeps its address', async () => {
+    const { site, writeEntry, findNode } = await createKubernetesSite(NAT_IP);
+    writeEntry(NODE_SUBNET, 'other-profile');
+
+    expect(await site.run(['apply', '--replace', '--confirm', 'prod'])).toEndWith(1, REJECTION);
+    expect(findNode()?.metadata.annotations).toMatchObject({
+      [PUBLIC_IP]: NAT_IP,
+      [BACKEND_DATA]: expect.stringContaining(NEW_MAC),
+    });
+  });
+
   it("a manually created Node does not get the tunnel's address if the site file has another", async () => {
     const { site, writeEntry, api, findNode } = await createKubernetesSite(NAT_IP);
     api.store.remove('bigip-1');
@@ -101,19 +114,75 @@ network: { Network: 10.244.0.0/16, Backend: { Type: vxlan, Port: 8472 } }`;
 });
 
 describe('with leases in etcd', () => {
-  it.each([
-    ["the tunnel's address", TUNNEL_IP],
-    ['an address behind NAT', NAT_IP],
-  ])('apply fails, and a lease with %s stays', async (_, publicIP) => {
+  const LEASE_KEY = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
+  const CONFIG_KEY = `${ETCD_PREFIX}/config`;
+
+  async function createEtcdSite(publicIP: string) {
     const storeLines = `etcd: { endpoints: ["file:store.json"] }
 network: { Network: 10.244.0.0/16, SubnetMin: 10.244.30.0, SubnetMax: 10.244.99.0, Backend: { Type: vxlan } }`;
     const { site, writeEntry } = await createSite(storeLines, 'etcd', publicIP);
-    const readStore = () => readFileSync(path.join(site.folder, 'store.json'), 'utf8');
-    const store = readStore();
+    const storeFile = path.join(site.folder, 'store.json');
+    const readStore = () => JSON.parse(readFileSync(storeFile, 'utf8'));
+    const deleteKey = (key: string) => {
+      const store = readStore();
+      delete store.keys[key];
+      writeFileSync(storeFile, JSON.stringify(store));
+    };
+    return { site, writeEntry, readStore, deleteKey };
+  }
+
+  describe.each([
+    ["the tunnel's address", TUNNEL_IP],
+    ['an address behind NAT', NAT_IP],
+  ])('a lease with %s', (_, publicIP) => {
+    describe.each([
+      ['subnet', NODE_SUBNET, REJECTION],
+      ['IP', { ...OWN_SUBNET, publicIP: NODE_IP }, { stdout: ['[public-ip-of-node]'] }],
+    ])("and an entry with a node's %s", (_key, entry, rejection) => {
+      it('stays, and is not offered for pruning', async () => {
+        const { site, writeEntry, readStore } = await createEtcdSite(publicIP);
+        const store = readStore();
+        writeEntry(entry);
+
+        const result = await site.run(['apply', '--yes']);
+        expect(result).toEndWith(1, rejection);
+        expect(result.stdout).not.toContain('--prune');
+        expect(await site.run(['apply', '--prune', '--confirm', 'prod'])).toEndWith(1, rejection);
+        expect(readStore()).toEqual(store);
+      });
+
+      it('gets the MAC of a recreated tunnel, and keeps its address', async () => {
+        const { site, writeEntry, readStore } = await createEtcdSite(publicIP);
+        writeEntry(entry, 'other-profile');
+
+        expect(await site.run(['apply', '--replace', '--confirm', 'prod'])).toEndWith(1, rejection);
+        expect(JSON.parse(readStore().keys[LEASE_KEY].value)).toMatchObject({
+          PublicIP: publicIP,
+          BackendData: { VtepMAC: NEW_MAC },
+        });
+      });
+    });
+  });
+
+  it("an entry with a node's IP does not keep apply from restoring lost keys", async () => {
+    const { site, writeEntry, readStore, deleteKey } = await createEtcdSite(TUNNEL_IP);
+    deleteKey(CONFIG_KEY);
+    deleteKey(LEASE_KEY);
+    writeEntry({ ...OWN_SUBNET, publicIP: NODE_IP });
+
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(1);
+    expect(readStore().keys).toMatchObject({
+      [CONFIG_KEY]: { value: expect.stringContaining('10.244.0.0/16') },
+      [LEASE_KEY]: { value: expect.stringContaining(TUNNEL_IP) },
+    });
+  });
+
+  it("a missing lease behind NAT is not created with the tunnel's address", async () => {
+    const { site, writeEntry, readStore, deleteKey } = await createEtcdSite(NAT_IP);
+    deleteKey(LEASE_KEY);
     writeEntry(NODE_SUBNET);
 
     expect(await site.run(['apply', '--yes'])).toEndWith(1, REJECTION);
-    expect(await site.run(['apply', '--prune', '--confirm', 'prod'])).toEndWith(1, REJECTION);
-    expect(readStore()).toBe(store);
+    expect(readStore().keys).not.toHaveProperty([LEASE_KEY]);
   });
 });

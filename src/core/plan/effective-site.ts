@@ -1,11 +1,12 @@
-import { dequal as isDeepEqual } from 'dequal';
 import {
   clearHostBits,
   containsAddress,
+  findByFamily,
   parseAddress,
+  sameSubnet,
   subnetContains,
 } from '../../util/net/address.ts';
-import { ipv4Subnet } from '../flannel/lease.ts';
+import { ipv4Subnet, type Lease, leasePublicIPs } from '../flannel/lease.ts';
 import { hasBigipPublicIP } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
@@ -14,13 +15,7 @@ import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addres
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
-import {
-  type BigIp,
-  listBigipPublicIPs,
-  type Site,
-  type TunnelBigIp,
-  vxlanBigips,
-} from '../site/site.ts';
+import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { planBigipNodes } from './nodes/bigip-nodes.ts';
 import { checkNodesRunVxlan } from './nodes/node-backend.ts';
 
@@ -31,10 +26,7 @@ export interface EffectiveSite {
    * written has its current tunnel settings here, instead of those in the site file.
    */
   readonly site: Site;
-  /**
-   * The site for which leases and Nodes are planned. It has a BIG-IP's current tunnel settings only if the tunnel has the site file's
-   * public IP. Otherwise, the BIG-IP may be behind NAT, so its entry stays rejected, and its lease or Node stays as it is.
-   */
+  /** The site for which leases and Nodes are planned. Unlike `site`, it does not assume that nodes send to a tunnel's own address. */
   readonly siteForLeases: Site;
   /** The error that prevents writing a BIG-IP's lease or placeholder Node, by the name of the BIG-IP. */
   readonly rejections: ReadonlyMap<string, Finding>;
@@ -56,27 +48,58 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
   const skippedBigips = new Set<string>();
   if (rejections.size === 0) return { site, siteForLeases: site, rejections, skippedBigips };
 
-  const bigips = site.bigips.map((bigip) => {
-    if (bigip.mode !== 'vxlan' || !rejections.has(bigip.name)) return bigip;
-    const device = getObservedDevice(observed, bigip.name);
-    const current = device && applyCurrentTunnelSettings(bigip, device, site, observed);
-    if (current === null) skippedBigips.add(bigip.name);
-    return current ?? bigip;
-  });
-  const bigipsForLeases = site.bigips.map((declared, index) => {
-    const current = bigips[index];
-    return current && haveSamePublicIPs(current, declared) ? current : declared;
+  const entries = site.bigips.map((declared) => {
+    const unchanged = { forDevice: declared, forLease: declared };
+    const rejection = rejections.get(declared.name);
+    if (declared.mode !== 'vxlan' || rejection === undefined) return unchanged;
+
+    const device = getObservedDevice(observed, declared.name);
+    const current = device && applyCurrentTunnelSettings(declared, device, site, observed);
+    if (current === null) {
+      skippedBigips.add(declared.name);
+      return unchanged;
+    }
+
+    const leases = getObservedLeases(observed, site) ?? [];
+    return {
+      forDevice: current,
+      forLease: chooseEntryForLease(declared, current, rejection, leases),
+    };
   });
   return {
-    site: { ...site, bigips },
-    siteForLeases: { ...site, bigips: bigipsForLeases },
+    site: { ...site, bigips: entries.map(({ forDevice }) => forDevice) },
+    siteForLeases: { ...site, bigips: entries.map(({ forLease }) => forLease) },
     rejections,
     skippedBigips,
   };
 }
 
-function haveSamePublicIPs(a: BigIp, b: BigIp): boolean {
-  return isDeepEqual(listBigipPublicIPs(a), listBigipPublicIPs(b));
+/**
+ * Chooses the values for the lease or Node of a rejected BIG-IP. If the site file does not have the tunnel's address, the BIG-IP may be
+ * behind NAT. The lease then keeps its address, but still gets the tunnel's MAC.
+ *
+ * @param current the BIG-IP with its current tunnel settings
+ * @returns `declared` to write nothing, because the planner then rejects that entry again
+ */
+function chooseEntryForLease(
+  declared: TunnelBigIp,
+  current: TunnelBigIp,
+  rejection: Finding,
+  leases: readonly Lease[],
+): TunnelBigIp {
+  if (current.ipv4.publicIP.value === declared.ipv4.publicIP.value) return current;
+  // Only `apply` may correct a manually created Node that has neither the BIG-IP's name nor its public IP.
+  if (rejection.rule === 'bigip-node-address') return declared;
+
+  const reservation = leases.find(
+    ({ holder, subnets }) =>
+      holder === 'reservation' && subnets.some((subnet) => sameSubnet(subnet, current.ipv4.subnet)),
+  );
+  const publicIP = reservation && findByFamily(4, leasePublicIPs(reservation));
+  if (publicIP) return { ...current, ipv4: { ...current.ipv4, publicIP } };
+
+  // Without `leavesOut`, the error would block all writes to etcd. The tunnel's address avoids that, and replaces no working address.
+  return rejection.leavesOut ? declared : current;
 }
 
 function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): readonly Finding[] {
