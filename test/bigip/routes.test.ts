@@ -292,12 +292,17 @@ describe('a BIG-IP with static routes', () => {
     await watching.clock.advanceUntil('the start', () =>
       watching.stderr().includes('In sync with the site file'),
     );
-    standby.fail({ method: 'POST', path: 'net/route', answer: 'role' });
+    // `watch` retries a rejected write, so the standby unit rejects each one until the active unit has been checked.
+    standby.before(({ method, path: requestPath }) => {
+      if (`${method} ${requestPath}` !== 'POST /mgmt/tm/net/route') return;
+      standby.fail({ method: 'POST', path: 'net/route', answer: 'role' });
+    });
     put(site, [NODE_1, NODE_2, JOINED]);
     await watching.clock.advanceUntil('the refusal', () =>
       watching.stderr().includes('Failed to reconcile the routes of bigip-2'),
     );
     expect(listRoutes(active)).toHaveLength(2);
+    standby.before(null);
     await watching.clock.advanceUntil('the route', () => listRoutes(active).length === 3);
     // It keeps the others.
     put(site, [NODE_1, NODE_2, JOINED, UNREACHABLE_NODE]);
