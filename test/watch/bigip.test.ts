@@ -135,11 +135,20 @@ describe('watch of a BIG-IP without CIS', () => {
     const device = await startDevice();
     configureVxlanManually(device, { records: { '02:00:00:00:00:09': '10.1.10.199' } });
     const site = createSiteWithoutCis([device]);
-    const running = watch(site, 'bigip');
+    const [port] = await freePorts(1);
+    const running = watchWithFlags(site, '--only', 'bigip', '--listen', `127.0.0.1:${port}`);
+    const untilUnreachableNodes = (count: number) =>
+      running.clock.advanceUntil(`${count} unreachable nodes`, async () => {
+        const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+        return metrics.includes(`flannel_bigip_nodes_not_reached{bigip="bigip-1"} ${count}\n`);
+      });
     const objection =
       'Failed to reconcile some of the routes of bigip-1 reason="The tunnel /Common/fl-tunnel has FDB records without';
     await running.clock.advanceUntil('the objection', () => running.stderr().includes(objection));
+    await untilUnreachableNodes(2);
+
     replaceStore(site, [{ ...NODE_1, mac: '02:00:00:00:00:51' }]);
+    await untilUnreachableNodes(1);
     running.sendSignal('SIGTERM');
     await running.result;
     expect(formatFdbRecords(device)).toBe('02:00:00:00:00:09 10.1.10.199');
