@@ -99,6 +99,23 @@ network: { Network: 10.244.0.0/16, Backend: { Type: vxlan, Port: 8472 } }`;
     expect(findNode()).toBeUndefined();
   });
 
+  it("another device's Node in the tunnel's subnet does not get the tunnel's MAC", async () => {
+    const { site, api, findNode } = await createKubernetesSite(NAT_IP);
+    const annotations = {
+      ...findNode()?.metadata.annotations,
+      [PUBLIC_IP]: '10.1.10.250',
+      [BACKEND_DATA]: '{"VtepMAC":"00:0c:29:99:99:99"}',
+    };
+    api.store.remove('bigip-1');
+    api.store.create({
+      metadata: { name: 'other-lb', annotations },
+      spec: { podCIDR: OWN_SUBNET.subnet },
+    });
+
+    expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(1, REJECTION);
+    expect(findNode('other-lb')?.metadata.annotations).toEqual(annotations);
+  });
+
   it('watch restores a deleted Node with its former subnet if the tunnel has the publicIP', async () => {
     const { site, writeEntry, api, findNode } = await createKubernetesSite(TUNNEL_IP);
     const backendData = findNode()?.metadata.annotations?.[BACKEND_DATA];

@@ -1,4 +1,5 @@
 import {
+  type Address,
   clearHostBits,
   containsAddress,
   findByFamily,
@@ -6,7 +7,7 @@ import {
   sameSubnet,
   subnetContains,
 } from '../../util/net/address.ts';
-import { ipv4Subnet, type Lease, leasePublicIPs } from '../flannel/lease.ts';
+import { getLeaseVtepMac, ipv4Subnet, leasePublicIPs } from '../flannel/lease.ts';
 import { hasBigipPublicIP } from '../leases/bigip-lease.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
@@ -60,10 +61,10 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
       return unchanged;
     }
 
-    const leases = getObservedLeases(observed, site) ?? [];
+    const leaseIP = findLeasePublicIP(declared, current, site, observed);
     return {
       forDevice: current,
-      forLease: chooseEntryForLease(declared, current, rejection, leases),
+      forLease: chooseEntryForLease(declared, current, rejection, leaseIP),
     };
   });
   return {
@@ -79,27 +80,41 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
  * behind NAT. The lease then keeps its address, but still gets the tunnel's MAC.
  *
  * @param current the BIG-IP with its current tunnel settings
+ * @param leaseIP the public IP that the BIG-IP's lease or Node has now
  * @returns `declared` to write nothing, because the planner then rejects that entry again
  */
 function chooseEntryForLease(
   declared: TunnelBigIp,
   current: TunnelBigIp,
   rejection: Finding,
-  leases: readonly Lease[],
+  leaseIP: Address | null,
 ): TunnelBigIp {
   if (current.ipv4.publicIP.value === declared.ipv4.publicIP.value) return current;
   // Only `apply` may correct a manually created Node that has neither the BIG-IP's name nor its public IP.
   if (rejection.rule === 'bigip-node-address') return declared;
+  if (leaseIP) return { ...current, ipv4: { ...current.ipv4, publicIP: leaseIP } };
 
-  const reservation = leases.find(
+  // Without `leavesOut`, the error would block all writes to etcd. The BIG-IP has no working lease to lose, so it gets the tunnel's address.
+  return rejection.leavesOut ? declared : current;
+}
+
+/** Returns the public IP of the reservation for a BIG-IP's current subnet. Null unless its IP or MAC shows that it is this BIG-IP's. */
+function findLeasePublicIP(
+  declared: TunnelBigIp,
+  current: TunnelBigIp,
+  site: Site,
+  observed: ObservedState,
+): Address | null {
+  const reservation = getObservedLeases(observed, site)?.find(
     ({ holder, subnets }) =>
       holder === 'reservation' && subnets.some((subnet) => sameSubnet(subnet, current.ipv4.subnet)),
   );
-  const publicIP = reservation && findByFamily(4, leasePublicIPs(reservation));
-  if (publicIP) return { ...current, ipv4: { ...current.ipv4, publicIP } };
+  if (reservation === undefined) return null;
 
-  // Without `leavesOut`, the error would block all writes to etcd. The tunnel's address avoids that, and replaces no working address.
-  return rejection.leavesOut ? declared : current;
+  const tunnelMac = getObservedDevice(observed, declared.name)?.mac ?? declared.ipv4.vtepMAC;
+  const hasTunnelMac = tunnelMac !== null && getLeaseVtepMac(reservation) === tunnelMac;
+  const isOwnLease = hasTunnelMac || hasBigipPublicIP(reservation, [declared, current]);
+  return isOwnLease ? findByFamily(4, leasePublicIPs(reservation)) : null;
 }
 
 function findErrorsBlockingBigipLeases(site: Site, observed: ObservedState): readonly Finding[] {
