@@ -5,10 +5,11 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { BACKEND_DATA, PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
 import { BigIpSite, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { BIGIP_LEASE_KEY, CONFIG_KEY } from '../support/etcd/etcd-site.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { useWatchedSites } from '../support/kubernetes/watched-site.ts';
-import { ETCD_PREFIX, siteFileHeader } from '../support/sites.ts';
+import { siteFileHeader } from '../support/sites.ts';
 
 const TUNNEL_IP = '10.1.10.245';
 const NAT_IP = '192.0.2.10';
@@ -131,9 +132,6 @@ network: { Network: 10.244.0.0/16, Backend: { Type: vxlan, Port: 8472 } }`;
 });
 
 describe('with leases in etcd', () => {
-  const LEASE_KEY = `${ETCD_PREFIX}/subnets/10.244.100.0-24`;
-  const CONFIG_KEY = `${ETCD_PREFIX}/config`;
-
   async function createEtcdSite(publicIP: string) {
     const storeLines = `etcd: { endpoints: ["file:store.json"] }
 network: { Network: 10.244.0.0/16, SubnetMin: 10.244.30.0, SubnetMax: 10.244.99.0, Backend: { Type: vxlan } }`;
@@ -173,7 +171,7 @@ network: { Network: 10.244.0.0/16, SubnetMin: 10.244.30.0, SubnetMax: 10.244.99.
         writeEntry(entry, 'other-profile');
 
         expect(await site.run(['apply', '--replace', '--confirm', 'prod'])).toEndWith(1, rejection);
-        expect(JSON.parse(readStore().keys[LEASE_KEY].value)).toMatchObject({
+        expect(JSON.parse(readStore().keys[BIGIP_LEASE_KEY].value)).toMatchObject({
           PublicIP: publicIP,
           BackendData: { VtepMAC: NEW_MAC },
         });
@@ -184,22 +182,22 @@ network: { Network: 10.244.0.0/16, SubnetMin: 10.244.30.0, SubnetMax: 10.244.99.
   it("an entry with a node's IP does not keep apply from restoring lost keys", async () => {
     const { site, writeEntry, readStore, deleteKey } = await createEtcdSite(TUNNEL_IP);
     deleteKey(CONFIG_KEY);
-    deleteKey(LEASE_KEY);
+    deleteKey(BIGIP_LEASE_KEY);
     writeEntry({ ...OWN_SUBNET, publicIP: NODE_IP });
 
     expect(await site.run(['apply', '--confirm', 'prod'])).toEndWith(1);
     expect(readStore().keys).toMatchObject({
       [CONFIG_KEY]: { value: expect.stringContaining('10.244.0.0/16') },
-      [LEASE_KEY]: { value: expect.stringContaining(TUNNEL_IP) },
+      [BIGIP_LEASE_KEY]: { value: expect.stringContaining(TUNNEL_IP) },
     });
   });
 
   it("a missing lease behind NAT is not created with the tunnel's address", async () => {
     const { site, writeEntry, readStore, deleteKey } = await createEtcdSite(NAT_IP);
-    deleteKey(LEASE_KEY);
+    deleteKey(BIGIP_LEASE_KEY);
     writeEntry(NODE_SUBNET);
 
     expect(await site.run(['apply', '--yes'])).toEndWith(1, REJECTION);
-    expect(readStore().keys).not.toHaveProperty([LEASE_KEY]);
+    expect(readStore().keys).not.toHaveProperty([BIGIP_LEASE_KEY]);
   });
 });

@@ -52,6 +52,8 @@ function createManualNode(publicIP: string, mac = bigip.macOf('/Common/fl-tunnel
 
 const readNodeAddress = () =>
   api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/public-ip`];
+const readNodeData = () =>
+  api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/backend-data`];
 const listNodeNames = () => api.store.all().map(({ metadata }) => metadata.name);
 
 beforeEach(async () => {
@@ -133,9 +135,7 @@ it('keeps a Node that matches the tunnel if the site file has the wrong address'
   expect(await site.run(['diff'])).toEndWith(0);
 });
 
-describe("a manually named Node with the tunnel's address and an old MAC", () => {
-  const readNodeData = () =>
-    api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/backend-data`];
+describe("a manually named Node with the tunnel's address but another MAC", () => {
   beforeEach(() => createManualNode(TUNNEL_ADDRESS, NEW_MAC));
 
   it("gets the tunnel's MAC from watch if the site file has that address", async () => {
@@ -156,8 +156,6 @@ describe("a manually named Node with the tunnel's address and an old MAC", () =>
 
 describe('a manually named Node whose tunnel was recreated on another IP', () => {
   const NEW_ADDRESS = '10.1.10.246';
-  const readNodeData = () =>
-    api.store.get('lb-east').metadata.annotations?.[`${PREFIX}/backend-data`];
 
   /** Replaces the simulator with one that has the underlay addresses, and a tunnel on the new one. */
   async function recreateTunnel(mac: string, selfIp: string, addresses: string[]): Promise<void> {

@@ -4,6 +4,7 @@ import {
   containsAddress,
   findByFamily,
   parseAddress,
+  sameAddress,
   sameSubnet,
   subnetContains,
 } from '../../util/net/address.ts';
@@ -27,7 +28,7 @@ export interface EffectiveSite {
    * written has its current tunnel settings here, instead of those in the site file.
    */
   readonly site: Site;
-  /** The site for which leases and Nodes are planned. Unlike `site`, it does not assume that nodes send to a tunnel's own address. */
+  /** The site for which leases and Nodes are planned. It differs from `site` only for a rejected BIG-IP that may be behind NAT. */
   readonly siteForLeases: Site;
   /** The error that prevents writing a BIG-IP's lease or placeholder Node, by the name of the BIG-IP. */
   readonly rejections: ReadonlyMap<string, Finding>;
@@ -81,7 +82,7 @@ export function computeEffectiveSite(declaredSite: Site, observed: ObservedState
  *
  * @param current the BIG-IP with its current tunnel settings
  * @param leaseIP the public IP that the BIG-IP's lease or Node has now
- * @returns `declared` to write nothing, because the planner then rejects that entry again
+ * @returns `declared` if nothing may be written. The planner rejects that entry again, and so plans no change for it.
  */
 function chooseEntryForLease(
   declared: TunnelBigIp,
@@ -89,7 +90,7 @@ function chooseEntryForLease(
   rejection: Finding,
   leaseIP: Address | null,
 ): TunnelBigIp {
-  if (current.ipv4.publicIP.value === declared.ipv4.publicIP.value) return current;
+  if (sameAddress(current.ipv4.publicIP, declared.ipv4.publicIP)) return current;
   // Only `apply` may correct a manually created Node that has neither the BIG-IP's name nor its public IP.
   if (rejection.rule === 'bigip-node-address') return declared;
   if (leaseIP) return { ...current, ipv4: { ...current.ipv4, publicIP: leaseIP } };
@@ -98,7 +99,7 @@ function chooseEntryForLease(
   return rejection.leavesOut ? declared : current;
 }
 
-/** Returns the public IP of the reservation for a BIG-IP's current subnet. Null unless its IP or MAC shows that it is this BIG-IP's. */
+/** Returns the public IP of the reservation for a BIG-IP's current subnet, or null if that reservation has neither the BIG-IP's IP nor its MAC. */
 function findLeasePublicIP(
   declared: TunnelBigIp,
   current: TunnelBigIp,

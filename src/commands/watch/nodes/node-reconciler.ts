@@ -191,13 +191,13 @@ export class NodeReconciler implements Reconciler {
 
   private async restoreBigipNodes(plan: Plan, observed: ObservedState): Promise<RoundResult> {
     const { watched, metrics } = this.session;
+    // Until a BIG-IP has been read, its tunnel's MAC and any manually created Node are unknown, so findings about that BIG-IP may be wrong.
+    const findings = plan.findings.filter(
+      ({ about }) => about === undefined || !this.session.isAwaitingFirstRead(about),
+    );
     await Promise.all(this.#restorers.map((restorer) => restorer.updateTask(plan, observed)));
 
     const unverifiedMacs = this.#restorers.flatMap((restorer) => restorer.unverifiedMacs);
-    // Before a BIG-IP's first read, the plan knows neither its tunnel's MAC nor which manually created Node represents it.
-    const findings = plan.findings.filter(
-      ({ about }) => about === undefined || observed.bigips.get(about)?.state !== 'pending',
-    );
     this.logFindings([...unverifiedMacs, ...findings]);
     if (!watched.only('nodes')) return { conditions: [], isDone: true };
 
