@@ -2,9 +2,10 @@ import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.t
 import { addBigipDependency, EMPTY_PLAN, type EtcdChange, type Plan } from '../model/change.ts';
 import type { Risk } from '../model/risk.ts';
 import { getObservedDevice, type ObservedEtcd, type ObservedState } from '../model/state.ts';
-import type { BigIp, Site } from '../site/site.ts';
+import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../traffic/site-objects.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
+import { findPlannedIdleTunnel } from './bigip/vxlan/planned-idle-tunnel.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
 import { listBigipsNeedingNewLease } from './etcd/former-leases.ts';
@@ -23,7 +24,8 @@ import {
   changesLeaseEndpoint,
   createBlockedChangeWarning,
   hasReadFailed,
-  listSkippedBigipsWithNewIp,
+  listBigipsWithNewIpAndUnreadMac,
+  rejectNewIpsWithoutMac,
 } from './unread-bigips.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
@@ -89,7 +91,9 @@ function planKubernetesLeases(
     findings.some(({ rule }) => rule === 'network-differs'),
   );
   const findings = checkSiteAgainstCluster(site, observed, isMismatchReported);
-  const nodesPlan = planBigipNodes(site, observed, findPendingTunnels(devicePlans), options);
+  const pendingTunnels = findPendingTunnels(site, observed, devicePlans);
+  const desiredPlan = planBigipNodes(site, observed, pendingTunnels, options);
+  const nodesPlan = rejectNewIpsWithoutMac(desiredPlan, site, observed, only);
   const changes = nodesPlan.changes.map((change) => addBigipDependency(change, devicePlans));
   return [
     { ...EMPTY_PLAN, findings },
@@ -112,10 +116,21 @@ function planNodeAnnotations(site: Site, observed: ObservedState, options: Lease
   );
 }
 
-/** Returns the names of the BIG-IPs whose plan creates a tunnel. */
-function findPendingTunnels(devicePlans: ReadonlyMap<string, Plan>): ReadonlySet<string> {
+/** Returns the names of the BIG-IPs whose lease waits for the MAC of a new tunnel. A MAC in the site file outweighs that of an idle tunnel. */
+function findPendingTunnels(
+  site: Site,
+  observed: ObservedState,
+  devicePlans: ReadonlyMap<string, Plan>,
+): ReadonlySet<string> {
+  const awaitsMac = ({ name, ipv4 }: TunnelBigIp) => {
+    const plan = devicePlans.get(name) ?? EMPTY_PLAN;
+    if (!includesTunnelCreation(plan)) return false;
+    return ipv4.vtepMAC === null || findPlannedIdleTunnel(name, plan.changes, observed) === null;
+  };
   return new Set(
-    [...devicePlans].filter(([, plan]) => includesTunnelCreation(plan)).map(([name]) => name),
+    vxlanBigips(site)
+      .filter(awaitsMac)
+      .map(({ name }) => name),
   );
 }
 
@@ -127,8 +142,8 @@ function planEtcdLeases(
   only: ProviderFilter,
   options: LeaseOptions,
 ): Plan {
-  const pendingTunnels = findPendingTunnels(devicePlans);
-  const movedBigips = listSkippedBigipsWithNewIp(site, etcd.keys.leases, observed, only);
+  const pendingTunnels = findPendingTunnels(site, observed, devicePlans);
+  const movedBigips = listBigipsWithNewIpAndUnreadMac(site, etcd.keys.leases, observed, only);
   const bigipsWithUnknownMac = new Set([...pendingTunnels, ...movedBigips]);
   const siteWithMacs = fillKnownTunnelMacs(site, observed, bigipsWithUnknownMac);
   const plan = planConfigAndReservations(siteWithMacs, etcd, {

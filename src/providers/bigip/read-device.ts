@@ -18,6 +18,7 @@ import {
 } from '../../core/model/bigip/objects.ts';
 import { isOlderRelease } from '../../core/model/bigip/release.ts';
 import type { DeviceNames } from '../../core/site/site.ts';
+import { hasIdleTunnel, type TunnelState } from '../../core/traffic/routing/idle-tunnel.ts';
 import type { DeviceReader } from './client.ts';
 import { ignoreDeviceRejection } from './errors.ts';
 import { LtmAddresses } from './ltm/ltm-addresses.ts';
@@ -153,7 +154,7 @@ export async function readDevice(
     ...pools,
     ...virtualServers,
     ...(withPools && (await readDataGroupsIfPermitted(client, optional, dataGroupPaths))),
-    mac: tunnel && withMac ? await readMacIfPermitted(client, tunnel.path, needsMac) : null,
+    mac: withMac ? await readUsableMac(client, device, needsMac) : null,
     ...(tunnel === null && needsMac ? await checkMacIsReadable(client, tunnelPath) : {}),
     ...(unreadParts.length > 0 ? { unreadParts } : {}),
   };
@@ -239,8 +240,14 @@ async function readDefaultRouteDomains(
   return routeDomains;
 }
 
-async function readMacIfPermitted(client: DeviceReader, tunnel: string, isRequired: boolean) {
-  const mac = readTunnelMac(client, tunnel);
+/** Returns null if the tunnel is missing or idle, or if the account may not read a MAC that is not required. */
+async function readUsableMac(
+  client: DeviceReader,
+  device: TunnelState,
+  isRequired: boolean,
+): Promise<string | null> {
+  if (device.tunnel === null || hasIdleTunnel(device)) return null;
+  const mac = readTunnelMac(client, device.tunnel.path);
   return isRequired ? mac : mac.catch(ignoreDeviceRejection);
 }
 

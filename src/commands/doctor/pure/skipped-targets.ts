@@ -7,6 +7,7 @@ import {
   type ReadResult,
 } from '../../../core/model/state.ts';
 import { type Site, vxlanBigips } from '../../../core/site/site.ts';
+import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 
 /** The optional parts of a BIG-IP without which its routes or its tunnel cannot be fully compared. */
 const COMPARED_PART_NAMES: Partial<Record<OptionalPart, string>> = {
@@ -39,9 +40,12 @@ export function listSkippedTargets(site: Site, observed: ObservedState): Skipped
 function listUnreadTunnelMacs(site: Site, observed: ObservedState): SkippedTarget[] {
   return vxlanBigips(site).flatMap(({ name, ipv4 }) => {
     const device = getObservedDevice(observed, name);
+    const target = `${name}'s tunnel MAC`;
+    if (device && hasIdleTunnel(device))
+      return { target, reason: 'Only the active unit shows the MAC for a floating address' };
+
     const isUnread = ipv4.vtepMAC === null && device?.tunnel && !device.mac;
-    const reason = 'Reading it requires the Administrator role';
-    return isUnread ? { target: `${name}'s tunnel MAC`, reason } : [];
+    return isUnread ? { target, reason: 'Reading it requires the Administrator role' } : [];
   });
 }
 

@@ -7,8 +7,10 @@ import { readManagementSection } from '../../../core/site/read-management.ts';
 import {
   DEFAULT_DEVICE_NAMES,
   type DeviceNames,
+  MAC_FROM_DEVICE,
   type ManagementEndpoint,
 } from '../../../core/site/site.ts';
+import { describeIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { checkDocument } from '../../../core/validate/document.ts';
 import { readTextInput } from '../../../io/files/text-file.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
@@ -170,7 +172,7 @@ async function readFromDevices(
       const { device } = unwrapReadResult(result);
       assertTunnelExists(device, entry);
       const fills = [...computeFieldUpdates(entry.node, device, 'account'), ...fingerprintUpdates];
-      return { ...entry, fills, error: null };
+      return { ...entry, fills, error: checkMacWasRead(device, entry) };
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       return { ...entry, fills: fingerprintUpdates, error };
@@ -200,6 +202,15 @@ function assertTunnelExists(device: DeviceState, entry: BigipEntry): void {
   });
 }
 
+/** Returns an error if the entry needs a MAC, and the tunnel is idle. */
+function checkMacWasRead(device: DeviceState, { name, node }: BigipEntry): CliError | null {
+  const idleTunnel = describeIdleTunnel(name, device);
+  if (idleTunnel === null || findStringValue(node, 'vtepMAC') === MAC_FROM_DEVICE) return null;
+  return new CliError(`The tunnel's MAC was not read. ${idleTunnel.cause}`, {
+    fix: idleTunnel.fix,
+  });
+}
+
 async function readFromTmshFile(
   entries: readonly BigipEntry[],
   tmshFile: string,
@@ -224,7 +235,8 @@ async function readFromTmshFile(
     const publicIP = findStringValue(entry.node, 'publicIP') ?? undefined;
     const device = await readDeviceFromPastedOutput(text, names, publicIP);
     if (device === null) throw createInputError(`does not contain the tunnel ${names.tunnel}.`);
-    return { ...entry, fills: computeFieldUpdates(entry.node, device, 'listing'), error: null };
+    const fills = computeFieldUpdates(entry.node, device, 'listing');
+    return { ...entry, fills, error: checkMacWasRead(device, entry) };
   } catch (error) {
     if (!(error instanceof InvalidListingError)) throw error;
     throw createInputError(`is not valid tmsh output: ${withFullStop(error.message)}`);

@@ -1,6 +1,8 @@
+import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import { CliError, EXIT, type ExitCode } from '../../../core/model/errors.ts';
 import type { ObservedBigip, ReadResult } from '../../../core/model/state.ts';
 import type { BigIp } from '../../../core/site/site.ts';
+import { describeIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { NO_PROVIDERS, openForReading, withProviders } from '../../../engine/providers.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import type { BigipProvider } from '../../../providers/bigip/provider.ts';
@@ -38,18 +40,19 @@ async function buildListEntry(
   if (result?.state !== 'read') throw new Error(`${name} was not read`);
 
   const { device } = result.value;
-  const isMacHidden = device.tunnel !== null && device.mac === null;
-  return {
-    name,
-    url,
-    mode,
-    device,
-    macNote: isMacHidden ? await explainUnreadableTunnelMac(provider) : null,
-  };
+  const macNote = await explainMissingMac(device, provider);
+  return { name, url, mode, device, macNote };
 }
 
-/** Returns why the tunnel's MAC cannot be read, or null. Only accounts with the Administrator role may read that MAC. */
-async function explainUnreadableTunnelMac(provider: BigipProvider): Promise<string | null> {
+/** Returns why the tunnel's MAC was not read, or null. Only accounts with the Administrator role may read that MAC. */
+async function explainMissingMac(
+  device: DeviceState,
+  provider: BigipProvider,
+): Promise<string | null> {
+  if (device.tunnel === null || device.mac !== null) return null;
+  const idleTunnel = describeIdleTunnel(provider.name, device);
+  if (idleTunnel) return `Not read. ${idleTunnel.cause}`;
+
   try {
     await provider.readTunnelMac();
     return null;

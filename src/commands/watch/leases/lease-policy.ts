@@ -206,7 +206,8 @@ function findBlockingError({ changes, findings }: Plan): Blocker | null {
       ? isBlocking(finding)
       : leavesPlanIncomplete(finding) || finding.rule === 'tunnel-missing',
   );
-  return error === undefined ? null : { objection: error.message };
+  if (error === undefined) return null;
+  return { objection: error.message, ...(error.rule === 'tunnel-missing' && { fix: error.fix }) };
 }
 
 function describeRefusedPrefix({ plan }: WriteDecision): Blocker | null {

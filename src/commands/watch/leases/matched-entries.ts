@@ -2,16 +2,8 @@
 // the entry of the site file that each lease matched last. With leases in Kubernetes, the lease is the BIG-IP's Node.
 
 import { isDeepStrictEqual } from 'node:util';
-import {
-  getLeaseVtepMac,
-  isReadableLeaseValue,
-  type LeaseValue,
-} from '../../../core/flannel/lease.ts';
-import {
-  findBigipForLease,
-  hasReservationKey,
-  matchesReservation,
-} from '../../../core/leases/bigip-lease.ts';
+import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lease.ts';
+import { hasReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
 import { parseFlannelAnnotations } from '../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import {
@@ -21,10 +13,9 @@ import {
 } from '../../../core/leases/replaced-addresses.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { findIdleMac, type IdleMac } from '../../../core/plan/cut-off/idle-mac.ts';
-import { findIdleTunnel } from '../../../core/plan/cut-off/idle-tunnel.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../util/net/address.ts';
 
 /** The store is part of an entry's identity, because the same key in another cluster may be the lease of another BIG-IP. */
@@ -42,37 +33,17 @@ interface Match {
   readonly replaced: readonly string[] | null;
 }
 
-/** Remembers the entry that each BIG-IP's lease matched last, and the lease's last MAC. It survives a reload, but not a restart. */
+/** Remembers the entry that each BIG-IP's lease matched last. It survives a reload, but not a restart. */
 export class MatchedEntries {
   readonly #matchByName = new Map<string, Match>();
-  readonly #lastMacByName = new Map<string, string>();
-  readonly #idleMacByName = new Map<string, IdleMac | null>();
 
   /** Call this before each plan of the BIG-IPs' leases. */
   record(site: Site, observed: ObservedState): void {
     const bigips = vxlanBigips(site);
-    for (const valueByName of [this.#matchByName, this.#lastMacByName, this.#idleMacByName]) {
-      for (const name of valueByName.keys()) {
-        if (!bigips.some((bigip) => bigip.name === name)) valueByName.delete(name);
-      }
+    for (const name of this.#matchByName.keys()) {
+      if (!bigips.some((bigip) => bigip.name === name)) this.#matchByName.delete(name);
     }
-    for (const bigip of bigips) {
-      this.recordBigip(bigip, site, observed);
-      const mac = findLeaseMac(bigip, site, observed);
-      if (mac !== null) this.#lastMacByName.set(bigip.name, mac);
-      if (getObservedDevice(observed, bigip.name) !== null)
-        this.#idleMacByName.set(bigip.name, findIdleMac(bigip.name, observed));
-    }
-  }
-
-  /** Describes the BIG-IP's tunnel if it was idle at the last successful read. A failed read does not show that the unit has become active. */
-  getIdleMac({ name }: TunnelBigIp): IdleMac | null {
-    return this.#idleMacByName.get(name) ?? null;
-  }
-
-  /** Returns the MAC that the BIG-IP's lease had last, whether or not the lease matched its entry. Null if `watch` has seen none. */
-  getLastMac({ name }: TunnelBigIp): string | null {
-    return this.#lastMacByName.get(name) ?? null;
+    for (const bigip of bigips) this.recordBigip(bigip, site, observed);
   }
 
   /** Returns whether the BIG-IP's entry is the one that its lease matched last, whatever else the site file has changed. */
@@ -112,7 +83,7 @@ export class MatchedEntries {
     const hasFollowedTunnel = hasTunnelAddress && tunnelAddress !== addressToString(ipv4.publicIP);
     const knownMac = device?.mac ?? ipv4.vtepMAC;
     const hasOtherMac = knownMac !== null && knownMac !== value.vtepMAC;
-    const mayHaveFollowedFailover = hasOtherMac && findIdleTunnel(name, [], observed) !== null;
+    const mayHaveFollowedFailover = hasOtherMac && device !== null && hasIdleTunnel(device);
     if (hasFollowedTunnel || mayHaveFollowedFailover) {
       // Restoring the entry could undo a real move. That stays true if the BIG-IP becomes unreadable.
       this.#matchByName.delete(name);
@@ -151,16 +122,6 @@ export function findAddressHistory(
   }
   const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
   return readLeaseHistory(leases.find((lease) => hasReservationKey(lease, bigip))?.stored.value);
-}
-
-/** Returns null if a node has taken the lease, which then has that node's MAC. */
-function findLeaseMac(bigip: TunnelBigIp, site: Site, observed: ObservedState): string | null {
-  if (storesSubnetsInKubernetes(site))
-    return findLeaseValue(bigip, site, observed)?.vtepMAC ?? null;
-
-  const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
-  const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
-  return lease ? getLeaseVtepMac(lease) : null;
 }
 
 function findLeaseValue(

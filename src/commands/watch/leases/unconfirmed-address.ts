@@ -10,12 +10,11 @@ import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts'
 import type { Change } from '../../../core/model/change.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { findIdleMacWrite } from '../../../core/plan/cut-off/idle-mac.ts';
-import { findIdleTunnel } from '../../../core/plan/cut-off/idle-tunnel.ts';
 import { checkLostPackets } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { listLeaseWrites } from '../../../core/plan/cut-off/lease-writes.ts';
 import type { Withholding } from '../../../core/plan/gate/gate.ts';
 import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
+import { describeIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
 import { findAddressHistory, type MatchedEntries } from './matched-entries.ts';
@@ -68,7 +67,6 @@ export function listReturningAddresses(
 /**
  * Returns a risk if the changes would undo a replacement, or put back a lease that takes the packets of another reservation. It also
  * returns one if they would redirect the packets of a lease, unless they undo another client's change, or the tunnel confirms them.
- * An idle tunnel confirms no new MAC, even for a lease that is gone.
  */
 export function assessUnconfirmedAddress(
   bigip: TunnelBigIp,
@@ -79,8 +77,7 @@ export function assessUnconfirmedAddress(
   const doubt =
     findUndoneReplacement(bigip, changes, evidence) ??
     findUndoneMove(bigip, changes, evidence) ??
-    findRedirection(bigip, changes, evidence) ??
-    findReplacementOfLastMac(bigip, changes, evidence);
+    findRedirection(bigip, changes, evidence);
   if (doubt === null) return [];
 
   const tunnelFact = describeTunnel(bigip, evidence.observed) ?? doubt.tunnelNote ?? [];
@@ -138,12 +135,13 @@ function findRedirection(
 
   const sentences = losses.map(({ message }) => message);
   const apply = citeApplyWithConfirmFlag(site);
-  const idleTunnel = findIdleTunnel(bigip.name, changes, observed);
+  const device = getObservedDevice(observed, bigip.name);
+  const idleTunnel = describeIdleTunnel(bigip.name, device);
   if (idleTunnel && losses.some(({ rule }) => rule === 'vtep-mac-unverified')) {
     return { sentences, fix: advise`${idleTunnel.fix} If the new MAC is right, run ${apply}.` };
   }
 
-  const tunnel = getObservedDevice(observed, bigip.name)?.tunnel;
+  const tunnel = device?.tunnel;
   const publicIP = addressToString(bigip.ipv4.publicIP);
   const mayUseNat = tunnel && stripRouteDomainAndMask(tunnel.localAddress) !== publicIP;
   const natNote = mayUseNat
@@ -153,25 +151,6 @@ function findRedirection(
     sentences,
     tunnelNote: `The tunnel confirms a new IPv4 address or MAC only if ${bigip.name} has the lease's current IP or MAC, and watch can read the tunnel's MAC.`,
     fix: advise`If the site file that watch reads is right, run ${apply}.${natNote} Otherwise, correct that file.`,
-  };
-}
-
-/** A lease that is deleted or taken has no packets left to lose, but its last MAC may still be that of the active unit. */
-function findReplacementOfLastMac(
-  bigip: TunnelBigIp,
-  changes: readonly Change[],
-  { site, observed, matchedEntries }: LeaseEvidence,
-): Doubt | null {
-  const lastMac = matchedEntries.getLastMac(bigip);
-  const write = findIdleMacWrite(matchedEntries.getIdleMac(bigip), changes, observed, site);
-  if (lastMac === null || write === null || write.mac === lastMac) return null;
-
-  return {
-    sentences: [
-      `The lease of ${bigip.name} last had the MAC ${lastMac}, and would get ${write.mac}.`,
-      write.cause,
-    ],
-    fix: `${write.fix} watch restores the lease once it reads the active unit.`,
   };
 }
 

@@ -129,11 +129,13 @@ const REJECTED_ADDRESS_RULES: readonly Finding['rule'][] = [
   'bigip-node-address',
 ];
 
+/** The planner makes no change for these errors either, and their fix also suits `watch`. */
+const RULES_WITH_OWN_FIX: readonly Finding['rule'][] = ['outside-cluster-cidr', 'tunnel-missing'];
+
 function reportRejectedAddress(name: string, { findings }: Plan): BigipNodeTask {
   const errors = findings.filter(({ about, severity }) => about === name && severity === 'error');
-  const networkError = errors.find(({ rule }) => rule === 'outside-cluster-cidr');
-  if (networkError)
-    return { ...EMPTY_NODE_TASK, objection: networkError.message, fix: networkError.fix };
+  const obstacle = errors.find(({ rule }) => RULES_WITH_OWN_FIX.includes(rule));
+  if (obstacle) return { ...EMPTY_NODE_TASK, objection: obstacle.message, fix: obstacle.fix };
 
   const error = errors.find(({ rule }) => REJECTED_ADDRESS_RULES.includes(rule));
   if (error === undefined) return EMPTY_NODE_TASK;

@@ -63,7 +63,7 @@ export class BigipNodeRestorer {
     if (task.replacedAddresses.length > 0 || mayHaveMoved) {
       const isReadCurrent = await this.rereadBigip(observed);
       if (!isReadCurrent) return;
-      task = this.planAgain(plan, task, { ...observed, bigips: session.observed.bigips });
+      task = this.planAgain(plan, { ...observed, bigips: session.observed.bigips });
     }
 
     this.#lastAddress = address;
@@ -114,17 +114,10 @@ export class BigipNodeRestorer {
   }
 
   /** If the BIG-IP has just become unreadable, the earlier plan stays, but the tunnel no longer confirms anything. */
-  private planAgain(
-    earlierPlan: Plan,
-    earlierTask: BigipNodeTask,
-    observed: ObservedState,
-  ): BigipNodeTask {
+  private planAgain(earlierPlan: Plan, observed: ObservedState): BigipNodeTask {
     const { service, watched } = this.session;
     service.matchedEntries.record(watched.site, observed);
     const isUnreadable = observed.bigips.get(this.bigip.name)?.state === 'failed';
-    // A failed read must not release a withheld MAC, which the earlier plan may have taken from an idle tunnel.
-    if (isUnreadable && earlierTask.replacedAddresses.length === 0) return earlierTask;
-
     const plan = isUnreadable
       ? earlierPlan
       : planApply(watched.site, observed, (providerName) => providerName === 'nodes');

@@ -102,7 +102,7 @@ export interface DeviceState extends PoolListing {
   /** The virtual servers without SNAT automap, except forwarding ones. Absent if there are none, and in support bundles up to 0.5. */
   readonly otherVirtuals?: readonly Named<VirtualServerWithoutAutomap>[];
   readonly snatPools: readonly Named<SnatPool>[];
-  /** The tunnel's MAC. Null if there is no tunnel or the MAC was not read. */
+  /** The tunnel's MAC. Null if there is no tunnel, if the tunnel is idle (`idle-tunnel.ts`), or if the MAC was not read. */
   readonly mac: string | null;
   /** The error to report if the tunnel does not exist yet, and flannel-bigip would be unable to read its MAC after creating it. */
   readonly noMac?: { readonly message: string; readonly fix: Advice };

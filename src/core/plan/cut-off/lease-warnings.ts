@@ -20,12 +20,13 @@ import type { Risk } from '../../model/risk.ts';
 import { getRuleTraits } from '../../model/rule-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
+import type { IdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
+import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
 import { checkGbpChange } from '../etcd/restart.ts';
 import type { WriteDecision } from '../gate/gate.ts';
 import { describeLosses } from './describe-loss.ts';
-import { findIdleTunnel, type IdleTunnel } from './idle-tunnel.ts';
 import { listLeaseWrites } from './lease-writes.ts';
 import { findLosses, type Loss } from './lost-packets.ts';
 import { checkSelfIpMoves } from './self-ip-moves.ts';
@@ -176,7 +177,7 @@ function listLostLeases(
 
   return [...groupBy(allLosses, ({ before }) => before.lease)].flatMap(([lease, losses]) => {
     const holder = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]));
-    const idleTunnel = holder ? findIdleTunnel(holder.name, changes, observed) : null;
+    const idleTunnel = holder ? findPlannedIdleTunnel(holder.name, changes, observed) : null;
     const warning = mentionIdleTunnel(describeLosses(lease, losses, bigips), idleTunnel);
     // No risk says that a new MAC needs checking.
     const isNamed =
@@ -219,7 +220,7 @@ function agreesWithBigip(
   // The engine compares the MAC of a new tunnel before it writes the lease.
   const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
   const isMacConfirmed =
-    hasNewMac && (after.mac === mac || findIdleTunnel(name, changes, observed) === null);
+    hasNewMac && (after.mac === mac || findPlannedIdleTunnel(name, changes, observed) === null);
   const isNewDestination =
     isMacConfirmed && after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
   const leavesSubnet =

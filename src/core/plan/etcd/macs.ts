@@ -18,6 +18,7 @@ import {
 } from '../../leases/bigip-lease.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../model/bigip/device-state.ts';
 import {
   type Change,
   type EtcdChange,
@@ -32,7 +33,9 @@ import { getObservedDevice, type ObservedState, unwrapReadResult } from '../../m
 import { checkVtepMacs } from '../../site/rules/bigips.ts';
 import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
+import { describeIdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
+import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
 import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
@@ -120,19 +123,34 @@ export function checkTunnelMacs(
 }
 
 /** Creates the error for a lease that cannot be written because the tunnel's MAC is unknown. */
-function reportUnknownMac(bigip: TunnelBigIp, { bigips, etcd }: ObservedState): Finding {
+function reportUnknownMac(bigip: TunnelBigIp, observed: ObservedState): Finding {
   const { name } = bigip;
+  const { etcd } = observed;
   const prefix = etcd.state === 'read' ? etcd.value.keys.snapshot.prefix : '';
-  const wasRead = bigips.get(name)?.state === 'read';
-  const message = wasRead
-    ? `Cannot write the lease of ${name}, because the BIG-IP reports no MAC for its tunnel.`
-    : `Cannot write the lease of ${name}. The lease needs the tunnel's MAC, which was not read from the BIG-IP.`;
-  const fix = wasRead
-    ? 'Check the tunnel on the BIG-IP.'
-    : advise`Run ${citeCommand('apply')} with access to the BIG-IP.`;
   const key = `${prefix}/subnets/${formatReservationKey(bigip)}`;
+  const device = getObservedDevice(observed, name);
+  const { message, fix } = explainUnknownMac(name, device);
   // The tunnel must exist before the lease, which needs its MAC. F5's guide for CIS with flannel uses the same order.
   return { ...liveError('tunnel-missing', key, message, fix), place: name };
+}
+
+function explainUnknownMac(
+  name: string,
+  device: DeviceState | null,
+): { readonly message: string; readonly fix: Advice } {
+  const idleTunnel = describeIdleTunnel(name, device);
+  if (idleTunnel) {
+    const message = `Cannot write the lease of ${name}, which needs the MAC of the active unit's tunnel. ${idleTunnel.cause}`;
+    return { message, fix: idleTunnel.fix };
+  }
+  if (device) {
+    const message = `Cannot write the lease of ${name}, because the BIG-IP reports no MAC for its tunnel.`;
+    return { message, fix: 'Check the tunnel on the BIG-IP.' };
+  }
+  return {
+    message: `Cannot write the lease of ${name}. The lease needs the tunnel's MAC, which was not read from the BIG-IP.`,
+    fix: advise`Run ${citeCommand('apply')} with access to the BIG-IP.`,
+  };
 }
 
 /**
@@ -327,7 +345,7 @@ interface TunnelEndpoint {
   readonly mac: string;
 }
 
-/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if the tunnel is deleted or unknown. */
+/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if the tunnel is deleted, idle or unknown. */
 function predictTunnelEndpoint(
   name: string,
   { changes }: Plan,
@@ -339,7 +357,7 @@ function predictTunnelEndpoint(
   const keptTunnel = device && simulateChanges(device, deviceChanges).tunnel;
   const localAddress = creation ? creation.after?.['localAddress'] : keptTunnel?.localAddress;
   const mac = creation ? MAC_FROM_DEVICE : device?.mac;
-  if (!localAddress || !mac) return null;
+  if (!localAddress || !mac || findPlannedIdleTunnel(name, changes, observed)) return null;
   return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };
 }
 

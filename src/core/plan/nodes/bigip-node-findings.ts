@@ -26,6 +26,7 @@ import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
 import { suggestStaticRoutesEdit } from '../../site/snippets.ts';
+import { describeIdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
 
 /** Advises recreating a BIG-IP's tunnel, which is the only way to give the tunnel a different MAC. */
 export function adviseRecreatingTunnel(name: string): Advice {
@@ -44,7 +45,13 @@ export function reportSharedTunnelMac(
 }
 
 /** Creates the error for a BIG-IP whose Node cannot be written because its tunnel's MAC is unknown. */
-export function reportUnknownTunnelMac({ name }: TunnelBigIp): Finding {
+export function reportUnknownTunnelMac({ name }: TunnelBigIp, observed: ObservedState): Finding {
+  const idleTunnel = describeIdleTunnel(name, getObservedDevice(observed, name));
+  if (idleTunnel) {
+    const message = `Cannot write the placeholder Node for ${name}, which needs the MAC of the active unit's tunnel. ${idleTunnel.cause}`;
+    return liveError('tunnel-missing', name, message, idleTunnel.fix);
+  }
+
   const message = `Cannot write the placeholder Node for ${name}. The Node needs the tunnel's MAC, which was not read from the BIG-IP.`;
   const fix = advise`Run ${citeCommand('apply')} with access to the BIG-IP.`;
   return liveError('tunnel-missing', name, message, fix);

@@ -126,7 +126,7 @@ function planBigipNode(
   if (error !== null) return { ...EMPTY_PLAN, findings: [error] };
 
   const mac = isTunnelPending ? MAC_FROM_DEVICE : findTunnelMac(bigip, node, observed);
-  if (mac === null) return { ...EMPTY_PLAN, findings: [reportUnknownTunnelMac(bigip)] };
+  if (mac === null) return { ...EMPTY_PLAN, findings: [reportUnknownTunnelMac(bigip, observed)] };
   if (mac !== MAC_FROM_DEVICE && !isAssignableMac(mac))
     return { ...EMPTY_PLAN, findings: [reportUnusableTunnelMac(bigip, mac)] };
   const otherNode = findOtherNodeWithMac(mac, node?.name ?? bigip.name, nodes);

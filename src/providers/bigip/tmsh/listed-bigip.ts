@@ -15,6 +15,7 @@ import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import { isReservedTunnelName } from '../../../core/site/rules/management.ts';
 import type { BigIp, DeviceNames } from '../../../core/site/site.ts';
 import { addReservedNameAdvice } from '../../../core/site/snippets.ts';
+import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { readDevice } from '../read-device.ts';
 import { createListingClient } from './as-rest.ts';
 import { EMPTY_LISTING, parseTmshListing, type TmshListing } from './parse.ts';
@@ -115,6 +116,7 @@ export async function readDeviceFromPastedOutput(
   const shownTunnel =
     shownTunnels.find(({ name }) => getObjectName(name ?? '') === tunnelName) ??
     (shownTunnels.length === 1 ? shownTunnels[0] : undefined);
+  if (hasIdleTunnel(device)) return device;
   if (device.tunnel || shownTunnel) return { ...device, mac: shownTunnel?.mac ?? null };
 
   const obstacle = soleOtherTunnel && describeUnmanageableTunnel(soleOtherTunnel);

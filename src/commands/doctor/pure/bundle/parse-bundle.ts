@@ -12,6 +12,7 @@ import {
 } from '../../../../core/model/bigip/objects.ts';
 import type { HostState } from '../../../../core/model/host.ts';
 import type { KubeNode } from '../../../../core/model/kube-node.ts';
+import { hasIdleTunnel } from '../../../../core/traffic/routing/idle-tunnel.ts';
 import type { CheckId } from '../check.ts';
 import {
   BUNDLE_KIND,
@@ -61,7 +62,9 @@ function upgradeDevices(record: SupportBundleRecord): SupportBundleRecord {
     const { device } = result.value;
     const automap = device.automap.map(upgrade);
     const monitors = device.monitors?.map(redact);
-    const upgraded = { ...device, automap, ...(monitors && { monitors }) };
+    // Releases up to 0.18 also recorded the MAC of an idle tunnel.
+    const mac = hasIdleTunnel(device) ? null : device.mac;
+    const upgraded = { ...device, automap, mac, ...(monitors && { monitors }) };
     return [name, { ...result, value: { ...result.value, device: upgraded } }];
   });
   return { ...record, bigips };

@@ -10,6 +10,7 @@ import type { KubeServicePort } from '../../../../core/model/service.ts';
 import { formatFlannelDeviceName } from '../../../../core/plan/host/pinned-device.ts';
 import { testsOtherAddress } from '../../../../core/traffic/monitor-strength.ts';
 import type { Pool } from '../../../../core/traffic/pools/pools.ts';
+import { describeIdleTunnel } from '../../../../core/traffic/routing/idle-tunnel.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
@@ -90,8 +91,11 @@ export const SILENCE_CAUSES: readonly SilenceCause[] = [
     title: "The nodes have an old MAC for the BIG-IP's tunnel",
     fitsSite: (traffic) => usesTunnel(traffic) && hasUnreadMac(traffic),
     explains: isPodOnUnreachedNode,
-    hint: ({ traffic }) =>
-      `Only a BIG-IP Administrator can read the tunnel's MAC. ${describeMacComparison(traffic)}`,
+    hint({ traffic }) {
+      const idleTunnel = describeIdleTunnel(traffic.bigip.name, traffic.device);
+      const cause = idleTunnel?.cause ?? "Only a BIG-IP Administrator can read the tunnel's MAC.";
+      return `${cause} ${describeMacComparison(traffic)}`;
+    },
   },
   {
     title: 'flannel uses the wrong interface',

@@ -4,6 +4,7 @@ import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { isBigipLease } from '../../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../../core/leases/leases.ts';
 import { isDefaultEntry } from '../../../../core/traffic/routing/forwarding-table.ts';
+import { hasIdleTunnel } from '../../../../core/traffic/routing/idle-tunnel.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
@@ -39,5 +40,6 @@ export function describeMacComparison({ bigip, device, cluster }: Traffic): stri
   const lease = cluster.allLeases.find((candidate) => isBigipLease(candidate, bigip));
   const mac = lease && getLeaseVtepMac(lease);
   const holder = storesSubnetsInKubernetes(cluster.site) ? 'Node' : 'lease';
-  return `The ${holder} of ${bigip.name} has ${mac ?? 'no MAC'}. Compare that with the output of \`tmsh show net tunnels tunnel ${quoteShellWord(device.tunnel?.path ?? 'NAME')} all-properties\`.`;
+  const unit = hasIdleTunnel(device) ? ' on the active unit' : '';
+  return `The ${holder} of ${bigip.name} has ${mac ?? 'no MAC'}. Compare that with the output of \`tmsh show net tunnels tunnel ${quoteShellWord(device.tunnel?.path ?? 'NAME')} all-properties\`${unit}.`;
 }

@@ -7,6 +7,7 @@ import type { DeviceChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { hasPodRoutes, type Site, type TunnelBigIp } from '../../../site/site.ts';
 import { suggestRouteDomainEdit, suggestVtepMacEdit } from '../../../site/snippets.ts';
+import { describeIdleTunnel } from '../../../traffic/routing/idle-tunnel.ts';
 import {
   formatRouteNetwork,
   isOwnedArpEntry,
@@ -148,12 +149,19 @@ function createTunnelMustBeRecreatedError(
   return liveError('object-differs', tunnel.path, message, fix);
 }
 
-/** Reports an error if the tunnel's MAC differs from the one in the site file, which is where nodes send their traffic. */
+/** Reports an error if the tunnel's MAC differs from the one in the site file, which is where nodes send their traffic. An idle tunnel gets a warning instead. */
 function checkMacMatchesSiteFile(
   bigip: TunnelBigIp,
-  { mac }: DeviceState,
+  device: DeviceState,
   { tunnel }: DesiredDevice,
 ): Finding[] {
+  const idleTunnel = describeIdleTunnel(bigip.name, device);
+  if (idleTunnel) {
+    const message = `The tunnel's MAC was not compared with the lease. ${idleTunnel.cause}`;
+    return [liveWarning('tunnel-mac', tunnel.path, message)];
+  }
+
+  const { mac } = device;
   const { vtepMAC } = bigip.ipv4;
   if (mac === null || vtepMAC === null || mac === vtepMAC) return [];
   const message = `The tunnel on ${bigip.name} has the MAC ${mac}, but the site file declares ${vtepMAC}.`;

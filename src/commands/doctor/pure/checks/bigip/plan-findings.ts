@@ -6,6 +6,7 @@ import { type Finding, isBlocking } from '../../../../../core/model/finding.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
 import type { SubnetPath } from '../../../../../core/traffic/paths/paths.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
+import { hasIdleTunnel } from '../../../../../core/traffic/routing/idle-tunnel.ts';
 import { isReached } from '../../../../../core/traffic/routing/reachability.ts';
 import { parseOwnerTag } from '../../../../../core/traffic/site-objects.ts';
 import { pluralize } from '../../../../../util/wording.ts';
@@ -96,10 +97,7 @@ function evaluateNonRouteFinding(
 ): EvaluatedFinding | null {
   const { rule } = finding;
   const { topic } = getRuleTraits(rule);
-  // `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods.
-  if (topic === 'extra-route') return null;
-  // `describeSelfIpFaults` covers the self IPs if no site file can declare them.
-  if (rule === 'self-ip-undeclared' && isSiteDerived) return null;
+  if (isCoveredByOtherCheck(finding, analysis, isSiteDerived)) return null;
 
   const isHarmlessDrift =
     rule === 'other-mode-left' ||
@@ -121,6 +119,19 @@ function evaluateNonRouteFinding(
   // Monitors do not use the SNAT address, so this failure does not explain members that are down.
   const members = analysis.traffic.clusterMembers.filter(({ kind }) => kind === 'pod');
   return { ...finding, impact: [{ what: 'members', members }] };
+}
+
+function isCoveredByOtherCheck(
+  { rule }: Finding,
+  { device }: PathAnalysis,
+  isSiteDerived: CheckContext['isSiteDerived'],
+): boolean {
+  // The check of the BIG-IP's lease reports what an idle tunnel prevents.
+  if (rule === 'tunnel-mac' || rule === 'tunnel-missing') return hasIdleTunnel(device);
+  // `describeSelfIpFaults` covers the self IPs if no site file can declare them.
+  if (rule === 'self-ip-undeclared') return isSiteDerived === true;
+  // `reportStaleRoutes` covers stale routes, and routes outside the cluster CIDR do not affect pods.
+  return getRuleTraits(rule).topic === 'extra-route';
 }
 
 /**

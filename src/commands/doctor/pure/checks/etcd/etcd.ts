@@ -9,12 +9,7 @@ import {
   hasFlannelKeys,
   type StoredLease,
 } from '../../../../../core/flannel/snapshot.ts';
-import {
-  filterPodLeases,
-  findBigipForLease,
-  formatReservationKey,
-  hasReservationKey,
-} from '../../../../../core/leases/bigip-lease.ts';
+import { filterPodLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
 import { findNestedNetwork, mayBeNestedConfig } from '../../../../../core/leases/nested-network.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
@@ -34,12 +29,7 @@ import { needsRestart } from '../../../../../core/plan/etcd/restart.ts';
 import { formatFlannelDeviceName } from '../../../../../core/plan/host/pinned-device.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../../../core/plan/options.ts';
-import {
-  managesNetworkConfig,
-  type Site,
-  type TunnelBigIp,
-  vxlanBigips,
-} from '../../../../../core/site/site.ts';
+import { managesNetworkConfig, type Site, vxlanBigips } from '../../../../../core/site/site.ts';
 import { type Group, groupBy } from '../../../../../util/group-by.ts';
 import { pluralize } from '../../../../../util/wording.ts';
 import type { CheckId, Remediation } from '../../check.ts';
@@ -65,18 +55,17 @@ import { hasVerifiedTunnel } from '../../paths/path-analysis.ts';
 import { reachesEveryNode } from '../../paths/pod-paths.ts';
 import type { UnmatchedNodes } from '../../unmatched-nodes.ts';
 import { describeSelfIpOutsideLease } from '../bigip/existing-self-ips.ts';
-import { describeIdleMacDrift } from '../bigip/idle-mac.ts';
 import {
   compareWithExistingTunnel,
   KEEP_TUNNEL_FIX,
   mayTunnelCarryTraffic,
   skipUncomparedLease,
 } from '../bigip/pending-tunnel.ts';
+import { checkBigipLeasesExist } from './bigip-leases.ts';
 import { reportEmptyPrefix, reportNestedNetwork, reportNoNodeLeases } from './etcd-prefix.ts';
 import { checkEtcdV2AndV3Stores } from './etcd-stores.ts';
 import { checkRangeExhaustion } from './range-exhaustion.ts';
 import { findTakenBigipSubnets, reportTakenBigipSubnets } from './taken-subnet.ts';
-import { reportMatchingBigipLease } from './unread-mac.ts';
 
 /** Checks flannel's network config and leases in etcd against the site file and flannel's own constraints. */
 export function checkEtcd(
@@ -148,34 +137,6 @@ function hasLeasesOfSite(store: DecodedSnapshot | null, { bigips }: Site): boole
   return (
     store?.leases.some((lease) => isNodeLease(lease) || findBigipForLease(lease, bigips)) ?? false
   );
-}
-
-/** Checks that each BIG-IP has a lease in etcd. No result is added for a BIG-IP whose lease was already reported as incorrect. */
-function checkBigipLeasesExist(
-  { leases }: DecodedSnapshot,
-  bigips: readonly TunnelBigIp[],
-  plan: Plan,
-  context: CheckContext,
-): void {
-  const { report } = context;
-  for (const bigip of bigips) {
-    const { name } = bigip;
-    if (leases.some((lease) => hasReservationKey(lease, bigip))) {
-      const message = `${name}: lease ${formatReservationKey(bigip)} has the expected values and does not expire`;
-      reportMatchingBigipLease('etcd-bigip-lease', [bigip], { message, subjects: [name] }, context);
-    } else {
-      report.problem('etcd-bigip-lease', {
-        impact: BREAKS_ALL_PATHS,
-        supersededBy: [failureOf(['etcd-store', 'etcd-bigip-lease'], name)],
-        // All flannel versions route only the subnets that have a valid lease.
-        message: `${name} has no flannel lease, so nodes cannot send traffic to it.`,
-        subjects: [name],
-        rule: 'bigip-lease-missing',
-        advice: `Make sure that \`apply\` can log in to ${name}, because it reads the tunnel's MAC from the device.`,
-        ...suggestApply(plan),
-      });
-    }
-  }
 }
 
 /** Returns whether the local flanneld has already started with a VNI from etcd that differs from the site file. */
@@ -290,7 +251,6 @@ function reportLeaseDrift(planned: EtcdChange, plan: Plan, context: CheckContext
     found: liveValue ?? 'no such key',
     ...fix,
     ...(updatesForNewTunnel && adaptToExistingTunnel(name, context)),
-    ...describeIdleMacDrift(name, [change], 'lease', context),
     ...(straySelfIp && {
       message: straySelfIp.message,
       advice: joinAdvice([applyFix.advice ?? [], straySelfIp.advice].flat(), '\n'),

@@ -7,7 +7,6 @@ import { MAC_FROM_DEVICE, vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS, type ProblemDetails } from '../../findings.ts';
 import { formatExpectedAndFound, suggestApply } from '../../fixes/remediation.ts';
-import { describeIdleMacDrift } from '../bigip/idle-mac.ts';
 import {
   compareWithExistingTunnel,
   KEEP_TUNNEL_FIX,
@@ -66,7 +65,6 @@ function reportNodeDrift(name: string, plan: Plan, context: CheckContext): void 
     ...(updatesForNewTunnel && mayTunnelCarryTraffic(name, context)
       ? KEEP_TUNNEL_FIX
       : suggestApply(plan)),
-    ...describeIdleMacDrift(name, changes, 'Node', context),
   });
 }
 

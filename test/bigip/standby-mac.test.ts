@@ -1,0 +1,234 @@
+// The units of an HA pair can share a floating tunnel address. The MAC of the standby unit's tunnel then says nothing about the lease.
+import { describe, expect, it } from 'vitest';
+import {
+  IP,
+  LEASE_STORES,
+  MAC,
+  manage,
+  OLD_MAC,
+  PEER_MAC,
+  TYPO,
+  useLeasedSites,
+  WITHHELD,
+  WRITE,
+} from '../support/bigip/leased-site.ts';
+import { BIGIP_LEASE_KEY } from '../support/etcd/etcd-site.ts';
+import { nodeLease } from '../support/sites.ts';
+
+const FLOATING = '/Common/traffic-group-1';
+const NON_FLOATING = '/Common/traffic-group-local-only';
+const WAY_ON = /management\.url.*active unit.*vtepMAC/s;
+
+const { etcdClient, startDevice, useSite } = useLeasedSites();
+
+describe.each(LEASE_STORES)('with leases in %s', (store) => {
+  const world = useSite(store);
+  const {
+    deleteLease,
+    readAddresses,
+    setUp,
+    start,
+    untilLease,
+    untilReady,
+    writeLease,
+    writeSite,
+  } = world;
+
+  function setFailoverState(failoverState: string): void {
+    world.device.put('cm/device', { ...world.device.list('cm/device')[0], failoverState });
+  }
+
+  /** Sets up a unit whose tunnel has `MAC`, and whose tunnel's address is a self IP in the given traffic group. */
+  async function setUpUnit(trafficGroup: string, failoverState: string): Promise<void> {
+    const { device } = world;
+    await setUp([manage(device)]);
+    const underlay = device.list('net/self').find(({ name }) => name === 'underlay');
+    device.put('net/self', { name: 'own', address: '10.1.10.243/24', vlan: '/Common/internal' });
+    device.put('net/self', { ...underlay, trafficGroup });
+    setFailoverState(failoverState);
+  }
+
+  /** The lease has the MAC of the active unit, and the URL leads to the other unit. */
+  async function setUpPair(failoverState = 'standby'): Promise<void> {
+    await setUpUnit(FLOATING, failoverState);
+    await writeLease(IP, PEER_MAC);
+  }
+
+  function deleteTunnel(): void {
+    world.device.drop('net/self/~Common~10.244.100.1');
+    world.device.drop('net/tunnels/tunnel/~Common~fl-tunnel');
+  }
+
+  it.each(['standby', 'offline', 'forced-offline'])(
+    'finds no drift if the unit is %s, and says that the MAC was not compared',
+    async (state) => {
+      await setUpPair(state);
+      const requestCount = world.device.requests.length;
+
+      const result = await world.site.run(['diff', '-o', 'json']);
+      expect(result).toEndWith(0, { stdout: [`bigip-1 is ${state}`, 'not compared'] });
+      const requests = world.device.requests.slice(requestCount);
+      expect(requests.filter(({ path }) => path.includes('bash'))).toEqual([]);
+
+      expect(await world.site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+    },
+  );
+
+  it("leaves doctor's check of the lease open", async () => {
+    await setUpPair();
+    world.writeCisRecord();
+
+    const { leaseCheck, checks } = await world.runDoctor();
+    expect(leaseCheck?.status).not.toMatch(/pass|fail/);
+    expect(leaseCheck?.message).toMatch(/not compared.*bigip-1 is standby/s);
+    expect(checks.filter(({ status }) => status === 'fail')).toEqual([]);
+    expect(JSON.stringify(checks)).not.toContain('Administrator role');
+  });
+
+  it('says why list shows no MAC', async () => {
+    await setUpPair();
+    const result = await world.site.run(['list', 'bigip']);
+    expect(result).toEndWith(0, { stdout: ['bigip-1 is standby'] });
+    expect(result.stdout).not.toContain(MAC);
+  });
+
+  it('fails init fill, which would copy the MAC to the site file', async () => {
+    await setUpPair();
+    writeSite([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+
+    const result = await world.site.run(['init', 'fill', '--yes']);
+    expect(result).toEndWith(1, { stderr: ['bigip-1 is standby'] });
+    expect(await world.site.run(['diff'])).toEndWith(0);
+  });
+
+  it.each([
+    ['is missing', deleteLease, null],
+    ['has another IP', () => writeLease(TYPO, PEER_MAC), [TYPO, PEER_MAC]],
+  ])('writes no lease that %s, until the site file has the MAC', async (_, mishap, addresses) => {
+    await setUpPair();
+    await mishap();
+
+    const result = await world.site.run(['apply', '--confirm', 'prod']);
+    expect(result).toEndWith(1, { stdout: ['[tunnel-missing]'] });
+    expect(result.stdout).toMatch(WAY_ON);
+    expect(await readAddresses()).toEqual(addresses);
+
+    const { leaseCheck } = await world.runDoctor();
+    expect(leaseCheck).toMatchObject({ status: 'fail', fix: [] });
+    expect(leaseCheck?.advice).toMatch(WAY_ON);
+
+    await world.apply([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+    expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+  });
+
+  it('needs confirmation before a new tunnel gives the lease its MAC', async () => {
+    await setUpPair();
+    deleteTunnel();
+
+    const result = await world.site.run(['apply', '--yes']);
+    expect(result).toEndWith(64, { stdout: ['vtep-mac-unverified'] });
+    expect(result.stdout).toMatch(WAY_ON);
+  });
+
+  it('creates a tunnel and keeps the lease if the site file has the MAC', async () => {
+    await setUpPair();
+    deleteTunnel();
+    writeSite([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+
+    expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+    expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+  });
+
+  it.each([
+    ['active', FLOATING],
+    ['standby', NON_FLOATING],
+    ['offline', NON_FLOATING],
+  ])('repairs the MAC if the unit is %s, in %s', async (state, group) => {
+    await setUpUnit(group, state);
+    await writeLease(IP, PEER_MAC);
+    expect((await world.runDoctor()).leaseCheck?.fix).toEqual(['flannel-bigip apply']);
+    expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+    expect(await readAddresses()).toEqual([IP, MAC]);
+
+    await writeLease(IP, PEER_MAC);
+    await start();
+    await untilLease(IP, MAC);
+  });
+
+  describe('watch', () => {
+    async function startWithAccount(): Promise<void> {
+      await start('--interval=5s');
+      await world.watch.untilLogged('Connected to bigip-1');
+      await untilReady();
+    }
+
+    it('is ready, and keeps the lease until the unit is active again', async () => {
+      await setUpPair();
+      world.writeCisRecord();
+      await startWithAccount();
+      await world.watch.untilLogged("bigip-1's tunnel MAC");
+      expect(world.watch.listRecords(WRITE)).toEqual([]);
+
+      setFailoverState('active');
+      await untilLease(IP, MAC);
+    });
+
+    it("does not undo a failover that gives the lease the peer's MAC", async () => {
+      await setUpUnit(FLOATING, 'active');
+      writeSite([{ ...manage(world.device), vtepMAC: MAC }]);
+      await startWithAccount();
+      setFailoverState('standby');
+      await writeLease(IP, PEER_MAC);
+
+      const { reason, fix } = await world.watch.untilLogged(WITHHELD);
+      expect(reason).toContain('bigip-1 is standby');
+      expect(fix).toMatch(WAY_ON);
+      await world.expectWithheld();
+    });
+
+    it("undoes a script's IP", async () => {
+      await setUpPair();
+      await startWithAccount();
+      await writeLease(TYPO, PEER_MAC);
+      await untilLease(IP, PEER_MAC);
+    });
+
+    it('puts back a deleted lease with the MAC in the site file', async () => {
+      await setUpPair();
+      writeSite([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+      await startWithAccount();
+      await deleteLease();
+      await untilLease(IP, PEER_MAC);
+    });
+
+    it('is not ready while a lease lacks a MAC, until the URL leads to the active unit', async () => {
+      const active = await startDevice({ macs: [PEER_MAC], macDelay: 0 });
+      await setUp([manage(active)]);
+      await setUpPair();
+      await deleteLease();
+      await start();
+
+      await world.expectWithheld();
+      expect((await world.watch.untilLogged('Failed to reconcile'))['fix']).toMatch(WAY_ON);
+
+      writeSite([manage(active)]);
+      await untilLease(IP, PEER_MAC);
+    });
+
+    if (store === 'etcd') {
+      it.each([
+        ['deleted', deleteLease],
+        [
+          'taken by a node',
+          () => etcdClient.put(BIGIP_LEASE_KEY, nodeLease('10.1.10.157', OLD_MAC), 3_600),
+        ],
+      ])('puts back a lease that is %s with the MAC that it remembers', async (_, mishap) => {
+        await setUpPair();
+        await startWithAccount();
+        await mishap();
+        await untilLease(IP, PEER_MAC);
+      });
+    }
+  });
+});
