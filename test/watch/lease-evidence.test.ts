@@ -157,8 +157,8 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       await apply([SUCCESSOR]);
 
       const result = await world.site.run([...rollback, '--confirm', 'prod']);
-      expect(result).toEndWith(0, { stdout: ['can undo the change'] });
-      expect(await readList()).toBeUndefined();
+      expect(result).toEndWith(0);
+      expect(await readList()).toEqual([TYPO, OLD_MAC, PEER_IP, PEER_MAC]);
       expect(await world.site.run(['diff'])).toEndWith(0);
     });
 

@@ -5,6 +5,7 @@ import { EXIT, type ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
 import { findBigipsWithStaleLeaseMac } from '../../core/plan/bigip/vxlan/stale-macs.ts';
 import { includesTunnelCreation } from '../../core/plan/bigip/vxlan/tunnel-bigip.ts';
+import { warnOfOutdatedSite } from '../../core/plan/cut-off/outdated-site.ts';
 import { checkLateLeases } from '../../core/plan/etcd/late-leases.ts';
 import { explainUnfinishedDeletions } from '../../core/plan/etcd/unfinished-deletions.ts';
 import { adviseOnNewAnnotations, type FinishedRun } from '../../core/plan/nodes/cis-restart.ts';
@@ -89,7 +90,8 @@ function createApplyJob(
         unfinishedDeletions,
         ...USER_RUN_OPTIONS,
       });
-      return discountNodesWithoutReturnPath(plan, site, observed);
+      const warnedPlan = warnOfOutdatedSite(plan, site, observed);
+      return discountNodesWithoutReturnPath(warnedPlan, site, observed);
     },
     listPlanNotes: () => explainUnfinishedDeletions(unfinishedDeletions),
     checkAfterWriting: checkLateLeases,

@@ -1,5 +1,6 @@
 import type { ExitCode } from '../../core/model/errors.ts';
 import { planApply } from '../../core/plan/apply.ts';
+import { warnOfOutdatedSite } from '../../core/plan/cut-off/outdated-site.ts';
 import { warnOfReplacedConfig } from '../../core/plan/etcd/adopt-config.ts';
 import { warnOfUnrecordedSubnets } from '../../core/plan/nodes/unrecorded-subnets.ts';
 import {
@@ -37,7 +38,8 @@ export function diffSite(
     coverage: assessCoverage(listSiteTargets(site, access), access),
     plan(observed) {
       const options = { ...planOptions, ...USER_RUN_OPTIONS };
-      const plan = warnOfReplacedConfig(planApply(site, observed, only, options));
+      const applyPlan = planApply(site, observed, only, options);
+      const plan = warnOfOutdatedSite(warnOfReplacedConfig(applyPlan), site, observed);
       const warnedPlan = only('nodes') ? warnOfUnrecordedSubnets(plan, site, observed) : plan;
       return discountNodesWithoutReturnPath(warnedPlan, site, observed);
     },

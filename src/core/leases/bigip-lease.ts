@@ -87,6 +87,14 @@ export function hasBigipPublicIP(lease: Lease, bigips: readonly BigIp[]): boolea
   );
 }
 
+/** Lists the public IPs and MACs that the site file gives a BIG-IP's tunnel. */
+export function listDeclaredAddresses(bigip: BigIp): string[] {
+  if (bigip.mode !== 'vxlan') return [];
+  return [bigip.ipv4, bigip.ipv6 ?? []]
+    .flat()
+    .flatMap(({ publicIP, vtepMAC }) => [addressToString(publicIP), vtepMAC ?? []].flat());
+}
+
 /** The JSON value of a BIG-IP's reservation. The keys are in the order in which flannel writes them. */
 export interface ReservationDocument {
   PublicIP: string;

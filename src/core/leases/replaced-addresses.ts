@@ -1,5 +1,5 @@
-// When `add` or `apply` replaces an IP or MAC in a BIG-IP's lease, the same write adds the old address to a list. That list tells a `watch`
-// with an outdated site file that the change was no mistake of a script. flanneld ignores the list.
+// When `add`, `apply` or `restore` replaces an IP or MAC in a BIG-IP's lease, the same write adds the old address to a list. That list tells
+// a command with an outdated site file that the change was no mistake of a script. flanneld ignores the list.
 
 import { parseJsonObject } from '../../util/json-object.ts';
 import { addressToString, parseAddress } from '../../util/net/address.ts';
@@ -14,7 +14,7 @@ import {
 import type { Change } from '../model/change.ts';
 
 /** The top-level field that holds the list in a lease in etcd. */
-const REPLACED_FIELD = 'Replaced';
+export const REPLACED_FIELD = 'Replaced';
 
 const MAX_LISTED_ADDRESSES = 8;
 
@@ -96,4 +96,21 @@ export function listsOldAddress(change: Change): boolean {
 /** Removes the list from the value of a lease that flannel-bigip wrote, for a comparison in which the list does not count. */
 export function omitReplacedField(text: string): string {
   return text.replace(/,"Replaced":\[[^\]]*\]/, '');
+}
+
+/** Returns whether two values of a lease have the same text, apart from the list. A missing lease equals only another missing one. */
+export function isSameExceptForList(
+  a: string | null | undefined,
+  b: string | null | undefined,
+): boolean {
+  if (typeof a !== 'string' || typeof b !== 'string') return (a ?? null) === (b ?? null);
+  return omitReplacedField(a) === omitReplacedField(b);
+}
+
+/** Gives the value of a lease another list, and keeps the rest of its text. The value must be a JSON object with at least one field. */
+export function setReplacedField(text: string, list: readonly string[]): string {
+  const field = list.length === 0 ? '' : `,"${REPLACED_FIELD}":${JSON.stringify(list)}`;
+  const otherText = omitReplacedField(text);
+  const end = otherText.lastIndexOf('}');
+  return `${otherText.slice(0, end)}${field}${otherText.slice(end)}`;
 }

@@ -34,6 +34,8 @@ export interface Finding {
   readonly leavesOut?: boolean;
   /** True if pods stay unreachable after the plan because of this error. It blocks no change, but the run fails. */
   readonly isOutage?: boolean;
+  /** True if the lease that the plan changes is probably right, and the site file wrong. No other advice then recommends `apply`. */
+  readonly blamesSiteFile?: boolean;
   /** The provider's name: `etcd`, `nodes`, `host` or the name of a BIG-IP. */
   readonly place?: string;
   /** The name of the BIG-IP that cannot reach its desired state because of this finding. */

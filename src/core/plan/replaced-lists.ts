@@ -7,7 +7,7 @@ import {
   readNodeHistory,
   updateReplacedList,
 } from '../leases/replaced-addresses.ts';
-import type { Change, NodeChange } from '../model/change.ts';
+import type { NodeChange } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 
 /** @param currentValue the text of the lease that the reservation replaces, if there is one */
@@ -66,16 +66,6 @@ export function unlistMacInNodeChange(change: NodeChange, mac: string): NodeChan
   );
 }
 
-/** Makes a change write the same list as the planned change of the same Node, which it takes the place of. */
-export function keepPlannedList(change: NodeChange, plannedChanges: readonly Change[]): NodeChange {
-  const planned = plannedChanges
-    .filter((other) => other.kind === 'node')
-    .find(({ object, after }) => object === change.object && REPLACED_ANNOTATION in after);
-  if (planned === undefined) return change;
-  const { replaced } = readNodeHistory(planned.after);
-  return setListInNodeChange(change, planned.before?.[REPLACED_ANNOTATION], replaced);
-}
-
 export function omitListFromNodeChange(change: NodeChange): NodeChange {
   const { [REPLACED_ANNOTATION]: _oldList, ...before } = change.before ?? {};
   const { [REPLACED_ANNOTATION]: _newList, ...after } = change.after;
@@ -84,7 +74,7 @@ export function omitListFromNodeChange(change: NodeChange): NodeChange {
 }
 
 /** @param change must not write the list yet */
-function setListInNodeChange(
+export function setListInNodeChange(
   change: NodeChange,
   oldText: string | undefined,
   list: readonly string[],

@@ -109,7 +109,7 @@ export class Oracle {
     const states = [...runs.map(({ keysAtStart }) => keysAtStart), keysAfterRuns];
     const [original = {}] = states;
     for (const key of Object.keys({ ...original, ...this.keys })) {
-      const isRestored = original[key]?.value === this.keys[key]?.value;
+      const isRestored = omitList(original[key]) === omitList(this.keys[key]);
       if (key === CONFIG_KEY ? mayKeepConfig(states) : mayKeepLease(key, states)) continue;
       if (isRestored && (original[key]?.expires || !this.keys[key]?.expires)) continue;
       this.#report('round-trip', `${key} was ${JSON.stringify(original[key])} before the runs.`);
@@ -145,7 +145,7 @@ export class Oracle {
   #noteRevertedKeys(rollback: Run): void {
     for (const run of rollback.undoes) {
       for (const key of rollback.writtenKeys) {
-        if (rollback.knownKeys[key]?.value === run.keysAtStart[key]?.value)
+        if (omitList(rollback.knownKeys[key]) === omitList(run.keysAtStart[key]))
           this.#revertedKeys.push({ key, run, rollback });
       }
     }
@@ -202,6 +202,11 @@ function isSameForFlannel(a: string | null, b: string | null): boolean {
   const parse = (text: string | null) =>
     JSON.parse(text ?? 'null', (key, value) => (key === 'Replaced' ? undefined : value));
   return isDeepStrictEqual(parse(a), parse(b));
+}
+
+/** A rollback restores a lease's text, but adds the addresses that it replaces to the list. */
+function omitList(entry: Entry | undefined): string | undefined {
+  return entry?.value.replace(/,"Replaced":\[.*?\]/, '');
 }
 
 function findLease(keys: Keys, key: string): Lease | undefined {

@@ -37,12 +37,13 @@ export function printApplySuggestion(
   printNextStep(runtime, flags.output, command, caution);
 }
 
-/** Builds the arguments of the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, or if `--adopt` would be risky. */
+/** Builds the arguments of the `apply` command to suggest after `diff`. Returns null if the plan is empty or blocked, if the site file is probably wrong, or if `--adopt` would be risky. */
 function buildApplyArguments(
   { changes, findings, risks }: Plan,
   flags: DiffFlags,
 ): string[] | null {
   if (findings.some(isBlocking) || changes.length === 0) return null;
+  if (findings.some(({ blamesSiteFile }) => blamesSiteFile)) return null;
   const { save, only, prune, disableConfigsync, adopt } = flags;
   // Never suggest `--adopt` for a plan with risks, because the routes that it takes over may belong to another cluster.
   if (adopt !== undefined && risks.length > 0) return null;

@@ -20,9 +20,9 @@ import { type CheckFinding, Report } from './findings.ts';
 import { findFlanneldUnitName } from './fixes/flanneld-unit.ts';
 import { addKubectlFlags } from './fixes/kubectl-command.ts';
 import { warnAboutLeftoverUnit } from './fixes/leftover-unit.ts';
-import { withholdApply } from './fixes/paused-fixes.ts';
 import { NO_CUT_OFFS, predictCutOffs } from './fixes/remediation.ts';
 import { createFixRenderer } from './fixes/render-fix.ts';
+import { adviseAgainstApply, PAUSE_ADVICE, withholdApply } from './fixes/withheld-apply.ts';
 import { accountForUnreadParts } from './restricted-access.ts';
 
 /** The schemes of virtual servers with an HTTP profile, by the BIG-IP's name and the server's full path. */
@@ -61,15 +61,21 @@ export function diagnose(input: Observations, options: DiagnosisOptions = {}): D
   const { comparison, leases: _, extent: __, ...diagnosed } = basis;
   const applyImpact = comparison ? predictCutOffs(comparison.plan, basis) : NO_CUT_OFFS;
   const findings = accountForUnusedLeases(reported, basis);
-  return concludeDiagnosis(diagnosed, findings, options, applyImpact);
+  const objection = comparison && adviseAgainstApply(comparison.plan, basis);
+  return concludeDiagnosis(diagnosed, findings, options, applyImpact, objection);
 }
 
-/** Completes a diagnosis with the results that follow from the findings of its checks. */
+/**
+ * Completes a diagnosis with the results that follow from the findings of its checks.
+ *
+ * @param objection takes the place of every fix that runs `apply`
+ */
 export function concludeDiagnosis(
   basis: Omit<Diagnosis, 'checks' | 'verdict'>,
   findings: readonly CheckFinding[],
   { isSelected = () => true }: DiagnosisOptions,
   applyImpact = NO_CUT_OFFS,
+  objection: Advice | null = null,
 ): Diagnosis<Advice> {
   const { localNode, isWatchPaused, observed } = basis;
   const unitName = (localNode && findFlanneldUnitName(localNode.host, basis.site)) ?? 'flanneld';
@@ -79,8 +85,9 @@ export function concludeDiagnosis(
     isSelected,
     renderFix: createFixRenderer(localNode, basis, applyImpact, unitName),
   });
+  const insteadOfApply = isWatchPaused ? PAUSE_ADVICE : objection;
   const checks = assessment.checks
-    .map((check) => (isWatchPaused ? withholdApply(check) : check))
+    .map((check) => (insteadOfApply === null ? check : withholdApply(check, insteadOfApply)))
     .map((check) => warnAboutLeftoverUnit(check, observed));
   const diagnosis = selectEtcdApiIfAmbiguous({ ...basis, ...assessment, checks });
   const usableUnit = observed.leftoverUnit ? null : unitName;

@@ -3,7 +3,11 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lease.ts';
-import { hasReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
+import {
+  formatReservationKey,
+  hasReservationKey,
+  matchesReservation,
+} from '../../../core/leases/bigip-lease.ts';
 import { parseFlannelAnnotations } from '../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import {
@@ -33,17 +37,46 @@ interface Match {
   readonly replaced: readonly string[] | null;
 }
 
-/** Remembers the entry that each BIG-IP's lease matched last. It survives a reload, but not a restart. */
+interface LeaseLocation {
+  readonly key: string;
+  readonly store: Entry['store'];
+}
+
+/** The addresses of a lease that had a list, or matched its entry. They apply only while the entry has the same key in the same store. */
+interface RememberedHistory {
+  readonly location: LeaseLocation;
+  readonly history: AddressHistory;
+}
+
+/** Remembers the entry that each BIG-IP's lease matched last, and the lease's list of replaced addresses. It survives a reload, but not a restart. */
 export class MatchedEntries {
   readonly #matchByName = new Map<string, Match>();
+  readonly #historyByName = new Map<string, RememberedHistory>();
 
   /** Call this before each plan of the BIG-IPs' leases. */
   record(site: Site, observed: ObservedState): void {
     const bigips = vxlanBigips(site);
-    for (const name of this.#matchByName.keys()) {
-      if (!bigips.some((bigip) => bigip.name === name)) this.#matchByName.delete(name);
+    for (const valueByName of [this.#matchByName, this.#historyByName]) {
+      for (const name of valueByName.keys()) {
+        if (!bigips.some((bigip) => bigip.name === name)) valueByName.delete(name);
+      }
     }
-    for (const bigip of bigips) this.recordBigip(bigip, site, observed);
+    for (const bigip of bigips) {
+      const hasMatched = this.recordMatch(bigip, site, observed);
+      const history = readAddressHistory(bigip, site, observed);
+      if (hasMatched || history.replaced.length > 0)
+        this.#historyByName.set(bigip.name, { location: locateLease(bigip, site), history });
+    }
+  }
+
+  /** Returns the addresses of a BIG-IP's lease. If another client has deleted or overwritten the lease's list, the last known one applies. */
+  findAddressHistory(bigip: TunnelBigIp, site: Site, observed: ObservedState): AddressHistory {
+    const history = readAddressHistory(bigip, site, observed);
+    const remembered = this.#historyByName.get(bigip.name);
+    const isSameLease = isDeepStrictEqual(remembered?.location, locateLease(bigip, site));
+    return history.replaced.length === 0 && remembered && isSameLease
+      ? remembered.history
+      : history;
   }
 
   /** Returns whether the BIG-IP's entry is the one that its lease matched last, whatever else the site file has changed. */
@@ -68,13 +101,14 @@ export class MatchedEntries {
 
   /** Returns whether the lease has the same list of replaced addresses as when it last matched this very entry. */
   isNothingReplacedSinceMatch(bigip: TunnelBigIp, site: Site, observed: ObservedState): boolean {
-    const { replaced } = findAddressHistory(bigip, site, observed);
+    const { replaced } = this.findAddressHistory(bigip, site, observed);
     return isDeepStrictEqual(this.findMatch(bigip, site)?.replaced, replaced);
   }
 
-  private recordBigip(bigip: TunnelBigIp, site: Site, observed: ObservedState): void {
+  /** @returns whether the lease matches the entry */
+  private recordMatch(bigip: TunnelBigIp, site: Site, observed: ObservedState): boolean {
     const value = findLeaseValue(bigip, site, observed);
-    if (value === null) return;
+    if (value === null) return false;
 
     const { name, ipv4 } = bigip;
     const device = getObservedDevice(observed, name);
@@ -87,18 +121,19 @@ export class MatchedEntries {
     if (hasFollowedTunnel || mayHaveFollowedFailover) {
       // Restoring the entry could undo a real move. That stays true if the BIG-IP becomes unreadable.
       this.#matchByName.delete(name);
-      return;
+      return false;
     }
 
     const previous = this.findMatch(bigip, site);
     const mac = knownMac ?? previous?.mac ?? value.vtepMAC;
-    if (!matchesReservation(value, { ...bigip, ipv4: { ...ipv4, vtepMAC: mac } })) return;
+    if (!matchesReservation(value, { ...bigip, ipv4: { ...ipv4, vtepMAC: mac } })) return false;
 
     const hasMatchedTunnel = mac === device?.mac || previous?.hasMatchedTunnel === true;
     const isMacKnown = hasMatchedTunnel || ipv4.vtepMAC !== null;
-    const replaced = isMacKnown ? findAddressHistory(bigip, site, observed).replaced : null;
+    const replaced = isMacKnown ? readAddressHistory(bigip, site, observed).replaced : null;
     const entry = identifyEntry(bigip, site);
     this.#matchByName.set(name, { entry, mac, hasMatchedTunnel, replaced });
+    return true;
   }
 
   private findMatch(bigip: TunnelBigIp, site: Site): Match | undefined {
@@ -111,8 +146,14 @@ function identifyEntry(bigip: TunnelBigIp, site: Site): Entry {
   return { bigip, store: storesSubnetsInKubernetes(site) ? site.kubernetes : site.etcd };
 }
 
+/** A BIG-IP's Node keeps its name if it moves to another subnet. */
+function locateLease(bigip: TunnelBigIp, site: Site): LeaseLocation {
+  const key = storesSubnetsInKubernetes(site) ? bigip.name : formatReservationKey(bigip);
+  return { key, store: identifyEntry(bigip, site).store };
+}
+
 /** Returns the current and the replaced addresses of a BIG-IP's lease or Node. */
-export function findAddressHistory(
+function readAddressHistory(
   bigip: TunnelBigIp,
   site: Site,
   { etcd, nodes }: ObservedState,

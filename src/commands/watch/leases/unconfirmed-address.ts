@@ -1,5 +1,5 @@
 // `watch` undoes a change of a BIG-IP's lease or Node, but follows a change of the site file only if the BIG-IP's tunnel confirms it.
-// It never undoes a replacement by `add` or `apply`.
+// It never undoes a replacement by `add`, `apply` or `restore`.
 
 import { getLeaseVtepMac } from '../../../core/flannel/lease.ts';
 import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
@@ -17,7 +17,7 @@ import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
 import { describeIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../util/net/address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
-import { findAddressHistory, type MatchedEntries } from './matched-entries.ts';
+import type { MatchedEntries } from './matched-entries.ts';
 import { type Blocker, findTunnelMismatch } from './tunnel-mismatch.ts';
 
 /** What `watch` knows when it decides about the lease or Node of a BIG-IP. */
@@ -51,14 +51,14 @@ export function isUndo(
   return matchedEntries.isRestoredBy(bigip, getLeaseVtepMac(lease), site, observed);
 }
 
-/** Lists the addresses that the changes would bring back, although `add` or `apply` has replaced them since the lease matched its entry. */
+/** Lists the addresses that the changes would bring back, although a command has replaced them since the lease matched its entry. */
 export function listReturningAddresses(
   bigip: TunnelBigIp,
   changes: readonly Change[],
   { site, observed, matchedEntries }: LeaseEvidence,
 ): string[] {
   if (matchedEntries.isNothingReplacedSinceMatch(bigip, site, observed)) return [];
-  const { current, replaced } = findAddressHistory(bigip, site, observed);
+  const { current, replaced } = matchedEntries.findAddressHistory(bigip, site, observed);
   return changes
     .flatMap((change) => readChangeHistory(change).after.current)
     .filter((address) => replaced.includes(address) && !current.includes(address));
@@ -95,11 +95,13 @@ function findUndoneReplacement(
   const addresses = listReturningAddresses(bigip, changes, evidence);
   if (addresses.length === 0) return null;
 
+  const { site, observed, matchedEntries } = evidence;
+  const { current } = matchedEntries.findAddressHistory(bigip, site, observed);
   return {
     sentences: [
-      `Writing ${addresses.join(' and ')} would undo a replacement by \`add\` or \`apply\`.`,
+      `Writing ${addresses.join(' and ')} would undo a replacement by \`add\`, \`apply\` or \`restore\`.`,
     ],
-    fix: advise`To keep the replacement, give watch the new site file. To undo it, run ${citeApplyWithConfirmFlag(evidence.site)} with the site file that watch reads.`,
+    fix: advise`To keep the replacement, give watch the site file for ${current.join(' and ')}. To undo it, run ${citeApplyWithConfirmFlag(site)} with the site file that watch reads.`,
   };
 }
 

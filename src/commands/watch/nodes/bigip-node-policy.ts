@@ -77,8 +77,10 @@ export function createBigipNodeTask(
 
   const blocker = describeUnconfirmedAddress(decision.withheld);
   const undoesReplacement = listReturningAddresses(bigip, plannedChanges, evidence).length > 0;
-  if (change.action === 'delete' && blocker && undoesReplacement)
-    return { ...EMPTY_NODE_TASK, ...blocker };
+  if (change.action !== 'update' && blocker && undoesReplacement) {
+    const nodeState = change.action === 'create' ? 'The Node is missing. ' : '';
+    return { ...EMPTY_NODE_TASK, ...blocker, objection: `${nodeState}${blocker.objection}` };
+  }
 
   // Giving the Node another pod subnet would also require changes on the BIG-IP, so the safety gate does not approve it.
   if (change.action === 'delete' || (!blocker && decision.changes.length < plannedChanges.length)) {

@@ -11,7 +11,6 @@ import {
   hasBigipPublicIP,
   isBigipLease,
 } from '../../leases/bigip-lease.ts';
-import { listsOldAddress } from '../../leases/replaced-addresses.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { type Change, filterDeviceChanges, type Plan } from '../../model/change.ts';
@@ -86,9 +85,9 @@ export function listCutOffWarnings(
   const isJudged = (lease: Lease) =>
     isReservedOrBigipLease(lease, site) || !writtenObjects.has(lease.object);
   const warnings = [
-    ...listLostLeases({ ...plan, changes }, observed, site, isJudged)
-      .map((lost) => suggestPruning(lost, plan.findings, site))
-      .map((lost) => mentionWatch(lost, changes)),
+    ...listLostLeases({ ...plan, changes }, observed, site, isJudged).map((lost) =>
+      suggestPruning(lost, plan.findings, site),
+    ),
     ...checkSelfIpMoves(changes, observed, site),
     ...checkTunnelInterruptions(changes, observed, plan.risks),
     ...(hasPodLeases(observed, site) ? checkGbpChange(changes, observed) : []),
@@ -120,35 +119,18 @@ interface LostLease {
 
 /** An undeclared reservation with the MAC of a BIG-IP's new lease may be the lease that the BIG-IP had before it moved. */
 function suggestPruning(
-  lost: LostLease,
+  { warning, losses: [loss] }: LostLease,
   findings: readonly Finding[],
   site: Site | null,
-): LostLease {
-  const {
-    warning,
-    losses: [loss],
-  } = lost;
+): Finding {
   const isUndeclared = findings.some(
     ({ rule, object }) => rule === 'undeclared-reservation' && object === warning.object,
   );
-  if (!isUndeclared || !loss?.after || loss.after.mac !== loss.before.mac) return lost;
-  if (findBigipForLease(loss.after.lease, site?.bigips ?? []) === undefined) return lost;
+  if (!isUndeclared || !loss?.after || loss.after.mac !== loss.before.mac) return warning;
+  if (findBigipForLease(loss.after.lease, site?.bigips ?? []) === undefined) return warning;
 
   const fix = advise`${warning.fix ?? ''} If one BIG-IP has moved from the lease ${loss.before.lease.name} to ${loss.after.lease.name}, instead run ${citeCommand('apply', '--prune')} to delete the former lease and write the new one. If other site files share this network, that command deletes their reservations too, which cuts off their BIG-IPs.`;
-  return { ...lost, warning: { ...warning, fix } };
-}
-
-/** `watch` undoes no change that lists the old addresses, but a rollback lists none. */
-function mentionWatch({ warning, losses }: LostLease, changes: readonly Change[]): Finding {
-  const getsNewValues = losses.some(
-    ({ before, after }) => after?.lease.object === before.lease.object,
-  );
-  const isProtected = changes.some(
-    (change) => change.object === warning.object && listsOldAddress(change),
-  );
-  if (!getsNewValues || isProtected) return warning;
-  const message = `${warning.message} A running \`watch\` whose site file has the old values can undo the change.`;
-  return { ...warning, message };
+  return { ...warning, fix };
 }
 
 /** Warns about each lease without TTL that would lose its packets through changes that the gate has approved, unless a risk names the loss. */

@@ -1,10 +1,12 @@
 /** Plans copying leases into an etcd store. `migrate` copies them from etcd's other store, and `restore` from a backup. */
+
 import { describeLimitExceededByLease } from '../../flannel/exceeded-limits.ts';
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import { isSubnetKey } from '../../flannel/lease-key.ts';
 import { type DecodedSnapshot, type StoredLease, subnetsFolder } from '../../flannel/snapshot.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
 import { leasesOverlap } from '../../leases/conflicts.ts';
+import { isSameExceptForList } from '../../leases/replaced-addresses.ts';
 import type { EtcdChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
@@ -84,7 +86,8 @@ function planLeaseCopy(original: StoredLease, policy: LeaseCopyPolicy): KeyPlan 
   if (ttl !== null && ttl < MIN_TTL_SECONDS) return EMPTY_KEY_PLAN;
 
   const existing = target.leases.find((lease) => lease.name === name);
-  if (existing?.stored.value === copy.stored.value && isNodeLease(existing) === isNodeLease(copy)) {
+  const hasSameValue = isSameExceptForList(existing?.stored.value, copy.stored.value);
+  if (existing && hasSameValue && isNodeLease(existing) === isNodeLease(copy)) {
     return mayReplace(existing, copy) ? planRenewal(copy, existing, ttl, policy) : EMPTY_KEY_PLAN;
   }
   if (original.hasHostBits) {

@@ -16,6 +16,7 @@ import {
   formatReservationKey,
   type ReservationDocument,
 } from '../../leases/bigip-lease.ts';
+import { REPLACED_FIELD } from '../../leases/replaced-addresses.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
@@ -41,11 +42,7 @@ import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
 import { findOtherNodeWithMac } from '../nodes/bigip-nodes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
-import {
-  keepPlannedList,
-  unlistMacInNodeChange,
-  unlistMacInReservation,
-} from '../replaced-lists.ts';
+import { unlistMacInNodeChange, unlistMacInReservation } from '../replaced-lists.ts';
 import { isReservationOfDevice } from './former-leases.ts';
 import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
 
@@ -264,7 +261,7 @@ export function alignLeasesWithTunnelMacs(
     if (isOversizedLeaseVni(backendData.VNI)) delete backendData.VNI;
     const after = hasMac ? reservation : { ...reservation, BackendData: backendData };
     const fields = diffLeaseFields(change.before, after);
-    if (fields.length === 0) return [];
+    if (fields.every(({ field }) => field === REPLACED_FIELD)) return [];
     const value = JSON.stringify(after);
     return [
       { ...change, about: tunnel.name, after, value, fields, ...buildTunnelDependency(tunnel) },
@@ -308,7 +305,7 @@ function alignNodesWithTunnelMacs(
     if (annotationChanges.length === 0) return [];
     return [
       {
-        ...keepPlannedList(buildNodeChange(node, annotationChanges), plan.changes),
+        ...buildNodeChange(node, annotationChanges),
         about: tunnel.name,
         ...buildTunnelDependency(tunnel),
       },

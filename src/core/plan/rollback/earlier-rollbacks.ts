@@ -6,6 +6,7 @@ import { groupBy } from '../../../util/group-by.ts';
 import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
 import { truncatedList } from '../../../util/wording.ts';
 import { addDefaultPort } from '../../flannel/default-port.ts';
+import { isSameExceptForList } from '../../leases/replaced-addresses.ts';
 import {
   type AdvisedCommand,
   advise,
@@ -66,7 +67,9 @@ function omitRevertedKeys(backup: BackupDocument, rollbacks: readonly Backup[]):
     const originalValue = originalKeys.find((stored) => stored?.key === key)?.value ?? null;
     const revertedValues = [originalValue, originalValue && addDefaultPort(originalValue)];
     return rollbackWrites.some(
-      (write) => write.key === key && revertedValues.includes(write.value),
+      (write) =>
+        write.key === key &&
+        revertedValues.some((value) => isSameExceptForList(value, write.value)),
     );
   };
   const changes = backup.changes?.filter(({ key }) => !isReverted(key)) ?? [];

@@ -159,7 +159,7 @@ function revertAnnotations(
       tunnelMacs.includes(parseVtepMacAsJson(current[annotation] ?? '') ?? '');
 
     const annotations = Object.keys(written ?? original);
-    // The list of replaced addresses is rolled back with the addresses, even if it has changed since.
+    // A later change of the list of replaced addresses does not prevent the rollback of the addresses.
     const isRevertible = annotations
       .filter((name) => name !== REPLACED_ANNOTATION && !followsTunnel(name))
       .every(isUnmodified);

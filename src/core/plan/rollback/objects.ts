@@ -15,6 +15,7 @@ import type { DeviceBackup } from './bigip/rollback.ts';
 import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback.ts';
 import { checkRollbackForWrongCluster } from './bigip/wrong-cluster.ts';
 import { planAnnotationRollback } from './node-rollback.ts';
+import { recordReplacedAddresses } from './replaced-lists.ts';
 
 /** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
 export function planObjectRollback(
@@ -75,7 +76,8 @@ function createConfigsyncWarning(): Finding {
 }
 
 /**
- * Gives each lease the MAC of its rolled-back tunnel, because a recreated tunnel has a new MAC.
+ * Gives each lease the MAC of its rolled-back tunnel, because a recreated tunnel has a new MAC. It then lists the addresses that the
+ * plan replaces.
  *
  * @throws CliError if the plan creates a tunnel whose lease could not be read, because nodes would keep sending to the old MAC
  */
@@ -87,5 +89,10 @@ export function alignLeasesWithRestoredTunnels(
 ): Plan {
   const leaseResult = observed[getLeaseProviderName(site)];
   if (leaseResult.state === 'failed' && includesTunnelCreation(plan)) throw leaseResult.why;
-  return alignLeasesWithTunnelMacs(plan, listBigipsWithTunnelChange(records), observed);
+  const alignedPlan = alignLeasesWithTunnelMacs(
+    plan,
+    listBigipsWithTunnelChange(records),
+    observed,
+  );
+  return recordReplacedAddresses(alignedPlan, observed);
 }

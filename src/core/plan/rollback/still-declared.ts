@@ -1,3 +1,6 @@
+import { listsOldAddress } from '../../leases/replaced-addresses.ts';
+import { RESOURCE_KINDS } from '../../model/bigip/kinds.ts';
+import type { Change } from '../../model/change.ts';
 import { filterDeviceChanges, isEtcdChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { ObservedState } from '../../model/state.ts';
@@ -10,7 +13,7 @@ import { simulateKeyChanges } from './etcd/run-rollback.ts';
 export function warnIfStillDeclared(plan: Plan, site: Site | null, observed: ObservedState): Plan {
   if (site === null || plan.changes.length === 0 || !wouldApplyUndoRollback(plan, site, observed))
     return plan;
-  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning()] };
+  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning(plan.changes)] };
 }
 
 function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: ObservedState): boolean {
@@ -36,9 +39,26 @@ function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: Observe
   return nextChanges.length > 0;
 }
 
-function createStillInSiteFileWarning(): Finding {
-  const message =
-    'The site file still declares the changes that are being rolled back. The next `apply`, or a running `watch`, will make them again.';
+/** `watch` changes no tunnel, and brings back no listed address. */
+function wouldWatchUndo(change: Change): boolean {
+  if (change.kind === 'device') return RESOURCE_KINDS[change.target].followsNodes;
+  return !listsOldAddress(change);
+}
+
+function createStillInSiteFileWarning(changes: readonly Change[]): Finding {
+  const cause = 'The site file still declares the changes that are being rolled back.';
+  const replacesAddress = changes.some(listsOldAddress);
+  if (replacesAddress && !changes.some(wouldWatchUndo)) {
+    const message = `${cause} The next \`apply\` would make them again. A running \`watch\` keeps the restored addresses, but is not ready until its site file has them.`;
+    const fix =
+      'After the rollback, put the earlier values back in the site file, and give that file to `watch`.';
+    return liveWarning('still-declared', undefined, message, fix);
+  }
+
+  const exception = replacesAddress
+    ? " Only a BIG-IP's restored IP and MAC are safe from `watch`."
+    : '';
+  const message = `${cause} The next \`apply\`, or a running \`watch\`, will make them again.${exception}`;
   const fix =
     'Before you roll back, stop `watch` or remove these changes from its site file. If `watch` runs as a systemd service, it reads /etc/flannel-bigip/site.yaml. If it runs from the Helm chart, set the value paused to true.';
   return liveWarning('still-declared', undefined, message, fix);

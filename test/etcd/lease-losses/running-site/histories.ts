@@ -136,8 +136,10 @@ function listSequels(
   // A rollback cannot bring back a tunnel that an administrator has replaced.
   const isOldTunnelGone =
     moveSteps.includes('configure tunnels') && edit.name !== 'a successor device';
-  if (!isOldTunnelGone)
+  if (!isOldTunnelGone) {
     sequels.push((giveFile) => ['reload', 'pause', 'roll back', giveFile, 'resume']);
+    sequels.push((giveFile) => ['reload', 'roll back', giveFile]);
+  }
 
   return sequels.map((listSteps) =>
     fc

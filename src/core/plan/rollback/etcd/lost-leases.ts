@@ -1,7 +1,6 @@
 // Decides which leases of a backup `restore FILE` brings back. However new the backup is, a node may have rebooted with another MAC
 // since, and a BIG-IP may have been replaced. A lease with the old values would send its packets to the wrong place.
 
-import { addressToString } from '../../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { BACKEND_DATA, PUBLIC_IP } from '../../../flannel/annotations.ts';
 import {
@@ -11,7 +10,7 @@ import {
   parseBackendData,
 } from '../../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
-import { findBigipForLease } from '../../../leases/bigip-lease.ts';
+import { findBigipForLease, listDeclaredAddresses } from '../../../leases/bigip-lease.ts';
 import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
@@ -91,13 +90,6 @@ function checkBigipLease(
   if (movedBigip === undefined || isNodeLease(lease)) return [];
   const reason = `it has the IP or MAC of ${movedBigip.name}, which has another subnet in the site file`;
   return [reportSkippedLease(lease, movedBigip, reason)];
-}
-
-function listDeclaredAddresses(bigip: BigIp): string[] {
-  if (bigip.mode !== 'vxlan') return [];
-  return [bigip.ipv4, bigip.ipv6 ?? []]
-    .flat()
-    .flatMap(({ publicIP, vtepMAC }) => [addressToString(publicIP), vtepMAC ?? []].flat());
 }
 
 function reportSkippedLease(lease: StoredLease, bigip: BigIp, reason: string): Finding {

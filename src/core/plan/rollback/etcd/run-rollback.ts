@@ -20,7 +20,7 @@ import {
   type StoredKey,
   type StoredLease,
 } from '../../../flannel/snapshot.ts';
-import { omitReplacedField } from '../../../leases/replaced-addresses.ts';
+import { isSameExceptForList } from '../../../leases/replaced-addresses.ts';
 import { advise, citeCommand, ifSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
@@ -151,8 +151,7 @@ function revertLeases(
     listLeaseMacs(lease).some((mac) => tunnelMacs.includes(mac));
   const modified = revertible.filter(
     ({ original, desired }) =>
-      !isSameExceptForList(original?.stored.value, desired?.stored.value) &&
-      !(original && desired && hasTunnelMac(desired)),
+      !haveSameValue(original, desired) && !(original && desired && hasTunnelMac(desired)),
   );
   return {
     deleted: changed.flatMap(({ current, desired }) => (current && !desired ? current : [])),
@@ -186,7 +185,7 @@ function traceLease(key: string, history: readonly RecordedWrite[], store: Decod
 
   let desired = current;
   for (const { value, before } of history.toReversed()) {
-    if (isSameExceptForList(desired?.stored.value, value ?? undefined)) desired = findLease(before);
+    if (isSameExceptForList(desired?.stored.value, value)) desired = findLease(before);
   }
   const isNewNodeLease = original === undefined && history.some(({ expires }) => expires);
   return { key, current, original, desired, isNewNodeLease };
@@ -203,7 +202,8 @@ function skipSupersededReservations(
   );
   const restoredNames = new Set(restored.map(({ name }) => name));
   const laterLeases = store.leases.filter(
-    ({ name, stored }) => !restoredNames.has(name) && originalValues.get(name) !== stored.value,
+    ({ name, stored }) =>
+      !restoredNames.has(name) && !isSameExceptForList(originalValues.get(name), stored.value),
   );
   const listAddresses = (lease: StoredLease) =>
     [formatLeasePublicIP(lease) ?? [], listLeaseMacs(lease)].flat();
@@ -241,14 +241,9 @@ function checkRestoredReservationsInRange(
     });
 }
 
-/** A later `apply` may have given a lease other addresses and then the same ones again, which changes only the list of replaced addresses. */
-function isSameExceptForList(a: string | undefined, b: string | undefined): boolean {
-  return (a && omitReplacedField(a)) === (b && omitReplacedField(b));
-}
-
 /** Ignores the TTL, so that a BIG-IP's lease never gets back a TTL that a run has removed. */
 function haveSameValue(a: StoredLease | undefined, b: StoredLease | undefined): boolean {
-  return a?.stored.value === b?.stored.value;
+  return isSameExceptForList(a?.stored.value, b?.stored.value);
 }
 
 /**
