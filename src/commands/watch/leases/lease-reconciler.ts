@@ -15,6 +15,7 @@ import {
   type WatchSession,
 } from '../session.ts';
 import { createLeaseTasks, type LeaseTask } from './lease-policy.ts';
+import { LeasePools } from './lease-pools.ts';
 
 type LeaseContext = Pick<
   WatchSession,
@@ -40,18 +41,20 @@ export function createLeaseReconciler(
     lastValueByBigip.set(bigip, leaseValue);
     return changes.length > 0 || (withheld !== undefined && hasChanged);
   };
-  return { runRound: () => reconcileLeases(session, pollers, needsFreshRead) };
+  const poolsByBigip = new Map(pollers.map((poller) => [poller.name, new LeasePools(poller)]));
+  return { runRound: () => reconcileLeases(session, pollers, poolsByBigip, needsFreshRead) };
 }
 
 async function reconcileLeases(
   session: LeaseContext,
   pollers: readonly BigipPoller[],
+  poolsByBigip: ReadonlyMap<string, LeasePools>,
   needsFreshRead: (task: LeaseTask) => boolean,
 ): Promise<RoundResult> {
   const { watched, abortController, service, clock } = session;
   const etcd = watched.access.etcd.provider;
   const findPoller = ({ bigip }: LeaseTask) => pollers.find(({ name }) => name === bigip);
-  const driftedTasks = planTasks(session).filter(needsFreshRead);
+  const driftedTasks = planTasks(session, poolsByBigip).filter(needsFreshRead);
   if (driftedTasks.length > 0 && !session.writer.areWritesDisabled) {
     // Wait before writing, because flannel v0.18.0 to v0.21.2 processes only the first of several events that arrive together.
     // A missing lease waits twice as long, because `apply --prune` writes a BIG-IP's new lease one delay after it deletes the former one.
@@ -64,7 +67,9 @@ async function reconcileLeases(
     await Promise.all(activeTasks.map((task) => findPoller(task)?.rereadBeforeRepair()));
   }
 
-  const plannedTasks = planTasks(session).map((task) => blockIfRepeatedlyRestored(session, task));
+  const plannedTasks = planTasks(session, poolsByBigip).map((task) =>
+    blockIfRepeatedlyRestored(session, task),
+  );
   const waitingTasks = plannedTasks.filter(
     (task) => session.isAwaitingFirstRead(task.bigip) && needsTunnelEvidence(task),
   );
@@ -88,7 +93,10 @@ function needsTunnelEvidence(task: LeaseTask): boolean {
 }
 
 /** Plans the restore of each BIG-IP's lease. It also remembers each lease, to verify the site file's subnet and IPs without the BIG-IP. */
-function planTasks(session: LeaseContext): LeaseTask[] {
+function planTasks(
+  session: LeaseContext,
+  poolsByBigip: ReadonlyMap<string, LeasePools>,
+): LeaseTask[] {
   const { observed, watched, service } = session;
   const { site } = watched;
   // A BIG-IP that has left the site file gives up its subnet, which a node may have by the time the BIG-IP returns.
@@ -101,7 +109,17 @@ function planTasks(session: LeaseContext): LeaseTask[] {
   }
   const { lastLeases, matchedEntries } = service;
   matchedEntries.record(site, observed);
-  return createLeaseTasks(site, addWatchHistory(observed, { lastLeases }), matchedEntries);
+
+  let observedWithPools = addWatchHistory(observed, { lastLeases });
+  for (const bigip of vxlanBigips(site)) {
+    const evidence = { site, observed: observedWithPools, matchedEntries };
+    observedWithPools = poolsByBigip.get(bigip.name)?.addTo(bigip, evidence) ?? observedWithPools;
+  }
+  const tasks = createLeaseTasks(site, observedWithPools, matchedEntries);
+  // A write waits for the first read of the pools, whose end starts another round.
+  return tasks.filter(
+    ({ bigip, changes }) => changes.length === 0 || !poolsByBigip.get(bigip)?.isPending,
+  );
 }
 
 /** Blocks a restore if another client keeps changing the lease. Restores resume after SIGHUP, or when the lease is in sync again. */

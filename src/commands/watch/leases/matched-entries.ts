@@ -2,8 +2,10 @@
 // the entry of the site file that each lease matched last. With leases in Kubernetes, the lease is the BIG-IP's Node.
 
 import { isDeepStrictEqual } from 'node:util';
+import { PUBLIC_IP } from '../../../core/flannel/annotations.ts';
 import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lease.ts';
 import {
+  findBigipForLease,
   formatReservationKey,
   hasReservationKey,
   matchesReservation,
@@ -16,7 +18,9 @@ import {
   readNodeHistory,
 } from '../../../core/leases/replaced-addresses.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import { hasAddress } from '../../../core/model/bigip/device-state.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
+import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
@@ -99,6 +103,17 @@ export class MatchedEntries {
     return isCurrentMac || mac === match.mac || (match.hasMatchedTunnel && mac === device?.mac);
   }
 
+  /** Returns the IP in a BIG-IP's lease if both the device and the entry lack it, and the lease has never matched that entry. */
+  findUnmatchedForeignIP(bigip: TunnelBigIp, site: Site, observed: ObservedState): string | null {
+    const device = getObservedDevice(observed, bigip.name);
+    if (!device?.tunnel || this.findMatch(bigip, site) !== undefined) return null;
+
+    const leaseIP = findLeaseIP(bigip, site, observed);
+    const isKnown =
+      leaseIP === addressToString(bigip.ipv4.publicIP) || hasAddress(device, leaseIP ?? '');
+    return isKnown ? null : leaseIP;
+  }
+
   /** Returns whether the lease has the same list of replaced addresses as when it last matched this very entry. */
   isNothingReplacedSinceMatch(bigip: TunnelBigIp, site: Site, observed: ObservedState): boolean {
     const { replaced } = this.findAddressHistory(bigip, site, observed);
@@ -163,6 +178,20 @@ function readAddressHistory(
   }
   const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
   return readLeaseHistory(leases.find((lease) => hasReservationKey(lease, bigip))?.stored.value);
+}
+
+/** Returns null if a node has taken the lease, which then has that node's IP. */
+function findLeaseIP(
+  bigip: TunnelBigIp,
+  site: Site,
+  { etcd, nodes }: ObservedState,
+): string | null {
+  if (storesSubnetsInKubernetes(site))
+    return findBigipNode(bigip, getKnownNodes(nodes))?.annotations[PUBLIC_IP] ?? null;
+
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
+  return lease ? formatLeasePublicIP(lease) : null;
 }
 
 function findLeaseValue(

@@ -143,6 +143,15 @@ function findRedirection(
     return { sentences, fix: advise`${idleTunnel.fix} If the new MAC is right, run ${apply}.` };
   }
 
+  // The tunnel agrees with the site file, but the lease's IP may work through NAT.
+  const workingIpLoss = losses.find(({ blamesSiteFile }) => blamesSiteFile);
+  if (workingIpLoss) {
+    return {
+      sentences,
+      fix: advise`watch replaces the IP once no pool member is up through the tunnel. ${workingIpLoss.fix ?? ''}`,
+    };
+  }
+
   const tunnel = device?.tunnel;
   const publicIP = addressToString(bigip.ipv4.publicIP);
   const mayUseNat = tunnel && stripRouteDomainAndMask(tunnel.localAddress) !== publicIP;

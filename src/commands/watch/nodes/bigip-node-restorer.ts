@@ -9,6 +9,7 @@ import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { isNodeUnchanged } from '../../../providers/kubernetes/watch-nodes.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
+import { LeasePools } from '../leases/lease-pools.ts';
 import type { Condition } from '../log.ts';
 import { RetryBackoff } from '../retry-backoff.ts';
 import type { RoundResult, WatchSession } from '../session.ts';
@@ -33,6 +34,7 @@ export class BigipNodeRestorer {
   /** The Node's IP and MAC at the last decision. Null before the first one. */
   #lastAddress: string | null = null;
   readonly #backoff: RetryBackoff;
+  readonly #pools: LeasePools | undefined;
 
   constructor(
     readonly session: RestorerContext,
@@ -40,6 +42,7 @@ export class BigipNodeRestorer {
     readonly poller: BigipPoller | undefined,
   ) {
     this.#backoff = new RetryBackoff(session.clock);
+    this.#pools = poller && new LeasePools(poller);
   }
 
   /** Decides what to write. Before an IP or MAC is replaced, the BIG-IP is read again, because its tunnel may have moved since the poll. */
@@ -65,6 +68,7 @@ export class BigipNodeRestorer {
       if (!isReadCurrent) return;
       task = this.planAgain(plan, { ...observed, bigips: session.observed.bigips });
     }
+    if (this.isAwaitingPools(task)) return;
 
     this.#lastAddress = address;
 
@@ -100,6 +104,11 @@ export class BigipNodeRestorer {
     return version !== null && (version === this.#replacedVersion || !this.#backoff.isDue(version));
   }
 
+  /** The end of the read starts another round. */
+  private isAwaitingPools({ replacedAddresses }: BigipNodeTask): boolean {
+    return replacedAddresses.length > 0 && this.#pools?.isPending === true;
+  }
+
   /** @returns false if the Node changed during the read, which may then have missed the cause of that change */
   private async rereadBigip(planned: ObservedState): Promise<boolean> {
     const { session } = this;
@@ -127,7 +136,8 @@ export class BigipNodeRestorer {
   private createTask(plan: Plan, observed: ObservedState): BigipNodeTask {
     const { service, watched } = this.session;
     const evidence = { site: watched.site, observed, matchedEntries: service.matchedEntries };
-    return createBigipNodeTask(this.bigip, plan, evidence);
+    const observedWithPools = this.#pools?.addTo(this.bigip, evidence) ?? observed;
+    return createBigipNodeTask(this.bigip, plan, { ...evidence, observed: observedWithPools });
   }
 
   private blockIfRepeatedlyDeleted(task: BigipNodeTask): BigipNodeTask {

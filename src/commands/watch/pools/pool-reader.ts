@@ -51,6 +51,7 @@ const PERIOD_PER_READ_DURATION = 20;
 type Purpose =
   | 'monitor'
   | 'annotations'
+  | 'lease-address'
   | 'routes'
   | 'guard-members'
   | 'guard-evidence'

@@ -1,5 +1,5 @@
 import type { Advice } from '../advice.ts';
-import { parseRouteDomain, stripRouteDomain } from './addresses.ts';
+import { parseRouteDomain, stripRouteDomain, stripRouteDomainAndMask } from './addresses.ts';
 import { getObjectName } from './full-paths.ts';
 import type {
   ArpEntry,
@@ -164,6 +164,12 @@ export function listTunnelSelfIps({ tunnel, selfIps }: DeviceState): readonly Na
   return tunnel === null
     ? []
     : sortFloatingLast(selfIps.filter(({ vlan }) => vlan === tunnel.path));
+}
+
+/** Returns whether an IP is one of the BIG-IP's self IPs, or its tunnel's local address, in any route domain. */
+export function hasAddress({ tunnel, selfIps }: DeviceState, ip: string): boolean {
+  const addresses = [tunnel?.localAddress ?? [], selfIps.map(({ address }) => address)].flat();
+  return addresses.some((address) => stripRouteDomainAndMask(address) === ip);
 }
 
 /** Returns whether CIS maintains a static ARP entry. The names of its entries start with `k8s`. */

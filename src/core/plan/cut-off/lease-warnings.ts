@@ -2,9 +2,8 @@
 // made the plan. A real move looks like a typo, so each warning that predicts a loss is also a risk, which the user must confirm.
 
 import { groupBy } from '../../../util/group-by.ts';
-import { addressToString } from '../../../util/net/address.ts';
 import { formatShellOption } from '../../../util/shell-quote.ts';
-import { getLeaseVtepMac, isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import { isNodeLease, type Lease } from '../../flannel/lease.ts';
 import {
   filterPodLeases,
   findBigipForLease,
@@ -12,23 +11,22 @@ import {
   isBigipLease,
 } from '../../leases/bigip-lease.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
-import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
-import { type Change, filterDeviceChanges, type Plan } from '../../model/change.ts';
+import type { Change, Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getRuleTraits } from '../../model/rule-traits.ts';
-import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import type { ObservedState } from '../../model/state.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
 import type { IdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
-import { simulateChanges } from '../bigip/simulate.ts';
 import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
-import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
 import { checkGbpChange } from '../etcd/restart.ts';
 import type { WriteDecision } from '../gate/gate.ts';
+import { agreesWithBigip, findReplacedTranslation } from './bigip-evidence.ts';
 import { describeLosses } from './describe-loss.ts';
 import { listLeaseWrites } from './lease-writes.ts';
 import { findLosses, type Loss } from './lost-packets.ts';
 import { checkSelfIpMoves } from './self-ip-moves.ts';
+import type { PossibleTranslation } from './translated-ip.ts';
 import { checkTunnelInterruptions, predictsLossAfterReplacement } from './tunnel-interruptions.ts';
 
 /** Lists the warnings that the confirmation prompt repeats. */
@@ -160,10 +158,14 @@ function listLostLeases(
   return [...groupBy(allLosses, ({ before }) => before.lease)].flatMap(([lease, losses]) => {
     const holder = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]));
     const idleTunnel = holder ? findPlannedIdleTunnel(holder.name, changes, observed) : null;
-    const warning = mentionIdleTunnel(describeLosses(lease, losses, bigips), idleTunnel);
-    // No risk says that a new MAC needs checking.
-    const isNamed =
-      warning.rule !== 'vtep-mac-unverified' && risks.some((risk) => namesLoss(risk, lease, site));
+    const [translation] = losses.flatMap((loss) =>
+      bigips.flatMap(({ name }) => findReplacedTranslation(loss, name, observed) ?? []),
+    );
+    const description = mentionIdleTunnel(describeLosses(lease, losses, bigips), idleTunnel);
+    const warning = translation ? mentionTranslation(description, translation) : description;
+    // No risk says that a new MAC needs checking, or that the current IP may be translated.
+    const addsNothing = warning.rule !== 'vtep-mac-unverified' && translation === undefined;
+    const isNamed = addsNothing && risks.some((risk) => namesLoss(risk, lease, site));
     return isNamed ? [] : [{ warning: { ...warning, place: leaseWrites.place }, losses }];
   });
 }
@@ -174,40 +176,16 @@ function mentionIdleTunnel(warning: Finding, idleTunnel: IdleTunnel | null): Fin
   return { ...warning, message: `${warning.message} ${idleTunnel.cause}`, fix: idleTunnel.fix };
 }
 
-/** Returns whether a BIG-IP that was read holds the lease, and will either have left its subnet or be the new destination. */
-function agreesWithBigip(
-  { before: { lease, subnet, mac }, after }: Loss,
-  name: string,
-  changes: readonly Change[],
-  observed: ObservedState,
-): boolean {
-  const device = getObservedDevice(observed, name);
-  if (device === null) return false;
-
-  const addresses = [
-    device.tunnel?.localAddress ?? '',
-    ...device.selfIps.map(({ address }) => address),
-  ].map(stripRouteDomainAndMask);
-  const hasLeaseIP = leasePublicIPs(lease).some((ip) => addresses.includes(addressToString(ip)));
-  const hasLeaseMac = device.mac !== null && device.mac === getLeaseVtepMac(lease);
-  // If the lease stays as it is, a device with only its MAC may be a clone of the holder.
-  const isLeaseWritten = changes.some(({ object }) => object === lease.object);
-  if (!hasLeaseIP && !(hasLeaseMac && isLeaseWritten)) return false;
-
-  const deviceChanges = filterDeviceChanges(changes, name);
-  const { selfIps, tunnel } = simulateChanges(device, deviceChanges);
-  const staysInSubnet = selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
-  if (after === null || tunnel === null) return !staysInSubnet;
-
-  // The engine compares the MAC of a new tunnel before it writes the lease.
-  const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
-  const isMacConfirmed =
-    hasNewMac && (after.mac === mac || findPlannedIdleTunnel(name, changes, observed) === null);
-  const isNewDestination =
-    isMacConfirmed && after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
-  const leavesSubnet =
-    !staysInSubnet && device.selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
-  return isNewDestination || leavesSubnet;
+function mentionTranslation(
+  warning: Finding,
+  { cause, fix, isWorking }: PossibleTranslation,
+): Finding {
+  return {
+    ...warning,
+    message: `${warning.message} ${cause}`,
+    fix,
+    ...(isWorking && { blamesSiteFile: true }),
+  };
 }
 
 function namesLoss({ id, objects, message }: Risk, lease: Lease, site: Site | null): boolean {

@@ -4,7 +4,7 @@
 import { addressToString } from '../../../util/net/address.ts';
 import { isNodeLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isBigipLease } from '../../leases/bigip-lease.ts';
-import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { hasAddress } from '../../model/bigip/device-state.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 
@@ -21,10 +21,5 @@ export function isReservationOfDevice(
 ): boolean {
   const device = getObservedDevice(observed, bigipName);
   if (device === null || isNodeLease(lease)) return false;
-
-  const addresses = [
-    device.tunnel?.localAddress ?? '',
-    ...device.selfIps.map(({ address }) => address),
-  ].map(stripRouteDomainAndMask);
-  return leasePublicIPs(lease).some((ip) => addresses.includes(addressToString(ip)));
+  return leasePublicIPs(lease).some((ip) => hasAddress(device, addressToString(ip)));
 }

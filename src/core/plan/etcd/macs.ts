@@ -6,45 +6,34 @@
  */
 
 import { isAssignableMac } from '../../../util/net/mac.ts';
-import { BACKEND_DATA, diffBigipNodeAnnotations, PUBLIC_IP } from '../../flannel/annotations.ts';
-import { isNodeLease, isReadableLease, isReadableLeaseValue } from '../../flannel/lease.ts';
+import { BACKEND_DATA } from '../../flannel/annotations.ts';
+import { isReadableLeaseValue } from '../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
-import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
 import {
-  buildBackendData,
   findBigipForLease,
   formatReservationKey,
   type ReservationDocument,
 } from '../../leases/bigip-lease.ts';
-import { REPLACED_FIELD } from '../../leases/replaced-addresses.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
-import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import {
   type Change,
   type EtcdChange,
-  filterDeviceChanges,
   isNodeDeletion,
   type NodeChange,
-  type Plan,
 } from '../../model/change.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
-import type { KubeNode } from '../../model/kube-node.ts';
 import { getObservedDevice, type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import { checkVtepMacs } from '../../site/rules/bigips.ts';
 import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
 import { describeIdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
-import { simulateChanges } from '../bigip/simulate.ts';
-import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
-import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
-import { buildNodeChange } from '../nodes/annotations.ts';
 import { adviseRecreatingTunnel } from '../nodes/bigip-node-findings.ts';
 import { findOtherNodeWithMac } from '../nodes/bigip-nodes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { unlistMacInNodeChange, unlistMacInReservation } from '../replaced-lists.ts';
 import { isReservationOfDevice } from './former-leases.ts';
-import { buildLeaseCopy, decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
+import { decodeLeaseDocument, diffLeaseFields } from './key-changes.ts';
 
 /** Returns the MAC of a BIG-IP's tunnel from the device, or else from its lease in etcd, or else from its last known lease. */
 export function findKnownTunnelMac(bigip: TunnelBigIp, observed: ObservedState): string | null {
@@ -230,140 +219,7 @@ function findSharedMac(
   };
 }
 
-/**
- * Adjusts a plan so that each BIG-IP's lease has the MAC that its tunnel will have after the plan. A recreated tunnel may get
- * a new MAC, which differs from the one in a backup or in etcd.
- *
- * @param bigipNames the BIG-IPs whose tunnels were changed by the run that is being rolled back
- */
-export function alignLeasesWithTunnelMacs(
-  plan: Plan,
-  bigipNames: readonly string[],
-  observed: ObservedState,
-): Plan {
-  const tunnels = bigipNames.flatMap((name) => predictTunnelEndpoint(name, plan, observed) ?? []);
-  const tunnelsByPublicIP = new Map(tunnels.map((tunnel) => [tunnel.publicIP, tunnel]));
-  if (observed.etcd.state !== 'read') {
-    return alignNodesWithTunnelMacs(plan, [...tunnelsByPublicIP.values()], observed);
-  }
-
-  const { keys: store } = observed.etcd.value;
-  const alignChange = (change: EtcdChange): EtcdChange[] => {
-    const reservation = getPlannedReservation(change);
-    const tunnel = change.ttl === null ? tunnelsByPublicIP.get(reservation.PublicIP) : undefined;
-    if (tunnel === undefined) return [change];
-
-    const hasMac = reservation.BackendData?.VtepMAC === tunnel.mac;
-    const backendData = {
-      ...reservation.BackendData,
-      ...buildBackendData(tunnel.mac, store.config),
-    };
-    if (isOversizedLeaseVni(backendData.VNI)) delete backendData.VNI;
-    const after = hasMac ? reservation : { ...reservation, BackendData: backendData };
-    const fields = diffLeaseFields(change.before, after);
-    if (fields.every(({ field }) => field === REPLACED_FIELD)) return [];
-    const value = JSON.stringify(after);
-    return [
-      { ...change, about: tunnel.name, after, value, fields, ...buildTunnelDependency(tunnel) },
-    ];
-  };
-  const alignedChanges = plan.changes.flatMap((change): readonly Change[] =>
-    change.kind === 'lease' && change.value !== null ? alignChange(change) : [change],
-  );
-
-  const changedKeys = new Set(plan.changes.map(({ object }) => object));
-  const addedChanges = store.leases
-    .filter((lease) => !isNodeLease(lease) && !changedKeys.has(lease.stored.key))
-    .filter(
-      (lease) => isReadableLease(lease) && tunnelsByPublicIP.has(formatLeasePublicIP(lease) ?? ''),
-    )
-    .flatMap((lease) => alignChange(buildLeaseCopy(lease, lease, store, null)));
-  return { ...plan, changes: [...alignedChanges, ...addedChanges] };
-}
-
-/** Adjusts a plan so that each BIG-IP's placeholder Node is annotated with the resulting address and MAC of its tunnel. */
-function alignNodesWithTunnelMacs(
-  plan: Plan,
-  tunnels: readonly TunnelEndpoint[],
-  observed: ObservedState,
-): Plan {
-  const nodes = observed.nodes.state === 'read' ? observed.nodes.value : [];
-  const bigipNodes = tunnels.flatMap((tunnel) => {
-    const node = findNodeOfTunnel(tunnel, nodes, plan);
-    const isDeleted = plan.changes
-      .filter(isNodeDeletion)
-      .some(({ object }) => object === node?.name);
-    return isDeleted || node?.annotations[BACKEND_DATA] === undefined ? [] : [{ tunnel, node }];
-  });
-
-  const nodeChanges = bigipNodes.flatMap(({ tunnel, node }): Change[] => {
-    const annotationChanges = diffBigipNodeAnnotations(
-      node.annotations,
-      tunnel.publicIP,
-      tunnel.mac,
-    );
-    if (annotationChanges.length === 0) return [];
-    return [
-      {
-        ...buildNodeChange(node, annotationChanges),
-        about: tunnel.name,
-        ...buildTunnelDependency(tunnel),
-      },
-    ];
-  });
-  const otherChanges = plan.changes.filter(
-    ({ object }) => !bigipNodes.some(({ node }) => node.name === object),
-  );
-  return { ...plan, changes: [...otherChanges, ...nodeChanges] };
-}
-
-/** A manually created Node may have any name. It has the tunnel's address after the plan. */
-function findNodeOfTunnel(
-  { name, publicIP }: TunnelEndpoint,
-  nodes: readonly KubeNode[],
-  { changes }: Plan,
-): KubeNode | undefined {
-  const nodeChanges = changes.filter((change) => change.kind === 'node');
-  const getsTunnelAddress = (node: KubeNode) => {
-    const change = nodeChanges.find(({ object }) => object === node.name);
-    return { ...node.annotations, ...change?.after }[PUBLIC_IP] === publicIP;
-  };
-  return (
-    nodes.find((node) => node.name === name) ??
-    nodes.find((node) => node.kubelet === undefined && getsTunnelAddress(node))
-  );
-}
-
-interface TunnelEndpoint {
-  /** The name of the BIG-IP. */
-  readonly name: string;
-  readonly publicIP: string;
-  /** The tunnel's MAC, or the placeholder `device` if the plan creates the tunnel. */
-  readonly mac: string;
-}
-
-/** Returns the endpoint that a BIG-IP's tunnel will have after the plan, or null if the tunnel is deleted, idle or unknown. */
-function predictTunnelEndpoint(
-  name: string,
-  { changes }: Plan,
-  observed: ObservedState,
-): TunnelEndpoint | null {
-  const deviceChanges = filterDeviceChanges(changes, name);
-  const creation = deviceChanges.find(isTunnelCreation);
-  const device = getObservedDevice(observed, name);
-  const keptTunnel = device && simulateChanges(device, deviceChanges).tunnel;
-  const localAddress = creation ? creation.after?.['localAddress'] : keptTunnel?.localAddress;
-  const mac = creation ? MAC_FROM_DEVICE : device?.mac;
-  if (!localAddress || !mac || findPlannedIdleTunnel(name, changes, observed)) return null;
-  return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };
-}
-
-/** If the plan creates the tunnel, returns the properties that delay a change until the tunnel exists and its MAC is known. */
-function buildTunnelDependency({ name, mac }: TunnelEndpoint) {
-  return mac === MAC_FROM_DEVICE ? { awaits: name, needs: [name] } : {};
-}
-
-function getPlannedReservation({ after }: Change): ReservationDocument {
+export function getPlannedReservation({ after }: Change): ReservationDocument {
   return after as ReservationDocument;
 }
 

@@ -5,7 +5,6 @@ import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getAnnotatedMac, isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
-import { isFloating } from '../../model/bigip/objects.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -13,6 +12,8 @@ import type { Risk } from '../../model/risk.ts';
 import { getObservedDevice, isObservedByWatch, type ObservedState } from '../../model/state.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import { suggestSiteEdit } from '../../site/snippets.ts';
+import { hasFloatingTunnel } from '../../traffic/routing/floating-addresses.ts';
+import { findPossibleTranslation } from '../cut-off/translated-ip.ts';
 
 /**
  * Adds the cause to the plan that corrects a misaddressed Node, and a risk unless the tunnel confirms the site file's address.
@@ -26,14 +27,10 @@ export function guardNodeCorrection(
 ): Plan {
   const siteAddress = addressToString(ipv4.publicIP);
   const nodeAddress = node.annotations[PUBLIC_IP];
-  const { tunnel, mac, selfIps = [] } = getObservedDevice(observed, name) ?? {};
+  const { tunnel, mac } = getObservedDevice(observed, name) ?? {};
   const tunnelAddress = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : null;
-  const findSelfIp = (ip: string | undefined) =>
-    selfIps.find(({ address }) => stripRouteDomainAndMask(address) === ip);
-  // A tunnel with a floating local address also receives traffic on its secondary address, which is not read.
-  const localSelfIp = findSelfIp(siteAddress);
-  const mayBeSecondaryAddress = localSelfIp && isFloating(localSelfIp) && findSelfIp(nodeAddress);
-  const isConfirmedByTunnel = tunnelAddress === siteAddress && !mayBeSecondaryAddress;
+  const isConfirmedByTunnel =
+    tunnelAddress === siteAddress && !mayReachTunnel(nodeAddress, name, observed);
 
   const mismatch = describeMismatch(name, node, mac ?? ipv4.vtepMAC);
   const tunnelFact = tunnelAddress
@@ -66,6 +63,22 @@ export function guardNodeCorrection(
     findings: [liveWarning('bigip-node-address', node.name, message, siteEdit)],
     risks: isConfirmedByTunnel ? [] : [risk],
   };
+}
+
+/** Returns whether a Node's address may lead to a tunnel that has another local address. */
+function mayReachTunnel(
+  nodeAddress: string | undefined,
+  name: string,
+  observed: ObservedState,
+): boolean {
+  const device = getObservedDevice(observed, name);
+  if (device === null || nodeAddress === undefined) return false;
+
+  // A tunnel with a floating local address also receives traffic on its secondary address, which is not read.
+  const mayBeSecondaryAddress =
+    hasFloatingTunnel(device) &&
+    device.selfIps.some(({ address }) => stripRouteDomainAndMask(address) === nodeAddress);
+  return mayBeSecondaryAddress || findPossibleTranslation(name, nodeAddress, observed) !== null;
 }
 
 function describeMismatch(bigipName: string, node: KubeNode, tunnelMac: string | null): string {

@@ -9,13 +9,12 @@ import type { Site } from '../../site/site.ts';
 import { blockActiveUnitsIfStandbyIsBlocked, findHaPeers } from '../bigip/ha-pair.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from '../bigip/plan-device.ts';
 import { includesTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
-import { alignLeasesWithTunnelMacs } from '../etcd/macs.ts';
-import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
 import type { DeviceBackup } from './bigip/rollback.ts';
 import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback.ts';
 import { checkRollbackForWrongCluster } from './bigip/wrong-cluster.ts';
 import { planAnnotationRollback } from './node-rollback.ts';
 import { recordReplacedAddresses } from './replaced-lists.ts';
+import { alignLeasesWithTunnelMacs } from './tunnel-macs.ts';
 
 /** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
 export function planObjectRollback(
@@ -89,10 +88,6 @@ export function alignLeasesWithRestoredTunnels(
 ): Plan {
   const leaseResult = observed[getLeaseProviderName(site)];
   if (leaseResult.state === 'failed' && includesTunnelCreation(plan)) throw leaseResult.why;
-  const alignedPlan = alignLeasesWithTunnelMacs(
-    plan,
-    listBigipsWithTunnelChange(records),
-    observed,
-  );
+  const alignedPlan = alignLeasesWithTunnelMacs(plan, records, site, observed);
   return recordReplacedAddresses(alignedPlan, observed);
 }

@@ -1,5 +1,3 @@
-// A tunnel that a rollback recreates gets a new MAC. The BIG-IP's lease or Node then gets that MAC instead of the one in the backup.
-
 import type { RollbackRecord } from '../../../model/backup.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import { inferResourceKind } from './rollback.ts';

@@ -1,0 +1,151 @@
+// Behind NAT, a BIG-IP's lease has an IP that the device lacks. So has a lease with a typo, but then no pool member stays up.
+import { describe, expect, it } from 'vitest';
+import {
+  IP,
+  LEASE_STORES,
+  MAC,
+  manage,
+  PEER_IP,
+  PEER_MAC,
+  TYPO,
+  useLeasedSites,
+  WITHHELD,
+  WRITE,
+} from '../support/bigip/leased-site.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
+import { setMemberState } from '../support/kubernetes/watched-site.ts';
+
+const NAT_IP = '192.0.2.245';
+
+const { useSite } = useLeasedSites();
+
+describe.each(LEASE_STORES)('with leases in %s', (store) => {
+  const world = useSite(store);
+  const { readAddresses, start, untilLease, writeLease, writeSite } = world;
+  const setPod = (state: 'up' | 'down' | 'unchecked') => setMemberState(world.device, 23, state);
+
+  /** The site file has the tunnel's own address, as `init --bigip` writes it. */
+  async function setUpWithLeaseIP(ip: string, state: 'up' | 'down' | 'unchecked'): Promise<void> {
+    await world.setUp([manage(world.device)]);
+    await writeLease(ip, MAC);
+    world.writeCisRecord();
+    setPod(state);
+  }
+
+  describe("a lease's IP that the device lacks", () => {
+    it('needs confirmation while a member is up through the tunnel', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'up');
+
+      const refusal = await world.site.run(['apply', '--yes']);
+      expect(refusal).toEndWith(64, { stdout: ['10.244.23.5', 'NAT', '[lease-redirected]'] });
+      expect(await readAddresses()).toEqual([NAT_IP, MAC]);
+
+      expect(await world.site.run(['apply', '--confirm', 'prod'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([IP, MAC]);
+    });
+
+    it('is no drift after the advised edit of the site file', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'up');
+      const { leaseCheck, checks } = await world.runDoctor();
+      expect(checks.flatMap(({ fix }) => fix).join()).not.toContain('apply');
+      expect(leaseCheck?.advice).toContain(`set publicIP to ${NAT_IP} and vtepMAC to ${MAC}`);
+
+      writeSite([{ publicIP: NAT_IP, vtepMAC: MAC }]);
+      expect(await world.site.run(['diff'])).toEndWith(0);
+    });
+
+    it.each(['down', 'unchecked'] as const)(
+      'is repaired without confirmation if the member is %s',
+      async (state) => {
+        await setUpWithLeaseIP(TYPO, state);
+        expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+        expect(await readAddresses()).toEqual([IP, MAC]);
+      },
+    );
+
+    it('is repaired without confirmation if only a member outside the tunnel is up', async () => {
+      await setUpWithLeaseIP(TYPO, 'down');
+      const members = [{ name: '10.1.10.20:80', address: '10.1.10.20', state: 'up' }];
+      world.device.put('ltm/pool', { name: 'servers', members });
+      expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+    });
+
+    it('is kept by watch until no member is up', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'up');
+      await start();
+      expect((await world.watch.untilLogged(WITHHELD))['reason']).toContain('NAT');
+      await world.expectWithheld();
+
+      setPod('down');
+      await untilLease(IP, MAC);
+      await world.untilReady();
+    });
+
+    it('is repaired by a starting watch without an error if the members are down', async () => {
+      await setUpWithLeaseIP(TYPO, 'down');
+      await start();
+      await untilLease(IP, MAC);
+      expect(world.watch.listRecords(WITHHELD)).toEqual([]);
+    });
+
+    it('is kept by watch while the pools are unreadable', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'up');
+      world.device.fail({ path: 'ltm/pool', answer: '502-page', times: Number.POSITIVE_INFINITY });
+      await start();
+      expect((await world.watch.untilLogged(WITHHELD))['reason']).toContain('pools');
+      expect(world.watch.listRecords(WRITE)).toEqual([]);
+    });
+
+    it('is undone at once if a script writes it while watch runs', async () => {
+      await setUpWithLeaseIP(IP, 'up');
+      await start();
+      await world.watch.untilLogged('Connected to bigip-1');
+      await world.untilReady();
+      await writeLease(TYPO, MAC);
+      await untilLease(IP, MAC);
+      expect(world.watch.listRecords(WITHHELD)).toEqual([]);
+    });
+  });
+
+  describe('the rollback of a recreated tunnel', () => {
+    /** The run fails if the device lacks the new address, but makes all its changes. */
+    function moveTunnel(publicIP: string) {
+      writeSite([{ ...manage(world.device), publicIP }]);
+      return world.site.run(['apply', '--replace', '--confirm', 'prod']);
+    }
+
+    it('keeps a translated IP, and writes the MAC of the restored tunnel', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'down');
+      const rollback = extractRollbackArgs(await moveTunnel(NAT_IP));
+
+      expect(await world.site.run([...rollback, '--yes'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([NAT_IP, PEER_MAC]);
+      expect(await world.site.run([...rollback, '--yes'])).toEndWith(0, {
+        stdout: ['No changes.'],
+      });
+    });
+
+    it.each([PEER_IP, TYPO])('brings back the IP from before a move to %s', async (publicIP) => {
+      world.device.put('net/self', {
+        name: 'new',
+        address: `${PEER_IP}/24`,
+        vlan: '/Common/internal',
+      });
+      await setUpWithLeaseIP(IP, 'down');
+      const rollback = extractRollbackArgs(await moveTunnel(publicIP));
+
+      expect(await world.site.run([...rollback, '--yes'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+    });
+
+    if (store === 'kubernetes') {
+      it("does not keep a mistyped IP if only the BIG-IP's file is restored", async () => {
+        await setUpWithLeaseIP(IP, 'down');
+        const [file = ''] = /\S+-bigip-1\.json/.exec((await moveTunnel(TYPO)).stdout) ?? [];
+
+        expect(await world.site.run(['restore', file, '--yes'])).toEndWith(0);
+        expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+      });
+    }
+  });
+});
