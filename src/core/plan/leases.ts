@@ -20,10 +20,8 @@ import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
 import {
+  blockLeasesOfFailedBigips,
   blockNodesOfFailedBigips,
-  changesLeaseEndpoint,
-  createBlockedChangeWarning,
-  hasReadFailed,
   listBigipsWithNewIpAndUnreadMac,
   rejectNewIpsWithoutMac,
 } from './unread-bigips.ts';
@@ -153,29 +151,20 @@ function planEtcdLeases(
     bigips: observed.bigips,
   });
 
-  const hasFailed = (name: string) => hasReadFailed(name, observed, only);
-  const blockedChanges = new Set(
-    plan.changes.filter(
-      (change) => change.about !== null && hasFailed(change.about) && changesLeaseEndpoint(change),
-    ),
-  );
   const awaitedBigips = listBigipsNeedingNewLease(site, etcd.keys.leases)
     .map(({ name }) => name)
-    .filter((name) => devicePlans.has(name) || hasFailed(name));
-  const addDependencies = (change: EtcdChange): EtcdChange => {
-    if (change.action === 'delete' && awaitedBigips.length > 0)
-      return { ...change, needs: awaitedBigips };
-    if (change.about !== null && blockedChanges.has(change))
-      return { ...change, needs: [change.about] };
-    return addBigipDependency(change, devicePlans);
-  };
+    .filter((name) => devicePlans.has(name));
+  const addDependencies = (change: EtcdChange): EtcdChange =>
+    change.action === 'delete' && awaitedBigips.length > 0
+      ? { ...change, needs: awaitedBigips }
+      : addBigipDependency(change, devicePlans);
 
   const createsNetwork = plan.findings.some(({ rule }) => rule === 'new-network');
   const bigipsInUse = createsNetwork
     ? site.bigips.filter((bigip) => hasSiteRoutesOrFdbRecords(bigip, site, observed))
     : [];
 
-  return {
+  const checkedPlan = {
     ...plan,
     risks: [
       ...plan.risks,
@@ -184,12 +173,9 @@ function planEtcdLeases(
       ...bigipsInUse.map(createWrongEtcdPrefixRisk),
     ],
     changes: plan.changes.map(addDependencies),
-    findings: [
-      ...plan.findings,
-      ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels),
-      ...[...blockedChanges].map((change) => createBlockedChangeWarning(change, site)),
-    ],
+    findings: [...plan.findings, ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels)],
   };
+  return blockLeasesOfFailedBigips(checkedPlan, etcd.keys, site, observed, only);
 }
 
 function createWrongEtcdPrefixRisk({ name }: BigIp): Risk {

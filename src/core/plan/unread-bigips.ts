@@ -3,9 +3,11 @@
 
 import { addressToString } from '../../util/net/address.ts';
 import { PUBLIC_IP } from '../flannel/annotations.ts';
-import { isReadableLease, leasePublicIPs } from '../flannel/lease.ts';
+import { isNodeLease, isReadableLease, leasePublicIPs } from '../flannel/lease.ts';
 import type { StoredLease } from '../flannel/snapshot.ts';
+import { buildUnreadKey, type DecodedSnapshot, decodeSnapshot } from '../flannel/snapshot.ts';
 import { findBigipForLease } from '../leases/bigip-lease.ts';
+import { leasesOverlap } from '../leases/conflicts.ts';
 import { readChangeHistory } from '../leases/replaced-addresses.ts';
 import { advise, citeCommand } from '../model/advice.ts';
 import type { Change, EtcdChange, Plan } from '../model/change.ts';
@@ -14,16 +16,13 @@ import type { ObservedState } from '../model/state.ts';
 import { getObservedDevice } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { hasIdleTunnel } from '../traffic/routing/idle-tunnel.ts';
-import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
+import { isReservationOfDevice, listBigipsNeedingNewLease } from './etcd/former-leases.ts';
+import { isVniField, listLeaseMacs, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { reportUnknownTunnelMac } from './nodes/bigip-node-findings.ts';
 import { getDeletedPodCidr } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
 
-export function hasReadFailed(
-  name: string,
-  { bigips }: ObservedState,
-  only: ProviderFilter,
-): boolean {
+function hasReadFailed(name: string, { bigips }: ObservedState, only: ProviderFilter): boolean {
   return only(name) && bigips.get(name)?.state === 'failed';
 }
 
@@ -83,8 +82,68 @@ export function rejectNewIpsWithoutMac(
   };
 }
 
+/**
+ * Makes the changes in etcd wait for each BIG-IP that could not be read, if they could take the packets of its working lease. After an edit
+ * of the site file, that may be any lease without TTL, unless another BIG-IP shows that the lease is its own.
+ */
+export function blockLeasesOfFailedBigips(
+  plan: Plan<EtcdChange>,
+  store: DecodedSnapshot,
+  site: Site,
+  observed: ObservedState,
+  only: ProviderFilter,
+): Plan {
+  const allNames = site.bigips.map(({ name }) => name);
+  const failedNames = allNames.filter((name) => hasReadFailed(name, observed, only));
+  if (failedNames.length === 0) return plan;
+
+  const movingBigips = listBigipsNeedingNewLease(site, store.leases);
+  const isFormerLeaseOfReadBigip = ({ object }: EtcdChange) =>
+    store.leases.some(
+      (lease) =>
+        lease.object === object &&
+        movingBigips.some(({ name }) => isReservationOfDevice(lease, name, observed)),
+    );
+  const blockedDeletions = plan.changes.filter(
+    (change) => change.action === 'delete' && !isFormerLeaseOfReadBigip(change),
+  );
+  const blockedWrites = plan.changes.filter(
+    (change) =>
+      failedNames.includes(change.about ?? '') &&
+      (changesLeaseEndpoint(change) || createsRivalLease(change, store)),
+  );
+
+  const addDependencies = (change: EtcdChange): EtcdChange => {
+    if (blockedDeletions.includes(change))
+      return { ...change, needs: [...(change.needs ?? []), ...failedNames] };
+    return blockedWrites.includes(change) ? { ...change, needs: [change.about ?? ''] } : change;
+  };
+  const warnings = blockedWrites.map((change) => createBlockedChangeWarning(change, site));
+  return {
+    ...plan,
+    changes: plan.changes.map(addDependencies),
+    findings: [...plan.findings, ...warnings],
+  };
+}
+
+/** Returns whether a new lease has the MAC of a reservation, or overlaps its subnet. */
+function createsRivalLease({ action, object, value }: EtcdChange, store: DecodedSnapshot): boolean {
+  if (action !== 'create' || value === null) return false;
+  const keys = [buildUnreadKey(object, value)];
+  const [newLease] = decodeSnapshot({ ...store.snapshot, config: null, leases: keys }).leases;
+  if (newLease === undefined) return false;
+
+  const macs = listLeaseMacs(newLease);
+  return store.leases
+    .filter((lease) => !isNodeLease(lease))
+    .some(
+      (lease) =>
+        leasesOverlap(lease, newLease) || listLeaseMacs(lease).some((mac) => macs.includes(mac)),
+    );
+}
+
 /** Returns whether a change alters the value of a valid lease, and therefore where nodes send its traffic. */
-export function changesLeaseEndpoint({ action, before, fields }: EtcdChange): boolean {
+function changesLeaseEndpoint({ action, before, fields }: EtcdChange): boolean {
   const isReadable = typeof before === 'object' && before !== null;
   return (
     action === 'update' &&
@@ -124,10 +183,10 @@ function changesNodeEndpoint(change: Change): boolean {
   return before.current.some((address) => !after.current.includes(address));
 }
 
-export function createBlockedChangeWarning(change: Change, site: Site): Finding {
+function createBlockedChangeWarning(change: Change, site: Site): Finding {
   const { kind, action, place, about: bigipName, object } = change;
   const noun = kind === 'node' ? 'Node' : 'lease';
-  const message = `The ${noun} of ${bigipName} is not updated. The BIG-IP could not be read, so its tunnel address is unknown.`;
+  const message = `The ${noun} of ${bigipName} is not ${action === 'create' ? 'written' : 'updated'}. The BIG-IP could not be read, so its tunnel address is unknown.`;
   const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
   // Without a MAC in the site file, `--only` would pair the new IP with the MAC that the lease has now, which may be another device's.
   const hasDeclaredMac = vxlanBigips(site).some(
