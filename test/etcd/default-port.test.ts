@@ -58,8 +58,24 @@ describe('apply', () => {
     expect(await run('validate', 'config.json', '--live', ...connection)).toEndWith(0);
   });
 
+  it('keeps 8472 when the range changes, because a node may not have restarted yet', async () => {
+    const { run, apply } = await createSite(withPort(4789));
+    await apply(withPort());
+
+    const { stdout } = await apply({ ...withPort(), ...NARROW_RANGE });
+
+    expect(await readConfig()).toEqual({ ...withPort(8472), ...NARROW_RANGE });
+    expect(stdout).not.toMatch(/Backend\.Port|restart flanneld/);
+    expect(await run('diff')).toEndWith(0);
+  });
+
+  it('adds no Port to a config that has none', async () => {
+    await (await createSite(withPort())).apply({ ...withPort(), ...NARROW_RANGE });
+
+    expect(await readConfig()).toEqual({ ...withPort(), ...NARROW_RANGE });
+  });
+
   it.each([
-    ['was 8472', withPort(8472), { ...withPort(), ...NARROW_RANGE }],
     ['belongs to the udp backend', withPort(4789, 'udp'), withPort(undefined, 'udp')],
     ['goes with the vxlan backend', withPort(4789), withPort(undefined, 'host-gw')],
   ])('removes a Port that %s', async (_, before, after) => {
@@ -73,27 +89,31 @@ describe('a saved plan that also annotates Nodes', () => {
   const FRESH_RISK = 'A new port can give each node a new MAC';
   const SAVED_RISK = 'A flanneld that already uses 4789 keeps that port even after a restart.';
 
-  /** Turns a plan into the one that release 0.17 saved, which removed the port. */
+  /** Turns a plan into one that removes the port, as release 0.17 did with any port, and 0.18 with 8472. */
   function removePortFromSavedPlan(file: string, dangers: readonly string[]): void {
     const { checksum: _, ...plan } = JSON.parse(readFileSync(file, 'utf8'));
-    const value = JSON.stringify(withPort());
-    const fields = [{ field: 'Backend.Port', before: 4789, byDefault: 8472 }];
-    Object.assign(plan.changes[0], { value, after: JSON.parse(value), fields });
+    const [change] = plan.changes;
+    const value = JSON.stringify({ ...change.after, Backend: withPort().Backend });
+    const fields = [
+      ...change.fields.filter(({ field }: { field: string }) => field !== 'Backend.Port'),
+      { field: 'Backend.Port', before: change.before.Backend.Port, byDefault: 8472 },
+    ];
+    Object.assign(change, { value, after: JSON.parse(value), fields });
     plan.dangers = dangers;
     writeFileSync(file, JSON.stringify({ ...plan, checksum: fingerprintValue(plan) }));
   }
 
-  async function savePlan() {
-    const { cwd, run, declare } = await createSite(withPort(4789));
+  async function savePlan(stored: object = withPort(4789), declared: object = withPort()) {
+    const { cwd, run, declare } = await createSite(stored);
     const server = await startApiServer([nodeObject(151), nodeObject(152)]);
     onTestFinished(() => server.stop());
     const cluster = ['--kubeconfig', server.kubeconfig('admin')];
-    declare(withPort());
+    declare(declared);
     expect(await run('diff', '--save', 'plan.json', ...cluster)).toEndWith(2);
 
     const applyPlan = (...flags: string[]) =>
       run('apply', '--plan', 'plan.json', ...cluster, ...flags);
-    return { file: path.join(cwd, 'plan.json'), server, applyPlan };
+    return { file: path.join(cwd, 'plan.json'), server, run, applyPlan };
   }
 
   it('writes 8472, and shows the risk of a new port', async () => {
@@ -120,6 +140,19 @@ describe('a saved plan that also annotates Nodes', () => {
       expect(await readConfig()).toEqual(withPort());
     },
   );
+
+  it('removes a Port of 8472 as reviewed, and can be rolled back', async () => {
+    const declared = { ...withPort(), ...NARROW_RANGE };
+    const { file, run, applyPlan } = await savePlan(withPort(8472), declared);
+    removePortFromSavedPlan(file, []);
+
+    const applied = await applyPlan();
+
+    expect(applied).toEndWith(0);
+    expect(await readConfig()).toEqual(declared);
+    expect(await run(...extractRollbackArgs(applied), '--yes')).toEndWith(0);
+    expect(await readConfig()).toEqual(withPort(8472));
+  });
 
   it('needs --confirm to remove Port from running nodes, even if it was saved without a risk', async () => {
     const { file, applyPlan } = await savePlan();
@@ -169,12 +202,13 @@ describe('restore RUN', () => {
     expect(await readConfig()).toEqual(withPort(8472));
   });
 
-  it('removes a Port of 8472 that the run added', async () => {
+  it('keeps a Port of 8472 that the run added', async () => {
     const { confirm, apply } = await createSite(withPort());
     const rollback = extractRollbackArgs(await apply({ ...withPort(8472), ...NARROW_RANGE }));
 
-    expect(await confirm(...rollback)).toEndWith(0);
-    expect(await readConfig()).toEqual(withPort());
+    expect(await confirm(...rollback)).toEndWith(0, { stdout: ['The rollback is complete.'] });
+    expect(await readConfig()).toEqual(withPort(8472));
+    expect(await confirm(...rollback)).toEndWith(0, { stdout: ['Nothing is left'] });
   });
 });
 
@@ -185,5 +219,14 @@ it('restore FILE writes 8472, and keeps it when it is repeated', async () => {
 
   expect(await confirm('restore', 'keys.json')).toEndWith(0);
   expect(await confirm('restore', 'keys.json')).toEndWith(0, { stdout: ['No changes'] });
+  expect(await readConfig()).toEqual(withPort(8472));
+});
+
+it('restore FILE keeps 8472 when it brings back the range', async () => {
+  const { run, confirm, apply } = await createSite(withPort());
+  await run('backup', 'keys.json');
+  await apply({ ...withPort(8472), ...NARROW_RANGE });
+
+  expect(await confirm('restore', 'keys.json')).toEndWith(0);
   expect(await readConfig()).toEqual(withPort(8472));
 });

@@ -6,11 +6,14 @@ import { parseJsonText } from '../../util/syntax/json.ts';
 import { DEFAULT_VXLAN_PORT } from './backends.ts';
 import { foldKey } from './go-decode.ts';
 
-/** Returns the config to write in place of `desiredText`. It has the default port if it would otherwise remove another VXLAN port. */
+/**
+ * Returns the config to write in place of `desiredText`, which gets the default port if it would otherwise remove `Port`. That includes a
+ * stored default port, because a node may not have restarted since it was written.
+ */
 export function replaceRemovedPort(desiredText: string, storedText: string | undefined): string {
   const stored = parseVxlanConfig(storedText ?? '');
-  const hasOtherPort = stored !== null && ![0, DEFAULT_VXLAN_PORT].includes(stored.port);
-  return hasOtherPort ? addDefaultPort(desiredText) : desiredText;
+  const hasPort = stored !== null && stored.port !== 0;
+  return hasPort ? addDefaultPort(desiredText) : desiredText;
 }
 
 /** Adds the default port to a VXLAN config that has none. Any other text is returned unchanged. */

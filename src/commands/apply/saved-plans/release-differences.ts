@@ -78,7 +78,7 @@ function stripVni(json: string | null | undefined): string | null {
   return json?.replace(/"VNI":\d+,|,"VNI":\d+/g, '') ?? null;
 }
 
-/** Adds the default VXLAN port to a new config. Releases up to 0.17 removed `Port` instead. */
+/** Adds the default VXLAN port to a new config. Releases up to 0.17 removed any `Port` instead, and 0.18 the default one. */
 function spellOutDefaultPort(change: Change): Change {
   if (change.kind !== 'config' || change.value === null) return change;
   // `fields` and `after` repeat `value`.

@@ -33,9 +33,7 @@ export function planEtcdRestore(
   includeNodes: boolean,
   evidence: LeaseEvidence = {},
 ): Plan<EtcdChange> {
-  const configPlan = hasConfigOfBackup(store, backup)
-    ? EMPTY_KEY_PLAN
-    : planConfigRestore(backup, store);
+  const configPlan = planConfigRestore(backup, store);
   const selection = selectLeasesToRestore(backup, store, includeNodes, evidence);
   const plan = planLeaseCopies(selection.leases, configPlan, {
     target: store,
@@ -63,12 +61,6 @@ export function planEtcdRestore(
   };
 }
 
-/** A restore may have added the default port, which the nodes need until flanneld has restarted. */
-function hasConfigOfBackup(store: DecodedSnapshot, { snapshot }: DecodedSnapshot): boolean {
-  const storedText = store.snapshot.config?.value ?? null;
-  return snapshot.config !== null && matchesApartFromAddedPort(storedText, snapshot.config.value);
-}
-
 /**
  * Lists the leases of running nodes, and the reservations that may belong to nodes: those that are newer than the backup, and that
  * the restored config would exclude from the allocation range. A BIG-IP's reservation is normally outside both ranges.
@@ -90,7 +82,9 @@ export function listPossibleNodeLeases(
 
 export function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapshot): KeyPlan {
   const backupKey = backup.snapshot.config;
-  if (backupKey === null || backupKey.value === store.snapshot.config?.value) return EMPTY_KEY_PLAN;
+  const storedText = store.snapshot.config?.value;
+  if (backupKey === null || matchesApartFromAddedPort(storedText ?? null, backupKey.value))
+    return EMPTY_KEY_PLAN;
   if (backup.config === null) {
     const message =
       describeConfigLimit(backup.snapshot) ??
@@ -98,7 +92,7 @@ export function planConfigRestore(backup: DecodedSnapshot, store: DecodedSnapsho
     return planSkippingKey(liveError('config-unreadable', backupKey.key, message));
   }
 
-  const text = replaceRemovedPort(backupKey.value, store.snapshot.config?.value);
+  const text = replaceRemovedPort(backupKey.value, storedText);
   const desired = { text, config: backup.config };
   return { changes: [buildConfigChange(desired, store)], findings: [] };
 }
