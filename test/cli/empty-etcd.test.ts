@@ -9,7 +9,7 @@ it('list says in a terminal how to start with an empty etcd, and mentions restor
   const { screen } = await runWithPromptsInProcess(LIST, temporaryFolder());
 
   expect(screen.replace(/\s+/g, ' ')).toMatch(
-    /To start a new network, run `flannel-bigip add --endpoints file:store.json`\. .* If etcd has lost its keys, run `flannel-bigip restore [^`]*` with its newest backup from before the loss\. Do that before you restart any flanneld\. $/,
+    /To start a new network, run `flannel-bigip add --endpoints file:store.json`\. .* If etcd has lost its keys, run `flannel-bigip restore [^`]*` with the file of its newest backup from before the loss, which `flannel-bigip backup list` shows\. Do that before you restart any flanneld\. Without a backup, let `flannel-bigip add [^`]*` write the network config again\. $/,
   );
 });
 

@@ -62,7 +62,7 @@ describe('a prefix without a leading slash', () => {
     expect(await list()).toEqual({
       code: 1,
       stdout: '',
-      stderr: `error: etcd at ${etcd.endpoints.join(', ')} has no flannel keys under ${PREFIX_WITH_HINT}, in either its v2 or its v3 store. flannel may keep its leases in Kubernetes (--kube-subnet-mgr), as it does in most clusters. To list those, first create a site file with \`flannel-bigip init\`.\nTo start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --other-cluster --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` with its newest backup from before the loss. Do that before you restart any flanneld.\n`,
+      stderr: `error: etcd at ${etcd.endpoints.join(', ')} has no flannel keys under ${PREFIX_WITH_HINT}, in either its v2 or its v3 store. flannel may keep its leases in Kubernetes (--kube-subnet-mgr), as it does in most clusters. To list those, first create a site file with \`flannel-bigip init\`.\nTo start a new network, pass --etcd-api v3, or --etcd-api v2 for flannel up to v0.17. In a site file, set etcd.api.\nIf the network exists already, check --prefix.\nIf etcd has lost its keys, run \`flannel-bigip restore BACKUP --other-cluster --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` with the file of its newest backup from before the loss, which \`flannel-bigip backup list\` shows. Do that before you restart any flanneld. Without a backup, let \`flannel-bigip add --endpoints ${etcd.endpoints.join()} --prefix ${PREFIX_WITHOUT_SLASH}\` write the network config again.\n`,
     });
   });
 });

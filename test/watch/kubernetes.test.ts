@@ -293,6 +293,9 @@ describe('watch', () => {
       objection('There is no network config under /coreos.com/netwrok'),
       objection('bigip-1 has the same public IP as the node with lease 10.244.23.0-24'),
     ]);
+    expect(objections()[0]).toMatchObject({
+      fix: expect.stringMatching(/restore BACKUP.*Without a backup, let `flannel-bigip apply/),
+    });
   });
 
   it('reloads the site file before writing, so that it does not revert apply or remove', async () => {

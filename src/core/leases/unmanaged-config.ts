@@ -18,7 +18,7 @@ import { type Advice, advise, asSiteEdit, joinAdvice } from '../model/advice.ts'
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { addRestoreAdviceForV2 } from './lost-keys.ts';
+import { RESTORE_UNMANAGED_CONFIG } from './lost-keys.ts';
 import { assessSiteRange } from './site-range.ts';
 
 /** The fields of the network config that do not affect BIG-IPs. A separate check keeps BIG-IP subnets out of the allocation range. */
@@ -84,12 +84,11 @@ export function checkUnmanagedConfig(site: Site, store: DecodedSnapshot): Findin
     if (exceededLimit !== null) return [liveError('network-differs', key, exceededLimit)];
 
     const message = `etcd has no valid network config under ${formatEtcdPrefix(prefix)}, and flannel-bigip does not create one because etcd.manageConfig is false.`;
-    const fix = addRestoreAdviceForV2(
-      asSiteEdit(
-        'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.',
-      ),
-      store.snapshot,
+    const siteEdit = asSiteEdit(
+      'Check --prefix and --endpoints. To create a new network, set etcd.manageConfig: true in the site file.',
     );
+    const fix =
+      store.snapshot.api === 'v2' ? advise`${siteEdit} ${RESTORE_UNMANAGED_CONFIG}` : siteEdit;
     return [liveError('network-differs', key, message, fix)];
   }
 

@@ -14,7 +14,7 @@ import {
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { doAllNodesPublishVni, matchesPublishedVni } from '../../flannel/windows-vni.ts';
-import { RESTORE_EMPTY_ETCD } from '../../leases/lost-keys.ts';
+import { RESTORE_BEFORE_RESTART } from '../../leases/lost-keys.ts';
 import { findNestedNetwork } from '../../leases/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
 import { type Advice, advise, nameCommand } from '../../model/advice.ts';
@@ -38,7 +38,7 @@ export function adviseOnStartingFlanneld(changes: readonly Change[]): Advice {
   const start = changes.some(createsConfig)
     ? START_OR_RESTART_FLANNELD
     : 'In a new cluster, start flanneld on the nodes.';
-  return advise`${RESTORE_EMPTY_ETCD} ${start}`;
+  return advise`${RESTORE_BEFORE_RESTART} ${start}`;
 }
 
 export function hasCreatedConfig(results: readonly WriteResult[]): boolean {

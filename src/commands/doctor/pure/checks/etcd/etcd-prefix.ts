@@ -7,10 +7,13 @@ import {
   hasFlannelKeys,
   type Snapshot,
 } from '../../../../../core/flannel/snapshot.ts';
-import { RESTORE_EMPTY_ETCD } from '../../../../../core/leases/lost-keys.ts';
+import {
+  RESTORE_EMPTY_ETCD,
+  RESTORE_UNMANAGED_CONFIG,
+} from '../../../../../core/leases/lost-keys.ts';
 import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
 import { suggestParentPrefix } from '../../../../../core/leases/other-prefixes.ts';
-import { advise, citeCommand } from '../../../../../core/model/advice.ts';
+import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig, vxlanBigips } from '../../../../../core/site/site.ts';
 import { escapeUnprintable } from '../../../../../util/printable.ts';
@@ -92,7 +95,7 @@ export function reportEmptyPrefix(
       ? advise` To create a new flannel network, run ${citeApply()}.`
       : '';
     const mayHaveLostKeys = otherConfigs === null && (api === 'v2' || hasBothStores);
-    const restoreAdvice = mayHaveLostKeys ? advise` ${RESTORE_EMPTY_ETCD}` : '';
+    const restoreAdvice = mayHaveLostKeys ? advise` ${adviseOnLostKeys(canCreateConfig)}` : '';
     report.problem('etcd-config', {
       message: otherConfigs
         ? `${message}, but it has a network config ${otherConfigs.locations}.`
@@ -107,6 +110,10 @@ export function reportEmptyPrefix(
 
   const dependentIds = ['etcd-range', 'etcd-leases', 'etcd-bigip-lease'] as const;
   report.skip(dependentIds, { message: 'No leases found', causedBy: [failureOf(['etcd-config'])] });
+}
+
+function adviseOnLostKeys(canCreateConfig: boolean): Advice {
+  return canCreateConfig ? RESTORE_EMPTY_ETCD : RESTORE_UNMANAGED_CONFIG;
 }
 
 /** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */

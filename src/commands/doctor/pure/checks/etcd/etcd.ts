@@ -176,9 +176,8 @@ function reportConfigDrift(
       : applyFix;
   if (liveValue === null) {
     const message = 'etcd has no flannel network config, so flanneld cannot start.';
-    const restoreAdvice = advise`${RESTORE_LOST_KEYS} Otherwise, run ${citeCommand('apply')}.`;
     // `apply` would write the config without the lost leases, whose nodes could then take new subnets.
-    const missingConfigFix = keys.snapshot.api === 'v2' ? { advice: restoreAdvice } : fix;
+    const missingConfigFix = keys.snapshot.api === 'v2' ? { advice: RESTORE_LOST_KEYS } : fix;
     report.problem('etcd-config', { message, ...missingConfigFix, impact: MAY_BREAK_ALL_PATHS });
     return;
   }
