@@ -1,5 +1,5 @@
+import type { DecodedSnapshot } from '../core/flannel/snapshot.ts';
 import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
-import { mayHaveLostKeys } from '../core/leases/lost-keys.ts';
 import type { MissingAccess } from '../core/model/coverage.ts';
 import { CliError, EXIT } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
@@ -31,8 +31,8 @@ export type ProviderSlot<P> =
       readonly role: ProviderRole;
       /** True if only advice depends on the provider. A usage error then fails its read, instead of the command. */
       readonly isOnlyForAdvice?: boolean;
-      /** For an optional read of the Nodes, true if it is also needed while etcd has node leases, but no network config. */
-      readonly confirmsLostLeases?: boolean;
+      /** For an optional read of the Nodes, returns true if it is needed although etcd has node leases. */
+      readonly isNeededFor?: (keys: DecodedSnapshot) => boolean;
     }
   | {
       readonly skipped: string;
@@ -138,13 +138,13 @@ export class ProviderSet {
 
     // An optional read of the Nodes (role `look`) only checks whether flannel stores its leases in Node annotations. It is
     // skipped if a node has a lease in etcd, unless `restore` needs the annotations to confirm the leases of other nodes.
-    const nodeLeases =
-      etcdResult.state === 'read' ? filterNodeLeases(etcdResult.value.keys.leases, []) : [];
-    const hasLostKeys = etcdResult.state === 'read' && mayHaveLostKeys(etcdResult.value.keys);
+    const keys = etcdResult.state === 'read' ? etcdResult.value.keys : null;
     const needsOptionalRead =
       nodes.role === 'look' &&
       etcdResult.state !== 'failed' &&
-      (nodeLeases.length === 0 || (nodes.confirmsLostLeases && hasLostKeys));
+      (keys === null ||
+        filterNodeLeases(keys.leases, []).length === 0 ||
+        nodes.isNeededFor?.(keys));
     const nodesResult = needsOptionalRead
       ? await this.readProviderUnlessSkipped(nodes, before?.nodes)
       : initialNodesResult;

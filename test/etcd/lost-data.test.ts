@@ -60,7 +60,7 @@ async function createSite(api: 'v2' | 'v3') {
   /** Runs the `restore` command in some output, with a backup in place of BACKUP. */
   const followRepair = (output: string, backup = 'keys.json', ...flags: string[]) => {
     const [, command = ''] = /`flannel-bigip (restore BACKUP[^`]*)`/.exec(output) ?? [];
-    expect(output).toContain('newest backup');
+    expect(output).toContain('the file of its newest backup');
     return run(...command.replace('BACKUP', backup).split(' '), '--yes', ...flags);
   };
   const repair = async (backup?: string, ...flags: string[]) =>
@@ -105,6 +105,31 @@ describe.each(['v2', 'v3'] as const)('an emptied %s store', skipWithoutV2Store()
 
     expect(output.match(START_OR_RESTART)).toHaveLength(1);
     expect(await followRepair(output)).toEndWith(0);
+    expect(await client.all()).toEqual(keys);
+  });
+
+  it('gets the other leases after apply has run, and one node has its lease again', async () => {
+    const { client, keys, run, followRepair } = await createSite(api);
+    await client.fill({});
+    const { output } = await run('apply', '--yes');
+    await client.put(FIRST_NODE, keys[FIRST_NODE]?.value ?? '', 3600);
+
+    expect(await followRepair(output)).toEndWith(0, {
+      stdout: ['Restored and verified: 1 change'],
+    });
+    expect(await client.all()).toEqual(keys);
+    expect(await followRepair(output)).toEndWith(0, { stdout: ['No changes'] });
+  });
+
+  it('is not restored from the backup that apply has made of it', async () => {
+    const { client, keys, run, followRepair, findNewestBackup } = await createSite(api);
+    await client.fill({});
+    const { output } = await run('apply', '--yes');
+
+    const result = await followRepair(output, findNewestBackup());
+
+    expect(result).toEndWith(1, { stdout: '', stderr: ['has no keys', 'backup list'] });
+    expect(await followRepair(result.output)).toEndWith(0);
     expect(await client.all()).toEqual(keys);
   });
 });
@@ -165,18 +190,6 @@ describe("restore FILE and the nodes' leases", skipWithoutV2Store(), () => {
     expect(output).toMatch(/1\. .*`flannel-bigip add`.* 2\. Restart flanneld on every node/);
   });
 
-  it("brings back only the BIG-IP's lease if etcd has its config and another node", async () => {
-    const { client, keys, run } = await createSite('v2');
-    await client.remove(SECOND_NODE);
-    await client.remove(BIGIP_LEASE_KEY);
-
-    const result = await run('restore', 'keys.json', '--yes');
-
-    expect(result).toEndWith(0);
-    expect(await client.all()).toEqual({ ...keys, [SECOND_NODE]: undefined });
-    expect(result.output).not.toMatch(/restart flanneld|--only etcd|--include-nodes/i);
-  });
-
   it('prints both steps to standard error with JSON', async () => {
     const { client, run } = await createSite('v2');
     await client.fill({});
@@ -185,6 +198,114 @@ describe("restore FILE and the nodes' leases", skipWithoutV2Store(), () => {
 
     expect(JSON.parse(stdout).outcome).toBe('applied');
     expect(stderr).toMatch(/apply --only etcd.*restart flanneld on every node/is);
+  });
+});
+
+describe("restore FILE while etcd has its config and another node's lease", () => {
+  const NOT_RESTORED = /leaves out 1 node lease.*10\.244\.12\.0-24.*restart its flanneld/;
+
+  it("brings back only the BIG-IP's lease if the other Node is not Ready", async () => {
+    const { client, server, keys, run } = await createSite('v3');
+    const node = server.store.get('node-152');
+    const conditions = [{ type: 'Ready', status: 'Unknown' }];
+    server.store.update({ ...node, status: { ...(node['status'] as object), conditions } });
+    await client.remove(SECOND_NODE);
+    await client.remove(BIGIP_LEASE_KEY);
+
+    const result = await run('restore', 'keys.json', '--yes');
+
+    expect(result).toEndWith(0);
+    expect(await client.all()).toEqual({ ...keys, [SECOND_NODE]: undefined });
+    expect(result.output).not.toMatch(/warning|restart|--only etcd|--include-nodes/i);
+  });
+
+  it('says nothing about the former lease of a node that has another subnet by now', async () => {
+    const { client, run } = await createSite('v3');
+    await client.remove(SECOND_NODE);
+    await client.put(formatLeaseKey(13), buildFlannelKeys(NODES)[SECOND_NODE]?.value ?? '', 3600);
+
+    const result = await run('restore', 'keys.json', '--yes');
+
+    expect(result).toEndWith(0, { stdout: ['No changes'] });
+    expect(result.output).not.toContain('warning');
+  });
+
+  it('warns about the lease of a Ready Node that has rebooted since the backup', async () => {
+    const { client, keys, run } = await createSite('v3');
+    await client.put(SECOND_NODE, buildFlannelKeys(NODES, '77')[SECOND_NODE]?.value ?? '', 3600);
+    expect(await run('apply', '--confirm', 'site-a')).toEndWith(0);
+    await client.remove(SECOND_NODE);
+
+    const result = await run('restore', 'keys.json', '--yes');
+
+    expect(result).toEndWith(0);
+    expect(result.output).toMatch(NOT_RESTORED);
+    expect(await client.all()).toEqual({ ...keys, [SECOND_NODE]: undefined });
+  });
+
+  it('warns about a missing lease if the Nodes cannot be read', async () => {
+    const { client, server, run } = await createSite('v3');
+    await client.remove(SECOND_NODE);
+    await server.stop();
+
+    const result = await run('restore', 'keys.json', '--yes');
+
+    expect(result).toEndWith(0);
+    expect(result.output).toMatch(NOT_RESTORED);
+    expect(result.output).toContain('The Nodes could not be read');
+  });
+});
+
+describe('the advice for lost keys, without a backup', skipWithoutV2Store(), () => {
+  const findCommand = (output: string) =>
+    /Without a backup, let `flannel-bigip ([^`]*)`/.exec(output)?.[1];
+
+  it.each(['diff', 'doctor'])('names apply in %s, which then advises the restart', async (name) => {
+    const { client, keys, run } = await createSite('v2');
+    for (const hasRenewedLease of [false, true]) {
+      await client.fill({});
+      if (hasRenewedLease) await client.put(FIRST_NODE, keys[FIRST_NODE]?.value ?? '', 3600);
+
+      expect(findCommand((await run(name)).output)).toBe('apply');
+
+      const { output } = await run('apply', '--yes');
+      expect(output).toMatch(/restart (it where it runs|flanneld on every node)/);
+      expect((await client.all())[CONFIG_KEY]).toEqual(keys[CONFIG_KEY]);
+    }
+  });
+
+  it('names add if there is no site file', async () => {
+    const { client, siteFile, run } = await createSite('v2');
+    await client.fill({});
+    rmSync(siteFile);
+
+    const { output } = await run('list', '--endpoints', etcd.endpoints.join());
+
+    expect(findCommand(output)).toMatch(/^add --endpoints /);
+  });
+
+  it.each(['diff', 'doctor'])('names no command in %s if the config is unmanaged', async (name) => {
+    const { client, siteFile, run } = await createSite('v2');
+    await client.fill({});
+    const site = readFileSync(siteFile, 'utf8');
+    writeFileSync(siteFile, site.replace('"api":', '"manageConfig":false,"api":'));
+
+    const { output } = await run(name);
+
+    expect(output).toContain('Without a backup, write the network config again');
+    expect(findCommand(output)).toBeUndefined();
+  });
+
+  it('names only the restart once apply has created the config', async () => {
+    const { client, run } = await createSite('v2');
+    await client.fill({});
+
+    const [, steps = ''] = (await run('apply', '--yes')).output.split('Applied and verified');
+
+    expect(steps).toMatch(
+      /if you have one\. Do that before you restart any flanneld\. Start flanneld/,
+    );
+    expect(findCommand(steps)).toBeUndefined();
   });
 });
 

@@ -1,5 +1,8 @@
+import type { DecodedSnapshot } from '../../core/flannel/snapshot.ts';
 import { advise } from '../../core/model/advice.ts';
 import { ignoreCliError } from '../../core/model/errors.ts';
+import { decodeEtcdBackup } from '../../core/plan/rollback/etcd/decode-backup.ts';
+import { listLostNodeLeases } from '../../core/plan/rollback/etcd/lost-leases.ts';
 import { adviseOnUndoingReplacement } from '../../core/plan/rollback/replacement.ts';
 import { selectRollbackProviders } from '../../core/plan/rollback/request.ts';
 import type { Site } from '../../core/site/site.ts';
@@ -85,7 +88,7 @@ export const restoreCommand = defineCommand({
       ? await openEtcdAsOptional(access, flags, loaded, runtime)
       : access.etcd;
     const nodes = mayNeedNodesForLostLeases(request)
-      ? openNodesAsOptional(access, flags, loaded, runtime)
+      ? openNodesAsOptional(request, access, flags, loaded, runtime)
       : access.nodes;
     return restoreBackups(request, loaded?.site ?? null, { ...access, etcd, nodes }, context);
   },
@@ -156,13 +159,14 @@ async function openEtcdAsOptional(
   return etcdAccess ? { provider: new EtcdProvider(etcdAccess), role: 'look' } : etcd;
 }
 
-/** If etcd has lost its keys, the Nodes' annotations show which node leases of a backup file are still correct. */
+/** The Nodes' annotations show which of the node leases that etcd has lost are still correct in a backup file. */
 function mayNeedNodesForLostLeases({ runs, etcdBackups, includeNodes }: RestoreRequest): boolean {
   return runs === null && etcdBackups.length > 0 && !includeNodes;
 }
 
 /** Opens the Nodes for a read whose failure is tolerated, unless the restore also writes to them. */
 function openNodesAsOptional(
+  { etcdBackups }: RestoreRequest,
   { nodes }: ProviderAccess,
   flags: ConnectionFlags,
   loaded: LoadedSite | null,
@@ -170,7 +174,12 @@ function openNodesAsOptional(
 ): ProviderAccess['nodes'] {
   if (nodes.role === 'write') return nodes;
   const slot = nodes.provider ? nodes : openNodesForAnnotations(flags, loaded, 'look', runtime);
-  return slot.provider ? { ...slot, confirmsLostLeases: true } : nodes;
+  const hasLostNodeLease = (keys: DecodedSnapshot) =>
+    etcdBackups.some(
+      (backup) =>
+        listLostNodeLeases(decodeEtcdBackup(backup, keys.snapshot.prefix), keys).length > 0,
+    );
+  return slot.provider ? { ...slot, isNeededFor: hasLostNodeLease } : nodes;
 }
 
 /**

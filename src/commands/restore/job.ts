@@ -12,6 +12,7 @@ import { isRemoval } from '../../core/plan/cut-off/named-deletions.ts';
 import { isIncompleteRollbackFinding } from '../../core/plan/rollback/bigip/findings.ts';
 import type { SaveOptions } from '../../core/plan/rollback/bigip/saving.ts';
 import type { RunHistory } from '../../core/plan/rollback/earlier-rollbacks.ts';
+import { isLostKeysWarning } from '../../core/plan/rollback/etcd/unrestored-keys.ts';
 import { planFileRestore } from '../../core/plan/rollback/files.ts';
 import { isProvablyFromEtcd } from '../../core/plan/rollback/origin.ts';
 import { adviseOnUndoingReplacement } from '../../core/plan/rollback/replacement.ts';
@@ -20,6 +21,7 @@ import {
   isRunRollbackIncomplete,
   planRunRollback,
   type RunRollback,
+  type RunRollbackRequest,
 } from '../../core/plan/rollback/runs.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import { type Site, vxlanBigips } from '../../core/site/site.ts';
@@ -34,7 +36,7 @@ import { describeOrigin, RunBackups } from '../../engine/run-backups.ts';
 /** The backups and flags of a `restore` command. */
 export interface RestoreRequest extends SelectedBackups {
   /** Null if the command names files instead of runs. */
-  readonly runs: Omit<RunHistory, 'otherCluster'> | null;
+  readonly runs: Omit<RunRollbackRequest, 'otherCluster'> | null;
   readonly includeNodes: boolean;
   readonly otherCluster: boolean;
   readonly save: boolean;
@@ -118,7 +120,7 @@ function adviseRepeatingLastRun(site: Site | null): Advice {
 
 function createRunJob(
   sharedParts: Omit<Job, 'plan'>,
-  request: RunHistory & SaveOptions,
+  request: RunRollbackRequest & SaveOptions,
   site: Site | null,
   { etcd }: ProviderAccess,
   { runtime, options }: JobContext,
@@ -141,21 +143,7 @@ function createRunJob(
     isKnownComplete: (plan) => !isRunRollbackIncomplete(plan) && !isEmptyAndUnverified(plan),
     describeConclusion(plan) {
       if (isRunRollbackIncomplete(plan)) return INCOMPLETE_ROLLBACK;
-      if (options.dryRun) return null;
-      if (isEmptyAndUnverified(plan))
-        return 'Nothing was rolled back. This may not be the etcd that the run changed.';
-      const isUnverified = plan.findings.some(
-        ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
-      );
-      if (keptKeys !== null) {
-        const caveat = isUnverified ? ', unless a warning above applies' : '';
-        return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.${remindOfCleanUp(plan)}`;
-      }
-      if (plan.findings.some(({ rule }) => rule === 'rollback-mac-differs'))
-        return 'The rollback is complete, but pods may now be unreachable. See the warnings above.';
-      return isUnverified
-        ? 'The rollback is complete, unless a warning above applies.'
-        : 'The rollback is complete.';
+      return options.dryRun ? null : describeFinishedRollback(plan, keptKeys);
     },
     // A rollback that finds nothing left to write, as after an interruption at its very end, is finished too, and records that.
     async finish({ outcome, observed, plan }) {
@@ -168,6 +156,26 @@ function createRunJob(
     },
   };
   return job;
+}
+
+/** @param keptKeys names the keys that the runs created, and that the rollback leaves */
+function describeFinishedRollback(plan: Plan, keptKeys: string | null): string {
+  if (isEmptyAndUnverified(plan))
+    return 'Nothing was rolled back. This may not be the etcd that the run changed.';
+  if (plan.findings.some(isLostKeysWarning))
+    return "The rollback is complete, but etcd still lacks flannel's keys. See the warnings above.";
+  const isUnverified = plan.findings.some(
+    ({ rule }) => rule === 'rollback-unverified' || rule === 'rollback-maybe-unsaved',
+  );
+  if (keptKeys !== null) {
+    const caveat = isUnverified ? ', unless a warning above applies' : '';
+    return `etcd keeps ${keptKeys} that the run created. The rest is rolled back${caveat}.${remindOfCleanUp(plan)}`;
+  }
+  if (plan.findings.some(({ rule }) => rule === 'rollback-mac-differs'))
+    return 'The rollback is complete, but pods may now be unreachable. See the warnings above.';
+  return isUnverified
+    ? 'The rollback is complete, unless a warning above applies.'
+    : 'The rollback is complete.';
 }
 
 /**

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
+import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
@@ -24,6 +25,7 @@ import type { RestoreRequest } from './job.ts';
  * Reads the backups that the arguments of `restore` select. An argument is the ID of a run only if no file has that name.
  *
  * @throws CliError (exit 64) if the arguments mix runs and files, or if more than one file is an etcd backup
+ * @throws CliError (exit 1) if the only file is an etcd backup without keys
  */
 export async function readBackupsToRestore(
   names: readonly string[],
@@ -66,7 +68,18 @@ export async function readBackupsToRestore(
       'Specify only the etcd backup that you want to restore.',
     );
   }
+  // Beside other files, such a backup is part of the rollback of a run that created the network.
+  if (backups.every(isEtcdBackupWithoutKeys)) {
+    throw new CliError(
+      `The backup ${names[0]} has no keys, because etcd had none when it was made. Nothing was changed.`,
+      { fix: RESTORE_EMPTY_ETCD },
+    );
+  }
   return { ...selected, runs: null };
+}
+
+function isEtcdBackupWithoutKeys(backup: Backup): boolean {
+  return backup.kind === 'Backup' && backup.config === null && backup.leases.length === 0;
 }
 
 function createNewestRunError(word: string, backupDir: string | undefined): CliError {
@@ -92,20 +105,27 @@ function readRunHistory(
   const unknownId = runIds.find((id) => !stored.map(getRunId).includes(id));
   if (unknownId !== undefined) throw createUnknownRunError(unknownId, folders);
 
+  const formatFileArgument = ({ file }: StoredBackup) =>
+    quoteShellWord(backupDir === undefined ? path.basename(file) : file);
   const unrecorded = stored.find(({ backup }) => backup?.origin?.pending === undefined);
   if (unrecorded === undefined) {
     const backups = stored.flatMap(({ backup }) => backup ?? []);
     const otherBackups = allStored.flatMap(({ backup }) =>
       backup && !backups.includes(backup) ? backup : [],
     );
-    return { backups, otherBackups, backupDir };
+    const etcdBackupFiles = new Map(
+      stored
+        .filter(({ backup }) => backup?.kind === 'Backup')
+        .map((candidate) => [getRunId(candidate), formatFileArgument(candidate)]),
+    );
+    return { backups, otherBackups, backupDir, etcdBackupFiles };
   }
 
   // `restore FILE` takes only one backup of etcd, and the oldest one holds the state before all of the runs.
   const oldestOfEtcd = stored.find(({ backup }) => backup?.kind === 'Backup');
   const files = stored
     .filter((candidate) => candidate.backup?.kind !== 'Backup' || candidate === oldestOfEtcd)
-    .map(({ file }) => quoteShellWord(backupDir === undefined ? path.basename(file) : file));
+    .map(formatFileArgument);
   const cause =
     unrecorded.backup?.origin?.command === 'backup'
       ? 'only made a backup, so it has no changes to roll back'

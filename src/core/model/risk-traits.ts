@@ -91,6 +91,7 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   'node-subnets-change': NEEDS_USER,
   'tunnel-settings-change': NEEDS_USER,
   'other-prefix': NEEDS_USER,
+  'keys-lost': NEEDS_USER,
   'reservation-pruned': NEEDS_USER,
   'foreign-lease-changed': NEEDS_USER,
   'invalid-key-deleted': NEEDS_USER,

@@ -29,6 +29,7 @@ export type RiskId =
   | 'node-subnets-change'
   | 'tunnel-settings-change'
   | 'other-prefix'
+  | 'keys-lost'
   | 'reservation-pruned'
   | 'foreign-lease-changed'
   | 'invalid-key-deleted'

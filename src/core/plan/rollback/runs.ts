@@ -28,6 +28,7 @@ import {
 import { decodeEtcdBackup, moveKeyToPrefix } from './etcd/decode-backup.ts';
 import { reportUnusedConfig } from './etcd/kept-config.ts';
 import { planEtcdRunRollback } from './etcd/run-rollback.ts';
+import { type EtcdBackupFiles, warnIfKeysStayLost } from './etcd/unrestored-keys.ts';
 import { keepAnnotationsForLaterBigips } from './later-bigips.ts';
 import { planBigipNodeRollback } from './node-rollback.ts';
 import { alignLeasesWithRestoredTunnels, planObjectRollback } from './objects.ts';
@@ -45,6 +46,8 @@ const SKIPPED_LEASE_RULES: readonly RuleId[] = [
   'value-unreadable',
 ];
 
+export type RunRollbackRequest = RunHistory & EtcdBackupFiles;
+
 export interface RunRollback {
   readonly plan: Plan;
   /** The IDs of the runs that the plan undoes. A run that a finished rollback has undone is not among them. */
@@ -59,7 +62,7 @@ export interface RunRollback {
  * @param site null if there is no site file, which only the rollback of a BIG-IP needs
  */
 export function planRunRollback(
-  request: RunHistory & SaveOptions,
+  request: RunRollbackRequest & SaveOptions,
   site: Site | null,
   observed: ObservedState,
 ): RunRollback {
@@ -88,8 +91,9 @@ export function planRunRollback(
     ),
   ];
   const checkedPlan = request.otherCluster ? plan : addOtherClusterRisks(plan, site, observed);
+  const warnedPlan = warnIfStillDeclared({ ...checkedPlan, findings }, site, observed);
   return {
-    plan: warnIfStillDeclared({ ...checkedPlan, findings }, site, observed),
+    plan: warnIfKeysStayLost(warnedPlan, remainingBackups, request, observed),
     undoes: listRunIds(remainingBackups),
     kept,
   };

@@ -12,6 +12,7 @@ import {
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
 import { findBigipForLease, listDeclaredAddresses } from '../../../leases/bigip-lease.ts';
 import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
+import { listNodeIps } from '../../../leases/node-addresses.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { KubeNode } from '../../../model/kube-node.ts';
@@ -54,16 +55,50 @@ export function selectLeasesToRestore(
   if (includeNodes) return { leases: candidates, warnings: outdatedWarnings };
 
   const reservations = candidates.filter((lease) => !isNodeLease(lease));
-  if (!mayHaveLostKeys(store)) return { leases: reservations, warnings: outdatedWarnings };
-
-  const lostLeases = missingLeases
-    .filter(isNodeLease)
-    .filter(({ object }) => !outdatedKeys.has(object));
-  const isConfirmed = createAnnotationCheck(nodes ? getKnownNodes(nodes) : []);
-  const unconfirmedLeases = lostLeases.filter((lease) => !isConfirmed(lease));
+  const lostLeases = listLostNodeLeases(backup, store).filter(
+    ({ object }) => !outdatedKeys.has(object),
+  );
+  const nodeSelection = selectConfirmedNodeLeases(lostLeases, store, nodes);
   return {
-    leases: [...reservations, ...lostLeases.filter(isConfirmed)],
-    warnings: [...outdatedWarnings, ...reportUnconfirmedLeases(unconfirmedLeases, nodes)],
+    leases: [...reservations, ...nodeSelection.leases],
+    warnings: [...outdatedWarnings, ...nodeSelection.warnings],
+  };
+}
+
+/** Lists the node leases of a backup that etcd no longer has, unless the node has another subnet by now. */
+export function listLostNodeLeases(backup: DecodedSnapshot, store: DecodedSnapshot): StoredLease[] {
+  const currentNames = new Set(store.leases.map(({ name }) => name));
+  const currentIps = new Set(store.leases.filter(isNodeLease).map(formatLeasePublicIP));
+  return backup.leases
+    .filter(isNodeLease)
+    .filter(({ name }) => !currentNames.has(name))
+    .filter((lease) => !currentIps.has(formatLeasePublicIP(lease)));
+}
+
+/**
+ * Selects the lost leases that the Nodes confirm, and warns about the others. While etcd has its config and other node leases, a lease
+ * may simply have expired, so only the leases of Ready Nodes count as lost.
+ */
+function selectConfirmedNodeLeases(
+  lostLeases: readonly StoredLease[],
+  store: DecodedSnapshot,
+  nodes: LeaseEvidence['nodes'],
+): LeaseSelection {
+  const knownNodes = nodes ? getKnownNodes(nodes) : [];
+  const countsOnlyReadyNodes = nodes?.state === 'read' && !mayHaveLostKeys(store);
+  const witnesses = countsOnlyReadyNodes ? knownNodes.filter(({ isReady }) => isReady) : knownNodes;
+  const witnessIps = new Set(
+    witnesses.flatMap((node) => listNodeIps(node, { includesAnnotations: true })),
+  );
+  const neededLeases = countsOnlyReadyNodes
+    ? lostLeases.filter((lease) => witnessIps.has(formatLeasePublicIP(lease) ?? ''))
+    : lostLeases;
+
+  const isConfirmed = createAnnotationCheck(witnesses);
+  const unconfirmedLeases = neededLeases.filter((lease) => !isConfirmed(lease));
+  return {
+    leases: neededLeases.filter(isConfirmed),
+    warnings: reportUnconfirmedLeases(unconfirmedLeases, store, nodes),
   };
 }
 
@@ -112,6 +147,7 @@ function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease)
 
 function reportUnconfirmedLeases(
   leases: readonly StoredLease[],
+  store: DecodedSnapshot,
   nodes: LeaseEvidence['nodes'],
 ): Finding[] {
   if (leases.length === 0) return [];
@@ -119,8 +155,10 @@ function reportUnconfirmedLeases(
   const names = truncatedList(leases.map(({ name }) => name));
   const message = `The restore leaves out ${pluralize(leases.length, 'node lease')} that etcd no longer has: ${names}. Such a lease may have an old MAC, which would cut off a running node. ${explainMissingConfirmation(nodes)}`;
   // From v0.8 on, a flanneld without a lease takes the subnet in its subnet.env again.
-  const fix =
-    'Once etcd has the network config, each flanneld writes its lease again when it restarts. Add --include-nodes only for flannel before v0.8, or if no running node has rebooted or joined since the backup.';
+  const restart = mayHaveLostKeys(store)
+    ? 'Once etcd has the network config, each flanneld writes its lease again when it restarts.'
+    : 'If such a node still runs, restart its flanneld, which writes the lease again.';
+  const fix = `${restart} Add --include-nodes only for flannel before v0.8, or if no running node has rebooted or joined since the backup.`;
   return [liveWarning('node-lease-not-restored', undefined, message, fix)];
 }
 
