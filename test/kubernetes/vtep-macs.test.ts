@@ -1,9 +1,11 @@
+import path from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { BACKEND_DATA, buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { temporaryFolder } from '../support/cli/process.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { createEtcdTestClient, emptyBothStores } from '../support/etcd/test-client.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
@@ -116,8 +118,8 @@ describe('with CIS, leases that were restored with old MACs', () => {
   it('are withheld by watch for each Node until its members are down or its lease changes', async () => {
     const { device, putLease, watch } = await startRestoredSite();
     const [port] = await freePorts(1);
-    const fetchText = async (path: string) =>
-      (await fetch(`http://127.0.0.1:${port}${path}`)).text();
+    const fetchText = async (page: string) =>
+      (await fetch(`http://127.0.0.1:${port}${page}`)).text();
     const running = watch('--listen', `127.0.0.1:${port}`);
     const warning = 'Withholding Node annotations that would move live traffic';
     await waitUntil('the warning', () => running.stderr().includes(warning));
@@ -145,6 +147,33 @@ describe('with CIS, leases that were restored with old MACs', () => {
       await waitUntil('the annotation', () => isAnnotatedWith(21, oldMac(21)));
     },
   );
+});
+
+it('with CIS, watch takes the entries for the MAC that a Node keeps after a restore as right', async () => {
+  const { putLease, watch } = await startSite('v3', { cis: true });
+  await putLease(21, oldMac(21));
+  api.store.update(buildAnnotatedNode(21, oldMac(21)));
+  const snapshot = path.join(temporaryFolder(), 'snapshot.db');
+  etcd.etcdctl(3, 'snapshot', 'save', snapshot);
+  const [port] = await freePorts(1);
+  const running = watch('--listen', `127.0.0.1:${port}`);
+  await waitUntil('the first read', () => running.stderr().includes('Connected to etcd'));
+  await putLease(21, workingMac(21));
+  await waitUntil('the new MAC', () => isAnnotatedWith(21, workingMac(21)));
+  await running.clock.advanceUntil('the first reads', () => running.stderr().includes('In sync'));
+
+  await etcd.restore(snapshot);
+  const page = await running.clock.advanceUntil('the warning', async () => {
+    const html = await (await fetch(`http://127.0.0.1:${port}/`)).text();
+    return html.includes('Restart flanneld on node-21') && html;
+  });
+  // The only problems are the fallen revision and the kept MAC.
+  expect(page).toContain('Results: 1 failure, 1 warning,');
+  expect(isAnnotatedWith(21, workingMac(21))).toBe(true);
+
+  // CIS writes no ARP entries for any node while a Node has no MAC.
+  api.store.update(nodeObject(21));
+  await waitUntil('the annotation', () => isAnnotatedWith(21, oldMac(21)));
 });
 
 it('with CIS, watch follows a lease event and reverts an edited annotation while members are up', async () => {

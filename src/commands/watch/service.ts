@@ -6,6 +6,8 @@ import type { ProviderAccess } from '../../engine/providers.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
 import type { LoginHistory } from '../../providers/bigip/login-history.ts';
 import type { MatchedEntries } from './leases/matched-entries.ts';
+import type { OutdatedLeases } from './leases/outdated-leases.ts';
+import type { RestartReminder } from './leases/restart-reminder.ts';
 import type { Ledger } from './ledger/ledger.ts';
 import type { ConditionTracker } from './log.ts';
 import type { RestoreHistory } from './restore-history.ts';
@@ -41,6 +43,8 @@ export interface WatchService {
   /** Holds the last observed lease of each BIG-IP, by BIG-IP name. */
   readonly lastLeases: Map<string, ReadableLease>;
   readonly matchedEntries: MatchedEntries;
+  readonly outdatedLeases: OutdatedLeases;
+  readonly restartReminder: RestartReminder;
   /** Counts the restores of each BIG-IP's lease or Node, by BIG-IP name. SIGHUP clears the history. */
   readonly leaseRestores: RestoreHistory;
   /** Remembers which credentials a BIG-IP has rejected. SIGHUP clears the rejections. */

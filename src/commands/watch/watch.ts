@@ -18,6 +18,8 @@ import { checkEmptyPrefix, checkUnreadableSubnetKeys } from './leases/etcd-condi
 import { createLeaseReconciler } from './leases/lease-reconciler.ts';
 import { MatchedEntries } from './leases/matched-entries.ts';
 import { monitorOtherStore } from './leases/other-store-monitor.ts';
+import { OutdatedLeases } from './leases/outdated-leases.ts';
+import { RestartReminder } from './leases/restart-reminder.ts';
 import { ConditionTracker, type WatchLogger } from './log.ts';
 import { reportMissingAccess } from './missing-access.ts';
 import { ClusterSupportMonitor } from './nodes/cluster-support.ts';
@@ -73,6 +75,8 @@ export async function watchSite(
     pause: new WritePause(pause, conditions),
     lastLeases: new Map(),
     matchedEntries: new MatchedEntries(),
+    outdatedLeases: new OutdatedLeases(),
+    restartReminder: new RestartReminder(),
     leaseRestores: new RestoreHistory(runtime.clock),
     loginHistory: new LoginHistory(runtime.clock, true),
     unsavedChanges: new UnsavedChanges(runtime, conditions),
@@ -285,15 +289,18 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
     if (result.state !== 'read' || result === session.observed.etcd) continue;
 
     const { keys } = result.value;
-    const { conditions } = session.service;
+    const { conditions, outdatedLeases, restartReminder } = session.service;
     conditions.update(CONDITION_KEYS.entries, checkUnreadableSubnetKeys(keys));
     conditions.update(CONDITION_KEYS.emptyPrefix, checkEmptyPrefix(keys, session.watched.site));
+    conditions.update(CONDITION_KEYS.restoredEtcd, restartReminder.update(result));
 
     const { etcd: previous } = session.observed;
     const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
     const origin = result.isFromEvent ? 'event' : 'list';
     session.ledger.origins.recordLeases(origin, knownLeases, keys.leases);
     if (previous.state === 'read') session.leftoverMonitor.recordEtcdChange();
-    session.updateObserved({ etcd: result });
+    const outdatedLeaseKeys = outdatedLeases.update(keys);
+    const watchHistory = { ...session.observed.watchHistory, outdatedLeaseKeys };
+    session.updateObserved({ etcd: result, watchHistory });
   }
 }

@@ -14,7 +14,7 @@ export interface StoredKey {
   /** The full path of the key, e.g. `/coreos.com/network/subnets/10.244.100.0-24`. */
   readonly key: string;
   readonly value: string;
-  /** The key's mod revision (v3) or `modifiedIndex` (v2). It is only compared for equality. */
+  /** The key's mod revision (v3) or `modifiedIndex` (v2). */
   readonly revision: string;
   /** Whether the key expires unless it is renewed. */
   readonly expires: boolean;
@@ -50,6 +50,14 @@ export function subnetsFolder(prefix: string): string {
 /** Returns whether a snapshot contains a network config or any lease. */
 export function hasFlannelKeys({ config, leases }: Snapshot): boolean {
   return config !== null || leases.length > 0;
+}
+
+/**
+ * Returns whether the v3 store has a lower revision than at an earlier read, as after the restore of a snapshot. A read of the v2 store
+ * needs no quorum, so its index can also fall in a healthy cluster.
+ */
+export function hasRevisionFallen(current: Snapshot, earlier: Snapshot): boolean {
+  return current.api === 'v3' && Number(current.revision) < Number(earlier.revision);
 }
 
 /** Returns a prefix as the user types it. The root prefix is stored without its slash. */

@@ -36,6 +36,8 @@ export type ReadResult<T> =
       readonly isOutdated?: true;
       /** True if the value follows from the previous one by changes that were seen over an unbroken connection. Only `follow` sets this. */
       readonly isFromEvent?: true;
+      /** True if the revision of etcd's v3 store fell just before this value was read. Only `follow` sets this. */
+      readonly isRewound?: true;
     }
   /** The system was unreachable, denied access, or requires credentials. */
   | { readonly state: 'failed'; readonly at: string; readonly why: CliError }
@@ -161,6 +163,8 @@ interface WatchHistory {
   readonly lastLeases?: ReadonlyMap<string, ReadableLease>;
   /** How the leases have changed while `watch` was connected. */
   readonly leaseEvents?: LeaseEvents;
+  /** The etcd keys of the nodes' leases that are back at a MAC and revision that `watch` has seen replaced. */
+  readonly outdatedLeaseKeys?: ReadonlySet<string>;
   /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. */
   readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;
 }

@@ -5,6 +5,7 @@ export const CONDITION_KEYS = {
   entries: 'unreadable entries',
   emptyPrefix: 'empty etcd prefix',
   otherStore: 'other etcd store',
+  restoredEtcd: 'restored etcd',
   lease: (bigip: string) => `the lease of ${bigip}`,
   routes: (bigip: string) => `the routes of ${bigip}`,
   oldRoutes: (bigip: string) => `old routes of ${bigip}`,

@@ -256,7 +256,10 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
           enclosingPrefix = await findEnclosingPrefix(this.store, keys).catch(
             () => enclosingPrefix,
           );
-        const origin = event.isContinuation ? ({ isFromEvent: true } as const) : {};
+        const origin = {
+          ...(event.isContinuation && { isFromEvent: true as const }),
+          ...(event.isRewound && { isRewound: true as const }),
+        };
         const latestValue = { ...value, keys, enclosingPrefix };
         latestResult = { state: 'read', at: this.at, value: latestValue, ...origin };
       }

@@ -1,4 +1,4 @@
-import type { Snapshot, StoredKey } from '../../core/flannel/snapshot.ts';
+import { hasRevisionFallen, type Snapshot, type StoredKey } from '../../core/flannel/snapshot.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { StoreError } from './errors.ts';
 
@@ -8,15 +8,21 @@ export const STORE_POLL_INTERVAL_MS = 1_000;
 /**
  * An event from a watched store. `lost` is emitted once when the store stops responding, and `back` when it
  * recovers. `isContinuation` is false if the keys changed during an outage, or if the store was replaced or restored.
+ * `isRewound` is true if the revision of the v3 store has fallen since the last successful read. The keys may then be unchanged.
  */
 export type StoreEvent =
-  | { readonly kind: 'changed'; readonly snapshot: Snapshot; readonly isContinuation: boolean }
+  | {
+      readonly kind: 'changed';
+      readonly snapshot: Snapshot;
+      readonly isContinuation: boolean;
+      readonly isRewound: boolean;
+    }
   | { readonly kind: 'lost'; readonly error: StoreError }
   | { readonly kind: 'back' };
 
 /**
- * Yields an event whenever flannel's keys change or the connection is lost or restored, until the signal is
- * aborted. Simultaneous changes are combined into one event.
+ * Yields an event whenever flannel's keys change, the store is rewound, or the connection is lost or restored, until
+ * the signal is aborted. Simultaneous changes are combined into one event.
  *
  * @throws StoreError for a permanent failure, such as a missing permission
  */
@@ -51,11 +57,12 @@ export async function* watchStore(
       if (isConnectionLost) yield { kind: 'back' };
       isConnectionLost = false;
 
+      const isRewound = hasRevisionFallen(result, latestSnapshot);
       const isChanged = hasChanged(result, latestSnapshot);
       latestSnapshot = result;
       if (!isChanged) continue;
       const isContinuation = isSameStoreLater(result, previous);
-      yield { kind: 'changed', snapshot: result, isContinuation };
+      yield { kind: 'changed', snapshot: result, isContinuation, isRewound };
     }
   } finally {
     finished.abort();
@@ -73,9 +80,13 @@ function rethrowUnlessRecoverable(error: unknown): StoreError {
   throw error;
 }
 
-/** A restored cluster usually has a new ID, even if its snapshot has the latest keys. */
+/** A restored cluster usually has a new ID or a lower revision, even if its snapshot has the latest keys. */
 function hasChanged(current: Snapshot, previous: Snapshot): boolean {
-  return !haveSameKeys(current, previous) || current.clusterId !== previous.clusterId;
+  return (
+    !haveSameKeys(current, previous) ||
+    current.clusterId !== previous.clusterId ||
+    hasRevisionFallen(current, previous)
+  );
 }
 
 /** A restored cluster has a new ID, a lower revision, or a lease that is older than the previous snapshot but was not in it. */

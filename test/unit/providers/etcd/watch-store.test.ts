@@ -34,6 +34,24 @@ it.each([
 });
 
 it.each([
+  ['v3', 'between two reads', [], { snapshot: { revision: '95' }, isRewound: true }],
+  ['v3', 'during an outage', [OUTAGE], { snapshot: { revision: '95' }, isRewound: true }],
+  ['v2', 'between two reads', [], { snapshot: { revision: '96' }, isRewound: false }],
+] as const)(
+  'compares the revision of a %s store that falls %s with the latest one, although no key has changed',
+  async (api, _, outage, firstChange) => {
+    const initial = { ...INITIAL, api };
+    const replies = [
+      { ...initial, revision: '100' },
+      ...outage,
+      { ...initial, revision: '95' },
+      { ...CHANGED, api, revision: '96' },
+    ];
+    expect(await readFirstChange(replies, initial)).toMatchObject(firstChange);
+  },
+);
+
+it.each([
   ['the revision that was already known', true, '50'],
   ['a revision after the previous read', true, '91'],
   ['an older revision, as after a restore', false, '40'],
