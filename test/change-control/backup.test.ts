@@ -22,6 +22,11 @@ const NODE = `${ETCD_PREFIX}/subnets/10.244.23.0-24`;
 const NODE_VALUE = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:44');
 const NEWER_NODE_VALUE = nodeLease('10.1.10.151', '5a:7d:2e:91:0c:45');
 const OTHER_VALUE = LEASE_VALUE.replace('10.245', '10.246').replace('2e:db:2e', '2e:db:3e');
+/** The lease after a restore has replaced `OTHER_VALUE`. */
+const RESTORED_VALUE = LEASE_VALUE.replace(
+  /}$/,
+  ',"Replaced":["10.1.10.246","00:0c:29:2e:db:3e"]}',
+);
 const FOREIGN = { '/somebody/else': { value: 'untouched', expires: false } };
 
 const validateBackup = new Ajv2020().compile(
@@ -98,7 +103,7 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     }
   });
 
-  it('restores the config and reservations exactly, and deletes nothing', async () => {
+  it('restores the config and reservations, lists the replaced addresses, and deletes nothing', async () => {
     await command('backup', 'b.json');
     const keysBefore = await client.all();
     await client.put(CONFIG, `${CONFIG_VALUE} `);
@@ -112,7 +117,11 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     });
     expect(await command('restore', 'b.json', '--yes')).toEndWith(0, { stdout: ['No changes.'] });
     expect(unchanged[LEASE]).toEqual({ value: OTHER_VALUE, expires: false });
-    expect(await client.all()).toEqual({ ...keysBefore, [OTHER_LEASE]: added });
+    expect(await client.all()).toEqual({
+      ...keysBefore,
+      [LEASE]: { value: RESTORED_VALUE, expires: false },
+      [OTHER_LEASE]: added,
+    });
   });
 
   it('warns about a reservation inside the restored allocation range', async () => {
@@ -223,7 +232,7 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
 
     const forced = await command('restore', 'b.json', '--confirm', 'site-a', '--other-cluster');
     expect(forced).toEndWith(0);
-    expect((await client.all())[LEASE]?.value).toBe(LEASE_VALUE);
+    expect((await client.all())[LEASE]?.value).toBe(RESTORED_VALUE);
   });
 
   it.each([

@@ -96,7 +96,7 @@ it('writes the MAC of a recreated tunnel to the lease', async () => {
   const runForRollbackArgs = async (...args: string[]) =>
     extractRollbackArgs(await site.run([...args, '--yes']));
   const macs = () => [
-    readBigipLeaseValue(site)?.split('"').at(-2),
+    JSON.parse(readBigipLeaseValue(site) ?? '').BackendData.VtepMAC,
     bigip.macOf('/Common/fl-tunnel'),
   ];
   await runForRollbackArgs('apply');

@@ -12,7 +12,7 @@ import {
 } from '../../../core/leases/bigip-lease.ts';
 import { checkClusterId } from '../../../core/leases/cluster-id.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
-import { RESTORE_LOST_KEYS } from '../../../core/leases/lost-keys.ts';
+import { RESTORE_LOST_KEYS, RESTORE_UNMANAGED_CONFIG } from '../../../core/leases/lost-keys.ts';
 import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../core/leases/rules.ts';
 import {
   describeMissingSelfIp,
@@ -39,7 +39,12 @@ import {
 import { decideWrites, NO_CHANGES, type WriteDecision } from '../../../core/plan/gate/gate.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { DEFAULT_APPLY_OPTIONS } from '../../../core/plan/options.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
+import {
+  managesNetworkConfig,
+  type Site,
+  type TunnelBigIp,
+  vxlanBigips,
+} from '../../../core/site/site.ts';
 import { addressToString, findByFamily } from '../../../util/net/address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
 import type { ReconcileTask } from '../writer.ts';
@@ -119,7 +124,7 @@ export function createLeaseTasks(
     const device = getObservedDevice(observed, bigip.name);
     const blocker =
       describeRefusedPrefix(decision) ??
-      findNetworkConfigConflict(bigip, keys) ??
+      findNetworkConfigConflict(bigip, keys, site) ??
       findNodeInUnconfirmedSubnet(bigip, changes, site, observed) ??
       describeWithheldLease(decision, lease, evidence) ??
       describePossibleNodeReservation(bigip, site, observed) ??
@@ -242,10 +247,14 @@ function isLeaseInSync({ stored, value }: StoredLease, bigip: TunnelBigIp): bool
 function findNetworkConfigConflict(
   { ipv6 }: TunnelBigIp,
   { snapshot, config }: DecodedSnapshot,
+  site: Site,
 ): Blocker | null {
   if (snapshot.config === null) {
     const objection = `There is no network config under ${formatEtcdPrefix(snapshot.prefix)}.`;
-    return { objection, fix: RESTORE_LOST_KEYS };
+    return {
+      objection,
+      fix: managesNetworkConfig(site) ? RESTORE_LOST_KEYS : RESTORE_UNMANAGED_CONFIG,
+    };
   }
   if (config === null || (config.ipv6 === null) === (ipv6 === null)) return null;
   const objection =

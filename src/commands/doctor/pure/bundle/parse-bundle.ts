@@ -37,7 +37,7 @@ export function parseBundleRecord(document: unknown): SupportBundleRecord | stri
 
   try {
     if (readings === undefined) return upgradeDevices(document as SupportBundleRecord);
-    return upgradeLegacyReadings(readings, { apiVersion, kind, site });
+    return upgradeDevices(upgradeLegacyReadings(readings, { apiVersion, kind, site }));
   } catch {
     return 'the content is corrupt';
   }
@@ -45,7 +45,7 @@ export function parseBundleRecord(document: unknown): SupportBundleRecord | stri
 
 /**
  * flannel-bigip 0.2 stored each virtual server as a path string instead of an object. 0.10 stored the part of a monitor's path after `&`,
- * which may be a secret.
+ * which may be a secret. Releases up to 0.18 stored the MAC of an idle tunnel.
  */
 function upgradeDevices(record: SupportBundleRecord): SupportBundleRecord {
   const upgrade = (virtual: string | Named<VirtualServer>): Named<VirtualServer> =>
@@ -62,7 +62,6 @@ function upgradeDevices(record: SupportBundleRecord): SupportBundleRecord {
     const { device } = result.value;
     const automap = device.automap.map(upgrade);
     const monitors = device.monitors?.map(redact);
-    // Releases up to 0.18 also recorded the MAC of an idle tunnel.
     const mac = hasIdleTunnel(device) ? null : device.mac;
     const upgraded = { ...device, automap, mac, ...(monitors && { monitors }) };
     return [name, { ...result, value: { ...result.value, device: upgraded } }];

@@ -61,6 +61,20 @@ it('expands the virtual server paths in a support bundle from release 0.2', () =
   ]);
 });
 
+it.each([
+  ['standby', null],
+  ['active', device().mac],
+])('reads the MAC of a floating tunnel on a unit that is %s as %s', (failoverState, mac) => {
+  const selfIps = device().selfIps.map((selfIp) => ({
+    ...selfIp,
+    trafficGroup: '/Common/traffic-group-1',
+  }));
+  const unit = { ...device(), failoverState, selfIps };
+  const { bigips } = decodeObservedState(carried(diagnoseSite({ bigip: read(unit) })));
+  const reading = bigips.get('bigip-1');
+  expect(reading?.state === 'read' && reading.value.device.mac).toBe(mac);
+});
+
 it("a support bundle stores flannel's network config, which shows the VXLAN port", () => {
   const flannelConfig = '{"Network":"10.244.0.0/16","Backend":{"Type":"vxlan","Port":4789}}';
   const seen = diagnoseSite({});
