@@ -1,9 +1,12 @@
-/** Tests that a tunnel's new port, new VNI or wider mask needs confirmation while pool members are up on the path that it would end. */
-import { describe, expect, it } from 'vitest';
+/** Tests that a tunnel's new port, new VNI, first self IP or wider mask needs confirmation while pool members use a path that it would end. */
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { listWriteRequests } from '../support/bigip/site.ts';
 import { type PathSetting, TunnelSite } from '../support/bigip/tunnel-site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { useWatch } from '../support/cli/watch.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { allocatePodCidrs } from '../support/kubernetes/controller-manager.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { setMemberState } from '../support/kubernetes/watched-site.ts';
 
 const startDevice = useBigipSimulators();
@@ -158,6 +161,12 @@ describe('a network that has grown to 10.240.0.0/13', () => {
     await expectGated(site, ['apply'], RISK);
   });
 
+  it('needs confirmation if that server has no monitor', async () => {
+    const site = await createGrownSite();
+    putServer(site, '10.245.0.5', 'unchecked');
+    await expectGated(site, ['apply'], 'may be using another path: 10.245.0.5.');
+  });
+
   it('needs confirmation if the wider mask comes with another self IP', async () => {
     const site = await createGrownSite();
     site.edit('selfIP: 10.244.100.10', 'selfIP: 10.244.100.11');
@@ -175,5 +184,114 @@ describe('a network that has grown to 10.240.0.0/13', () => {
     site.device.put('net/route', { name: 'servers', network: '10.246.0.0/24', gw: '10.1.10.1' });
     putServer(site, address, state);
     expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/13'] });
+  });
+});
+
+describe('the first self IP of a tunnel', () => {
+  const UP_RISK = 'although they are up through another path: 10.244.200.5.';
+  const UNMONITORED_RISK = 'may be using another path: 10.244.200.5.';
+
+  async function createNewSite(setting: PathSetting = 'cis: true') {
+    const site = new TunnelSite(await startDevice(), setting);
+    site.device.put('net/route', { name: 'default', network: 'default', gw: '10.1.10.1' });
+    return site;
+  }
+
+  it.each([
+    ['up', UP_RISK],
+    ['unchecked', UNMONITORED_RISK],
+  ])("needs confirmation if a server outside the nodes' subnets is %s", async (state, risk) => {
+    const site = await createNewSite();
+    putServer(site, '10.244.200.5', state);
+    await expectGated(site, ['apply'], risk);
+  });
+
+  it.each([
+    ['has a more specific route', '10.244.201.5', 'up'],
+    ['has a more specific route, and no monitor', '10.244.201.5', 'unchecked'],
+    ['lies outside the network', '10.245.0.5', 'up'],
+    ['is down', '10.244.200.5', 'down'],
+    ['is forced offline', '10.244.200.5', 'user-down'],
+    ['is a pod without a monitor', '10.244.23.5', 'unchecked'],
+  ])('is created if the member %s', async (_, address, state) => {
+    const site = await createNewSite();
+    site.device.put('net/route', { name: 'servers', network: '10.244.201.0/24', gw: '10.1.10.1' });
+    putServer(site, address, state);
+    expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/16'] });
+  });
+
+  it('is created if the pods are up through BGP', async () => {
+    const site = await createNewSite();
+    site.device.drop('net/route/~Common~default');
+    setMemberState(site.device, 23, 'up');
+    expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/16'] });
+  });
+
+  it('is created if the pods are up through static routes', async () => {
+    const site = await createNewSite();
+    site.device.put('net/route', { name: 'pods', network: '10.244.23.0/24', gw: '10.1.10.151' });
+    setMemberState(site.device, 23, 'up');
+    expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/16'] });
+  });
+
+  it("is created without CIS, because it then covers only the BIG-IP's subnet", async () => {
+    const site = await createNewSite('cis: false');
+    putServer(site, '10.244.200.5', 'up');
+    expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/24'] });
+  });
+
+  it("needs confirmation if a server in a node's subnet is up on a VLAN with a wider network", async () => {
+    const site = await createNewSite();
+    const vlan = '/Common/internal';
+    site.device.put('net/self', { name: 'servers', address: '10.240.0.1/12', vlan });
+    putServer(site, '10.244.23.9', 'up');
+    await expectGated(site, ['apply'], 'are up through another path: 10.244.23.9.');
+  });
+
+  describe('without the leases', () => {
+    const ONLY_BIGIP = ['apply', '--only', 'bigip'];
+
+    async function createSiteWithoutEtcd(address: string, state: string) {
+      const site = await createNewSite();
+      site.edit(/^etcd: .*\n/m, '');
+      putServer(site, address, state);
+      return site;
+    }
+
+    it('needs confirmation if a member is up', async () => {
+      await expectGated(await createSiteWithoutEtcd('10.244.200.5', 'up'), ONLY_BIGIP, UP_RISK);
+    });
+
+    it('is created if a member has no monitor, because it may be a pod', async () => {
+      const site = await createSiteWithoutEtcd('10.244.23.5', 'unchecked');
+      expect(await site.run([...ONLY_BIGIP, '--yes'])).toEndWith(0);
+    });
+  });
+
+  describe('in a subnet that Kubernetes has yet to allocate', () => {
+    async function createSiteWithoutSubnet(address: string, setting?: PathSetting) {
+      const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
+      onTestFinished(() => api.stop());
+      allocatePodCidrs(api.store, '10.244.99.0/24');
+
+      const site = await createNewSite(setting);
+      const kubernetes = `kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }`;
+      site.edit(/^etcd: .*/m, `subnetManager: kubernetes\n${kubernetes}`);
+      site.edit(/^ +(SubnetMin|SubnetMax|subnet|selfIP): .*\n/gm, '');
+      putServer(site, address, 'up');
+      return site;
+    }
+
+    it("needs confirmation if a server outside the nodes' subnets is up", async () => {
+      await expectGated(await createSiteWithoutSubnet('10.244.200.5'), ['apply'], UP_RISK);
+    });
+
+    it.each([
+      ['10.245.0.5', 'cis: true'],
+      ['10.244.0.5', 'cis: false'],
+    ] as const)('is created if the server is at %s, with %s', async (address, setting) => {
+      const site = await createSiteWithoutSubnet(address, setting);
+      expect(await site.run(APPLY)).toEndWith(0);
+    });
   });
 });

@@ -7,10 +7,13 @@ import {
   parseIpv4,
   type Subnet,
 } from '../../../../util/net/address.ts';
+import { isAddressInSubnet, parseBigipSubnet } from '../../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import type { Change, DeviceChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError } from '../../../model/finding.ts';
 import { UNALLOCATED_SUBNET } from '../../../site/allocated-subnet.ts';
 import { VXLAN_ONLY_KEYS } from '../../../site/read-bigip.ts';
+import type { Site } from '../../../site/site.ts';
 
 const IPV4_PATTERN = /\b\d{1,3}(?:\.\d{1,3}){3}\b/g;
 
@@ -67,6 +70,24 @@ function toPodCidrPlaceholder(address: string): string {
   const value = parseIpv4(address);
   if (value === null || !containsAddress(UNALLOCATED_SUBNET, value)) return address;
   return `podCIDR+${value - UNALLOCATED_SUBNET.base}`;
+}
+
+/**
+ * Returns a planned device whose directly connected networks are those that it has after the allocation. A self IP with the mask of the
+ * pod network connects that network, whichever podCIDR it is in. Only the network of such a self IP is meaningful, not its address.
+ */
+export function connectAwaitedNetwork(device: DeviceState, site: Site): DeviceState {
+  const network = site.network.config.ipv4?.network;
+  if (network === undefined) return device;
+
+  const selfIps = device.selfIps.map((selfIp) => {
+    const { address } = selfIp;
+    const isAwaited = isAddressInSubnet(address, UNALLOCATED_SUBNET);
+    return isAwaited && parseBigipSubnet(address)?.length === network.length
+      ? { ...selfIp, address: address.replace(IPV4_PATTERN, formatAddress(4, network.base)) }
+      : selfIp;
+  });
+  return { ...device, selfIps };
 }
 
 /** Replaces the `podCIDR+N` placeholders in a change with addresses of the allocated subnet. Returns an error if the subnet is too small. */

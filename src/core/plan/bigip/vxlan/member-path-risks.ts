@@ -1,23 +1,26 @@
 // A pool member that is up proves that its current path works, whatever the network config says. flanneld reads that config only when
 // it starts, and the config says nothing about other servers whose addresses lie in flannel's network.
 
+import { groupBy } from '../../../../util/group-by.ts';
 import { truncatedList } from '../../../../util/wording.ts';
+import { createLeaseLookupByAddress } from '../../../leases/pod-placement.ts';
 import { isInSelfIpNetwork, stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../../model/bigip/objects.ts';
 import type { DeviceChange } from '../../../model/change.ts';
 import type { Risk } from '../../../model/risk.ts';
-import { isMarkedUp } from '../../../traffic/member-state.ts';
+import { isInService, isMarkedUp } from '../../../traffic/member-state.ts';
 import { getResolver } from '../../../traffic/routing/resolver.ts';
 import type { PlanImpact } from '../plan-impact.ts';
+import { connectAwaitedNetwork } from './awaited-subnet.ts';
 import { isBehindTunnel, listTunnelSettings } from './tunnel-setting-risks.ts';
 
 /**
- * Reports the changes of an existing tunnel that would take a pool member that is up off its path. Each risk names only the objects of
+ * Reports the changes of a tunnel and its self IPs that would take a pool member off its path. Each risk names only the objects of
  * the tunnel, so that `watch`, which never changes those, still writes routes.
  */
 export function assessMemberPaths(impact: PlanImpact, changes: readonly DeviceChange[]): Risk[] {
-  return [...assessNewPortOrVni(impact, changes), ...assessWiderMask(impact, changes)];
+  return [...assessNewPortOrVni(impact, changes), ...assessAttractedMembers(impact, changes)];
 }
 
 function assessNewPortOrVni(
@@ -54,30 +57,45 @@ function assessNewPortOrVni(
   ];
 }
 
-function assessWiderMask(
-  { bigip, before, after, coveredSubnets = [] }: PlanImpact,
-  changes: readonly DeviceChange[],
-): Risk[] {
+/** A tunnel's self IP attracts the traffic to its whole network. That network grows with the first self IP, and with a wider mask. */
+function assessAttractedMembers(impact: PlanImpact, changes: readonly DeviceChange[]): Risk[] {
+  const { bigip, site, before } = impact;
   const selfIpChanges = changes.filter(({ target }) => target === 'self-ip');
-  if (selfIpChanges.length === 0 || listTunnelSelfIps(before).length === 0) return [];
+  if (selfIpChanges.length === 0) return [];
 
-  // `takeovers.ts` reports the members in pod subnets that leave a wider route.
-  const reportedMembers = new Set(coveredSubnets.flatMap(({ members }) => members));
-  const members = before.members.filter(
-    (member) =>
-      isMarkedUp(member) && !reportedMembers.has(member) && joinsTunnel(member, before, after),
+  const after = connectAwaitedNetwork(impact.after, site);
+  const members = listMembersWithPathToLose(impact).filter((member) =>
+    joinsTunnel(member, before, after),
   );
-  if (members.length === 0) return [];
-
-  const message = `The wider mask of the tunnel's self IP on ${bigip.name} would send the traffic for pool members into the tunnel, although they are up through another path: ${formatAddresses(members)}. Unless they are pods of this cluster, they become unreachable. To keep their path, first give the BIG-IP a more specific route to them.`;
-  return [
-    {
+  return [...groupBy(members, isMarkedUp)].map(([areUp, group]) => {
+    const evidence = areUp
+      ? 'they are up through another path'
+      : 'no monitor tests them, and they may be using another path';
+    const message = `The planned self IP of the tunnel on ${bigip.name} would send the traffic for pool members into the tunnel, although ${evidence}: ${formatAddresses(group)}. Unless they are pods of this cluster, they become unreachable. To keep their path, first give the BIG-IP a more specific route to them.`;
+    return {
       id: 'tunnel-mask-diverts-members',
       place: bigip.name,
       objects: listObjects(selfIpChanges),
       message,
-    },
-  ];
+    };
+  });
+}
+
+/**
+ * Lists the members that may be other servers than pods, and may have traffic. A member in a node's subnet counts only if it is up on a
+ * directly connected network: a route from BGP is more specific than the self IP, and `takeovers.ts` protects a wider static route.
+ */
+function listMembersWithPathToLose({ before, nodes, wereLeasesRead }: PlanImpact): PoolMember[] {
+  const findNode = createLeaseLookupByAddress(nodes);
+  const resolver = getResolver(before);
+  return before.members.filter((member) => {
+    if (findNode(member.address) !== undefined) {
+      const isDirectlyConnected = resolver.resolveAddress(member.address)?.entry.kind === 'self-ip';
+      return isMarkedUp(member) && isDirectlyConnected;
+    }
+    // Without the leases, a member that has no monitor is probably a pod that CIS has published.
+    return isMarkedUp(member) || (wereLeasesRead && isInService(member));
+  });
 }
 
 /** Returns whether a member is outside the network of the tunnel's self IPs before a plan, and directly connected to the tunnel afterwards. */
