@@ -35,6 +35,7 @@ const EXEMPTIONS = {
   'First delete the AdminPolicyBasedExternalRoute': 'an object in Kubernetes',
   'If Node ... is no longer needed': 'an object in Kubernetes',
   'Is the Node ... left over from this BIG-IP': 'an object in Kubernetes',
+  'Check the tunnel on ... with `tmsh list net self`': 'an object in Kubernetes',
   'Run ... to see the differences': 'the whole site is being removed',
   'When the routes on ... are correct': 'needs a ConfigSync, which flannel-bigip never starts',
   'If ... is wrong, delete it': 'a lease in etcd',

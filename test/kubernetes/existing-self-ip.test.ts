@@ -124,9 +124,9 @@ describe('apply with selfIP and no subnet', () => {
   });
 
   it.each([
-    ['10.244.254.254', true],
-    ['10.244.99.7', false],
-  ])('keeps the podCIDR of an existing Node, and warns about %s: %s', async (selfIP, isWarned) => {
+    ['10.244.254.254', 2],
+    ['10.244.99.7', 0],
+  ])('keeps the podCIDR of an existing Node, and with %s exits with %i', async (selfIP, status) => {
     const site = await createSite(BIGIP);
     expect(await site.run(['apply', '--yes'])).toEndWith(0);
     const file = path.join(site.folder, FILE);
@@ -136,8 +136,8 @@ describe('apply with selfIP and no subnet', () => {
     );
 
     const result = await site.run(['diff']);
-    expect(result).toEndWith(0);
-    expect(result.stdout.includes('is outside the podCIDR')).toBe(isWarned);
+    expect(result).toEndWith(status);
+    expect(result.stdout.includes('is outside the podCIDR')).toBe(status !== 0);
     const { stdout } = await site.run(['diff', '--tmsh'], { input: listTunnel(selfIP) });
     expect(stdout).not.toContain('is not in the site file');
   });

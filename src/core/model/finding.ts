@@ -140,8 +140,9 @@ export function compareFindings(a: FileFinding, b: FileFinding): number {
 }
 
 /** Returns whether a finding blocks all writes to its provider. */
-export function isBlocking({ rule, severity, leavesOut }: Finding): boolean {
-  return severity === 'error' && !leavesOut && getRuleTraits(rule).blocks === 'provider';
+export function isBlocking({ rule, severity, leavesOut, isOutage }: Finding): boolean {
+  if (severity !== 'error' || leavesOut || isOutage) return false;
+  return getRuleTraits(rule).blocks === 'provider';
 }
 
 /** Returns whether a finding made the planner omit a change, so that the live state will still differ from the site file afterwards. */

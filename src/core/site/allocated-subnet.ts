@@ -98,7 +98,7 @@ export function resolveAllocatedSubnets(
  *
  * @returns null if there is no self IP in the pod network, or if the subnet belongs to a Node or another BIG-IP
  */
-function inferSubnetFromSelfIP(
+export function inferSubnetFromSelfIP(
   selfIPs: readonly Address[],
   nodes: readonly KubeNode[],
   bigipSubnets: readonly Subnet[],

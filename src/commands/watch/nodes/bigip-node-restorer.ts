@@ -137,7 +137,17 @@ export class BigipNodeRestorer {
     const { service, watched } = this.session;
     const evidence = { site: watched.site, observed, matchedEntries: service.matchedEntries };
     const observedWithPools = this.#pools?.addTo(this.bigip, evidence) ?? observed;
-    return createBigipNodeTask(this.bigip, plan, { ...evidence, observed: observedWithPools });
+    const task = createBigipNodeTask(this.bigip, plan, {
+      ...evidence,
+      observed: observedWithPools,
+    });
+
+    // An outage makes `watch` unready, but the task's changes are still written.
+    const outage = plan.findings.find(
+      ({ about, isOutage }) => isOutage && about === this.bigip.name,
+    );
+    if (outage === undefined || task.objection !== null) return task;
+    return { ...task, objection: outage.message, fix: outage.fix };
   }
 
   private blockIfRepeatedlyDeleted(task: BigipNodeTask): BigipNodeTask {

@@ -54,7 +54,7 @@ export class NodeReconciler implements Reconciler {
   readonly #guard: AnnotationGuard;
   readonly #postponement: Postponement;
   readonly #restorers: readonly BigipNodeRestorer[];
-  /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if the last plan had changes. */
+  /** The Nodes of the BIG-IPs in the last plan that had nothing to restore. Null if it had changes, or an error about a BIG-IP. */
   #correctBigipNodes: readonly (KubeNode | undefined)[] | null = null;
   /** The state of the last plan, with its annotations written. Null unless that plan had changes, and all of them succeeded. */
   #annotatedState: ObservedState | null = null;
@@ -98,7 +98,7 @@ export class NodeReconciler implements Reconciler {
     this.#postponement.recordRun();
     this.#annotatedState = null;
     const plan = planApply(site, observed, (name) => name === provider.name);
-    this.#correctBigipNodes = plan.changes.length === 0 ? bigipNodes : null;
+    this.#correctBigipNodes = areBigipNodesCorrect(plan) ? bigipNodes : null;
     if (storesSubnetsInKubernetes(site)) return this.restoreBigipNodes(plan, observed);
 
     const replacesMac = plan.changes.some(replacesNodeMac);
@@ -222,6 +222,11 @@ export class NodeReconciler implements Reconciler {
       if (rule === 'stale-arp-entry') metrics.staleArpEntries.inc();
     }
   }
+}
+
+function areBigipNodesCorrect({ changes, findings }: Plan): boolean {
+  const hasError = findings.some(({ about, severity }) => about && severity === 'error');
+  return changes.length === 0 && !hasError;
 }
 
 /** Returns the plan's findings. CIS needs no restart if each new MAC is withheld because flanneld wrote the present one. */

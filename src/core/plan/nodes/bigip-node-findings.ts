@@ -173,17 +173,6 @@ export function nameKeysThatSetSubnet({ entry, ipv4 }: TunnelBigIp): string | nu
   return hasSelfIP ? 'the subnet and selfIP keys' : 'the subnet key';
 }
 
-/** Warns if `selfIP` is outside the subnet that a BIG-IP's Node has or will get. */
-export function warnIfSelfIpUnusable({ name, entry, ipv4 }: TunnelBigIp): Finding[] {
-  if (entry.selfIP === undefined || isAddressInSubnet(entry.selfIP, ipv4.subnet)) return [];
-
-  const message = `selfIP ${entry.selfIP} is outside the podCIDR of the Node of ${name}, so replies from pods cannot reach that address. selfIP selects the podCIDR only for a new Node, and only if its subnet is a free one of the pod network.`;
-  const fix = asSiteEdit(
-    "Remove selfIP from the site file. Unless the tunnel has a self IP in the Node's subnet, it needs a new self IP.",
-  );
-  return [liveWarning('self-ip-undeclared', name, message, fix)];
-}
-
 function listProviderIds(nodes: readonly KubeNode[]): string[] {
   return nodes.flatMap(({ providerID }) => providerID ?? []);
 }

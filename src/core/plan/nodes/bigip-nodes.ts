@@ -44,10 +44,10 @@ import {
   reportUnknownTunnelMac,
   reportUnusableTunnelMac,
   warnIfClusterCidrUnreadable,
-  warnIfSelfIpUnusable,
   warnNodeNeverReady,
 } from './bigip-node-findings.ts';
 import { assessPodCidrOrder, checkClusterUsesNetwork } from './bigip-node-pod-cidr.ts';
+import { checkSelfIpInPodCidr } from './bigip-node-self-ip.ts';
 import { checkAllocatedSubnet } from './bigip-node-subnet.ts';
 import { checkTunnelMatchesCluster } from './cluster-checks.ts';
 import { guardNodeCorrection } from './misaddressed-node.ts';
@@ -145,7 +145,7 @@ function planBigipNode(
         ...addListToNodeChange(change, node, recordsReplacements),
         ...bigipFields,
       })),
-      findings: [...warnIfSelfIpUnusable(bigip), ...findings],
+      findings: [...checkSelfIpInPodCidr(bigip, node, site, observed), ...findings],
     };
     return misaddressedNode ? guardNodeCorrection(update, bigip, node, observed) : update;
   }
@@ -170,7 +170,7 @@ function planNodeCreation(
   const risks = assessPodCidrOrder(bigip, node, observed);
   if (node === undefined) {
     const findings = [
-      ...warnIfSelfIpUnusable(bigip),
+      ...checkSelfIpInPodCidr(bigip, node, site, observed),
       ...checkUnknownCloudProvider(bigip, nodes),
       ...warnNodeNeverReady(bigip, observed),
     ];
