@@ -64,7 +64,9 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       const [, file = ''] = /backed up in (\S+)/.exec((await apply([SUCCESSOR])).stdout) ?? [];
       const restore = ['restore', file, ...CONFIRM];
 
-      expect(await world.site.run(restore)).toEndWith(0);
+      const result = await world.site.run([...restore, '-f', 'new.yaml']);
+      expect(result).toEndWith(0);
+      expect(joinLines(result.stdout)).not.toContain('stop `watch`');
       expect(await readList()).toEqual([PEER_IP, PEER_MAC]);
       expect(await world.site.run(restore)).toEndWith(0, { stdout: ['No changes.'] });
     });

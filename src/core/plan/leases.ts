@@ -19,12 +19,8 @@ import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.t
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
-import {
-  blockLeasesOfFailedBigips,
-  blockNodesOfFailedBigips,
-  listBigipsWithNewIpAndUnreadMac,
-  rejectNewIpsWithoutMac,
-} from './unread-bigips.ts';
+import { blockLeasesOfFailedBigips, blockNodesOfFailedBigips } from './unread-bigips.ts';
+import { listBigipsWithNewIpAndUnreadMac, rejectNewIpsWithoutMac } from './unread-macs.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
   Pick<ApplyOptions, 'checksLeaseStore' | 'outageRules'>;

@@ -1,85 +1,22 @@
 // A BIG-IP that a run was to read, but could not, may not have the site file's address yet. Its working lease or Node therefore stays
 // as it is. A BIG-IP that `--only` excludes is the user's responsibility.
 
-import { addressToString } from '../../util/net/address.ts';
-import { PUBLIC_IP } from '../flannel/annotations.ts';
-import { isNodeLease, isReadableLease, leasePublicIPs } from '../flannel/lease.ts';
-import type { StoredLease } from '../flannel/snapshot.ts';
+import { isNodeLease } from '../flannel/lease.ts';
 import { buildUnreadKey, type DecodedSnapshot, decodeSnapshot } from '../flannel/snapshot.ts';
-import { findBigipForLease } from '../leases/bigip-lease.ts';
 import { leasesOverlap } from '../leases/conflicts.ts';
 import { readChangeHistory } from '../leases/replaced-addresses.ts';
 import { advise, citeCommand } from '../model/advice.ts';
 import type { Change, EtcdChange, Plan } from '../model/change.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
-import { getObservedDevice } from '../model/state.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { hasIdleTunnel } from '../traffic/routing/idle-tunnel.ts';
+import { type Site, vxlanBigips } from '../site/site.ts';
 import { isReservationOfDevice, listBigipsNeedingNewLease } from './etcd/former-leases.ts';
 import { isVniField, listLeaseMacs, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
-import { reportUnknownTunnelMac } from './nodes/bigip-node-findings.ts';
 import { getDeletedPodCidr } from './nodes/bigip-nodes.ts';
 import type { ProviderFilter } from './options.ts';
 
 function hasReadFailed(name: string, { bigips }: ObservedState, only: ProviderFilter): boolean {
   return only(name) && bigips.get(name)?.state === 'failed';
-}
-
-/** Returns whether a run covers a BIG-IP, but gets no MAC from it, because it has no credentials or the tunnel is idle. */
-function isMacUnavailable(name: string, observed: ObservedState, only: ProviderFilter): boolean {
-  const device = getObservedDevice(observed, name);
-  const isSkipped = observed.bigips.get(name)?.state === 'skipped';
-  return only(name) && (isSkipped || (device !== null && hasIdleTunnel(device)));
-}
-
-/** Lists the BIG-IPs whose MAC is unavailable, and whose lease has another public IP. The MAC in that lease may be that of another device. */
-export function listBigipsWithNewIpAndUnreadMac(
-  site: Site,
-  leases: readonly StoredLease[],
-  observed: ObservedState,
-  only: ProviderFilter,
-): string[] {
-  const hasNewIp = (bigip: TunnelBigIp) => {
-    const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
-    if (lease === undefined || !isReadableLease(lease)) return false;
-    const publicIPs = leasePublicIPs(lease).map(addressToString);
-    return !publicIPs.includes(addressToString(bigip.ipv4.publicIP));
-  };
-  return vxlanBigips(site)
-    .filter(({ name }) => isMacUnavailable(name, observed, only))
-    .filter(hasNewIp)
-    .map(({ name }) => name);
-}
-
-/** Replaces with an error the changes that would pair a new IP with the MAC that a Node has now, which may be another device's. */
-export function rejectNewIpsWithoutMac(
-  plan: Plan,
-  site: Site,
-  observed: ObservedState,
-  only: ProviderFilter,
-): Plan {
-  const losesOtherIp = ({ name, ipv4 }: TunnelBigIp) =>
-    plan.changes.some((change) => {
-      const oldIP = change.kind === 'node' && change.before?.[PUBLIC_IP];
-      return change.about === name && oldIP && oldIP !== addressToString(ipv4.publicIP);
-    });
-  const rejectedBigips = vxlanBigips(site)
-    .filter(({ name, ipv4 }) => ipv4.vtepMAC === null && isMacUnavailable(name, observed, only))
-    .filter(
-      ({ name }) => !plan.changes.some((change) => 'awaits' in change && change.awaits === name),
-    )
-    .filter(losesOtherIp);
-  const errors = rejectedBigips.map((bigip) => ({
-    ...reportUnknownTunnelMac(bigip, observed),
-    about: bigip.name,
-    place: 'nodes',
-  }));
-  return {
-    ...plan,
-    changes: plan.changes.filter(({ about }) => !rejectedBigips.some(({ name }) => name === about)),
-    findings: [...plan.findings, ...errors],
-  };
 }
 
 /**

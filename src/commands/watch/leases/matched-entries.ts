@@ -2,29 +2,16 @@
 // the entry of the site file that each lease matched last. With leases in Kubernetes, the lease is the BIG-IP's Node.
 
 import { isDeepStrictEqual } from 'node:util';
-import { PUBLIC_IP } from '../../../core/flannel/annotations.ts';
-import { isReadableLeaseValue, type LeaseValue } from '../../../core/flannel/lease.ts';
-import {
-  findBigipForLease,
-  formatReservationKey,
-  hasReservationKey,
-  matchesReservation,
-} from '../../../core/leases/bigip-lease.ts';
-import { parseFlannelAnnotations } from '../../../core/leases/from-nodes.ts';
+import { formatReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
-import {
-  type AddressHistory,
-  readLeaseHistory,
-  readNodeHistory,
-} from '../../../core/leases/replaced-addresses.ts';
+import type { AddressHistory } from '../../../core/leases/replaced-addresses.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { hasAddress } from '../../../core/model/bigip/device-state.ts';
-import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
-import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
-import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
+import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../util/net/address.ts';
+import { findLeaseIP, findLeaseValue, readAddressHistory } from './observed-lease.ts';
 
 /** The store is part of an entry's identity, because the same key in another cluster may be the lease of another BIG-IP. */
 interface Entry {
@@ -165,44 +152,4 @@ function identifyEntry(bigip: TunnelBigIp, site: Site): Entry {
 function locateLease(bigip: TunnelBigIp, site: Site): LeaseLocation {
   const key = storesSubnetsInKubernetes(site) ? bigip.name : formatReservationKey(bigip);
   return { key, store: identifyEntry(bigip, site).store };
-}
-
-/** Returns the current and the replaced addresses of a BIG-IP's lease or Node. */
-function readAddressHistory(
-  bigip: TunnelBigIp,
-  site: Site,
-  { etcd, nodes }: ObservedState,
-): AddressHistory {
-  if (storesSubnetsInKubernetes(site)) {
-    return readNodeHistory(findBigipNode(bigip, getKnownNodes(nodes))?.annotations ?? null);
-  }
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  return readLeaseHistory(leases.find((lease) => hasReservationKey(lease, bigip))?.stored.value);
-}
-
-/** Returns null if a node has taken the lease, which then has that node's IP. */
-function findLeaseIP(
-  bigip: TunnelBigIp,
-  site: Site,
-  { etcd, nodes }: ObservedState,
-): string | null {
-  if (storesSubnetsInKubernetes(site))
-    return findBigipNode(bigip, getKnownNodes(nodes))?.annotations[PUBLIC_IP] ?? null;
-
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
-  return lease ? formatLeasePublicIP(lease) : null;
-}
-
-function findLeaseValue(
-  bigip: TunnelBigIp,
-  site: Site,
-  { etcd, nodes }: ObservedState,
-): LeaseValue | null {
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
-  const node = storesSubnetsInKubernetes(site) && findBigipNode(bigip, getKnownNodes(nodes));
-  const value = node
-    ? parseFlannelAnnotations(node)
-    : leases.find((lease) => hasReservationKey(lease, bigip))?.value;
-  return value !== undefined && isReadableLeaseValue(value) ? value : null;
 }

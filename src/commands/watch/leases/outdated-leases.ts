@@ -1,6 +1,6 @@
 // A restored snapshot brings back each lease with the revision that it had then. A node's lease is *outdated* if it is back at a MAC and a
 // revision that `watch` has seen before the node got another MAC. A lower revision alone shows nothing, because a flanneld that has waited
-// for etcd writes its new MAC right after the restore. Only the v3 store is judged, because a snapshot omits the v2 store.
+// for etcd writes its new MAC right after the restore. Only the v3 store is evaluated, because a snapshot omits the v2 store.
 
 import { getLeaseVtepMac, isNodeLease } from '../../../core/flannel/lease.ts';
 import type { DecodedSnapshot, StoredKey, StoredLease } from '../../../core/flannel/snapshot.ts';

@@ -37,7 +37,6 @@ export function agreesWithBigip(
   const { lease, subnet, mac } = before;
   const device = getObservedDevice(observed, name);
   if (device === null || findReplacedTranslation(loss, name, observed) !== null) return false;
-
   if (!holdsLease(device, lease, changes)) return false;
 
   const deviceChanges = filterDeviceChanges(changes, name);
@@ -50,6 +49,7 @@ export function agreesWithBigip(
   const isMacConfirmed =
     hasNewMac && (after.mac === mac || findPlannedIdleTunnel(name, changes, observed) === null);
   const keepsTranslatedIP =
+    subnet.family === 4 &&
     after.publicIP === before.publicIP &&
     selfIps.every(({ address }) => stripRouteDomainAndMask(address) !== after.publicIP);
   const hasTunnelAddress = after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);

@@ -8,12 +8,14 @@ import type { Site } from '../../site/site.ts';
 import { planApply } from '../apply.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
+import { recordReplacedAddresses } from './replaced-lists.ts';
 
 /** Adds a warning if the next `apply` would revert the rollback, because the site file still declares the rolled-back state. */
 export function warnIfStillDeclared(plan: Plan, site: Site | null, observed: ObservedState): Plan {
   if (site === null || plan.changes.length === 0 || !wouldApplyUndoRollback(plan, site, observed))
     return plan;
-  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning(plan.changes)] };
+  const { changes } = recordReplacedAddresses(plan, observed);
+  return { ...plan, findings: [...plan.findings, createStillInSiteFileWarning(changes)] };
 }
 
 function wouldApplyUndoRollback({ changes }: Plan, site: Site, observed: ObservedState): boolean {

@@ -15,6 +15,11 @@ export function adviseAgainstApply(
   sitePlan: Plan,
   { site, observed, isSiteDerived }: Observations,
 ): Advice | null {
+  const writesBigipLease = sitePlan.changes.some(
+    ({ kind, about }) => kind !== 'device' && about !== null,
+  );
+  if (!writesBigipLease) return null;
+
   const plan = isSiteDerived ? sitePlan : warnOfOutdatedSite(sitePlan, site, observed);
   const cutOffWarnings = listCutOffWarnings(previewWrites(plan, observed), observed, site);
   const paragraphs = [...plan.findings, ...cutOffWarnings]
