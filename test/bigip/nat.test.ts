@@ -44,6 +44,16 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(await readAddresses()).toEqual([IP, MAC]);
     });
 
+    it("is no outage for doctor, even if the tunnel's MAC is unreadable", async () => {
+      await setUpWithLeaseIP(NAT_IP, 'up');
+      writeSite([{ ...manage(world.device), vtepMAC: MAC }]);
+      world.device.fail({ path: 'util/bash', answer: 'role', times: Number.POSITIVE_INFINITY });
+
+      const { stdout } = await world.site.run(['doctor', '--only', `${world.leaseTarget},bigip`]);
+      expect(stdout).toContain('NAT');
+      expect(stdout).not.toMatch(/Traffic is lost|wrong destination|apply --confirm/);
+    });
+
     it('is no drift after the advised edit of the site file', async () => {
       await setUpWithLeaseIP(NAT_IP, 'up');
       const { leaseCheck, checks } = await world.runDoctor();
@@ -123,6 +133,20 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(await world.site.run([...rollback, '--yes'])).toEndWith(0, {
         stdout: ['No changes.'],
       });
+    });
+
+    it('needs confirmation if the site file no longer has the translated IP', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'down');
+      const rollback = [...extractRollbackArgs(await moveTunnel(NAT_IP)), '--yes'];
+      writeSite([manage(world.device)]);
+
+      const refusal = await world.site.run(rollback);
+      expect(refusal).toEndWith(64);
+      expect(refusal.stdout.replace(/\s+/g, ' ')).toContain(`set publicIP to ${NAT_IP}`);
+
+      writeSite([{ ...manage(world.device), publicIP: NAT_IP }]);
+      expect(await world.site.run(rollback)).toEndWith(0);
+      expect(await readAddresses()).toEqual([NAT_IP, PEER_MAC]);
     });
 
     it.each([PEER_IP, TYPO])('brings back the IP from before a move to %s', async (publicIP) => {

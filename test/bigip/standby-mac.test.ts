@@ -131,6 +131,18 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     expect(result.stdout).toMatch(WAY_ON);
   });
 
+  it('names the standby unit if its tunnel moves to another floating address', async () => {
+    await setUpPair();
+    const address = '10.1.10.250';
+    const selfIp = { name: 'second', address: `${address}/24`, vlan: '/Common/internal' };
+    world.device.put('net/self', { ...selfIp, trafficGroup: FLOATING });
+    writeSite([{ ...manage(world.device), publicIP: address }]);
+
+    const result = await world.site.run(['apply', '--replace', '--yes']);
+    expect(result).toEndWith(64);
+    expect(result.stdout).toMatch(WAY_ON);
+  });
+
   it('creates a tunnel and keeps the lease if the site file has the MAC', async () => {
     await setUpPair();
     deleteTunnel();

@@ -139,6 +139,7 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       writeSite([SUCCESSOR]);
       await untilLease(PEER_IP, PEER_MAC);
       await untilReady();
+      expect(await readList()).toEqual([IP, MAC]);
     });
   });
 
@@ -150,7 +151,7 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(result).toEndWith(2);
       expect(joinLines(result.stdout)).toMatch(OUTDATED);
       expect(joinLines(result.stdout)).toContain(
-        'Only to undo that change, run `flannel-bigip apply --confirm prod`',
+        'Only to return to the earlier values, run `flannel-bigip apply --confirm prod`',
       );
       expect(result.stdout + result.stderr).not.toContain('Next:');
     });

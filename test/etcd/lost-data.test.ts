@@ -406,7 +406,10 @@ describe("restore FILE and a BIG-IP's missing lease", skipWithoutV2Store(), () =
     expect(await run('apply', '--confirm', 'site-a')).toEndWith(0);
 
     expect(await run('restore', 'keys.json', '--confirm', 'site-a')).toEndWith(0);
-    expect(await client.all()).toEqual(keys);
+    const list = `,"Replaced":${JSON.stringify([NEW_DEVICE.publicIP, NEW_DEVICE.vtepMAC])}}`;
+    const lease = keys[BIGIP_LEASE_KEY];
+    const restoredLease = { ...lease, value: lease?.value.replace(/}$/, list) };
+    expect(await client.all()).toEqual({ ...keys, [BIGIP_LEASE_KEY]: restoredLease });
   });
 });
 

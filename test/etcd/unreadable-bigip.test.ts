@@ -42,8 +42,24 @@ describe('while a BIG-IP is unreadable', () => {
     world.writeSite([declare({ ...NEW_SUBNET, publicIP: PEER_IP, vtepMAC: PEER_MAC })]);
 
     expect(await world.site.run(PRUNE)).toEndWith(1);
-    expect(await world.site.run(PRUNE)).toEndWith(1);
+    expect(await world.site.run(PRUNE)).toEndWith(1, { stdout: ['is not deleted', '--only etcd'] });
     expect(await world.readAddresses()).toEqual([IP, MAC]);
+  });
+
+  it.each([
+    ['IP', {}],
+    ['IP and subnet', NEW_SUBNET],
+  ])('keeps its lease if a run without credentials has a new %s', async (_, keys) => {
+    await world.setUp([declare()]);
+    const keysBefore = await etcdClient.all();
+    world.writeSite([declare({ ...keys, publicIP: PEER_IP })]);
+    const withoutCredentials = { env: { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } };
+
+    expect(await world.site.run(PRUNE, withoutCredentials)).toEndWith(1, {
+      stdout: ['--only etcd'],
+    });
+    expect(await etcdClient.all()).toEqual(keysBefore);
+    expect(await world.site.run([...PRUNE, '--only', 'etcd'], withoutCredentials)).toEndWith(0);
   });
 
   it('puts back its missing lease', async () => {

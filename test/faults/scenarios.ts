@@ -81,6 +81,12 @@ const REPLACED_KEYS: Keyspace = {
   [subnet(100)]: bigipLease(245, '2e:db:2e', { Replaced: ['10.1.10.247', '00:0c:29:2e:db:98'] }),
   [subnet(101)]: bigipLease(246, '2e:db:3e', { Replaced: ['10.1.10.248', '00:0c:29:2e:db:99'] }),
 };
+/** What the rollback of that `apply` makes of `REPLACED_KEYS`. */
+const ROLLED_BACK_KEYS: Keyspace = {
+  ...DRIFTED_KEYS,
+  [subnet(100)]: bigipLease(247, '2e:db:98', { Replaced: ['10.1.10.245', '00:0c:29:2e:db:2e'] }),
+  [subnet(101)]: bigipLease(248, '2e:db:99', { Replaced: ['10.1.10.246', '00:0c:29:2e:db:3e'] }),
+};
 const WITHOUT_BIGIPS: Keyspace = {
   ...FOREIGN,
   [CONFIG]: permanent('{ "Network": "10.244.0.0/16", "Backend": { "Type": "vxlan" } }'),
@@ -139,7 +145,7 @@ export function scenarios(api: Api): readonly Scenario[] {
       first: { args: ['backup', 'kept.json', ...apiArgs], stores: stores(DESIRED_KEYS) },
       args: ['restore', 'kept.json', '--include-nodes', '--confirm', 'site-a', ...apiArgs],
       before: stores({ ...OTHER_API_KEYS, ...pickKeys(DRIFTED_KEYS, CONFIG, subnet(100)) }),
-      after: stores(DESIRED_KEYS),
+      after: stores({ ...DESIRED_KEYS, ...pickKeys(REPLACED_KEYS, subnet(100)) }),
     },
     {
       name: 'add',
@@ -172,7 +178,7 @@ export function scenarios(api: Api): readonly Scenario[] {
       },
       args: ['restore', FIRST_RUN, '--confirm', 'site-a', ...apiArgs],
       before: stores(REPLACED_KEYS),
-      after: stores({ ...DRIFTED_KEYS, ...SURPLUS_LEASE }),
+      after: stores({ ...ROLLED_BACK_KEYS, ...SURPLUS_LEASE }),
     },
     {
       name: `migrate --from ${otherApi} --to ${api}`,

@@ -68,9 +68,10 @@ function overwriteMac(): void {
   api.store.update({ ...node, metadata: { ...node.metadata, annotations } });
 }
 
-/** Runs the commands that an output prints on lines of their own. */
+/** Runs the two commands with which an output says to recreate the Node. */
 async function runPrintedCommands(output: string): Promise<void> {
-  const commands = output.match(/(?<=^ +)(kubectl|flannel-bigip) .*/gm) ?? [];
+  const steps = /To recreate the Node, run `(.*?)`, and then `(.*?)`/;
+  const [, ...commands] = steps.exec(output.replace(/\s+/g, ' ')) ?? [];
   expect(commands).toHaveLength(2);
   for (const command of commands) {
     const deletedNode = /^kubectl .*delete node (\S+)/.exec(command)?.[1];
@@ -124,6 +125,17 @@ describe("a selfIP in a free subnet outside the Node's podCIDR", () => {
       expect(await site.run(['diff'])).toEndWith(0);
     },
   );
+
+  it('is only a warning if another BIG-IP has its selfIP in the same subnet', async () => {
+    const peer = { name: 'bigip-2', publicIP: '10.1.10.246', vtepMAC: '00:0c:29:2e:db:3e' };
+    writeSiteFile(BIGIP, peer);
+    expect(await site.run(['apply', '--yes'])).toEndWith(0);
+    writeSiteFile({ ...BIGIP, selfIP: SELF_IP }, { ...peer, selfIP: '10.244.98.2' });
+
+    const result = await site.run(['diff']);
+    expect(result).toEndWith(0, { stdout: ['[self-ip-undeclared]'] });
+    expect(result.stdout).not.toContain('kubectl delete');
+  });
 
   it('names a manually created Node in those steps', async () => {
     const node = api.store.get('bigip-1');

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
+import { RESTORE_EARLIER_BACKUP } from '../../core/leases/lost-keys.ts';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';
@@ -72,7 +72,7 @@ export async function readBackupsToRestore(
   if (backups.every(isEtcdBackupWithoutKeys)) {
     throw new CliError(
       `The backup ${names[0]} has no keys, because etcd had none when it was made. Nothing was changed.`,
-      { fix: RESTORE_EMPTY_ETCD },
+      { fix: RESTORE_EARLIER_BACKUP },
     );
   }
   return { ...selected, runs: null };

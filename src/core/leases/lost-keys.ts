@@ -23,6 +23,9 @@ export const RESTORE_LOST_KEYS = advise`If etcd has lost its keys, as the v2 sto
 /** The last line of the advice for an etcd without any flannel keys. It names no cause, because such an etcd is usually new. */
 export const RESTORE_EMPTY_ETCD = advise`If etcd has lost its keys, ${RESTORE_STEP} ${WRITE_CONFIG_AGAIN}`;
 
+/** The fix for a backup without keys. The run that made such a backup has usually written the network config already. */
+export const RESTORE_EARLIER_BACKUP = advise`If etcd has lost its keys, ${RESTORE_STEP} Without such a backup, make sure that etcd has the network config, and then restart flanneld on every node.`;
+
 /** The advice about lost keys for a site with `etcd.manageConfig: false`, whose network config `apply` does not write. */
 export const RESTORE_UNMANAGED_CONFIG = advise`If etcd has lost its keys, ${RESTORE_STEP} Without a backup, write the network config again with the tool that manages it, and then restart flanneld.`;
 

@@ -163,7 +163,7 @@ interface WatchHistory {
   readonly lastLeases?: ReadonlyMap<string, ReadableLease>;
   /** How the leases have changed while `watch` was connected. */
   readonly leaseEvents?: LeaseEvents;
-  /** The etcd keys of the nodes' leases that are back at a MAC and revision that `watch` has seen replaced. */
+  /** The etcd keys of the nodes' leases that are back at an old revision, with a MAC that `watch` has seen replaced. */
   readonly outdatedLeaseKeys?: ReadonlySet<string>;
   /** The pool members that have been down for too long to be restarting, by BIG-IP, as from `formatMemberKey`. */
   readonly longDownMembers?: ReadonlyMap<string, ReadonlySet<string>>;

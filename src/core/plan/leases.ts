@@ -19,11 +19,15 @@ import { checkForWrongLeaseStore, planNoChanges } from './nodes/subnet-manager.t
 import { assessVtepChanges } from './nodes/vtep-changes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 import { addOtherClusterRisks } from './other-cluster.ts';
-import { blockLeasesOfFailedBigips, blockNodesOfFailedBigips } from './unread-bigips.ts';
+import {
+  blockLeasesOfUnreadBigips,
+  blockNodesOfFailedBigips,
+  listUnreadBigips,
+} from './unread-bigips.ts';
 import { listBigipsWithNewIpAndUnreadMac, rejectNewIpsWithoutMac } from './unread-macs.ts';
 
 type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'> &
-  Pick<ApplyOptions, 'checksLeaseStore' | 'outageRules'>;
+  Pick<ApplyOptions, 'checksLeaseStore' | 'outageRules' | 'waitsForSkippedBigips'>;
 
 /**
  * Plans the changes in etcd and on Kubernetes Nodes. If subnets are stored in Kubernetes, only the Nodes that represent BIG-IPs
@@ -171,7 +175,8 @@ function planEtcdLeases(
     changes: plan.changes.map(addDependencies),
     findings: [...plan.findings, ...checkTunnelMacs(site, siteWithMacs, observed, pendingTunnels)],
   };
-  return blockLeasesOfFailedBigips(checkedPlan, etcd.keys, site, observed, only);
+  const unreadNames = listUnreadBigips(site, observed, only, options);
+  return blockLeasesOfUnreadBigips(checkedPlan, etcd.keys, site, observed, unreadNames);
 }
 
 function createWrongEtcdPrefixRisk({ name }: BigIp): Risk {

@@ -48,6 +48,8 @@ export interface ApplyOptions {
   readonly outageRules: readonly OutageRule[];
   /** Lists the old IP or MAC in a BIG-IP's lease that gets a new one. `watch` does not, because it replaces nothing on a user's behalf. */
   readonly recordsReplacements: boolean;
+  /** Keeps the lease of a selected BIG-IP without credentials. `doctor` does not, because the `apply` that it advises may have them. */
+  readonly waitsForSkippedBigips: boolean;
 }
 
 /** The rules that can show that pods are unreachable although the plan omits no change. */
@@ -63,6 +65,7 @@ type OutageRule = (typeof OUTAGE_RULES)[number];
 export const USER_RUN_OPTIONS = {
   outageRules: OUTAGE_RULES,
   recordsReplacements: true,
+  waitsForSkippedBigips: true,
 } as const satisfies Partial<ApplyOptions>;
 
 /** Everything that the plan for one BIG-IP depends on: its desired state, its observed state and the options. */
@@ -112,4 +115,5 @@ export const DEFAULT_APPLY_OPTIONS: ApplyOptions = {
   includesRejectedBackend: false,
   outageRules: [],
   recordsReplacements: false,
+  waitsForSkippedBigips: false,
 };

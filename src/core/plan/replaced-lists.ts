@@ -1,14 +1,18 @@
 /** Adds the list of replaced addresses to the planned value of a BIG-IP's lease or Node. See `core/leases/replaced-addresses.ts`. */
 
 import { REPLACED_ANNOTATION } from '../flannel/annotations.ts';
+import { parseLeaseDocument } from '../flannel/lease.ts';
 import type { ReservationDocument } from '../leases/bigip-lease.ts';
 import {
+  readChangeHistory,
   readLeaseHistory,
   readNodeHistory,
+  setReplacedField,
   updateReplacedList,
 } from '../leases/replaced-addresses.ts';
-import type { NodeChange } from '../model/change.ts';
+import type { Change, EtcdChange, NodeChange } from '../model/change.ts';
 import type { KubeNode } from '../model/kube-node.ts';
+import { diffLeaseFields, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 
 /** @param currentValue the text of the lease that the reservation replaces, if there is one */
 export function addListToReservation(
@@ -41,6 +45,32 @@ function setListInReservation(
   list: readonly string[],
 ): ReservationDocument {
   return list.length === 0 ? reservation : { ...reservation, Replaced: list };
+}
+
+export function setListInLeaseChange(change: EtcdChange, list: readonly string[]): EtcdChange {
+  if (change.value === null) return change;
+
+  const value = setReplacedField(change.value, list);
+  const after = parseLeaseDocument(value);
+  const ttlFields = change.fields.filter(({ field }) => field === TTL_REMOVED_FIELD.field);
+  return {
+    ...change,
+    value,
+    after,
+    fields: [...diffLeaseFields(change.before, after), ...ttlFields],
+  };
+}
+
+/** Gives a lease or Node that `watch` puts back the list that it had before another client deleted or overwrote it. */
+export function restoreLostList(change: Change, lostList: readonly string[]): Change {
+  const { before, after } = readChangeHistory(change);
+  const list = lostList.filter((address) => !after.current.includes(address));
+  if (list.length === 0 || before.replaced.length > 0) return change;
+
+  if (change.kind === 'lease') return setListInLeaseChange(change, list);
+  const createsNode =
+    change.kind === 'node' && change.action === 'create' && after.replaced.length === 0;
+  return createsNode ? setListInNodeChange(change, undefined, list) : change;
 }
 
 /** @param node the Node that the change updates, or that the created Node replaces */

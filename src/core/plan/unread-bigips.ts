@@ -9,30 +9,47 @@ import { advise, citeCommand } from '../model/advice.ts';
 import type { Change, EtcdChange, Plan } from '../model/change.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
+import type { BigIp } from '../site/site.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import { isReservationOfDevice, listBigipsNeedingNewLease } from './etcd/former-leases.ts';
 import { isVniField, listLeaseMacs, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { getDeletedPodCidr } from './nodes/bigip-nodes.ts';
-import type { ProviderFilter } from './options.ts';
+import type { ApplyOptions, ProviderFilter } from './options.ts';
 
 function hasReadFailed(name: string, { bigips }: ObservedState, only: ProviderFilter): boolean {
   return only(name) && bigips.get(name)?.state === 'failed';
+}
+
+/** Lists the BIG-IPs that a run was to read, but could not reach, or has no credentials for. */
+export function listUnreadBigips(
+  { bigips }: Site,
+  observed: ObservedState,
+  only: ProviderFilter,
+  { waitsForSkippedBigips }: Pick<ApplyOptions, 'waitsForSkippedBigips'>,
+): string[] {
+  const lacksCredentials = ({ name, management }: BigIp) =>
+    only(name) && management !== null && observed.bigips.get(name)?.state === 'skipped';
+  return bigips
+    .filter(
+      (bigip) =>
+        hasReadFailed(bigip.name, observed, only) ||
+        (waitsForSkippedBigips && lacksCredentials(bigip)),
+    )
+    .map(({ name }) => name);
 }
 
 /**
  * Makes the changes in etcd wait for each BIG-IP that could not be read, if they could take the packets of its working lease. After an edit
  * of the site file, that may be any lease without TTL, unless another BIG-IP shows that the lease is its own.
  */
-export function blockLeasesOfFailedBigips(
+export function blockLeasesOfUnreadBigips(
   plan: Plan<EtcdChange>,
   store: DecodedSnapshot,
   site: Site,
   observed: ObservedState,
-  only: ProviderFilter,
+  unreadNames: readonly string[],
 ): Plan {
-  const allNames = site.bigips.map(({ name }) => name);
-  const failedNames = allNames.filter((name) => hasReadFailed(name, observed, only));
-  if (failedNames.length === 0) return plan;
+  if (unreadNames.length === 0) return plan;
 
   const movingBigips = listBigipsNeedingNewLease(site, store.leases);
   const isFormerLeaseOfReadBigip = ({ object }: EtcdChange) =>
@@ -46,16 +63,19 @@ export function blockLeasesOfFailedBigips(
   );
   const blockedWrites = plan.changes.filter(
     (change) =>
-      failedNames.includes(change.about ?? '') &&
+      unreadNames.includes(change.about ?? '') &&
       (changesLeaseEndpoint(change) || createsRivalLease(change, store)),
   );
 
   const addDependencies = (change: EtcdChange): EtcdChange => {
     if (blockedDeletions.includes(change))
-      return { ...change, needs: [...(change.needs ?? []), ...failedNames] };
+      return { ...change, needs: [...(change.needs ?? []), ...unreadNames] };
     return blockedWrites.includes(change) ? { ...change, needs: [change.about ?? ''] } : change;
   };
-  const warnings = blockedWrites.map((change) => createBlockedChangeWarning(change, site));
+  const warnings = [
+    ...blockedWrites.map((change) => createBlockedChangeWarning(change, site)),
+    ...blockedDeletions.map((change) => createBlockedDeletionWarning(change, unreadNames)),
+  ];
   return {
     ...plan,
     changes: plan.changes.map(addDependencies),
@@ -134,4 +154,13 @@ function createBlockedChangeWarning(change: Change, site: Site): Finding {
       ? advise`${retry} If you know that the tunnel already has the site file's publicIP and vtepMAC, you can instead run ${citeCommand('apply', '--only', place)}.`
       : retry;
   return { ...liveWarning('tunnel-missing', object, message, fix), place: bigipName ?? '' };
+}
+
+function createBlockedDeletionWarning(
+  { object }: EtcdChange,
+  unreadNames: readonly string[],
+): Finding {
+  const message = `${object} is not deleted, because ${unreadNames.join(' and ')} could not be read, and may still use that lease.`;
+  const fix = advise`Run the command again when every BIG-IP can be read. If you know that the lease is unused, run ${citeCommand('apply', '--prune', '--only', 'etcd')} instead.`;
+  return { ...liveWarning('tunnel-missing', object, message, fix), place: 'etcd' };
 }

@@ -60,6 +60,7 @@ import {
   describeUnconfirmedAddress,
   isUndo,
   type LeaseEvidence,
+  selectLeaseChanges,
 } from './unconfirmed-address.ts';
 
 /** A task that restores the lease of one BIG-IP in etcd. */
@@ -107,7 +108,7 @@ export function createLeaseTasks(
 
     const options = { ...DEFAULT_APPLY_OPTIONS, reclaimLease: true };
     const plan = planApply(singleBigipSite, observed, (name) => name === 'etcd', options);
-    const changes = plan.changes.filter(({ about }) => about === bigip.name);
+    const changes = selectLeaseChanges(bigip, plan, evidence);
     // Errors in the lease's current value do not block the write, because the write replaces that value.
     const findings = plan.findings.filter(
       ({ object }) => !changes.some((change) => change.object === object),

@@ -1,6 +1,6 @@
-// A restored snapshot brings back each lease with the revision that it had then. A node's lease is *outdated* if it is back at a MAC and a
-// revision that `watch` has seen before the node got another MAC. A lower revision alone shows nothing, because a flanneld that has waited
-// for etcd writes its new MAC right after the restore. Only the v3 store is evaluated, because a snapshot omits the v2 store.
+// A restored snapshot brings back each lease with the revision that it had then. A node's lease is *outdated* if it is back at a MAC that
+// `watch` has seen replaced, and at a revision from before that change. A lower revision alone shows nothing, because a flanneld that has
+// waited for etcd writes its new MAC right after the restore. Only the v3 store is evaluated, because a snapshot omits the v2 store.
 
 import { getLeaseVtepMac, isNodeLease } from '../../../core/flannel/lease.ts';
 import type { DecodedSnapshot, StoredKey, StoredLease } from '../../../core/flannel/snapshot.ts';
@@ -51,6 +51,7 @@ export class OutdatedLeases {
     const versions = this.#versionsByNode.get(node) ?? [];
     const known = versions.find((version) => version.mac === mac && version.revision === revision);
     if (known) return isReplacedBy(known, versions.at(-1) ?? known);
+    if (this.predatesReplacedVersion(lease, versions)) return true;
 
     // The map is ordered by the time of the last change, so its first node has been gone the longest.
     this.#versionsByNode.delete(node);
@@ -61,6 +62,21 @@ export class OutdatedLeases {
     const [oldestNode = node] = this.#versionsByNode.keys();
     if (this.#versionsByNode.size > MAX_NODES) this.#versionsByNode.delete(oldestNode);
     return false;
+  }
+
+  /** A snapshot can be older than the first version that `watch` saw, because each renewal gives a lease a new revision. */
+  private predatesReplacedVersion(lease: StoredLease, versions: readonly LeaseVersion[]): boolean {
+    const revision = BigInt(lease.stored.revision);
+    const last = this.#lastLeases.get(lease.stored.key);
+    const wasWrittenAgain = last !== undefined && BigInt(last.revision) < revision;
+    if (wasWrittenAgain) return false;
+
+    return versions.some(
+      (version) =>
+        version.mac === getLeaseVtepMac(lease) &&
+        BigInt(version.revision) > revision &&
+        isReplacedBy(version, versions.at(-1) ?? version),
+    );
   }
 }
 

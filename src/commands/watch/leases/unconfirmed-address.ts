@@ -7,12 +7,13 @@ import { getLeaseProviderName } from '../../../core/leases/leases.ts';
 import { readChangeHistory } from '../../../core/leases/replaced-addresses.ts';
 import { type Advice, advise } from '../../../core/model/advice.ts';
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
-import type { Change } from '../../../core/model/change.ts';
+import type { Change, Plan } from '../../../core/model/change.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { checkLostPackets } from '../../../core/plan/cut-off/lease-warnings.ts';
 import { listLeaseWrites } from '../../../core/plan/cut-off/lease-writes.ts';
 import type { Withholding } from '../../../core/plan/gate/gate.ts';
+import { restoreLostList } from '../../../core/plan/replaced-lists.ts';
 import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
 import { describeIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../util/net/address.ts';
@@ -38,6 +39,18 @@ interface Doubt {
 /** The risk carries its fix through the gate. Only this file creates risks with the id `address-unconfirmed`. */
 interface UnconfirmedAddressRisk extends Risk {
   readonly fix: Advice;
+}
+
+/** Selects the changes to a BIG-IP's lease or Node from a plan. A lease that has lost its list of replaced addresses gets it back. */
+export function selectLeaseChanges(
+  bigip: TunnelBigIp,
+  { changes }: Plan,
+  { site, observed, matchedEntries }: LeaseEvidence,
+): Change[] {
+  const { replaced } = matchedEntries.findAddressHistory(bigip, site, observed);
+  return changes
+    .filter(({ about }) => about === bigip.name)
+    .map((change) => restoreLostList(change, replaced));
 }
 
 /** Returns whether the changes to a BIG-IP's lease or Node only undo what another client has changed. */

@@ -23,6 +23,7 @@ import {
   describeUnconfirmedAddress,
   type LeaseEvidence,
   listReturningAddresses,
+  selectLeaseChanges,
 } from '../leases/unconfirmed-address.ts';
 import { citeApplyWithConfirmFlag } from '../route-conditions.ts';
 import type { ReconcileTask } from '../writer.ts';
@@ -54,7 +55,7 @@ export function createBigipNodeTask(
 ): BigipNodeTask {
   const { name } = bigip;
   const { observed } = evidence;
-  const plannedChanges = plan.changes.filter(({ about }) => about === name);
+  const plannedChanges = selectLeaseChanges(bigip, plan, evidence);
   const [change] = plannedChanges;
   if (change?.kind !== 'node') return reportRejectedAddress(name, plan);
 

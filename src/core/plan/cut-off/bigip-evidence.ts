@@ -7,6 +7,7 @@ import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { hasAddress } from '../../model/bigip/device-state.ts';
 import { type Change, filterDeviceChanges } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { type BigIp, MAC_FROM_DEVICE } from '../../site/site.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
 import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
@@ -16,27 +17,30 @@ import { findPossibleTranslation, type PossibleTranslation } from './translated-
 /** Returns null unless a lease has the MAC of a BIG-IP's tunnel, and would lose an IPv4 address that may lead there through NAT. */
 export function findReplacedTranslation(
   { before, after }: Loss,
-  name: string,
+  bigip: BigIp,
   observed: ObservedState,
 ): PossibleTranslation | null {
   const replacesIP =
     after?.lease.object === before.lease.object && after.publicIP !== before.publicIP;
-  const hasTunnelMac = before.mac !== null && before.mac === getObservedDevice(observed, name)?.mac;
-  if (!replacesIP || !hasTunnelMac || before.subnet.family !== 4) return null;
-  return findPossibleTranslation(name, before.publicIP, observed);
+  if (!replacesIP || before.subnet.family !== 4 || bigip.mode !== 'vxlan') return null;
+
+  const tunnelMac = getObservedDevice(observed, bigip.name)?.mac ?? bigip.ipv4.vtepMAC;
+  if (tunnelMac === null || before.mac !== tunnelMac) return null;
+  return findPossibleTranslation(bigip.name, before.publicIP, observed);
 }
 
 /** Returns whether a BIG-IP that was read holds the lease, and will either have left its subnet or be the new destination. */
 export function agreesWithBigip(
   loss: Loss,
-  name: string,
+  bigip: BigIp,
   changes: readonly Change[],
   observed: ObservedState,
 ): boolean {
+  const { name } = bigip;
   const { before, after } = loss;
   const { lease, subnet, mac } = before;
   const device = getObservedDevice(observed, name);
-  if (device === null || findReplacedTranslation(loss, name, observed) !== null) return false;
+  if (device === null || findReplacedTranslation(loss, bigip, observed) !== null) return false;
   if (!holdsLease(device, lease, changes)) return false;
 
   const deviceChanges = filterDeviceChanges(changes, name);
@@ -48,12 +52,8 @@ export function agreesWithBigip(
   const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
   const isMacConfirmed =
     hasNewMac && (after.mac === mac || findPlannedIdleTunnel(name, changes, observed) === null);
-  const keepsTranslatedIP =
-    subnet.family === 4 &&
-    after.publicIP === before.publicIP &&
-    selfIps.every(({ address }) => stripRouteDomainAndMask(address) !== after.publicIP);
   const hasTunnelAddress = after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
-  const isNewDestination = isMacConfirmed && (hasTunnelAddress || keepsTranslatedIP);
+  const isNewDestination = isMacConfirmed && (hasTunnelAddress || keepsTranslatedIP(loss, device));
   const leavesSubnet =
     !staysInSubnet && device.selfIps.some(({ address }) => isAddressInSubnet(address, subnet));
   return isNewDestination || leavesSubnet;
@@ -65,4 +65,10 @@ function holdsLease(device: DeviceState, lease: Lease, changes: readonly Change[
   const hasLeaseMac = device.mac !== null && device.mac === getLeaseVtepMac(lease);
   // If the lease stays as it is, a device with only its MAC may be a clone of the holder.
   return hasLeaseMac && changes.some(({ object }) => object === lease.object);
+}
+
+/** A rollback gives a lease behind NAT the MAC that it reads from the restored tunnel. */
+function keepsTranslatedIP({ before, after }: Loss, { selfIps }: DeviceState): boolean {
+  if (after?.mac !== MAC_FROM_DEVICE || after.publicIP !== before.publicIP) return false;
+  return selfIps.every(({ address }) => stripRouteDomainAndMask(address) !== after.publicIP);
 }

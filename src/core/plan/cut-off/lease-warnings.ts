@@ -16,6 +16,7 @@ import type { Finding } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getRuleTraits } from '../../model/rule-traits.ts';
 import type { ObservedState } from '../../model/state.ts';
+import type { BigIp } from '../../site/site.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
 import type { IdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
 import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
@@ -152,14 +153,14 @@ function listLostLeases(
 
   const bigips = site?.bigips ?? [];
   const allLosses = findLosses(leaseWrites, isJudged).filter(
-    (loss) => !bigips.some(({ name }) => agreesWithBigip(loss, name, changes, observed)),
+    (loss) => !bigips.some((bigip) => agreesWithBigip(loss, bigip, changes, observed)),
   );
 
   return [...groupBy(allLosses, ({ before }) => before.lease)].flatMap(([lease, losses]) => {
-    const holder = bigips.find((bigip) => hasBigipPublicIP(lease, [bigip]));
+    const holder = findHolder(lease, bigips);
     const idleTunnel = holder ? findPlannedIdleTunnel(holder.name, changes, observed) : null;
     const [translation] = losses.flatMap((loss) =>
-      bigips.flatMap(({ name }) => findReplacedTranslation(loss, name, observed) ?? []),
+      bigips.flatMap((bigip) => findReplacedTranslation(loss, bigip, observed) ?? []),
     );
     const description = mentionIdleTunnel(describeLosses(lease, losses, bigips), idleTunnel);
     const warning = translation ? mentionTranslation(description, translation) : description;
@@ -168,6 +169,15 @@ function listLostLeases(
     const isNamed = addsNothing && risks.some((risk) => namesLoss(risk, lease, site));
     return isNamed ? [] : [{ warning: { ...warning, place: leaseWrites.place }, losses }];
   });
+}
+
+/** If the site file has another IP than the lease, the key or the Node's name shows whose lease it is. */
+function findHolder(lease: Lease, bigips: readonly BigIp[]): BigIp | undefined {
+  return (
+    bigips.find((bigip) => hasBigipPublicIP(lease, [bigip])) ??
+    findBigipForLease(lease, bigips) ??
+    bigips.find(({ name }) => name === lease.object)
+  );
 }
 
 /** The usual fix compares the new MAC with the BIG-IP's tunnel, which would mislead if that tunnel is idle. */

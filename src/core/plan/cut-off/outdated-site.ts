@@ -47,9 +47,9 @@ function checkReturningAddresses(
   if (returningAddresses.length === 0) return null;
 
   const noun = storesSubnetsInKubernetes(site) ? 'Node' : 'lease';
-  const cause = `The ${noun} of ${bigip.name} was changed on purpose, by \`add\`, \`apply\` or \`restore\`. This site file is probably outdated, because it still has ${returningAddresses.join(' and ')}.`;
+  const cause = `The ${noun} of ${bigip.name} was changed on purpose, by \`add\`, \`apply\` or \`restore\`. This site file is probably outdated, because it still has ${returningAddresses.join(', ')}.`;
   const apply = citeCommand('apply', formatShellOption('confirm', site.name));
-  const fix = advise`Use the site file for ${current.join(' and ')}. Only to undo that change, run ${apply}.`;
+  const fix = advise`Switch to the site file that matches the ${noun}, which now has ${current.join(', ')}. Only to return to the earlier values, run ${apply}.`;
 
   const loss = describeLossOfLease(firstChange.object, changes, site, observed);
   const message = loss ? `${cause} ${loss.message}` : cause;

@@ -79,7 +79,11 @@ export function decideWrites(
     approval.level === 'unattended'
       ? selectUnattendedChanges(plan.changes, observed, approval)
       : plan.changes;
-  const writable = requested.filter(({ place, needs = [] }) => ![place, ...needs].some(isBlocked));
+  const isUnavailable = (name: string) =>
+    isBlocked(name) || observed.bigips.get(name)?.state === 'skipped';
+  const writable = requested.filter(
+    ({ place, needs = [] }) => !isBlocked(place) && !needs.some(isUnavailable),
+  );
 
   const withheld = withholdRiskyChanges(writable, plan, observed, approval);
   const withheldChanges = new Set(withheld.flatMap(({ changes }) => changes));

@@ -3,7 +3,7 @@
 
 import { formatSubnet, parseAddress, type Subnet } from '../../../util/net/address.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
-import { advise, asSiteEdit, citeCommand, onOwnLine } from '../../model/advice.ts';
+import { advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
 import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import { type Finding, liveError, liveWarning, toOutageError } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -49,11 +49,11 @@ function findSubnetAfterRecreation(
 ): Subnet | null {
   const selfIP = parseAddress(bigip.entry.selfIP ?? '');
   const otherNodes = getKnownNodes(observed.nodes).filter((other) => other !== node);
-  const otherSubnets = vxlanBigips(site)
-    .filter(({ name }) => name !== bigip.name)
-    .map(({ ipv4 }) => ipv4.subnet);
+  const otherBigips = vxlanBigips(site).filter(({ name }) => name !== bigip.name);
+  const otherSubnets = otherBigips.map(({ ipv4 }) => ipv4.subnet);
   const subnet = selfIP && inferSubnetFromSelfIP([selfIP], otherNodes, otherSubnets, site);
   if (subnet === null) return null;
+  if (otherBigips.some(({ entry }) => isAddressInSubnet(entry.selfIP ?? '', subnet))) return null;
 
   const movedBigip = { ...bigip, ipv4: { ...bigip.ipv4, subnet, selfIP } };
   const obstacle =
@@ -70,6 +70,6 @@ function reportUnreachableSelfIp(
   const podCIDR = formatSubnet(ipv4.subnet);
   const message = `selfIP ${selfIP} is outside the podCIDR ${podCIDR} of Node ${node.name}, so replies from pods cannot reach that address. If it is the tunnel's only self IP, ${name} reaches no pod.`;
   const siteEdit = asSiteEdit('set selfIP to that address in the site file, and keep the Node');
-  const fix = advise`Check the tunnel on ${name} with \`tmsh list net self\`. If the tunnel has a self IP in ${podCIDR}, ${siteEdit}. If it has only ${selfIP}, recreate the Node, which then gets the podCIDR ${formatSubnet(newSubnet)}. A running \`watch\` needs the same selfIP in its site file first. To recreate the Node, run:\n  kubectl delete node ${quoteShellWord(node.name)}${onOwnLine(citeCommand('apply'))}`;
+  const fix = advise`Check the tunnel on ${name} with \`tmsh list net self\`. If the tunnel has a self IP in ${podCIDR}, ${siteEdit}. If it has only ${selfIP}, recreate the Node, which then gets the podCIDR ${formatSubnet(newSubnet)}. If \`watch\` runs, first give it this site file. To recreate the Node, run \`kubectl delete node ${quoteShellWord(node.name)}\`, and then ${citeCommand('apply')}.`;
   return toOutageError(liveError('self-ip-undeclared', name, message, fix));
 }

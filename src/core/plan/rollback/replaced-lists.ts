@@ -1,19 +1,20 @@
 // A rollback is a confirmed change too. It lists the addresses that it replaces, so that a `watch` with the newer site file leaves it alone.
 
 import { REPLACED_ANNOTATION } from '../../flannel/annotations.ts';
-import { parseLeaseDocument } from '../../flannel/lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import {
   type AddressHistory,
   readLeaseHistory,
   readNodeHistory,
-  setReplacedField,
   updateReplacedList,
 } from '../../leases/replaced-addresses.ts';
 import type { Change, EtcdChange, NodeChange, Plan } from '../../model/change.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
-import { diffLeaseFields, TTL_REMOVED_FIELD } from '../etcd/key-changes.ts';
-import { omitListFromNodeChange, setListInNodeChange } from '../replaced-lists.ts';
+import {
+  omitListFromNodeChange,
+  setListInLeaseChange,
+  setListInNodeChange,
+} from '../replaced-lists.ts';
 
 /** Adds the list of replaced addresses to each update of a BIG-IP's lease or Node. */
 export function recordReplacedAddresses(plan: Plan, { nodes }: ObservedState): Plan {
@@ -31,17 +32,7 @@ export function recordReplacedAddresses(plan: Plan, { nodes }: ObservedState): P
 
 function addListToLease(change: EtcdChange): EtcdChange {
   const list = mergeLists(readLeaseHistory(change.liveValue), readLeaseHistory(change.value));
-  if (list === null || change.value === null) return change;
-
-  const value = setReplacedField(change.value, list);
-  const after = parseLeaseDocument(value);
-  const ttlFields = change.fields.filter(({ field }) => field === TTL_REMOVED_FIELD.field);
-  return {
-    ...change,
-    value,
-    after,
-    fields: [...diffLeaseFields(change.before, after), ...ttlFields],
-  };
+  return list === null ? change : setListInLeaseChange(change, list);
 }
 
 function addListToNode(

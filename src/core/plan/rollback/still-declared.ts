@@ -51,9 +51,9 @@ function createStillInSiteFileWarning(changes: readonly Change[]): Finding {
   const cause = 'The site file still declares the changes that are being rolled back.';
   const replacesAddress = changes.some(listsOldAddress);
   if (replacesAddress && !changes.some(wouldWatchUndo)) {
-    const message = `${cause} The next \`apply\` would make them again. A running \`watch\` keeps the restored addresses, but is not ready until its site file has them.`;
+    const message = `${cause} The next \`apply\` would make them again. A running \`watch\` keeps the restored addresses.`;
     const fix =
-      'After the rollback, put the earlier values back in the site file, and give that file to `watch`.';
+      'After the rollback, make the site file match the restored lease or Node, and give that file to `watch`. A recreated tunnel may have a new MAC.';
     return liveWarning('still-declared', undefined, message, fix);
   }
 

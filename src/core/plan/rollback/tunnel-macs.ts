@@ -1,25 +1,23 @@
 // A tunnel that a rollback recreates gets a new MAC, which its lease or Node must get instead of the one in the backup.
 
-import { addressToString } from '../../../util/net/address.ts';
-import { BACKEND_DATA, diffBigipNodeAnnotations, PUBLIC_IP } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, diffBigipNodeAnnotations } from '../../flannel/annotations.ts';
 import { isNodeLease, isReadableLease } from '../../flannel/lease.ts';
 import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
-import { buildBackendData, isBigipLease } from '../../leases/bigip-lease.ts';
-import { REPLACED_FIELD, readNodeHistory } from '../../leases/replaced-addresses.ts';
-import { listRecordedEntries, type RollbackRecord } from '../../model/backup.ts';
+import { buildBackendData } from '../../leases/bigip-lease.ts';
+import { REPLACED_FIELD } from '../../leases/replaced-addresses.ts';
+import type { RollbackRecord } from '../../model/backup.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import {
   type Change,
   type EtcdChange,
   filterDeviceChanges,
-  isEtcdChange,
   isNodeDeletion,
   type Plan,
 } from '../../model/change.ts';
+import type { Finding } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { findBigipNode } from '../../site/allocated-subnet.ts';
-import { MAC_FROM_DEVICE, type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { getObservedDevice, type ObservedState } from '../../model/state.ts';
+import { MAC_FROM_DEVICE, type Site, vxlanBigips } from '../../site/site.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
 import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
@@ -28,7 +26,7 @@ import { getPlannedReservation } from '../etcd/macs.ts';
 import { buildNodeChange } from '../nodes/annotations.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
-import { simulateKeyChanges } from './etcd/run-rollback.ts';
+import { choosePublicIP, getRestoredIP } from './translated-ips.ts';
 
 /** Adjusts a plan so that the lease of each BIG-IP whose tunnel the runs have changed gets the MAC that the tunnel has after the plan. */
 export function alignLeasesWithTunnelMacs(
@@ -37,14 +35,30 @@ export function alignLeasesWithTunnelMacs(
   site: Site | null,
   observed: ObservedState,
 ): Plan {
+  const findings: Finding[] = [];
   const tunnels = listBigipsWithTunnelChange(records).flatMap((name) => {
     const tunnel = predictTunnelEndpoint(name, plan, observed);
     const bigip = site && vxlanBigips(site).find((candidate) => candidate.name === name);
     if (!tunnel || !bigip) return tunnel ?? [];
 
-    const isTranslated = keepsTranslatedIP(bigip, tunnel, { plan, records, observed });
-    return isTranslated ? { ...tunnel, publicIP: addressToString(bigip.ipv4.publicIP) } : tunnel;
+    const { publicIP, warning } = choosePublicIP(bigip, tunnel.publicIP, {
+      plan,
+      records,
+      observed,
+    });
+    if (warning) findings.push(warning);
+    return { ...tunnel, publicIP };
   });
+
+  const alignedPlan = alignWithTunnels(plan, tunnels, observed);
+  return { ...alignedPlan, findings: [...alignedPlan.findings, ...findings] };
+}
+
+function alignWithTunnels(
+  plan: Plan,
+  tunnels: readonly TunnelEndpoint[],
+  observed: ObservedState,
+): Plan {
   const tunnelsByPublicIP = new Map(tunnels.map((tunnel) => [tunnel.publicIP, tunnel]));
   if (observed.etcd.state !== 'read') {
     return alignNodesWithTunnelMacs(plan, [...tunnelsByPublicIP.values()], observed);
@@ -82,49 +96,6 @@ export function alignLeasesWithTunnelMacs(
     )
     .flatMap((lease) => alignChange(buildLeaseCopy(lease, lease, store, null)));
   return { ...plan, changes: [...alignedChanges, ...addedChanges] };
-}
-
-interface Rollback {
-  readonly plan: Plan;
-  readonly records: readonly RollbackRecord[];
-  readonly observed: ObservedState;
-}
-
-/**
- * Returns whether the nodes reach a restored tunnel at the site file's `publicIP`, although that is no self IP, as behind NAT. A mistyped
- * IP is no self IP either, but the restored lease does not have it.
- */
-function keepsTranslatedIP(
-  bigip: TunnelBigIp,
-  tunnel: TunnelEndpoint,
-  { plan, records, observed }: Rollback,
-): boolean {
-  const publicIP = addressToString(bigip.ipv4.publicIP);
-  const selfIps = getObservedDevice(observed, bigip.name)?.selfIps ?? [];
-  if (selfIps.some(({ address }) => stripRouteDomainAndMask(address) === publicIP)) return false;
-
-  if (observed.etcd.state === 'read') {
-    const { leases } = simulateKeyChanges(
-      observed.etcd.value.keys,
-      plan.changes.filter(isEtcdChange),
-    );
-    return leases.some((lease) => isBigipLease(lease, bigip));
-  }
-
-  const node = findBigipNode(bigip, getKnownNodes(observed.nodes));
-  if (node === undefined || getRestoredIP(node, plan) !== publicIP) return false;
-  // Without the Node's backup, only its list shows that it had the tunnel's address before.
-  const hasBackup = listRecordedEntries(records, 'nodes').some(
-    ({ object }) => object === node.name,
-  );
-  return hasBackup || !readNodeHistory(node.annotations).replaced.includes(tunnel.publicIP);
-}
-
-function getRestoredIP(node: KubeNode, { changes }: Plan): string | null | undefined {
-  const change = changes
-    .filter((other) => other.kind === 'node')
-    .find(({ object }) => object === node.name);
-  return { ...node.annotations, ...change?.after }[PUBLIC_IP];
 }
 
 /** Adjusts a plan so that each BIG-IP's placeholder Node is annotated with the resulting address and MAC of its tunnel. */

@@ -61,6 +61,7 @@ const EVERYTHING = {
   includesRejectedBackend: false,
   outageRules: [],
   recordsReplacements: true,
+  waitsForSkippedBigips: true,
   unfinishedDeletions: [],
 };
 const listSafeChanges = (observed: ObservedState) =>

@@ -70,7 +70,7 @@ function assessAttractedMembers(impact: PlanImpact, changes: readonly DeviceChan
   return [...groupBy(members, isMarkedUp)].map(([areUp, group]) => {
     const evidence = areUp
       ? 'they are up through another path'
-      : 'no monitor tests them, and they may be using another path';
+      : 'they have no monitor result, and may be using another path';
     const message = `The planned self IP of the tunnel on ${bigip.name} would send the traffic for pool members into the tunnel, although ${evidence}: ${formatAddresses(group)}. Unless they are pods of this cluster, they become unreachable. To keep their path, first give the BIG-IP a more specific route to them.`;
     return {
       id: 'tunnel-mask-diverts-members',

@@ -4,6 +4,8 @@ import { describeConfigLimit } from '../../../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
+import { findBigipForLease } from '../../../leases/bigip-lease.ts';
+import type { Advice } from '../../../model/advice.ts';
 import { advise, citeWithSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
@@ -50,7 +52,7 @@ export function planEtcdRestore(
       ? assessConfigRisks(store, configAfter, listPossibleNodeLeases(backup, store, configAfter))
       : [];
   const warnings = [
-    ...checkReservationsNotInBackup(backup, store, configAfter),
+    ...checkReservationsNotInBackup(backup, store, configAfter, evidence),
     ...selection.warnings,
     ...checkFlanneldRestartNeeded(configChange, store, risks),
   ];
@@ -113,20 +115,30 @@ function checkReservationsNotInBackup(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   configAfter: NetworkConfig | null,
+  { bigips = [] }: LeaseEvidence,
 ): Finding[] {
   const backupKeys = new Set(backup.leases.map(({ stored }) => stored.key));
   const range = configAfter?.ipv4;
   return store.leases
     .filter((lease) => !isNodeLease(lease) && !backupKeys.has(lease.stored.key))
-    .map(({ name, stored, subnets }) => {
+    .map((lease) => {
+      const { name, stored, subnets } = lease;
       const isInRange =
         range != null && subnets.some((subnet) => overlapsAllocationRange(subnet, range));
       const message = isInRange
         ? `Reservation ${name} is not in the backup and is left unchanged. It is inside the restored allocation range, so flannel could allocate its subnet to a node.`
         : `Reservation ${name} is not in the backup and is left unchanged.`;
-      const fix = isInRange
-        ? advise`Delete the reservation if it is unused. Otherwise, run ${citeWithSiteFile('apply')} after the restore to narrow the allocation range.`
-        : 'Delete the reservation if it is unused.';
+      const isDeclared = findBigipForLease(lease, bigips) !== undefined;
+      const fix = adviseOnNewerReservation(isDeclared, isInRange);
       return liveWarning('not-in-backup', stored.key, message, fix);
     });
+}
+
+/** A reservation that the site file declares is in use, and must not be deleted. */
+function adviseOnNewerReservation(isDeclared: boolean, isInRange: boolean): Advice | undefined {
+  const narrowRange = advise`${citeWithSiteFile('apply')} after the restore to narrow the allocation range.`;
+  if (isDeclared) return isInRange ? advise`Run ${narrowRange}` : undefined;
+  return isInRange
+    ? advise`Delete the reservation if it is unused. Otherwise, run ${narrowRange}`
+    : 'Delete the reservation if it is unused.';
 }

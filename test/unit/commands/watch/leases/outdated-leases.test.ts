@@ -25,6 +25,8 @@ it.each([
   ['a reboot', [OLD, NEW, OLD]],
   ['a reboot, and is read again', [OLD, NEW, OLD, OLD]],
   ['a renewal and a reboot', [OLD, withLease('a', 7), NEW, OLD]],
+  ['a reboot, from before watch first saw it', [withLease('a', 7), NEW, OLD]],
+  ['a reboot since an earlier restore', [withLease('a', 7), OLD, withLease('b', 6), OLD]],
   ['two reboots', [OLD, NEW, withLease('c', 12), NEW]],
   ['its expiry, and a reboot into another subnet', [OLD, EMPTY, withLease('b', 10, 22), OLD]],
   ['a reboot, in a cluster with a new ID', [OLD, NEW, inOtherCluster(OLD)]],
@@ -41,6 +43,7 @@ it.each([
   ['has a new MAC at a lower revision', [OLD, NEW, withLease('c', 6)]],
   ['has a new MAC at a known revision', [OLD, NEW, withLease('c', 5)]],
   ['is written again with an earlier MAC', [OLD, NEW, OLD, withLease('a', 6)]],
+  ['is written again soon after a restore', [withLease('a', 7), NEW, OLD, withLease('a', 6)]],
   ['is in the v2 store', [OLD, NEW, OLD].map((state) => ({ ...state, api: 'v2' as const }))],
 ])('a lease that %s is not outdated', (_, states) => {
   expect(isOutdatedAfter(states)).toBe(false);

@@ -1,8 +1,9 @@
 import { getCisBehavior } from '../../../../../core/cis/releases.ts';
-import { FLANNEL_ANNOTATION_PREFIX } from '../../../../../core/flannel/annotations.ts';
+import { FLANNEL_ANNOTATION_PREFIX, PUBLIC_IP } from '../../../../../core/flannel/annotations.ts';
 import type { FieldChange } from '../../../../../core/flannel/compare-config.ts';
 import { advise, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Change, Plan } from '../../../../../core/model/change.ts';
+import { findPossibleTranslation } from '../../../../../core/plan/cut-off/translated-ip.ts';
 import { MAC_FROM_DEVICE, vxlanBigips } from '../../../../../core/site/site.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, MAY_BREAK_ALL_PATHS, type ProblemDetails } from '../../findings.ts';
@@ -62,6 +63,7 @@ function reportNodeDrift(name: string, plan: Plan, context: CheckContext): void 
     ...(isMissing ? {} : formatExpectedAndFound(listMismatches(changes))),
     impact: BREAKS_ALL_PATHS,
     ...describeMisaddressedNode(name, plan),
+    ...describeWorkingIP(name, changes, context),
     ...(updatesForNewTunnel && mayTunnelCarryTraffic(name, context)
       ? KEEP_TUNNEL_FIX
       : suggestApply(plan)),
@@ -79,6 +81,21 @@ function describeMisaddressedNode(
   const mayNodeBeCorrect = risks.some(({ objects }) => objects.includes(object));
   const impact = mayNodeBeCorrect ? MAY_BREAK_ALL_PATHS : BREAKS_ALL_PATHS;
   return { rule, message, impact };
+}
+
+/** Returns the details that replace the general ones if pool members are up, although the BIG-IP lacks the Node's IP. */
+function describeWorkingIP(
+  name: string,
+  changes: readonly Change[],
+  { observed }: CheckContext,
+): Partial<ProblemDetails> {
+  const [nodeIP] = changes.flatMap(
+    (change) => (change.kind === 'node' && change.before?.[PUBLIC_IP]) || [],
+  );
+  if (nodeIP === undefined || !findPossibleTranslation(name, nodeIP, observed)?.isWorking)
+    return {};
+  const message = `The Node object for ${name} does not match the BIG-IP's tunnel settings.`;
+  return { message, impact: MAY_BREAK_ALL_PATHS };
 }
 
 function checkCisReadsMacs({ cisVersion, report }: CheckContext): void {
