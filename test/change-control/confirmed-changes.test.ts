@@ -198,6 +198,16 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     });
 
     if (store === 'etcd') {
+      it("does not pass doctor's check of the lease without credentials", async () => {
+        await setUp([manage(world.device)]);
+        await apply([{ ...manage(await startPeer()), publicIP: PEER_IP }]);
+
+        const { stdout } = await world.site.run(['doctor', '--only', 'etcd', '-o', 'json']);
+        expect(JSON.parse(stdout).checks).toContainEqual(
+          expect.objectContaining({ id: 'etcd-bigip-lease', status: 'fail', fix: [] }),
+        );
+      });
+
       it('needs no confirmation for a plan that does not write the lease', async () => {
         await replace();
         const kubeconfig = ['--kubeconfig', world.api.kubeconfig('admin')];

@@ -1,3 +1,4 @@
+import type { Lease } from '../../../../../core/flannel/lease.ts';
 import type { DecodedSnapshot } from '../../../../../core/flannel/snapshot.ts';
 import {
   formatReservationKey,
@@ -26,7 +27,7 @@ export function checkBigipLeasesExist(
   for (const bigip of bigips) {
     const { name } = bigip;
     const lease = leases.find((candidate) => hasReservationKey(candidate, bigip));
-    if (lease && isBigipLease(lease, bigip)) {
+    if (lease && !hasUnplannedDrift(lease, bigip, plan, context)) {
       const message = `${name}: lease ${formatReservationKey(bigip)} has the expected values and does not expire`;
       reportMatchingBigipLease('etcd-bigip-lease', [bigip], { message, subjects: [name] }, context);
       continue;
@@ -61,4 +62,18 @@ export function checkBigipLeasesExist(
       ...(idleAdvice ? { advice: idleAdvice } : { advice: loginAdvice, ...suggestApply(plan) }),
     });
   }
+}
+
+/** The plan has no change for a lease with another IP if the tunnel's MAC is unknown. */
+function hasUnplannedDrift(
+  lease: Lease,
+  bigip: TunnelBigIp,
+  { changes }: Plan,
+  { observed }: CheckContext,
+): boolean {
+  const { name, ipv4 } = bigip;
+  const isMacUnknown = ipv4.vtepMAC === null && !getObservedDevice(observed, name)?.mac;
+  return (
+    isMacUnknown && !isBigipLease(lease, bigip) && changes.every(({ about }) => about !== name)
+  );
 }
