@@ -119,7 +119,8 @@ describe.each(['v2', 'v3'] as const)('onboarding a BIG-IP on etcd %s', (api) => 
       leases: [{ key: LEASE_KEY, value: LEASE_VALUE.replace('2e"}}', '99"}}') }],
     });
     expect(await command('restore', backup, '--confirm', 'site-a')).toEndWith(0);
-    expect(await client.all()).toEqual(before);
+    const value = LEASE_VALUE.replace('2e"}}', '99"},"Replaced":["00:0c:29:2e:db:2e"]}');
+    expect(await client.all()).toEqual({ ...before, [LEASE_KEY]: { value, expires: false } });
   });
 
   it('writes nothing if the backup cannot be written', async () => {
