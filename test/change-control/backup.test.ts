@@ -103,6 +103,21 @@ describe.each(['v2', 'v3'] as const)('a backup of etcd %s', (api) => {
     }
   });
 
+  it('advises deleting a newer reservation only if the site file does not declare it', async () => {
+    await client.remove(LEASE);
+    await command('backup', 'b.json');
+    await client.put(LEASE, LEASE_VALUE);
+
+    const declared = await command('restore', 'b.json', '--dry-run');
+    expect(declared).toEndWith(0, { stdout: ['[not-in-backup]'] });
+    expect(declared.stdout).not.toContain('Delete the reservation');
+
+    await client.put(OTHER_LEASE, OTHER_VALUE);
+    expect(await command('restore', 'b.json', '--dry-run')).toEndWith(0, {
+      stdout: ['Delete the reservation'],
+    });
+  });
+
   it('restores the config and reservations, lists the replaced addresses, and deletes nothing', async () => {
     await command('backup', 'b.json');
     const keysBefore = await client.all();

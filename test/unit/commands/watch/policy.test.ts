@@ -285,6 +285,13 @@ describe('the task for the lease of a BIG-IP', () => {
     expect(task).toMatchObject({ objection: null, changes: [{ value: RESERVATION }] });
   });
 
+  it('advises no apply for a missing network config that another tool manages', () => {
+    const unmanaged = buildSite({ etcd: { manageConfig: false } });
+    const task = rendered(taskOf({ config: null }, unmanaged));
+    expect(task).toMatchObject({ fix: expect.stringContaining('with the tool that manages it') });
+    expect(task).toMatchObject({ fix: expect.not.stringContaining('apply') });
+  });
+
   it('is blocked if the network config has different address families, which would crash flanneld', () => {
     const dual = buildSite({ network: DUAL_NETWORK, bigips: [DUAL_BIGIP] });
     expect(rendered(taskOf({}, dual))).toMatchObject({

@@ -138,7 +138,9 @@ function checkReservationsNotInBackup(
 function adviseOnNewerReservation(isDeclared: boolean, isInRange: boolean): Advice | undefined {
   const narrowRange = advise`${citeWithSiteFile('apply')} after the restore to narrow the allocation range.`;
   if (isDeclared) return isInRange ? advise`Run ${narrowRange}` : undefined;
-  return isInRange
+
+  const fix = isInRange
     ? advise`Delete the reservation if it is unused. Otherwise, run ${narrowRange}`
     : 'Delete the reservation if it is unused.';
+  return fix;
 }

@@ -89,11 +89,15 @@ function describeWorkingIP(
   changes: readonly Change[],
   { observed }: CheckContext,
 ): Partial<ProblemDetails> {
-  const [nodeIP] = changes.flatMap(
-    (change) => (change.kind === 'node' && change.before?.[PUBLIC_IP]) || [],
-  );
-  if (nodeIP === undefined || !findPossibleTranslation(name, nodeIP, observed)?.isWorking)
-    return {};
+  const nodeIP = changes
+    .filter((change) => change.kind === 'node')
+    .map(({ before }) => before?.[PUBLIC_IP])
+    .find(Boolean);
+  if (!nodeIP) return {};
+
+  const translation = findPossibleTranslation(name, nodeIP, observed);
+  if (!translation?.isWorking) return {};
+
   const message = `The Node object for ${name} does not match the BIG-IP's tunnel settings.`;
   return { message, impact: MAY_BREAK_ALL_PATHS };
 }
