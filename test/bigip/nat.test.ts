@@ -162,14 +162,46 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(await readAddresses()).toEqual([IP, PEER_MAC]);
     });
 
-    if (store === 'kubernetes') {
-      it("does not keep a mistyped IP if only the BIG-IP's file is restored", async () => {
-        await setUpWithLeaseIP(IP, 'down');
-        const [file = ''] = /\S+-bigip-1\.json/.exec((await moveTunnel(TYPO)).stdout) ?? [];
+    it('leaves the lease alone while the BIG-IP cannot be read', async () => {
+      await setUpWithLeaseIP(IP, 'down');
+      const rollback = [...extractRollbackArgs(await moveTunnel(PEER_IP)), '--confirm', 'prod'];
+      const leaseBefore = await world.readLease();
+      const withoutCredentials = { env: { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } };
 
-        expect(await world.site.run(['restore', file, '--yes'])).toEndWith(0);
-        expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+      expect(await world.site.run(rollback, withoutCredentials)).toEndWith(1);
+      expect(await world.readLease()).toBe(leaseBefore);
+
+      expect(await world.site.run(rollback)).toEndWith(0);
+      expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+    });
+
+    /** Returns the arguments that restore only the BIG-IP's file, after a move to a mistyped IP. */
+    async function moveToTypo(): Promise<string[]> {
+      await setUpWithLeaseIP(IP, 'down');
+      const [file = ''] = /\S+-bigip-1\.json/.exec((await moveTunnel(TYPO)).stdout) ?? [];
+      return ['restore', file, '--yes'];
+    }
+
+    if (store === 'etcd') {
+      it("names the IP that the lease keeps if only the BIG-IP's file is restored", async () => {
+        const restore = await moveToTypo();
+        writeSite([manage(world.device)]);
+
+        expect(await world.site.run(restore)).toEndWith(64, {
+          stderr: [`the nodes send to ${TYPO}`],
+        });
       });
+    } else {
+      it.each([TYPO, IP])(
+        "repairs the Node if only the BIG-IP's file is restored, and the site file has %s",
+        async (publicIP) => {
+          const restore = await moveToTypo();
+          writeSite([{ ...manage(world.device), publicIP }]);
+
+          expect(await world.site.run(restore)).toEndWith(0);
+          expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+        },
+      );
     }
   });
 });

@@ -144,7 +144,7 @@ function createBlockedChangeWarning(change: Change, site: Site): Finding {
   const { kind, action, place, about: bigipName, object } = change;
   const noun = kind === 'node' ? 'Node' : 'lease';
   const message = `The ${noun} of ${bigipName} is not ${action === 'create' ? 'written' : 'updated'}. The BIG-IP could not be read, so its tunnel address is unknown.`;
-  const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP is reachable.`;
+  const retry = advise`Run ${citeCommand('apply')} again when the BIG-IP can be read.`;
   // Without a MAC in the site file, `--only` would pair the new IP with the MAC that the lease has now, which may be another device's.
   const hasDeclaredMac = vxlanBigips(site).some(
     ({ name, ipv4 }) => name === bigipName && ipv4.vtepMAC !== null,

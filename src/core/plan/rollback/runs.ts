@@ -1,8 +1,10 @@
 // `restore RUN` reverts what runs have recorded. It changes an object only while that object has the value that a run wrote, and
 // only once, so that it never undoes the work of a later run or of another client.
 
+import { isMachineNode } from '../../leases/from-nodes.ts';
 import { sortBackupsByAge } from '../../model/backup.ts';
 import {
+  type Change,
   EMPTY_PLAN,
   isEtcdChange,
   isNodeDeletion,
@@ -10,7 +12,7 @@ import {
   type Plan,
 } from '../../model/change.ts';
 import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
-import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import { getKnownNodes, type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
 import { addOtherClusterRisks } from '../other-cluster.ts';
@@ -137,10 +139,17 @@ function planRecordedWrites(
   // A lease must stay as it is until the tunnel that it announces has been rolled back, and so must the range that excludes it.
   const needs = listBigipsWithTunnelChange(objects);
   const changes = plan.changes.map((change) =>
-    isEtcdChange(change) || isNodeDeletion(change) ? { ...change, needs } : change,
+    mustWaitForTunnels(change, observed) ? { ...change, needs } : change,
   );
   const finalPlan = keepAnnotationsForLaterBigips({ ...plan, changes }, backups, site, observed);
   return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(finalPlan), site, observed);
+}
+
+function mustWaitForTunnels(change: Change, { nodes }: ObservedState): boolean {
+  if (isEtcdChange(change) || isNodeDeletion(change)) return true;
+  // A change that names its BIG-IP already has the address and MAC of that BIG-IP's tunnel.
+  if (change.kind !== 'node' || change.about !== null) return false;
+  return getKnownNodes(nodes).some((node) => node.name === change.object && !isMachineNode(node));
 }
 
 function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {

@@ -47,12 +47,11 @@ export function choosePublicIP(
     ...selfIps.map(({ address }) => stripRouteDomainAndMask(address)),
   ];
   if (!lease?.publicIP || ownAddresses.includes(lease.publicIP)) return { publicIP: tunnelAddress };
+  if (hasLeftTunnelAddress(lease, tunnelAddress, rollback)) return { publicIP: tunnelAddress };
+  if (lease.publicIP === addressToString(bigip.ipv4.publicIP)) return { publicIP: lease.publicIP };
 
-  if (lease.publicIP !== addressToString(bigip.ipv4.publicIP))
-    return { publicIP: tunnelAddress, warning: warnOfUndeclaredIP(bigip, lease, tunnelAddress) };
-  return {
-    publicIP: hasLeftTunnelAddress(lease, tunnelAddress, rollback) ? tunnelAddress : lease.publicIP,
-  };
+  const warning = warnOfUndeclaredIP(bigip, lease, tunnelAddress, rollback.plan);
+  return { publicIP: tunnelAddress, warning };
 }
 
 function findRestoredLease(
@@ -94,8 +93,11 @@ function warnOfUndeclaredIP(
   { name }: TunnelBigIp,
   { place, object, publicIP }: RestoredLease,
   tunnelAddress: string,
+  { changes }: Plan,
 ): Finding {
-  const message = `${name} may no longer reach any pod after the rollback. Its restored tunnel has the address ${tunnelAddress}, but the nodes sent to ${publicIP} before the run.`;
+  const isRestored = changes.some((change) => change.object === object);
+  const sending = isRestored ? `sent to ${publicIP} before the run` : `send to ${publicIP}`;
+  const message = `${name} may no longer reach any pod after the rollback. Its restored tunnel has the address ${tunnelAddress}, but the nodes ${sending}.`;
   const fix = asSiteEdit(
     `If ${publicIP} leads to the tunnel through NAT, first set publicIP to ${publicIP} in the site file. The rollback then keeps that IP, and writes the restored tunnel's MAC.`,
   );
