@@ -1,12 +1,12 @@
 // Runs the commands of the Dockerfile's build stage without Docker, on a copy of the build context.
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { temporaryFolder } from '../support/cli/process.ts';
-import { listBundledPackages } from '../support/dependencies.ts';
+import { copyInstalledPackages, listBundledPackages } from '../support/dependencies.ts';
 
 const folder = temporaryFolder();
 const context = path.join(folder, 'src');
@@ -15,9 +15,8 @@ const app = path.join(folder, 'app');
 beforeAll(() => {
   const allowedPatterns = readFileSync('.dockerignore', 'utf8').match(/(?<=^!).+/gm) ?? [];
   for (const file of globSync(allowedPatterns)) cpSync(file, path.join(context, file));
-  // The copy replaces `npm ci`. esbuild would resolve a symlink and record the original paths, so it uses hard links.
-  const link = spawnSync('cp', ['--archive', '--link', 'node_modules', context]);
-  if (link.status !== 0) execFileSync('cp', ['--archive', 'node_modules', context]);
+  // The copy replaces `npm ci`.
+  copyInstalledPackages(context);
 
   const [, buildStage = ''] = readFileSync('deploy/Dockerfile', 'utf8').split(/^FROM /m);
   for (const command of buildStage.match(/(?<=^RUN ).+/gm) ?? []) {

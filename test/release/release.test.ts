@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import packageJson from '../../package.json' with { type: 'json' };
 import { findDeadLinks } from '../docs/markdown.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
+import { copyInstalledPackages } from '../support/dependencies.ts';
 import { listTrackedFiles } from '../support/repository-files.ts';
 import { plantKubeconfigs } from '../support/stray-kubeconfigs.ts';
 
@@ -146,9 +147,7 @@ describe('a release built in another directory, with restrictive permissions and
     for (const file of listTrackedFiles()) cpSync(file, path.join(copy, file));
     plantKubeconfigs(copy);
     execFileSync('chmod', ['--recursive', 'go=', copy]);
-    // esbuild would resolve a symlink and record the original paths, so the copy uses hard links.
-    const link = spawnSync('cp', ['--archive', '--link', 'node_modules', copy]);
-    if (link.status !== 0) execFileSync('cp', ['--archive', 'node_modules', copy]);
+    copyInstalledPackages(copy);
   });
 
   it('is reproducible byte for byte', () => {
