@@ -16,11 +16,16 @@ import { planAnnotationRollback } from './node-rollback.ts';
 import { recordReplacedAddresses } from './replaced-lists.ts';
 import { alignLeasesWithTunnelMacs } from './tunnel-macs.ts';
 
-/** Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes. */
+/**
+ * Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes.
+ *
+ * @param interruptedProviders the providers on which an earlier attempt at this rollback may have stopped halfway
+ */
 export function planObjectRollback(
   records: readonly RollbackRecord[],
   declaredSite: Site | null,
   observed: ObservedState,
+  interruptedProviders: readonly string[] = [],
 ): Plan {
   if (declaredSite === null) return planAnnotationRollback(records, observed);
   const site = resolveSite(declaredSite, observed);
@@ -29,9 +34,10 @@ export function planObjectRollback(
   for (const bigip of site.bigips) {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
     const entries = listRecordedEntries(records, bigip.name);
-    const isUnfinished = records.some(
+    const isRunUnfinished = records.some(
       ({ place, origin }) => place === bigip.name && Boolean(origin?.pending?.length),
     );
+    const isUnfinished = isRunUnfinished || interruptedProviders.includes(bigip.name);
     if (input !== null && entries.length > 0)
       backups.set(bigip.name, compareDeviceWithBackup(entries, input, isUnfinished));
   }

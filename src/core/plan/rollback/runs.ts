@@ -22,6 +22,7 @@ import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/savin
 import { warnIfMacsDifferFromLeases } from './dead-macs.ts';
 import {
   listEarlierRollbacks,
+  listInterruptedProviders,
   listRunIds,
   omitRevertedWrites,
   type RunHistory,
@@ -122,15 +123,16 @@ export function isRunRollbackIncomplete({ findings }: Plan): boolean {
 
 function planRecordedWrites(
   backups: SelectedBackups,
-  saveOptions: SaveOptions,
+  request: RunHistory & SaveOptions,
   site: Site | null,
   observed: ObservedState,
 ): Plan {
   const { objects } = backups;
-  const objectPlan = planObjectRollback(objects, site, observed);
+  const interruptedProviders = listInterruptedProviders(request, observed);
+  const objectPlan = planObjectRollback(objects, site, observed, interruptedProviders);
   const mergedPlan = mergePlans([
     objectPlan,
-    planConfigSaveOnUnchangedBigips(objectPlan, observed, saveOptions),
+    planConfigSaveOnUnchangedBigips(objectPlan, observed, request),
     planEtcdWrites(backups, observed),
     planBigipNodeRollback(objects, observed),
   ]);

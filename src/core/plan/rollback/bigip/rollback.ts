@@ -57,7 +57,7 @@ export interface DeviceBackup extends PeerRollback {
   /** The paths of routes that the backed-up run updated, and that no longer exist. They cannot be rolled back. */
   readonly deletedPaths: readonly string[];
   readonly entriesOfUnknownKind: readonly RollbackEntry[];
-  /** True if a backed-up run stopped before it had made all of its writes. */
+  /** True if a backed-up run, or an earlier rollback of it, stopped before it had made all of its writes. */
   readonly isUnfinished: boolean;
 }
 
