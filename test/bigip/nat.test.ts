@@ -17,7 +17,7 @@ import { setMemberState } from '../support/kubernetes/watched-site.ts';
 
 const NAT_IP = '192.0.2.245';
 
-const { useSite } = useLeasedSites();
+const { startDevice, useSite } = useLeasedSites();
 
 describe.each(LEASE_STORES)('with leases in %s', (store) => {
   const world = useSite(store);
@@ -161,6 +161,62 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(await world.site.run([...rollback, '--yes'])).toEndWith(0);
       expect(await readAddresses()).toEqual([IP, PEER_MAC]);
     });
+
+    it('keeps a translated IP if the lease had an outdated MAC before the run', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'down');
+      await writeLease(NAT_IP, '00:0c:29:00:00:01');
+      const rollback = extractRollbackArgs(await moveTunnel(NAT_IP));
+
+      expect(await world.site.run([...rollback, '--yes'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([NAT_IP, PEER_MAC]);
+    });
+
+    it('brings back a translated IP that the run has replaced', async () => {
+      await setUpWithLeaseIP(NAT_IP, 'down');
+      const rollback = extractRollbackArgs(await moveTunnel(PEER_IP));
+      writeSite([{ ...manage(world.device), publicIP: NAT_IP }]);
+
+      expect(await world.site.run([...rollback, '--confirm', 'prod'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([NAT_IP, PEER_MAC]);
+    });
+
+    it.each([IP, PEER_IP])(
+      "does not take a replaced device's IP for a translated one if the site file has %s",
+      async (publicIP) => {
+        const preparedIP = '10.1.10.247';
+        const macs = ['00:0c:29:00:00:01', '00:0c:29:00:00:02', '00:0c:29:00:00:03'];
+        const successor = await startDevice({ underlay: `${PEER_IP}/24`, macs, macDelay: 0 });
+        const selfIp = { name: 'prepared', address: `${preparedIP}/24`, vlan: '/Common/internal' };
+        successor.put('net/self', selfIp);
+        await world.setUp([manage(world.device)]);
+        writeSite([{ ...manage(successor), publicIP: preparedIP }]);
+        await world.site.run(['apply', '--only', 'bigip-1', '--confirm', 'prod']);
+        const run = await world.apply([{ ...manage(successor), publicIP: PEER_IP }], '--replace');
+
+        writeSite([{ ...manage(successor), publicIP }]);
+        const [, runId = ''] = /restore (\w+)/.exec(run.stdout) ?? [];
+        const rollback = await world.site.run(['restore', runId, '--confirm', 'prod']);
+
+        expect(rollback).toEndWith(0);
+        expect(rollback.stdout).not.toContain('NAT');
+        expect(await readAddresses()).toEqual(store === 'etcd' ? [IP, MAC] : [preparedIP, macs[2]]);
+      },
+    );
+
+    it.each(['net/tunnels/tunnel', 'net/self'])(
+      'can be repeated after it has failed to create a %s',
+      async (path) => {
+        await setUpWithLeaseIP(IP, 'down');
+        const rollback = [...extractRollbackArgs(await moveTunnel(PEER_IP)), '--confirm', 'prod'];
+        world.device.fail({ method: 'POST', path, answer: 'role', times: 1 });
+        expect(await world.site.run(rollback)).toEndWith(1);
+
+        expect(await world.site.run(rollback)).toEndWith(0);
+        writeSite([manage(world.device)]);
+        world.writeCisRecord();
+        expect(await world.site.run(['diff'])).toEndWith(0);
+      },
+    );
 
     it('leaves the lease alone while the BIG-IP cannot be read', async () => {
       await setUpWithLeaseIP(IP, 'down');

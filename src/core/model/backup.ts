@@ -61,6 +61,8 @@ export interface RollbackRecord {
   readonly at: string;
   /** The hostname of the BIG-IP that was changed. Absent in backups of the Nodes, and in those of 0.11 and earlier. */
   readonly hostname?: string;
+  /** The MAC that the BIG-IP's tunnel had before the run. Absent if the MAC was not read, and in backups of 0.18 and earlier. */
+  readonly tunnelMAC?: string;
   /** The changed objects, in the order in which they were written. */
   readonly objects: readonly RollbackEntry[];
   /** In a backup of the Nodes, the leases without TTL in the etcd that `store` describes. Absent in backups of 0.10 and earlier. */
@@ -75,9 +77,16 @@ export function getBackupSourceId(backup: Backup): string {
   return backup.kind === 'Backup' ? backup.store : `${backup.place} at ${backup.at}`;
 }
 
+interface BackupSource {
+  readonly name: string;
+  readonly at: string;
+  readonly hostname?: string | undefined;
+  readonly tunnelMAC?: string | null | undefined;
+}
+
 /** Builds the backup for one provider's changes. Returns null if there is nothing to record. */
 export function buildRollbackRecord(
-  provider: { readonly name: string; readonly at: string; readonly hostname?: string | undefined },
+  provider: BackupSource,
   changes: readonly Change[],
   createdAt: Date,
 ): RollbackRecord | null {
@@ -91,6 +100,7 @@ export function buildRollbackRecord(
     place: provider.name,
     at: provider.at,
     ...(provider.hostname && { hostname: provider.hostname }),
+    ...(provider.tunnelMAC && { tunnelMAC: provider.tunnelMAC }),
     objects,
   };
 }

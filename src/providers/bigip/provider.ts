@@ -221,7 +221,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
         ...(selfIps.length > 0 && { selfIps }),
       });
     }
-    const source = { name: this.name, at: this.at, hostname: before?.device.hostname };
+    const { hostname, mac: tunnelMAC } = before?.device ?? {};
+    const source = { name: this.name, at: this.at, hostname, tunnelMAC };
     return buildRollbackRecord(source, objectChanges, now);
   }
 

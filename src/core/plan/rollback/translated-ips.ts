@@ -2,11 +2,15 @@
 // IP only if both the site file and the restored lease have it.
 
 import { addressToString } from '../../../util/net/address.ts';
-import { PUBLIC_IP } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { readNodeHistory } from '../../leases/replaced-addresses.ts';
+import {
+  type AddressHistory,
+  readLeaseHistory,
+  readNodeHistory,
+} from '../../leases/replaced-addresses.ts';
 import { asSiteEdit } from '../../model/advice.ts';
-import { listRecordedEntries, type RollbackRecord } from '../../model/backup.ts';
+import { listRecordedEntries, type RollbackRecord, sortBackupsByAge } from '../../model/backup.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { isEtcdChange, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -14,6 +18,7 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findBigipNode } from '../../site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
+import { listLeaseMacs } from '../etcd/key-changes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
 
@@ -28,6 +33,9 @@ interface RestoredLease {
   readonly place: 'etcd' | 'nodes';
   readonly object: string;
   readonly publicIP: string | null;
+  readonly mac: string | undefined;
+  /** The addresses that the lease has and lists before the rollback. */
+  readonly history: AddressHistory;
 }
 
 /**
@@ -48,6 +56,8 @@ export function choosePublicIP(
   ];
   if (!lease?.publicIP || ownAddresses.includes(lease.publicIP)) return { publicIP: tunnelAddress };
   if (hasLeftTunnelAddress(lease, tunnelAddress, rollback)) return { publicIP: tunnelAddress };
+  if (returnsToOtherDevice(lease, bigip, ownAddresses, rollback))
+    return { publicIP: tunnelAddress };
   if (lease.publicIP === addressToString(bigip.ipv4.publicIP)) return { publicIP: lease.publicIP };
 
   const warning = warnOfUndeclaredIP(bigip, lease, tunnelAddress, rollback.plan);
@@ -60,33 +70,64 @@ function findRestoredLease(
 ): RestoredLease | undefined {
   if (observed.etcd.state !== 'read') {
     const node = findBigipNode(bigip, getKnownNodes(observed.nodes));
-    return node && { place: 'nodes', object: node.name, publicIP: getRestoredIP(node, plan) };
+    return node && describeRestoredNode(node, plan);
   }
 
-  const { leases } = simulateKeyChanges(
-    observed.etcd.value.keys,
-    plan.changes.filter(isEtcdChange),
-  );
+  const store = observed.etcd.value.keys;
+  const { leases } = simulateKeyChanges(store, plan.changes.filter(isEtcdChange));
   const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
-  return lease && { place: 'etcd', object: lease.object, publicIP: formatLeasePublicIP(lease) };
+  if (lease === undefined) return undefined;
+
+  const liveLease = store.leases.find(({ object }) => object === lease.object);
+  return {
+    place: 'etcd',
+    object: lease.object,
+    publicIP: formatLeasePublicIP(lease),
+    mac: listLeaseMacs(lease)[0],
+    history: readLeaseHistory(liveLease?.stored.value),
+  };
 }
 
-export function getRestoredIP(node: KubeNode, { changes }: Plan): string | null {
+export function describeRestoredNode(node: KubeNode, { changes }: Plan): RestoredLease {
   const change = changes
     .filter((other) => other.kind === 'node')
     .find(({ object }) => object === node.name);
-  return { ...node.annotations, ...change?.after }[PUBLIC_IP] ?? null;
+  const annotations = { ...node.annotations, ...change?.after };
+  return {
+    place: 'nodes',
+    object: node.name,
+    publicIP: annotations[PUBLIC_IP] ?? null,
+    mac: parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase(),
+    history: readNodeHistory(node.annotations),
+  };
 }
 
 /** If a Node's backup is not restored, only the Node's list shows that it had the tunnel's address before. */
 function hasLeftTunnelAddress(
-  { object: nodeName }: RestoredLease,
+  { place, object: nodeName, history }: RestoredLease,
   tunnelAddress: string,
-  { records, observed }: Rollback,
+  { records }: Rollback,
 ): boolean {
   const hasBackup = listRecordedEntries(records, 'nodes').some(({ object }) => object === nodeName);
-  const node = getKnownNodes(observed.nodes).find(({ name }) => name === nodeName);
-  return !hasBackup && readNodeHistory(node?.annotations ?? null).replaced.includes(tunnelAddress);
+  return place === 'nodes' && !hasBackup && history.replaced.includes(tunnelAddress);
+}
+
+/**
+ * After the replacement of a device, the lease has or lists an address of the new device. Its rollback brings back the old device's MAC,
+ * which the new device's tunnel had neither before the runs nor since.
+ */
+function returnsToOtherDevice(
+  { mac, history }: RestoredLease,
+  { name }: TunnelBigIp,
+  ownAddresses: readonly string[],
+  { records, observed }: Rollback,
+): boolean {
+  const [oldestRecord] = sortBackupsByAge(records.filter(({ place }) => place === name));
+  if (mac === undefined || oldestRecord?.tunnelMAC === undefined) return false;
+
+  const ownMacs = [oldestRecord.tunnelMAC, getObservedDevice(observed, name)?.mac];
+  const usedAddresses = [...history.current, ...history.replaced];
+  return !ownMacs.includes(mac) && usedAddresses.some((address) => ownAddresses.includes(address));
 }
 
 function warnOfUndeclaredIP(

@@ -26,7 +26,7 @@ import { getPlannedReservation } from '../etcd/macs.ts';
 import { buildNodeChange } from '../nodes/annotations.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
-import { choosePublicIP, getRestoredIP } from './translated-ips.ts';
+import { choosePublicIP, describeRestoredNode } from './translated-ips.ts';
 
 /** Adjusts a plan so that the lease of each BIG-IP whose tunnel the runs have changed gets the MAC that the tunnel has after the plan. */
 export function alignLeasesWithTunnelMacs(
@@ -142,7 +142,10 @@ function findNodeOfTunnel(
 ): KubeNode | undefined {
   return (
     nodes.find((node) => node.name === name) ??
-    nodes.find((node) => node.kubelet === undefined && getRestoredIP(node, plan) === publicIP)
+    nodes.find(
+      (node) =>
+        node.kubelet === undefined && describeRestoredNode(node, plan).publicIP === publicIP,
+    )
   );
 }
 
