@@ -163,8 +163,9 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     });
 
     it('keeps a translated IP if the lease had an outdated MAC before the run', async () => {
-      await setUpWithLeaseIP(NAT_IP, 'down');
-      await writeLease(NAT_IP, '00:0c:29:00:00:01');
+      await setUpWithLeaseIP(IP, 'down');
+      const outdatedEntry = { publicIP: NAT_IP, vtepMAC: '00:0c:29:00:00:01' };
+      await world.apply([outdatedEntry], '--only', world.leaseTarget);
       const rollback = extractRollbackArgs(await moveTunnel(NAT_IP));
 
       expect(await world.site.run([...rollback, '--yes'])).toEndWith(0);
@@ -217,6 +218,18 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
         expect(await world.site.run(['diff'])).toEndWith(0);
       },
     );
+
+    it('adds no second self IP if apply has repaired an interrupted rollback', async () => {
+      await setUpWithLeaseIP(IP, 'down');
+      const rollback = [...extractRollbackArgs(await moveTunnel(PEER_IP)), '--confirm', 'prod'];
+      world.device.fail({ method: 'POST', path: 'net/self', answer: 'role', times: 1 });
+      await world.site.run(rollback);
+      await world.setUp([{ ...manage(world.device), selfIP: '10.244.100.2' }]);
+      const selfIps = world.device.list('net/self');
+
+      await world.site.run(rollback);
+      expect(world.device.list('net/self')).toEqual(selfIps);
+    });
 
     it('leaves the lease alone while the BIG-IP cannot be read', async () => {
       await setUpWithLeaseIP(IP, 'down');

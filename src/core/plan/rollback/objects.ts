@@ -1,6 +1,7 @@
 import { getLeaseProviderName, getObservedLeases } from '../../leases/leases.ts';
 import { resolveSite } from '../../leases/resolve-site.ts';
 import { listRecordedEntries, type RollbackRecord } from '../../model/backup.ts';
+import { listTunnelSelfIps } from '../../model/bigip/device-state.ts';
 import { TUNNEL_CONFIGSYNC_VARIABLE } from '../../model/bigip/objects.ts';
 import { mergePlans, type Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -34,12 +35,16 @@ export function planObjectRollback(
   for (const bigip of site.bigips) {
     const input = buildDevicePlanInput(observed, bigip, site, leases);
     const entries = listRecordedEntries(records, bigip.name);
+    if (input === null || entries.length === 0) continue;
+
     const isRunUnfinished = records.some(
       ({ place, origin }) => place === bigip.name && Boolean(origin?.pending?.length),
     );
-    const isUnfinished = isRunUnfinished || interruptedProviders.includes(bigip.name);
-    if (input !== null && entries.length > 0)
-      backups.set(bigip.name, compareDeviceWithBackup(entries, input, isUnfinished));
+    // A self IP on the tunnel shows that the interrupted rollback has not deleted it, or that a later run has repaired the tunnel.
+    const isRollbackUnfinished =
+      interruptedProviders.includes(bigip.name) && listTunnelSelfIps(input.device).length === 0;
+    const isUnfinished = isRunUnfinished || isRollbackUnfinished;
+    backups.set(bigip.name, compareDeviceWithBackup(entries, input, isUnfinished));
   }
 
   const devicesPlan = mergePlans(

@@ -1,22 +1,14 @@
 // `restore RUN` reverts what runs have recorded. It changes an object only while that object has the value that a run wrote, and
 // only once, so that it never undoes the work of a later run or of another client.
 
-import { isMachineNode } from '../../leases/from-nodes.ts';
 import { sortBackupsByAge } from '../../model/backup.ts';
-import {
-  type Change,
-  EMPTY_PLAN,
-  isEtcdChange,
-  isNodeDeletion,
-  mergePlans,
-  type Plan,
-} from '../../model/change.ts';
+import { EMPTY_PLAN, mergePlans, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, type RuleId } from '../../model/finding.ts';
-import { getKnownNodes, type ObservedState, unwrapReadResult } from '../../model/state.ts';
+import { type ObservedState, unwrapReadResult } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { warnOfRemovedAnnotations } from '../nodes/remove-annotations.ts';
 import { addOtherClusterRisks } from '../other-cluster.ts';
-import { listBigipsWithTunnelChange, listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
+import { listMacsOfChangedTunnels } from './bigip/changed-tunnels.ts';
 import { isIncompleteRollbackFinding } from './bigip/findings.ts';
 import { planConfigSaveOnUnchangedBigips, type SaveOptions } from './bigip/saving.ts';
 import { warnIfMacsDifferFromLeases } from './dead-macs.ts';
@@ -39,6 +31,7 @@ import { assertSameOrigin, checkEtcdEndpoints } from './origin.ts';
 import { adviseOnUndoingReplacement } from './replacement.ts';
 import { type SelectedBackups, splitBackupsByKind } from './request.ts';
 import { warnIfStillDeclared } from './still-declared.ts';
+import { addTunnelDependencies } from './tunnel-dependencies.ts';
 
 /** The rules with which a lease that a run has deleted or replaced is not brought back. */
 const SKIPPED_LEASE_RULES: readonly RuleId[] = [
@@ -133,28 +126,21 @@ function planRecordedWrites(
   const mergedPlan = mergePlans([
     objectPlan,
     planConfigSaveOnUnchangedBigips(objectPlan, observed, request),
-    planEtcdWrites(backups, observed),
+    planEtcdWrites(backups, request, observed),
     planBigipNodeRollback(objects, observed),
   ]);
-  const plan = alignLeasesWithRestoredTunnels(mergedPlan, objects, site, observed);
+  const alignedPlan = alignLeasesWithRestoredTunnels(mergedPlan, objects, site, observed);
+  const plan = addTunnelDependencies(alignedPlan, objects, site, observed);
 
-  // A lease must stay as it is until the tunnel that it announces has been rolled back, and so must the range that excludes it.
-  const needs = listBigipsWithTunnelChange(objects);
-  const changes = plan.changes.map((change) =>
-    mustWaitForTunnels(change, observed) ? { ...change, needs } : change,
-  );
-  const finalPlan = keepAnnotationsForLaterBigips({ ...plan, changes }, backups, site, observed);
+  const finalPlan = keepAnnotationsForLaterBigips(plan, backups, site, observed);
   return warnIfMacsDifferFromLeases(warnOfRemovedAnnotations(finalPlan), site, observed);
 }
 
-function mustWaitForTunnels(change: Change, { nodes }: ObservedState): boolean {
-  if (isEtcdChange(change) || isNodeDeletion(change)) return true;
-  // A change that names its BIG-IP already has the address and MAC of that BIG-IP's tunnel.
-  if (change.kind !== 'node' || change.about !== null) return false;
-  return getKnownNodes(nodes).some((node) => node.name === change.object && !isMachineNode(node));
-}
-
-function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: ObservedState): Plan {
+function planEtcdWrites(
+  { etcdBackups }: SelectedBackups,
+  history: RunHistory,
+  observed: ObservedState,
+): Plan {
   if (etcdBackups.length === 0) return EMPTY_PLAN;
   const etcd = unwrapReadResult(observed.etcd);
   const { prefix } = etcd.keys.snapshot;
@@ -162,6 +148,8 @@ function planEtcdWrites({ etcdBackups, objects }: SelectedBackups, observed: Obs
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
+  // This includes the tunnels that an earlier, incomplete rollback has recreated.
+  const { objects } = splitBackupsByKind(history.backups);
   return planEtcdRunRollback(runs, etcd, listMacsOfChangedTunnels(objects, observed));
 }
 

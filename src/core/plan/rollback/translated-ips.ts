@@ -20,6 +20,7 @@ import { findBigipNode } from '../../site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
 import { listLeaseMacs } from '../etcd/key-changes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
+import { listWrittenTunnelAddresses } from './bigip/changed-tunnels.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
 
 interface Rollback {
@@ -56,8 +57,7 @@ export function choosePublicIP(
   ];
   if (!lease?.publicIP || ownAddresses.includes(lease.publicIP)) return { publicIP: tunnelAddress };
   if (hasLeftTunnelAddress(lease, tunnelAddress, rollback)) return { publicIP: tunnelAddress };
-  if (returnsToOtherDevice(lease, bigip, ownAddresses, rollback))
-    return { publicIP: tunnelAddress };
+  if (returnsToOtherDevice(lease, bigip, rollback)) return { publicIP: tunnelAddress };
   if (lease.publicIP === addressToString(bigip.ipv4.publicIP)) return { publicIP: lease.publicIP };
 
   const warning = warnOfUndeclaredIP(bigip, lease, tunnelAddress, rollback.plan);
@@ -113,21 +113,23 @@ function hasLeftTunnelAddress(
 }
 
 /**
- * After the replacement of a device, the lease has or lists an address of the new device. Its rollback brings back the old device's MAC,
- * which the new device's tunnel had neither before the runs nor since.
+ * After the replacement of a device, the lease has or lists the address that a run gave the new device's tunnel. Its rollback brings back
+ * another IP, and a MAC that this tunnel had neither before the runs nor since.
  */
 function returnsToOtherDevice(
-  { mac, history }: RestoredLease,
+  { publicIP, mac, history }: RestoredLease,
   { name }: TunnelBigIp,
-  ownAddresses: readonly string[],
   { records, observed }: Rollback,
 ): boolean {
   const [oldestRecord] = sortBackupsByAge(records.filter(({ place }) => place === name));
   if (mac === undefined || oldestRecord?.tunnelMAC === undefined) return false;
-
   const ownMacs = [oldestRecord.tunnelMAC, getObservedDevice(observed, name)?.mac];
+  if (ownMacs.includes(mac)) return false;
+
   const usedAddresses = [...history.current, ...history.replaced];
-  return !ownMacs.includes(mac) && usedAddresses.some((address) => ownAddresses.includes(address));
+  return listWrittenTunnelAddresses(records, name).some(
+    (address) => address !== publicIP && usedAddresses.includes(address),
+  );
 }
 
 function warnOfUndeclaredIP(

@@ -165,7 +165,7 @@ function predictTunnelEndpoint(
   observed: ObservedState,
 ): TunnelEndpoint | null {
   const deviceChanges = filterDeviceChanges(changes, name);
-  const creation = deviceChanges.find(isTunnelCreation);
+  const creation = deviceChanges.findLast(isTunnelCreation);
   const device = getObservedDevice(observed, name);
   const keptTunnel = device && simulateChanges(device, deviceChanges).tunnel;
   const localAddress = creation ? creation.after?.['localAddress'] : keptTunnel?.localAddress;

@@ -1,4 +1,6 @@
-import type { RollbackRecord } from '../../../model/backup.ts';
+import { listRecordedEntries, type RollbackRecord } from '../../../model/backup.ts';
+import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
+import type { Attributes } from '../../../model/bigip/attributes.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import { inferResourceKind } from './rollback.ts';
 
@@ -17,4 +19,16 @@ export function listMacsOfChangedTunnels(
   return listBigipsWithTunnelChange(records).flatMap(
     (name) => getObservedDevice(observed, name)?.mac ?? [],
   );
+}
+
+/** Lists the local addresses of the tunnels that the recorded runs created on a BIG-IP. */
+export function listWrittenTunnelAddresses(
+  records: readonly RollbackRecord[],
+  bigipName: string,
+): string[] {
+  return listRecordedEntries(records, bigipName)
+    .filter((entry) => inferResourceKind(entry) === 'tunnel')
+    .map(({ after }) => (after as Attributes | null | undefined)?.['localAddress'])
+    .filter((address) => typeof address === 'string')
+    .map(stripRouteDomainAndMask);
 }

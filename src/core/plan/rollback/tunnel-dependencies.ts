@@ -1,0 +1,52 @@
+// A lease must stay as it is until the tunnel that it announces has been rolled back, and so must the range that excludes it.
+
+import { findBigipForLease } from '../../leases/bigip-lease.ts';
+import { isMachineNode } from '../../leases/from-nodes.ts';
+import type { RollbackRecord } from '../../model/backup.ts';
+import { type Change, isEtcdChange, isNodeDeletion, type Plan } from '../../model/change.ts';
+import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { type Site, vxlanBigips } from '../../site/site.ts';
+import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
+
+/** Makes the update of a BIG-IP's lease or Node wait for that BIG-IP's tunnel. Deletions and other keys wait for all changed tunnels. */
+export function addTunnelDependencies(
+  plan: Plan,
+  records: readonly RollbackRecord[],
+  site: Site | null,
+  observed: ObservedState,
+): Plan {
+  const changedBigips = listBigipsWithTunnelChange(records);
+  const changes = plan.changes.map((change) => {
+    if (!mayAffectTunnels(change, observed)) return change;
+    const owner = findOwnerOfUpdate(change, site, observed);
+    const needs = changedBigips.filter((name) => owner === undefined || name === owner);
+    return { ...change, needs };
+  });
+  return { ...plan, changes };
+}
+
+function mayAffectTunnels(change: Change, { nodes }: ObservedState): boolean {
+  if (isEtcdChange(change) || isNodeDeletion(change)) return true;
+  return (
+    change.kind === 'node' &&
+    getKnownNodes(nodes).some((node) => node.name === change.object && !isMachineNode(node))
+  );
+}
+
+/** Returns the name of the BIG-IP whose lease or Node a change updates, or undefined if that is unknown. */
+function findOwnerOfUpdate(
+  { action, about, object }: Change,
+  site: Site | null,
+  { etcd }: ObservedState,
+): string | undefined {
+  if (action !== 'update') return undefined;
+  if (about !== null) return about;
+
+  const bigips = site ? vxlanBigips(site) : [];
+  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const lease = leases.find((candidate) => candidate.object === object);
+  const owner = lease
+    ? findBigipForLease(lease, bigips)
+    : bigips.find(({ name }) => name === object);
+  return owner?.name;
+}
