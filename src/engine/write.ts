@@ -109,6 +109,8 @@ function splitBeforeRechecks(changes: readonly Change[]): [Change, ...Change[]][
 class ChangeWriter {
   readonly written: WriteResult[] = [];
   readonly #failedProviders = new Set<string>();
+  /** The BIG-IPs whose tunnel was not changed as planned, for example because a write to their HA peer failed. */
+  readonly #bigipsWithSkippedTunnel = new Set<string>();
   readonly #expectedRoutes: ExpectedRoutes;
 
   constructor(
@@ -122,9 +124,11 @@ class ChangeWriter {
   }
 
   async write(group: ChangeGroup, progress: (count: number) => void): Promise<void> {
-    const pendingChanges = group.changes.filter(
-      ({ place, needs = [] }) => ![place, ...needs].some((name) => this.#failedProviders.has(name)),
-    );
+    const skippedChanges = new Set(group.changes.filter((change) => this.mustSkip(change)));
+    if (skippedChanges.values().some((change) => isDeviceChange(change, 'tunnel')))
+      this.#bigipsWithSkippedTunnel.add(group.place);
+
+    const pendingChanges = group.changes.filter((change) => !skippedChanges.has(change));
     if (pendingChanges.length === 0) return;
 
     const provider = this.providers.getWritable(group.place);
@@ -145,6 +149,11 @@ class ChangeWriter {
       const status = error instanceof OutdatedChangeError ? 'moved' : 'failed';
       if (change) this.written.push({ change, status, error });
     }
+  }
+
+  private mustSkip({ kind, place, needs = [] }: Change): boolean {
+    if ([place, ...needs].some((name) => this.#failedProviders.has(name))) return true;
+    return kind !== 'device' && needs.some((name) => this.#bigipsWithSkippedTunnel.has(name));
   }
 
   private async writeBatch(
