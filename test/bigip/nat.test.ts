@@ -195,7 +195,7 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
         const run = await world.apply([{ ...manage(successor), publicIP: PEER_IP }], '--replace');
 
         writeSite([{ ...manage(successor), publicIP }]);
-        const [, runId = ''] = /restore (\w+)/.exec(run.stdout) ?? [];
+        const [, runId = ''] = extractRollbackArgs(run);
         const rollback = await world.site.run(['restore', runId, '--confirm', 'prod']);
 
         expect(rollback).toEndWith(0);

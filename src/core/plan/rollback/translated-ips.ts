@@ -113,8 +113,8 @@ function hasLeftTunnelAddress(
 }
 
 /**
- * After the replacement of a device, the lease has or lists the address that a run gave the new device's tunnel. Its rollback brings back
- * another IP, and a MAC that this tunnel had neither before the runs nor since.
+ * Returns whether the restored lease belongs to a device that this BIG-IP has replaced. Such a lease has a MAC that this BIG-IP's tunnel
+ * does not have, and did not have before the runs. The runs also moved the lease from its restored IP to that tunnel's address.
  */
 function returnsToOtherDevice(
   { publicIP, mac, history }: RestoredLease,

@@ -16,21 +16,19 @@ export function addTunnelDependencies(
   observed: ObservedState,
 ): Plan {
   const changedBigips = listBigipsWithTunnelChange(records);
+  const bigipNodes = getKnownNodes(observed.nodes).filter((node) => !isMachineNode(node));
+  const changesBigipNode = ({ kind, object }: Change) =>
+    kind === 'node' && bigipNodes.some(({ name }) => name === object);
+
   const changes = plan.changes.map((change) => {
-    if (!mayAffectTunnels(change, observed)) return change;
+    const mustWait = isEtcdChange(change) || isNodeDeletion(change) || changesBigipNode(change);
+    if (!mustWait) return change;
+
     const owner = findOwnerOfUpdate(change, site, observed);
     const needs = changedBigips.filter((name) => owner === undefined || name === owner);
     return { ...change, needs };
   });
   return { ...plan, changes };
-}
-
-function mayAffectTunnels(change: Change, { nodes }: ObservedState): boolean {
-  if (isEtcdChange(change) || isNodeDeletion(change)) return true;
-  return (
-    change.kind === 'node' &&
-    getKnownNodes(nodes).some((node) => node.name === change.object && !isMachineNode(node))
-  );
 }
 
 /** Returns the name of the BIG-IP whose lease or Node a change updates, or undefined if that is unknown. */
