@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli } from '../support/cli/process.ts';
@@ -48,6 +48,57 @@ function runDoctor(...args: string[]) {
 }
 
 const checkHost = (...args: string[]) => runDoctor('--only', 'host', ...args);
+
+describe("a variable in flanneld's environment file that its unit does not pass on", () => {
+  const UNIT = '/etc/systemd/system/flanneld.service';
+  const INIT = 'init --from-live --yes --name a --without-bigip'.split(' ');
+
+  beforeEach(() => {
+    mkdirSync(path.join(host.folder, 'default'));
+    host.exec('mount', '--bind', path.join(host.folder, 'default'), '/etc/default');
+    writeFileSync(
+      path.join(host.folder, 'default/flanneld'),
+      `FLANNEL_ETCD_PREFIX=/atomic.io/network\nFLANNEL_OPTIONS="-etcd-endpoints=file:${host.folder}/etcd.json"\n`,
+    );
+    writeUnit('/opt/bin/flanneld');
+  });
+
+  function writeUnit(program: string): void {
+    writeFileSync(
+      path.join(host.folder, 'units/flanneld.service'),
+      `[Service]\nEnvironmentFile=/etc/default/flanneld\nExecStart=${program} $FLANNEL_OPTIONS\n`,
+    );
+  }
+
+  it('is ignored by doctor', async () => {
+    expect(await checkHost()).toEndWith(2, { stdout: ['10.244.100.0-24'] });
+  });
+
+  it.each([
+    ['--flanneld-env UNIT', ['--flanneld-env', UNIT]],
+    ['no flag', []],
+  ])('is ignored by init with %s', async (_, flags) => {
+    expect(await host.run(...INIT, ...flags)).toEndWith(0);
+
+    const siteFile = readFileSync(path.join(host.folder, 'flannel-bigip.yaml'), 'utf8');
+    expect(siteFile).toContain('10.244.0.0/16');
+    expect(siteFile).not.toContain('/atomic.io/network');
+  });
+
+  it.each([
+    ['--flanneld-env names only the file', 'flanneld', ['--flanneld-env', '/etc/default/flanneld']],
+    ['the unit runs flanneld-start', 'flanneld-start', []],
+  ])('is used by init if %s', async (_, program, flags) => {
+    writeUnit(`/opt/bin/${program}`);
+    const storeFile = path.join(host.folder, 'etcd.json');
+    const store = readFileSync(storeFile, 'utf8');
+    writeFileSync(storeFile, store.replaceAll('/coreos.com/network', '/atomic.io/network'));
+
+    expect(await host.run(...INIT, ...flags)).toEndWith(0);
+    const siteFile = readFileSync(path.join(host.folder, 'flannel-bigip.yaml'), 'utf8');
+    expect(siteFile).toContain('/atomic.io/network');
+  });
+});
 
 describe('doctor --only host without a site file', () => {
   it("finds etcd in flanneld's unit, and suggests a repair that works as printed", async () => {

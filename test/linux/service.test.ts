@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { parseEnv } from 'node:util';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli, temporaryFolder } from '../support/cli/process.ts';
 import { ENTER, runCommandWithPrompts } from '../support/cli/prompts.ts';
@@ -257,11 +258,11 @@ describe('node service on a host', () => {
     });
     afterEach(() => api.stop());
 
-    function writeService(name: string, options: string, variables = ''): void {
+    function writeService(name: string, options: string, variables = '', program = name): void {
       writeFileSync(path.join(folder, name), `OPTIONS="${options}"\n${variables}`);
       writeFileSync(
         path.join(folder, 'units', `${name}.service`),
-        `[Service]\nEnvironmentFile=-${folder}/${name}\nExecStart=/opt/kubernetes/bin/${name} $OPTIONS\n`,
+        `[Service]\nEnvironmentFile=-${folder}/${name}\nExecStart=/opt/kubernetes/bin/${program} $OPTIONS\n`,
       );
     }
 
@@ -368,6 +369,49 @@ If CIS already publishes pods on this Node, restart CIS once every Node with a p
 
           expect(await install('')).toEndWith(0, { stdout: ['No changes.', RESTART_CIS] });
           expect(calls()).toEqual([START]);
+        });
+
+        describe('if the environment file has FLANNEL_ETCD_PREFIX', () => {
+          const PREFIX = '/atomic.io/network';
+
+          /** Runs an installed unit's command with the variables of its environment file, as systemd does. */
+          function runUnit(name: string) {
+            const unit = readFileSync(path.join(folder, 'units', name), 'utf8');
+            const [, commandLine = ''] = /^ExecStart=(.*)$/m.exec(unit) ?? [];
+            const [, environmentFile = ''] = /^EnvironmentFile=-(.*)$/m.exec(unit) ?? [];
+            const variables = parseEnv(readFileSync(environmentFile, 'utf8'));
+            const args = commandLine.replace(/--wait \d+s/, '--wait 1s').split(' ');
+            return runCli(args.slice(CLI_COMMAND.length), {
+              command: buildSystemdCommand('-m'),
+              env: { ...variables, PATH: `${folder}:${process.env['PATH']}` },
+            });
+          }
+
+          function installWithProgram(program: string) {
+            const options = `-etcd-endpoints=file:${folder}/etcd.json`;
+            writeService('flanneld', options, `FLANNEL_ETCD_PREFIX=${PREFIX}\n`, program);
+            return runOnSystemd('-m', ['install', '--yes']);
+          }
+
+          it.each([ANNOTATE, REANNOTATE_UNIT])(
+            'annotates the Node in %s, although flanneld never gets that variable',
+            async (name) => {
+              const installation = await installWithProgram('flanneld');
+
+              expect(await runUnit(name)).toEndWith(0);
+              expect(api.requests.map(({ verb }) => verb)).toContain('patch');
+              expect(installation).toEndWith(0, { stderr: '' });
+            },
+          );
+
+          it('annotates the Node from that prefix if flanneld-start passes it on', async () => {
+            const store = clusterStoreJson([21]).replaceAll('/coreos.com/network', PREFIX);
+            writeFileSync(path.join(folder, 'etcd.json'), store);
+            expect(await installWithProgram('flanneld-start')).toEndWith(0, { stderr: '' });
+
+            expect(await runUnit(ANNOTATE)).toEndWith(0);
+            expect(api.requests.map(({ verb }) => verb)).toContain('patch');
+          });
         });
 
         it('only prints the command in a second run without --yes', async () => {

@@ -3,12 +3,13 @@ import path from 'node:path';
 import { Parser } from 'yargs/helpers';
 import type { FlanneldSettings } from '../../core/flannel/flanneld-environment.ts';
 import { DEFAULT_FLANNELD_UNIT } from '../../core/flannel/flanneld-unit.ts';
+import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
 import { usageError } from '../../core/model/errors.ts';
 import type { SystemdUnitSettings } from '../../core/plan/host/systemd-units.ts';
 import { parseUnitName } from '../../core/plan/host/unit-syntax.ts';
 import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
-import { ETCD_OPTIONS } from '../../io/command-line/options.ts';
+import { ETCD_ENVIRONMENT_VARIABLES, ETCD_OPTIONS } from '../../io/command-line/options.ts';
 import { findLocalFlanneld, readLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { currentExecutableCommand } from '../../io/files/runtime.ts';
 import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
@@ -99,9 +100,13 @@ export async function resolveUnitSettings(
   const kubeconfig =
     flags.kubeconfig ?? findKubeletKubeconfig(kubeletUnit, unitFolders) ?? KUBELET_KUBECONFIG;
 
-  const etcdFlags = mergeEtcdFlags(flags, flanneld?.settings ?? {}, cwd);
-  const password = flanneld?.settings.password;
   const environment = flanneld?.environment ?? {};
+  const etcdFlags = mergeEtcdFlags(
+    flags,
+    overrideUnusedPrefix(flanneld?.settings ?? {}, environment),
+    cwd,
+  );
+  const password = flanneld?.settings.password;
   const publicIP = flanneld?.publicIP ?? '';
   const getsPassword =
     flags.passwordFile !== undefined || environment['FLANNELD_ETCD_PASSWORD'] === password;
@@ -128,6 +133,18 @@ export async function resolveUnitSettings(
     pin: !flags.noPin,
     annotate: !flags.noAnnotate,
   };
+}
+
+/**
+ * States flannel's default prefix if flanneld uses it, although its environment files have a variable for another one. The systemd units
+ * load those files, and only `--prefix` keeps `node annotate` from reading that variable.
+ */
+function overrideUnusedPrefix(
+  settings: FlanneldSettings,
+  environment: Readonly<Record<string, string>>,
+): FlanneldSettings {
+  const hasPrefixVariable = ETCD_ENVIRONMENT_VARIABLES.prefix.some((name) => environment[name]);
+  return hasPrefixVariable ? { prefix: DEFAULT_ETCD_PREFIX, ...settings } : settings;
 }
 
 /** Returns the etcd flags for the systemd units that run `node annotate`. Flags of `node service` override flanneld's settings. */

@@ -1,4 +1,12 @@
-import { findLastFlagValue, readFlanneldInvocation } from './flanneld-start.ts';
+import {
+  findLastFlagValue,
+  findUnitProgram,
+  isSystemdUnit,
+  type ProcessInvocation,
+  readFlanneldInvocation,
+  readUnitInvocation,
+} from './flanneld-start.ts';
+import { isFlanneldProgram } from './program-names.ts';
 import { splitShellWords } from './shell-words.ts';
 
 /** flanneld's settings for etcd, as written in its environment file (e.g. `/etc/sysconfig/flanneld`). */
@@ -54,12 +62,42 @@ export function readFlanneldPublicIP(
   return createFlagLookup(text, environmentFileText)('public-ip')[0];
 }
 
-/** Returns a function that lists the values which a file gives to one of flanneld's flags, starting with the one that takes precedence. */
-function createFlagLookup(
-  text: string,
-  environmentFileText: string,
-): (flag: string, extraVariable?: string) => string[] {
-  const { variables, words } = readFlanneldInvocation(text, environmentFileText);
+/**
+ * Returns whether a text is a systemd unit that runs flanneld itself, so that the unit shows every setting that flanneld gets. A wrapper
+ * script can have flanneld's name, so the unit must also pass the endpoints in a form that flanneld reads.
+ */
+export function runsFlanneldDirectly(text: string, environmentFileText: string): boolean {
+  if (!isSystemdUnit(text)) return false;
+  const invocation = readUnitInvocation(text, environmentFileText);
+  if (!isFlanneldProgram(findUnitProgram(invocation) ?? '')) return false;
+
+  const endpointValues = createExactLookup(invocation)(FLAG_BY_SETTING.endpoints);
+  return endpointValues.some((value) => isUsableSettingValue(value, 'endpoints'));
+}
+
+/** Lists the values which a file gives to one of flanneld's flags, starting with the one that takes precedence. */
+type FlagLookup = (flag: string, extraVariable?: string) => string[];
+
+function createFlagLookup(text: string, environmentFileText: string): FlagLookup {
+  const invocation = readFlanneldInvocation(text, environmentFileText);
+  return runsFlanneldDirectly(text, environmentFileText)
+    ? createExactLookup(invocation)
+    : createWrapperLookup(invocation);
+}
+
+/** Searches only what flanneld reads: its arguments and the `FLANNELD_` variables. */
+function createExactLookup({ variables, words }: ProcessInvocation): FlagLookup {
+  return (flag) => {
+    const values = [
+      findLastFlagValue([words], flag),
+      variables.get(`FLANNELD_${toVariableSuffix(flag)}`),
+    ];
+    return values.filter((value) => value !== undefined);
+  };
+}
+
+/** Searches everything that an unknown script or unit may pass on to flanneld. */
+function createWrapperLookup({ variables, words }: ProcessInvocation): FlagLookup {
   // One word can hold a whole command line, as in `sh -c "flanneld --etcd-prefix=..."`.
   const commandWords = words.flatMap((word) =>
     /^[^-].*\s-/s.test(word) ? splitShellWords(word) : [word],

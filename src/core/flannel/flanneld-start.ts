@@ -144,6 +144,12 @@ export function readUnitInvocation(text: string, environmentFileText: string): P
   return { variables, words };
 }
 
+/** Returns the program that a systemd service runs, or undefined if it starts nothing. */
+export function findUnitProgram({ words }: ProcessInvocation): string | undefined {
+  // systemd reads these characters before a path as options.
+  return words[0]?.replace(/^[-@:+!]+/, '');
+}
+
 /** Returns the value of a flag in lists of arguments. If the flag is repeated, the last value wins, as in Go. */
 export function findLastFlagValue(
   argumentLists: readonly (readonly string[])[],

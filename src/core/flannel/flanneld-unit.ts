@@ -1,5 +1,5 @@
 import { enablesKubeSubnetManager } from './annotations.ts';
-import { readUnitInvocation } from './flanneld-start.ts';
+import { findUnitProgram, readUnitInvocation } from './flanneld-start.ts';
 
 export const DEFAULT_FLANNELD_UNIT = 'flanneld.service';
 
@@ -32,11 +32,11 @@ export function parseInstalledUnit(
   name: string,
   { text, environmentText }: { readonly text: string; readonly environmentText: string },
 ): InstalledFlanneldUnit | null {
-  const { variables, words } = readUnitInvocation(text, environmentText);
-  // systemd reads these characters before a path as options.
-  const program = words[0]?.replace(/^[-@:+!]+/, '');
+  const invocation = readUnitInvocation(text, environmentText);
+  const program = findUnitProgram(invocation);
   if (program === undefined) return null;
 
+  const { variables, words } = invocation;
   const flagFromVariable = `--kube-subnet-mgr=${variables.get('FLANNELD_KUBE_SUBNET_MGR')}`;
   const usesEtcd = !enablesKubeSubnetManager([flagFromVariable, ...words].join(' '));
   return { name, program, usesEtcd };

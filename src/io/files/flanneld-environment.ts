@@ -4,6 +4,7 @@ import {
   type FlanneldSettings,
   readFlanneldEnvironment,
   readFlanneldPublicIP,
+  runsFlanneldDirectly,
 } from '../../core/flannel/flanneld-environment.ts';
 import {
   isStartScript,
@@ -44,8 +45,8 @@ export interface FlanneldFile {
 /**
  * Reads flanneld's etcd settings from a file. For a systemd unit, this includes its drop-ins and environment files.
  *
- * @param explicitFile the file to read; if undefined, the first of `defaultFiles` that sets etcd endpoints is
- *   used
+ * @param explicitFile the file to read. If undefined, the first of `defaultFiles` that sets etcd endpoints is used, or flanneld's unit
+ *   if it shows which of that file's variables flanneld gets.
  * @returns null if no file was named and no default file sets endpoints
  * @throws CliError if `explicitFile` cannot be read
  */
@@ -54,15 +55,26 @@ export function findFlanneldFile(
   cwd: string,
   defaultFiles: readonly string[] = DEFAULT_ENVIRONMENT_FILES,
 ): FlanneldFile | null {
-  if (explicitFile !== undefined) {
-    const { sources, text, environmentText } = readServiceUnit(explicitFile, cwd);
-    const settings = readFlanneldEnvironment(text, environmentText);
-    const prefix = settings.prefix ?? DEFAULT_ETCD_PREFIX;
-    const configWrites = findUnitConfigWrites(sources, environmentText, prefix);
-    return { file: explicitFile, settings, configWrites };
-  }
+  if (explicitFile !== undefined) return parseFlanneldFile(readServiceUnit(explicitFile, cwd));
 
-  for (const file of defaultFiles) {
+  const defaultFile = findDefaultFile(defaultFiles);
+  if (defaultFile === null) return null;
+  const unit = findServiceUnit(DEFAULT_FLANNELD_UNIT, SYSTEMD_UNIT_FOLDERS);
+  if (!unit?.environmentFiles.includes(defaultFile.file)) return defaultFile;
+  return runsFlanneldDirectly(unit.text, unit.environmentText)
+    ? parseFlanneldFile(unit)
+    : defaultFile;
+}
+
+function parseFlanneldFile({ file, sources, text, environmentText }: ServiceUnit): FlanneldFile {
+  const settings = readFlanneldEnvironment(text, environmentText);
+  const prefix = settings.prefix ?? DEFAULT_ETCD_PREFIX;
+  return { file, settings, configWrites: findUnitConfigWrites(sources, environmentText, prefix) };
+}
+
+/** Finds the first environment file that sets etcd endpoints. */
+function findDefaultFile(files: readonly string[]): FlanneldFile | null {
+  for (const file of files) {
     const settings = tryReadSettings(file);
     if (settings?.endpoints !== undefined) return { file, settings };
   }
@@ -97,7 +109,7 @@ export function findLocalFlanneld(
   const fromUnit = unit && parseFlanneldUnit(unit);
   if (fromUnit?.settings.endpoints !== undefined) return fromUnit;
 
-  const defaultFile = findFlanneldFile(undefined, '/');
+  const defaultFile = findDefaultFile(DEFAULT_ENVIRONMENT_FILES);
   return defaultFile ? readLocalFlanneld(defaultFile.file, '/') : fromUnit;
 }
 

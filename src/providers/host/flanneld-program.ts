@@ -5,6 +5,7 @@ import { readlink, stat } from 'node:fs/promises';
 import path from 'node:path';
 import { enablesKubeSubnetManager } from '../../core/flannel/annotations.ts';
 import type { InstalledFlanneldUnit } from '../../core/flannel/flanneld-unit.ts';
+import { isFlanneldReleaseName } from '../../core/flannel/program-names.ts';
 import { runHostProgram } from './run.ts';
 
 /** A process whose name is `flannel`, or starts with `flanneld`. */
@@ -16,9 +17,6 @@ export interface FlanneldCandidate {
   /** The content of /proc/PID/cgroup, which names the process's unit or pod. */
   readonly cgroup: string;
 }
-
-/** Matches `flanneld`, and the names that its releases are downloaded or kept under, such as `flanneld-amd64` and `flanneld-v0.12.0`. */
-const RELEASE_NAME = /^flanneld([-_](linux|amd64|arm(64)?|ppc64le|s390x|riscv64|v?\d[\d.]*))*$/;
 
 const FLANNELD_FLAG = /^--?(etcd-|iface|ip-masq|kube-|public-ip|subnet-)/;
 
@@ -91,17 +89,11 @@ export function selectFlanneldUnit(
   return findStartingUnit(flanneld, possibleUnits) ?? possibleUnits[0];
 }
 
-/** Returns whether a unit's program is flanneld itself, and not a wrapper script. */
-export function isFlanneldProgram(program: string): boolean {
-  const fileName = path.basename(program);
-  return fileName === 'flannel' || RELEASE_NAME.test(fileName);
-}
-
 function hasReleaseName({ name, commandLine }: FlanneldCandidate): boolean {
   const fileName = commandLine
     .map((word) => path.basename(word))
     .find((word) => word.startsWith(name));
-  return RELEASE_NAME.test(fileName ?? '');
+  return isFlanneldReleaseName(fileName ?? '');
 }
 
 /** A script's process has the name of the script, but its command line starts with the interpreter. */

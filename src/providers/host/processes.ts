@@ -7,6 +7,7 @@ import {
   type LeftoverUnit,
 } from '../../core/flannel/flanneld-unit.ts';
 import { DEFAULT_ETCD_PREFIX } from '../../core/flannel/lease-key.ts';
+import { isFlanneldProgram } from '../../core/flannel/program-names.ts';
 import type { FlanneldProcess, HostState } from '../../core/model/host.ts';
 import { findLocalFlanneld, listFlanneldUnits } from '../../io/files/flanneld-environment.ts';
 import type { Clock } from '../../util/clock.ts';
@@ -15,7 +16,6 @@ import {
   type FlanneldCandidate,
   hasFlanneldFlag,
   ignoresEtcd,
-  isFlanneldProgram,
   readFlanneldRelease,
   runsInPod,
   selectFlanneldProcesses,
