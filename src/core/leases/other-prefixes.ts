@@ -1,11 +1,21 @@
 import { formatShellOption } from '../../util/shell-quote.ts';
-import { configKey, formatEtcdPrefix, formatPrefixArgument } from '../flannel/snapshot.ts';
+import { isNodeLease } from '../flannel/lease.ts';
+import {
+  configKey,
+  type DecodedSnapshot,
+  formatEtcdPrefix,
+  formatPrefixArgument,
+  hasFlannelKeys,
+} from '../flannel/snapshot.ts';
 import type { EtcdRead, NetworkConfigLocation, ObservedEtcd } from '../model/state.ts';
 
 /** Matches a key that flanneld can read as its network config. flanneld removes repeated slashes from its prefix. */
 const CONFIG_KEY_PATTERN = /^(?!.*\/\/)(.*)\/config$/s;
 
 const MAX_SUGGESTED_PREFIXES = 5;
+
+/** The keys under the selected prefix, and the network configs that a search of etcd has found under any prefix. */
+export type PrefixSearch = Pick<ObservedEtcd, 'keys' | 'networks'>;
 
 /** Advises the `--prefix` of each flannel network that a search of etcd has found. Returns null if there is none. */
 export function suggestPrefixes(configs: readonly NetworkConfigLocation[]): string | null {
@@ -56,4 +66,24 @@ export function describeMissingConfig({ address, value: etcd }: EtcdRead): {
 /** Names the prefixes of other flannel networks in this etcd. Returns null if none was found. */
 export function suggestOtherPrefixes({ keys, networks }: ObservedEtcd): string | null {
   return suggestPrefixes(networks.filter(({ key }) => key !== configKey(keys.snapshot.prefix)));
+}
+
+/** Returns whether nothing shows that flanneld uses a prefix. A BIG-IP's lease does not count, because it may have been misplaced. */
+export function isPrefixUnused({ snapshot, leases }: DecodedSnapshot): boolean {
+  return snapshot.config === null && !leases.some(isNodeLease);
+}
+
+/**
+ * Advises the `--prefix` that the user may have meant instead of an unused one. Returns null if none was found, or if the selected prefix
+ * has a network config in etcd's other store, because the mistake is then the choice of the store.
+ */
+export function suggestIntendedPrefix({ keys, networks }: PrefixSearch): string | null {
+  const { snapshot } = keys;
+  const hasConfigInOtherStore = networks.some(({ key }) => key === configKey(snapshot.prefix));
+  if (!isPrefixUnused(keys) || hasConfigInOtherStore) return null;
+
+  const parentAdvice = hasFlannelKeys(snapshot)
+    ? null
+    : suggestParentPrefix(snapshot.prefix, networks);
+  return parentAdvice ?? suggestPrefixes(networks);
 }

@@ -18,7 +18,7 @@ import {
 } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import type { CniName, KubeNode } from '../../../core/model/kube-node.ts';
-import type { ObservedState } from '../../../core/model/state.ts';
+import type { NetworkConfigLocation, ObservedState } from '../../../core/model/state.ts';
 import type { RoutedSite } from '../../../core/plan/bigip/routes/name-collisions.ts';
 import { collectNodeVnis } from '../../../core/plan/nodes/cluster-checks.ts';
 import { parseFingerprint, parseManagementUrl } from '../../../core/site/read-management.ts';
@@ -104,6 +104,8 @@ export interface InitFacts {
   readonly etcd: EtcdDocument;
   /** flannel's config and leases in etcd. Null if etcd was not read. */
   readonly etcdState: DecodedSnapshot | null;
+  /** The network configs under any prefix in etcd. Filled only if the selected prefix is unused. */
+  readonly etcdNetworks?: readonly NetworkConfigLocation[];
   /** True if every Node was matched with a lease in etcd, so that no other reservation belongs to a node. */
   readonly areNodeLeasesKnown?: boolean;
   /** The Kubernetes cluster that stores the pod subnets. Null if flannel stores its leases in etcd. */

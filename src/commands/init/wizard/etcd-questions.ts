@@ -3,12 +3,7 @@
 
 import path from 'node:path';
 import type { FlanneldSettings } from '../../../core/flannel/flanneld-environment.ts';
-import {
-  decodeSnapshot,
-  type EtcdApi,
-  formatEtcdPrefix,
-  hasFlannelKeys,
-} from '../../../core/flannel/snapshot.ts';
+import { decodeSnapshot, type EtcdApi, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
 import { CliError, formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { EtcdDocument } from '../../../generated/documents.ts';
 import type { FlanneldFile } from '../../../io/files/flanneld-environment.ts';
@@ -17,13 +12,14 @@ import { readFileText } from '../../../io/files/text-file.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { showWhileWaiting } from '../../../io/output/terminal/progress.ts';
 import { StoreError } from '../../../providers/etcd/errors.ts';
-import { type OpenStore, openAvailableStores } from '../../../providers/etcd/open-store.ts';
 import type { Answers, InitFacts } from '../pure/answers.ts';
 import type { InitOptions } from '../pure/options.ts';
 import { buildEtcdApiQuestion } from '../pure/questions/etcd-api-question.ts';
 import type { Question } from '../pure/questions/question.ts';
+import { buildPrefixQuestion } from '../pure/questions/unused-prefix.ts';
 import type { ResolvedEtcd, WizardProviders } from './context.ts';
 import { GO_BACK } from './interview.ts';
+import { type EtcdContents, readEtcdStores } from './read-etcd-stores.ts';
 import { toSiteFilePath } from './site-file-paths.ts';
 
 /** The ids of the questions about the etcd connection. Each id is also the name of a flag. */
@@ -34,10 +30,8 @@ const YES_NO = [
   { value: 'no', name: 'No' },
 ] as const;
 
-interface ConnectionAttempt {
+interface ConnectionAttempt extends EtcdContents {
   readonly resolved: ResolvedEtcd;
-  /** The etcd stores (v2, v3) that hold flannel's keys, or all available stores if neither does. */
-  readonly stores: readonly OpenStore[];
   readonly error: CliError | null;
 }
 
@@ -99,8 +93,10 @@ export class EtcdQuestions {
   }
 
   /** Returns the site file's `etcd` section, and flannel's keys if the connection succeeded. */
-  async discover(answers: Answers): Promise<Pick<InitFacts, 'etcd' | 'etcdState'>> {
-    const { resolved, stores } = await this.getConnectionAttempt(answers);
+  async discover(
+    answers: Answers,
+  ): Promise<Pick<InitFacts, 'etcd' | 'etcdState' | 'etcdNetworks'>> {
+    const { resolved, stores, networks } = await this.getConnectionAttempt(answers);
     const selectedApi = answers.get('etcd-api');
     const selected = stores.find(({ store }) => store.api === selectedApi) ?? stores[0];
     if (selected === undefined) {
@@ -109,7 +105,11 @@ export class EtcdQuestions {
 
     const { store, snapshot } = selected;
     const api = store.api === 'file' ? resolved.api : store.api;
-    return { etcd: this.buildEtcdSection(resolved, api), etcdState: decodeSnapshot(snapshot) };
+    return {
+      etcd: this.buildEtcdSection(resolved, api),
+      etcdState: decodeSnapshot(snapshot),
+      etcdNetworks: networks,
+    };
   }
 
   private async *generateQuestions(answers: Answers): AsyncGenerator<Question> {
@@ -132,17 +132,16 @@ export class EtcdQuestions {
     }
     yield* this.generateTlsQuestions(answers);
 
-    const { error, stores } = await this.getConnectionAttempt(answers);
+    const { error, stores, networks } = await this.getConnectionAttempt(answers);
     if (error !== null) {
       if (flags.fromLive) throw error;
       yield buildSkipEtcdQuestion(error);
       return;
     }
 
-    if (stores.length > 0 && !stores.some(({ snapshot }) => hasFlannelKeys(snapshot))) {
-      const prefix = stores[0]?.store.prefix ?? '';
-      const note = `etcd has no flannel keys under ${formatEtcdPrefix(prefix)} yet. To start a new network, keep this prefix, or enter the one that flanneld will use.`;
-      yield { id: 'prefix', message: "flannel's key prefix in etcd:", initial: prefix, note };
+    const [firstStore] = stores;
+    if (firstStore && !stores.some(({ snapshot }) => hasFlannelKeys(snapshot))) {
+      yield buildPrefixQuestion({ keys: decodeSnapshot(firstStore.snapshot), networks });
     }
     if (stores.length > 1) {
       const snapshots = stores.map(({ store, snapshot }) => [store.api, snapshot] as const);
@@ -198,10 +197,15 @@ export class EtcdQuestions {
   private async connect(flags: InitOptions, usesFlanneld: boolean): Promise<ConnectionAttempt> {
     const { offline = false } = flags;
     const resolved = await this.resolveSettings(flags, usesFlanneld, { offline });
-    if (offline) return { resolved, stores: [], error: null };
+    if (offline) return { resolved, stores: [], networks: [], error: null };
 
     try {
-      return await showWhileWaiting(this.runtime, 'Waiting for etcd', readStores(resolved));
+      const contents = await showWhileWaiting(
+        this.runtime,
+        'Waiting for etcd',
+        readEtcdStores(resolved),
+      );
+      return { resolved, ...contents, error: null };
     } catch (error) {
       if (!(error instanceof CliError)) throw error;
       // If the endpoints have no scheme and the server speaks TLS, retry with HTTPS.
@@ -211,7 +215,7 @@ export class EtcdQuestions {
       if (!hasScheme && error instanceof StoreError && error.failure === 'tls-mismatch') {
         return this.connect({ ...flags, endpoints: formatHttpsEndpoints(resolved) }, usesFlanneld);
       }
-      return { resolved, stores: [], error };
+      return { resolved, stores: [], networks: [], error };
     }
   }
 
@@ -267,13 +271,6 @@ export class EtcdQuestions {
       ...(isReusable ? { passwordFile: rebase(passwordFile, getInput('password-file')) } : {}),
     };
   }
-}
-
-async function readStores(resolved: ResolvedEtcd): Promise<ConnectionAttempt> {
-  const available = await openAvailableStores(resolved.connection, resolved.api);
-  for (const { store } of available) store.close();
-  const populated = available.filter(({ snapshot }) => hasFlannelKeys(snapshot));
-  return { resolved, stores: populated.length > 0 ? populated : available, error: null };
 }
 
 function formatHttpsEndpoints({ connection }: ResolvedEtcd): string {

@@ -226,12 +226,17 @@ class InitScript implements InterviewScript {
       return { ...clusterFacts, nodesUnusedByCis: predictNodesUnusedByCis(clusterFacts) };
     }
 
-    const { etcd, etcdState } = await this.#etcd.discover(answers);
+    const { etcdState, ...etcdFacts } = await this.#etcd.discover(answers);
     await this.#clusterReader.warnIfEtcdHasNoNodes(etcdState);
     const annotatedCluster = await this.#annotatedCluster.getSection(answers);
     const hasReservations = etcdState?.leases.some((lease) => !isNodeLease(lease));
     const nodes = hasReservations ? await this.#annotatedCluster.readNodes(answers) : [];
-    return { ...facts, etcd, ...assignReservationsToNodes(etcdState, nodes), annotatedCluster };
+    return {
+      ...facts,
+      ...etcdFacts,
+      ...assignReservationsToNodes(etcdState, nodes),
+      annotatedCluster,
+    };
   }
 
   private async validateKubeconfig(input: string, answers: Answers): Promise<string | null> {

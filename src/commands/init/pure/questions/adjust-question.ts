@@ -1,8 +1,11 @@
 // Adapts the questions of `init` to runs that are driven by flags instead of prompts.
 
 import { describeConfigLimit } from '../../../../core/flannel/exceeded-limits.ts';
-import type { DecodedSnapshot } from '../../../../core/flannel/snapshot.ts';
 import { findNestedNetwork } from '../../../../core/leases/nested-network.ts';
+import {
+  type PrefixSearch,
+  suggestIntendedPrefix,
+} from '../../../../core/leases/other-prefixes.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Answers, InitFacts } from '../answers.ts';
 import type { Question } from './question.ts';
@@ -59,14 +62,16 @@ export function addInferredNetworkWarning(
  */
 export function acceptDefaultForLiveImport(
   question: Question,
-  { etcd, etcdState }: InitFacts,
+  { etcd, etcdState, etcdNetworks = [] }: InitFacts,
 ): Question {
-  if (etcdState !== null && etcdState.config === null) throw createNoConfigError(etcdState, etcd);
+  if (etcdState !== null && etcdState.config === null)
+    throw createNoConfigError({ keys: etcdState, networks: etcdNetworks }, etcd);
   const initial = question.initial === 'new' ? 'none' : question.initial;
   return { ...question, initial, isSettled: true, note: undefined };
 }
 
-function createNoConfigError(keys: DecodedSnapshot, { endpoints }: InitFacts['etcd']): CliError {
+function createNoConfigError(search: PrefixSearch, { endpoints }: InitFacts['etcd']): CliError {
+  const { keys } = search;
   const { config, prefix } = keys.snapshot;
   const exceededLimit = describeConfigLimit({ config });
   if (exceededLimit !== null) return new CliError(`Nothing to import. ${exceededLimit}`);
@@ -76,6 +81,9 @@ function createNoConfigError(keys: DecodedSnapshot, { endpoints }: InitFacts['et
     config === null
       ? `Nothing to import. ${etcd} has no flannel network config under ${prefix}.`
       : `Nothing to import. flannel rejects the network config at ${config.key} in etcd.`;
-  const fix = findNestedNetwork(keys)?.fix ?? 'Check --prefix and --etcd-api, or omit --from-live.';
+  const fix =
+    findNestedNetwork(keys)?.fix ??
+    suggestIntendedPrefix(search) ??
+    'Check --prefix and --etcd-api, or omit --from-live.';
   return new CliError(message, { fix });
 }

@@ -32,6 +32,7 @@ import { describeKnownValue, readFieldFromTunnel, suggestBigipField } from './fi
 import { buildModeQuestion } from './mode-question.ts';
 import type { Question } from './question.ts';
 import { suggestOtherSiteName } from './suggest-name.ts';
+import { warnAboutUnusedPrefix } from './unused-prefix.ts';
 
 const SITE_NAME_PROMPT = 'Site name:';
 
@@ -232,12 +233,19 @@ export function isVxlanPortUnknown({ cluster, existing, flagAnswers }: InitFacts
   return isConfigUnread && !existing && !flagAnswers.has('port');
 }
 
-function buildNetworkQuestion({ etcdState, cluster }: InitFacts): Question {
+function buildNetworkQuestion(facts: InitFacts): Question {
+  const { etcdState, cluster } = facts;
   if (cluster) return buildClusterNetworkQuestion(cluster);
   const imported = etcdState && importNetworkConfig(etcdState);
   const liveCidr = etcdState?.config?.ipv4?.network;
   if (!imported || !liveCidr) {
-    return { ...NETWORK_QUESTION, initial: COMMON_CLUSTER_CIDR, isGuess: true };
+    const warning = warnAboutUnusedPrefix(facts);
+    return {
+      ...NETWORK_QUESTION,
+      initial: COMMON_CLUSTER_CIDR,
+      isGuess: true,
+      ...(warning && { warning }),
+    };
   }
 
   const note = `The network config in etcd is ${JSON.stringify(maskConfigSecrets(imported.network))}.`;
