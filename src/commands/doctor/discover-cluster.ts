@@ -3,6 +3,7 @@
 
 import { FALLBACK_CNI } from '../../core/cni/registry.ts';
 import { formatEtcdPrefix } from '../../core/flannel/snapshot.ts';
+import { suggestIntendedPrefix } from '../../core/leases/other-prefixes.ts';
 import { replaceSubnetsWithPodIps } from '../../core/leases/pod-addresses.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
 import { listReadItems } from '../../core/model/reading.ts';
@@ -75,12 +76,10 @@ async function readEtcd(etcd: EtcdQuestions, clusterFailure: string | null) {
     ['flanneld', 'yes'],
     ...ETCD_CONNECTION_QUESTIONS.map((id) => [id, ''] as const),
   ]);
-  const createError = (cause: string) =>
+  const createError = (cause: string, fix = SELECT_CLUSTER_FIX) =>
     new CliError(
       `Cannot find the cluster's pod subnets. ${clusterFailure ? `${clusterFailure} ` : ''}${cause}`,
-      {
-        fix: SELECT_CLUSTER_FIX,
-      },
+      { fix },
     );
 
   const connectionError = await etcd.findConnectionError(answers);
@@ -89,7 +88,7 @@ async function readEtcd(etcd: EtcdQuestions, clusterFailure: string | null) {
 
   const isApiAmbiguous = (await etcd.findNextQuestion(answers))?.id === 'etcd-api';
   const discovered = await etcd.discover(answers);
-  const { etcdState } = discovered;
+  const { etcdState, etcdNetworks = [] } = discovered;
   if (isApiAmbiguous && etcdState?.snapshot.config) {
     throw usageError(
       'etcd holds flannel keys under both its v2 and its v3 API.',
@@ -97,7 +96,11 @@ async function readEtcd(etcd: EtcdQuestions, clusterFailure: string | null) {
     );
   }
   if (etcdState?.config) return discovered;
+
+  const prefixAdvice =
+    etcdState && suggestIntendedPrefix({ keys: etcdState, networks: etcdNetworks });
   throw createError(
     `etcd has no valid flannel network config under ${formatEtcdPrefix(etcdState?.snapshot.prefix ?? '')}.`,
+    prefixAdvice === null ? SELECT_CLUSTER_FIX : `${prefixAdvice}\n${SELECT_CLUSTER_FIX}`,
   );
 }

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
+import { isPrefixUnused } from '../../../core/leases/other-prefixes.ts';
 import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
 import type { Advice } from '../../../core/model/advice.ts';
 import { usageError } from '../../../core/model/errors.ts';
@@ -295,7 +296,8 @@ export async function openDoctorProviders(
   const access = await context.openProviders(flags.only, isNeeded, {
     etcd: {
       readOtherStore: () => true,
-      searchNetworks: (keys) => areExpectedLeasesMissing(keys, context.site),
+      searchNetworks: (keys) =>
+        isPrefixUnused(keys) || areExpectedLeasesMissing(keys, context.site),
       readTtls: false,
       isInspectOnly: true,
       apiIfEmpty: 'v3',

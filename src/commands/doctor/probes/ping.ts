@@ -133,8 +133,7 @@ async function addBigipsFromLeases(
     {},
   );
   const { etcd } = await withProviders(access, context.runtime, (providers) => providers.read());
-  const { keys } = unwrapReadResult(etcd);
-  return { ...context, site: deriveSiteFromLeases(context.site, keys, selfIPs) };
+  return { ...context, site: deriveSiteFromLeases(context.site, unwrapReadResult(etcd), selfIPs) };
 }
 
 function findTrace(address: string, { observed: { host } }: Diagnosis): PacketTrace | undefined {

@@ -13,7 +13,7 @@ import { vxlanBigips } from '../../../core/site/site.ts';
 import type { CheckId } from './check.ts';
 import type { CheckContext } from './check-context.ts';
 import type { Input, MissingInput } from './check-steps.ts';
-import { adviseOnPrefixEnding } from './checks/etcd/etcd-prefix.ts';
+import { adviseOnUnusedPrefix } from './checks/etcd/etcd-prefix.ts';
 import { isOutsideCluster, reportNotANode } from './checks/host/host.ts';
 import type { DiagnosisBasis } from './diagnosis-basis.ts';
 import {
@@ -143,7 +143,7 @@ function requireNetworkConfig({ observed: { etcd } }: DiagnosisBasis): Input<nul
       message: `There is no valid flannel network config in ${etcd.at}.`,
       advice:
         findNestedNetwork(etcd.value.keys)?.fix ??
-        adviseOnPrefixEnding(etcd.value.keys.snapshot) ??
+        adviseOnUnusedPrefix(etcd.value) ??
         'Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api.',
       impact: BREAKS_CHECKS,
     });
@@ -164,10 +164,13 @@ function requireHost({ site, observed: { host } }: DiagnosisBasis): Input<unknow
   return isOptional ? markNotApplicable(host.why) : requireRead('linux-node', host);
 }
 
-function requireHostInCluster({ site, localNode: node }: DiagnosisBasis): Input<null> {
+function requireHostInCluster({ site, observed, localNode: node }: DiagnosisBasis): Input<null> {
   if (node === null || !isOutsideCluster(node)) return AVAILABLE;
   return {
-    explanation: { id: 'linux-node', report: (report) => reportNotANode(node, site, report) },
+    explanation: {
+      id: 'linux-node',
+      report: (report) => reportNotANode(node, { site, observed, report }),
+    },
   };
 }
 

@@ -8,13 +8,16 @@ import {
   type Lease,
 } from '../../../../core/flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
-import type { DecodedSnapshot } from '../../../../core/flannel/snapshot.ts';
 import { hasReservationKey } from '../../../../core/leases/bigip-lease.ts';
 import { createLeaseLookupByAddress } from '../../../../core/leases/pod-placement.ts';
 import { advise, citeCommand, nameCommand } from '../../../../core/model/advice.ts';
 import { isAddressInSubnet } from '../../../../core/model/bigip/addresses.ts';
 import { CliError, usageError } from '../../../../core/model/errors.ts';
-import { getKnownNodes, type ObservedState } from '../../../../core/model/state.ts';
+import {
+  getKnownNodes,
+  type ObservedEtcd,
+  type ObservedState,
+} from '../../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../../core/plan/nodes/match-nodes.ts';
 import { findNodeReservations } from '../../../../core/plan/nodes/node-reservations.ts';
 import type { Site, TunnelBigIp } from '../../../../core/site/site.ts';
@@ -26,7 +29,7 @@ import {
   parseAddress,
   subnetContains,
 } from '../../../../util/net/address.ts';
-import { adviseOnPrefixEnding } from '../checks/etcd/etcd-prefix.ts';
+import { adviseOnUnusedPrefix } from '../checks/etcd/etcd-prefix.ts';
 
 const SELF_IP_FIX = "Specify the IPv4 self IP of the BIG-IP's tunnel.";
 const LIST_FIX = advise`To see the leases, run ${citeCommand('list')}.`;
@@ -38,13 +41,14 @@ const LIST_FIX = advise`To see the leases, run ${citeCommand('list')}.`;
  */
 export function deriveSiteFromLeases(
   placeholder: Site,
-  { config, leases, snapshot }: DecodedSnapshot,
+  etcd: ObservedEtcd,
   selfIPs: readonly string[],
 ): Site {
+  const { config, leases } = etcd.keys;
   if (!config?.ipv4) {
     throw new CliError('etcd has no valid flannel network config for IPv4.', {
       fix:
-        adviseOnPrefixEnding(snapshot) ??
+        adviseOnUnusedPrefix(etcd) ??
         advise`Select the keys that flanneld uses with --endpoints, --prefix and --etcd-api. If flannel stores its leases in Kubernetes, create a site file with ${nameCommand('init')}.`,
     });
   }

@@ -12,7 +12,11 @@ import {
   RESTORE_UNMANAGED_CONFIG,
 } from '../../../../../core/leases/lost-keys.ts';
 import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
-import { suggestParentPrefix } from '../../../../../core/leases/other-prefixes.ts';
+import {
+  type PrefixSearch,
+  suggestIntendedPrefix,
+  suggestParentPrefix,
+} from '../../../../../core/leases/other-prefixes.ts';
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig, vxlanBigips } from '../../../../../core/site/site.ts';
@@ -27,6 +31,8 @@ import { createNonDisruptiveFix } from '../../fixes/remediation.ts';
 
 export const ETCD_STORE_BY_FLANNEL_VERSION =
   'flannel v0.17 and earlier use etcd v2, and later releases use v3.';
+
+const CHECK_OTHER_PREFIX_SETTINGS = "Also check flanneld's --etcd-prefix, and any site file.";
 
 type StoreAndPrefix = Pick<Snapshot, 'api' | 'prefix'>;
 
@@ -117,9 +123,15 @@ function adviseOnLostKeys(canCreateConfig: boolean): Advice {
 }
 
 /** Returns null unless the prefix has no keys, and ends in `/config` or `/subnets`. */
-export function adviseOnPrefixEnding(snapshot: Snapshot): string | null {
+function adviseOnPrefixEnding(snapshot: Snapshot): string | null {
   const advice = hasFlannelKeys(snapshot) ? null : suggestParentPrefix(snapshot.prefix, []);
-  return advice && `${advice}\nAlso check flanneld's --etcd-prefix, and any site file.`;
+  return advice && `${advice}\n${CHECK_OTHER_PREFIX_SETTINGS}`;
+}
+
+/** Returns null unless the selected prefix is unused, and the user may have meant another one. */
+export function adviseOnUnusedPrefix(search: PrefixSearch): string | null {
+  const advice = suggestIntendedPrefix(search);
+  return advice && `${advice}\n${CHECK_OTHER_PREFIX_SETTINGS}`;
 }
 
 export function reportNestedNetwork(network: NestedNetwork, { site, report }: CheckContext): void {

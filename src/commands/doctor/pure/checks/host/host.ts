@@ -1,5 +1,6 @@
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../../core/cis/restart.ts';
 import { ipv4Subnet, type Lease } from '../../../../../core/flannel/lease.ts';
+import { formatEtcdPrefix } from '../../../../../core/flannel/snapshot.ts';
 import { parseSubnetEnv } from '../../../../../core/flannel/subnet-env.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import {
@@ -39,6 +40,7 @@ import {
   LIVE_RESTORE_ADVICE,
   NEW_SUBNET_IMPACT,
 } from '../../fixes/remediation.ts';
+import { adviseOnUnusedPrefix } from '../etcd/etcd-prefix.ts';
 import { checkPodBridge } from './pod-bridge.ts';
 
 const IPV6_FORWARDING = 'net.ipv6.conf.all.forwarding';
@@ -69,21 +71,36 @@ export function isOutsideCluster({ host, lease, publicIP }: HostNode): boolean {
 }
 
 /** Reports that this host is not a node, or not yet, and skips the other host checks because their fixes apply only to nodes. */
-export function reportNotANode({ host, deviceName }: HostNode, site: Site, report: Report): void {
+export function reportNotANode(
+  { host, deviceName }: HostNode,
+  { site, observed, report }: Pick<CheckContext, 'site' | 'observed' | 'report'>,
+): void {
   const unitName = findFlanneldUnitName(host, site);
+  const hostAdvice = unitName
+    ? pointToFlanneldLog(unitName)
+    : 'Run this command on a node of the cluster.';
+  const prefixAdvice = adviseOnLeasePrefix(observed);
   const summary = unitName ? 'flanneld has no lease on this host' : 'This host is not a node';
   report.problem('linux-node', {
     impact: BREAKS_CHECKS,
     message: unitName
       ? `${summary}, and ${deviceName} does not exist.`
       : `${summary} of this flannel network. No lease contains its IP, and ${deviceName} does not exist.`,
-    advice: unitName ? pointToFlanneldLog(unitName) : 'Run this command on a node of the cluster.',
+    advice: prefixAdvice === null ? hostAdvice : advise`${prefixAdvice}\n${hostAdvice}`,
   });
   const otherChecks = listSectionCheckIds('host').filter((id) => id !== 'linux-node');
   report.skip(otherChecks, {
     message: summary,
     causedBy: [failureOf(['linux-node'])],
   });
+}
+
+/** Returns null unless this host's lease may be missing only because `doctor` has read the wrong etcd prefix. */
+function adviseOnLeasePrefix({ etcd }: ObservedState): string | null {
+  if (etcd.state !== 'read') return null;
+  const advice = adviseOnUnusedPrefix(etcd.value);
+  const prefix = formatEtcdPrefix(etcd.value.keys.snapshot.prefix);
+  return advice && `etcd has no network config under ${prefix}. ${advice}`;
 }
 
 /** Finds the lease that now holds this node's former subnet. flannel can reallocate it once the node has been offline for a day. */
@@ -225,13 +242,18 @@ function checkLocalNodeHasLease(
     (unit) => `If the restart does not help, run \`journalctl -u ${unit}\` to see why.`,
     "If the restart does not help, see flanneld's output.",
   );
+  const restartFix = {
+    remediation: addImpact(createFlanneldRestartFix([]), NEW_SUBNET_IMPACT),
+    advice,
+  };
+  // A restart cannot help if the prefix has no network config, because flanneld acquires no lease there.
+  const prefixAdvice = adviseOnLeasePrefix(observed);
   const cause = failureOf(['linux-flanneld']);
   report.problem('linux-node', {
     message: hasReadLeftoverPrefix(observed)
       ? 'This node has no lease under the checked prefix, but its flanneld uses another prefix.'
       : message,
-    remediation: addImpact(createFlanneldRestartFix([]), NEW_SUBNET_IMPACT),
-    advice,
+    ...(prefixAdvice === null ? restartFix : { advice: prefixAdvice }),
     impact: MAY_BREAK_LOCAL_NODE,
     causedBy: [cause],
   });
