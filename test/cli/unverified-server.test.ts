@@ -75,9 +75,9 @@ describe('an API server with a self-signed certificate', () => {
     const connectionArgs = ['--kubeconfig', 'kubeconfig.json', '--timeout', '3s'];
     return run(['remove', '--only', 'nodes', ...connectionArgs], { cwd });
   };
-  const untrusted = () => ({
+  const untrusted = (proxySentence = '') => ({
     code: 1,
-    stderr: `error: Cannot connect to the API server at ${server.host}: its certificate is not signed by a trusted CA. Check certificate-authority in the kubeconfig.\n`,
+    stderr: `error: Cannot connect to the API server at ${server.host}: its certificate is not signed by a trusted CA. ${proxySentence}Check certificate-authority in the kubeconfig.\n`,
     received: '',
   });
 
@@ -89,7 +89,9 @@ describe('an API server with a self-signed certificate', () => {
   });
 
   it('receives no token through a proxy either', async () => {
-    expect(await annotate({ 'proxy-url': proxy.url }, { token: 'secret' })).toEqual(untrusted());
+    expect(await annotate({ 'proxy-url': proxy.url }, { token: 'secret' })).toEqual(
+      untrusted(`The connection uses the proxy at ${new URL(proxy.url).host}. `),
+    );
   });
 
   it('receives no proxy password if it is used as the proxy', async () => {

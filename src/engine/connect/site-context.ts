@@ -65,13 +65,12 @@ export async function findSubstituteContext(
   const list = getKubeconfigFromEnvironment(runtime);
   if (!list || flags.kubeconfig || flags.context || !usesDefaultKubeconfig(kubernetes)) return null;
 
-  const { listContextNames } = await import(
+  const { listContextNames, loadKubeconfigFiles } = await import(
     '../../providers/kubernetes/credentials/kubeconfig-files.ts'
   );
   try {
-    const [name, ...otherNames] = listContextNames(
-      resolveKubeconfigList(list, runtime.cwd, runtime.env),
-    );
+    const files = loadKubeconfigFiles(resolveKubeconfigList(list, runtime.cwd, runtime.env));
+    const [name, ...otherNames] = listContextNames(files);
     return name !== undefined && name !== kubernetes.context && otherNames.length === 0
       ? name
       : null;

@@ -6,10 +6,12 @@ import {
   isTlsFailure,
   TLS_FAILURE_KINDS,
 } from '../../util/net/errors.ts';
+import { mentionProxy } from '../../util/net/proxy-errors.ts';
 import type { TlsOptions } from '../tls/client-options.ts';
 import type { EtcdConnection, HttpProxy, TlsFiles } from './connection.ts';
 import {
   etcdTimeoutError,
+  isCausedByProxy,
   isTlsFault,
   StoreError,
   V2UnavailableError,
@@ -274,7 +276,8 @@ function addDefaultEndpointHint(error: StoreError, defaultEndpointHint: Advice):
 }
 
 function addProxyToMessage(proxy: HttpProxy, error: StoreError): StoreError {
-  const message = `${error.message} The connection uses the proxy at ${new URL(proxy.url).host}.`;
+  if (isCausedByProxy(error)) return error;
+  const message = mentionProxy(error.message, proxy.url);
   return new StoreError(error.failure, message, { cause: error, fix: error.fix });
 }
 

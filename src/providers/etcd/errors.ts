@@ -11,6 +11,7 @@ import {
   TIMEOUT_FAILURE,
   TLS_MISMATCH_FAILURE,
 } from '../../util/net/errors.ts';
+import { describeProxyFailure, ProxyError } from '../../util/net/proxy-errors.ts';
 
 export type StoreFailure =
   | NetworkFailureKind
@@ -90,6 +91,26 @@ function toStoreError(reason: ConnectionFailure, url: string, cause: unknown): S
   };
   const { message, fix } = describeConnectionFailure(etcd, reason);
   return new StoreError(reason.kind, message, { cause, fix });
+}
+
+/** Builds the error for an HTTP proxy that has not opened a tunnel to an endpoint. */
+export function etcdProxyError(endpoint: string, proxyUrl: string, cause: ProxyError): StoreError {
+  const proxy = {
+    url: proxyUrl,
+    source: 'https_proxy or http_proxy',
+    bypass: 'omit --use-env-proxy',
+  };
+  const { kind, message, fix } = describeProxyFailure(
+    cause,
+    { name: 'etcd', url: endpoint },
+    proxy,
+  );
+  return new StoreError(kind, message, { cause, fix });
+}
+
+/** Returns whether an HTTP proxy caused an error, which may also describe other endpoints. */
+export function isCausedByProxy({ cause }: StoreError): boolean {
+  return cause instanceof StoreError ? isCausedByProxy(cause) : cause instanceof ProxyError;
 }
 
 /** Builds the error for an `https://` endpoint that does not use TLS, or an `http://` endpoint that does. */

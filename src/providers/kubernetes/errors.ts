@@ -7,6 +7,12 @@ import {
   extractHostAndPort,
   quoteUnknownFailure,
 } from '../../util/net/errors.ts';
+import {
+  describeProxyFailure,
+  mentionProxy,
+  ProxyError,
+  type ProxySetting,
+} from '../../util/net/proxy-errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import type { LoadedKubeconfig } from './credentials/kubeconfig.ts';
 import {
@@ -69,7 +75,7 @@ export class KubeApiError extends CliError {
  * @param operation describes the request, such as `create Node bigip-1`
  */
 export function explainKubeRequestError(
-  { server, pod }: LoadedKubeconfig,
+  { server, proxy, pod }: LoadedKubeconfig,
   operation: string,
   error: unknown,
 ): KubeApiError {
@@ -92,18 +98,30 @@ export function explainKubeRequestError(
     return new KubeApiError(message, error.code, { fix, cause: error, retryAfterSeconds });
   }
 
-  const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure =
-    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
+  // A proxy's HTTP status is not the error's status, for which 403 means a missing permission, and 404 a missing resource.
+  const { message, fix } = describeConnectionError(error, server, proxy);
+  return new KubeApiError(message, null, { fix, cause: error });
+}
+
+function describeConnectionError(
+  error: unknown,
+  url: string,
+  proxy: ProxySetting | null,
+): { readonly message: string; readonly fix: string } {
   const apiServer = {
     name: 'the API server',
-    url: server,
+    url,
     addressSetting: 'the server address in the kubeconfig',
     untrustedServerFix: 'Check certificate-authority in the kubeconfig.',
     clientCertificateFix: 'Check the client certificate in the kubeconfig.',
   };
+  if (proxy && error instanceof ProxyError) return describeProxyFailure(error, apiServer, proxy);
+
+  const { code = '', message: detail } = error as NodeJS.ErrnoException;
+  const failure =
+    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
   const { message, fix } = describeConnectionFailure(apiServer, failure);
-  return new KubeApiError(message, null, { fix, cause: error });
+  return { message: mentionProxy(message, proxy?.url), fix };
 }
 
 /** Explains that RBAC does not permit listing an optional resource. The result is a lower-case phrase for use inside a message. */

@@ -1,6 +1,15 @@
 import { createConnection, type Socket } from 'node:net';
+import type { Cluster } from '@kubernetes/client-node';
 import { SocksClient } from 'socks';
 import type { buildConnector, Dispatcher } from 'undici';
+import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
+import {
+  InvalidProxyError,
+  ProxyConnectionError,
+  type ProxyError,
+  ProxyRefusalError,
+  type ProxySetting,
+} from '../../util/net/proxy-errors.ts';
 import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
 import {
   createHttp1Agent,
@@ -10,16 +19,36 @@ import {
 
 type ConnectOptions = TlsOptions & { readonly timeout: number };
 
+/** Returns the proxy for an API server, or null for a direct connection. `NO_PROXY` has no effect on a kubeconfig's `proxy-url`. */
+export function chooseProxy(
+  { server, proxyUrl }: Cluster,
+  env: NodeJS.ProcessEnv,
+): ProxySetting | null {
+  if (proxyUrl)
+    return { url: proxyUrl, source: "the kubeconfig's proxy-url", bypass: 'remove proxy-url' };
+
+  const url = findEnvironmentProxy(server, env);
+  if (url === null) return null;
+  const { protocol, hostname } = new URL(server);
+  return {
+    url,
+    source: protocol === 'https:' ? 'HTTPS_PROXY or https_proxy' : 'HTTP_PROXY or http_proxy',
+    bypass: `add ${hostname} to NO_PROXY`,
+  };
+}
+
 /**
  * Creates the connection pool for an API server.
  *
  * @param proxy an `http:`, `https:` or `socks5:` URL, or null to connect directly
+ * @throws InvalidProxyError if the proxy has any other URL
  */
 export function createKubeDispatcher(options: ConnectOptions, proxy: string | null): Dispatcher {
   const connect = { ...options, keepAliveInitialDelay: 30_000 };
   if (proxy === null) return createHttp1Agent({ connect: createConnector(connect) });
 
-  const url = new URL(proxy);
+  const url = URL.parse(proxy);
+  if (!url?.host || !/^(https?:|socks)/.test(url.protocol)) throw new InvalidProxyError();
   if (url.protocol.startsWith('socks'))
     return createHttp1Agent({ connect: createSocksConnector(url, connect) });
   return createProxyAgent(proxy, connect, url.protocol === 'https:' ? buildTlsOptions({}) : {});
@@ -73,7 +102,18 @@ function createSocksConnector(proxy: URL, tlsOptions: ConnectOptions): buildConn
     }).then(
       ({ socket }) =>
         isHttps ? connectTls({ ...options, httpSocket: socket }, callback) : callback(null, socket),
-      (error: Error) => callback(error, null),
+      (error: Error) => callback(convertSocksError(error), null),
     );
   };
+}
+
+/** The library has the proxy's response only in its message. Its error is dropped, because that has the password among its properties. */
+function convertSocksError({ message }: Error): ProxyError {
+  if (/Authentication failed|no accepted authentication/i.test(message))
+    return new ProxyRefusalError('a login failure', true);
+
+  const [, response] = /rejected connection - (\w+)/.exec(message) ?? [];
+  return response === undefined
+    ? new ProxyConnectionError(new Error(message))
+    : new ProxyRefusalError(`the SOCKS error ${response}`, false);
 }

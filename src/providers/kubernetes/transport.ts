@@ -111,7 +111,7 @@ export class KubeTransport {
       };
       const dispatcher = createKubeDispatcher(
         { ...tlsOptions, timeout: this.connectTimeoutMs },
-        this.kubeconfig.proxy,
+        this.kubeconfig.proxy?.url ?? null,
       );
       void this.#pool?.dispatcher.close();
       this.#pool = { tlsKey, dispatcher };

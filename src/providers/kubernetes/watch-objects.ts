@@ -1,5 +1,6 @@
 import { readBoundedLines } from '../../util/bounded-reply.ts';
 import { extractHostAndPort } from '../../util/net/errors.ts';
+import { mentionProxy } from '../../util/net/proxy-errors.ts';
 import { withFullStop } from '../../util/wording.ts';
 import { toRbacResourceName } from './api-paths.ts';
 import type { KubernetesClient } from './client.ts';
@@ -136,12 +137,11 @@ async function* watchUntilApiPathChanges<T extends Versioned, Parsed>(
 }
 
 function watchesCloseImmediatelyError({ client, path }: WatchTarget): KubeApiError {
-  const host = extractHostAndPort(client.kubeconfig.server);
-  return new KubeApiError(
-    `Failed to watch ${toRbacResourceName(path)}. The API server at ${host} accepts each watch, but the connection closes immediately.`,
-    null,
-    { fix: 'Check that any proxy or load balancer in between allows long-running responses.' },
-  );
+  const { server, proxy } = client.kubeconfig;
+  const message = `Failed to watch ${toRbacResourceName(path)}. The API server at ${extractHostAndPort(server)} accepts each watch, but the connection closes immediately.`;
+  return new KubeApiError(mentionProxy(message, proxy?.url), null, {
+    fix: 'Check that any proxy or load balancer in between allows long-running responses.',
+  });
 }
 
 /**

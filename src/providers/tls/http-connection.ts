@@ -2,6 +2,7 @@
 // hold up every request to its server.
 
 import { Agent, buildConnector, type Dispatcher, Pool, ProxyAgent, request } from 'undici';
+import { ProxyConnectionError, ProxyRefusalError } from '../../util/net/proxy-errors.ts';
 
 type RequestOptions = Parameters<typeof request>[1] & { readonly signal: AbortSignal };
 
@@ -35,7 +36,10 @@ export function createHttp1Agent(options: Agent.Options): Agent {
   return new Agent({ ...options, allowH2: false });
 }
 
-/** Creates a connection pool that tunnels through an HTTP proxy. The timeout in `requestTls` also applies to connecting to the proxy. */
+/**
+ * Creates a connection pool that tunnels through an HTTP proxy. The timeout in `requestTls` also applies to connecting to the proxy.
+ * A request fails with a `ProxyError` if the proxy opens no tunnel.
+ */
 export function createProxyAgent(
   uri: string,
   requestTls: buildConnector.BuildOptions & { readonly timeout: number },
@@ -51,6 +55,22 @@ export function createProxyAgent(
     requestTls: { ...requestTls, allowH2: false },
     // undici would otherwise tunnel only to https:// servers.
     proxyTunnel: true,
-    clientFactory: (url) => new Pool(url, { connect, allowH2: false }),
+    clientFactory: (url) => new TunnelPool(url, { connect, allowH2: false }),
   });
+}
+
+/** Requests tunnels from a proxy. undici alone would report a refusal as an aborted request, and other failures as the server's. */
+class TunnelPool extends Pool {
+  override async connect(
+    options: Omit<Dispatcher.ConnectOptions, 'origin'>,
+  ): Promise<Dispatcher.ConnectData> {
+    const tunnel = await super.connect(options).catch((cause: Error) => {
+      throw new ProxyConnectionError(cause);
+    });
+    const { statusCode, socket } = tunnel;
+    if (statusCode === 200) return tunnel;
+
+    socket.on('error', () => {}).destroy();
+    throw new ProxyRefusalError(`HTTP ${statusCode}`, statusCode === 407);
+  }
 }

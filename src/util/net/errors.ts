@@ -55,7 +55,7 @@ export interface ConnectionFailure {
 type KnownFailure = ConnectionFailure & { readonly pattern: RegExp };
 
 export const TIMEOUT_FAILURE: KnownFailure = {
-  pattern: /timed? ?out|ETIMEDOUT|deadline exceeded|abort/i,
+  pattern: /timed? ?out|ETIMEDOUT|deadline exceeded/i,
   kind: 'timeout',
   explanation: 'the request timed out',
   fix: ({ addressSetting }) => `Check ${addressSetting} and any firewalls, or increase --timeout.`,
@@ -188,7 +188,7 @@ const KNOWN_FAILURES: readonly KnownFailure[] = [
   },
   {
     pattern:
-      /ECONNRESET|EPIPE|hang up|closed|other side|GOAWAY|UND ERR SOCKET|Connection dropped|socket disconnected|Failed to connect|No connection established/i,
+      /ECONNRESET|ECONNABORTED|EPIPE|hang up|closed|other side|GOAWAY|UND ERR SOCKET|Connection dropped|socket disconnected|Failed to connect|No connection established/i,
     kind: 'closed',
     explanation: 'the server closed the connection',
     fix: ({ name }) =>
@@ -203,7 +203,7 @@ function isHttps(url: string): boolean {
 
 /** Returns the `host:port` part of a URL. */
 export function extractHostAndPort(url: string): string {
-  return url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '');
+  return url.replace(/^[a-z\d]+:\/\//, '').replace(/\/.*$/, '');
 }
 
 /**

@@ -1,5 +1,13 @@
-import { CST, Lexer } from 'yaml';
-import { MAX_PARSED_VALUES } from './ast.ts';
+import { CST, Lexer, Parser } from 'yaml';
+import { MAX_NESTING_DEPTH, MAX_PARSED_VALUES, type SyntaxProblem } from './ast.ts';
+
+export const TOO_DEEP_MESSAGE = `The document is nested more than ${MAX_NESTING_DEPTH} levels deep.`;
+
+export class YamlProblemError extends Error {
+  constructor(readonly problem: SyntaxProblem) {
+    super(problem.message);
+  }
+}
 
 /**
  * The maximum number of YAML tokens of each kind. One `key: value` line has one indicator (the
@@ -32,4 +40,25 @@ export function hasTooManyYamlTokens(text: string): boolean {
 function classifyToken(token: string): keyof typeof MAX_TOKENS {
   if (/^["']/.test(token)) return 'scalar';
   return /^[\s#]/.test(token) ? 'layout' : 'indicator';
+}
+
+/**
+ * Parses YAML into tokens, and enforces the nesting limit. This pass is not recursive. The next pass, which composes the
+ * documents, is recursive and would overflow the stack on deeply nested input.
+ *
+ * @throws YamlProblemError if the text is nested too deeply
+ */
+export function parseTokensWithDepthLimit(text: string): CST.Token[] {
+  const parser = new Parser();
+  const tokens: CST.Token[] = [];
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) tokens.push(token);
+    // Besides the nested collections, the parser's stack may hold the document and a scalar.
+    if (parser.stack.length > MAX_NESTING_DEPTH + 2) {
+      const span = { start: parser.offset, end: parser.offset + 1 };
+      throw new YamlProblemError({ span, message: TOO_DEEP_MESSAGE, isLimit: true });
+    }
+  }
+  for (const token of parser.end()) tokens.push(token);
+  return tokens;
 }

@@ -1,16 +1,13 @@
 import {
   type Alias,
   Composer,
-  type CST,
   type Document,
   isAlias,
   isMap,
   isScalar,
   isSeq,
-  Lexer,
   type Node,
   type Pair,
-  Parser,
   type YAMLError,
   type YAMLMap,
 } from 'yaml';
@@ -34,15 +31,18 @@ import {
   scalarNode,
   TOO_MANY_VALUES,
 } from './ast.ts';
-import { hasTooManyYamlTokens } from './yaml-limits.ts';
+import {
+  hasTooManyYamlTokens,
+  parseTokensWithDepthLimit,
+  TOO_DEEP_MESSAGE,
+  YamlProblemError,
+} from './yaml-limits.ts';
 
 /** The maximum number of aliases resolved in one document, which bounds memory use. */
 const MAX_ALIASES = 100;
 
 /** The maximum number of documents in one text. Even empty documents take time to parse. */
 const MAX_DOCUMENTS = 10_000;
-
-const TOO_DEEP_MESSAGE = `The document is nested more than ${MAX_NESTING_DEPTH} levels deep.`;
 
 /** The result of parsing YAML: the syntax trees of one or more documents, or the syntax errors. */
 export type ParsedDocuments =
@@ -140,12 +140,6 @@ function stripMarkersAndComments([start, end]: Document.Parsed['range'], text: s
   return text.slice(start, end).replace(/^---.*$|^[ \t]*#.*$/gm, '');
 }
 
-class YamlProblemError extends Error {
-  constructor(readonly problem: SyntaxProblem) {
-    super(problem.message);
-  }
-}
-
 function composeDocuments(text: string): Document.Parsed[] {
   const composer = new Composer({ uniqueKeys: false });
   const documents: Document.Parsed[] = [];
@@ -161,25 +155,6 @@ function composeDocuments(text: string): Document.Parsed[] {
     }
   }
   return documents;
-}
-
-/**
- * Parses YAML into tokens, and enforces the nesting limit. This pass is not recursive. The next pass, which composes the
- * documents, is recursive and would overflow the stack on deeply nested input.
- */
-function parseTokensWithDepthLimit(text: string): CST.Token[] {
-  const parser = new Parser();
-  const tokens: CST.Token[] = [];
-  for (const lexeme of new Lexer().lex(text)) {
-    for (const token of parser.next(lexeme)) tokens.push(token);
-    // Besides the nested collections, the parser's stack may hold the document and a scalar.
-    if (parser.stack.length > MAX_NESTING_DEPTH + 2) {
-      const span = { start: parser.offset, end: parser.offset + 1 };
-      throw new YamlProblemError({ span, message: TOO_DEEP_MESSAGE, isLimit: true });
-    }
-  }
-  for (const token of parser.end()) tokens.push(token);
-  return tokens;
 }
 
 type YamlError = Pick<YAMLError, 'code' | 'message' | 'pos'>;

@@ -1,5 +1,6 @@
 import type { Agent, Dispatcher } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
+import { ProxyError } from '../../../util/net/proxy-errors.ts';
 import {
   createHttp1Agent,
   createHttp1Connector,
@@ -8,7 +9,13 @@ import {
 } from '../../tls/http-connection.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
-import { etcdPermissionError, MAX_ETCD_REPLY_BYTES, noLeaderError, StoreError } from '../errors.ts';
+import {
+  etcdPermissionError,
+  etcdProxyError,
+  MAX_ETCD_REPLY_BYTES,
+  noLeaderError,
+  StoreError,
+} from '../errors.ts';
 import { explainV2Error, parseV2Reply, type V2Reply } from './replies.ts';
 
 /** The error code of etcd's v2 API for a missing key. */
@@ -185,6 +192,8 @@ export class V2Client {
       if (method === 'GET') this.#readableKey ??= key;
       return reply;
     } catch (error) {
+      const { proxy } = this.connection;
+      if (proxy && error instanceof ProxyError) throw etcdProxyError(endpoint, proxy.url, error);
       throw explainV2Error(endpoint, error);
     } finally {
       finished.abort();

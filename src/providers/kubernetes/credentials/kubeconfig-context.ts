@@ -25,10 +25,9 @@ export class MissingSiteContextError extends CliError {}
  * @throws CliError (exit 64) if the kubeconfig does not have the required context
  */
 export function chooseContext(
-  definedNames: readonly string[],
+  names: readonly string[],
   { kubeconfig, context, recordedContext }: ContextSelection,
 ): string | undefined {
-  const names = [...new Set(definedNames)];
   if (context !== undefined) {
     if (names.includes(context)) return context;
     throw unknownContextError(context, names);

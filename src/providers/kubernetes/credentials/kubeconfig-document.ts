@@ -1,27 +1,92 @@
-import { parse, type Tags } from 'yaml';
+import { Composer, type Document, type Tags } from 'yaml';
+import { isObject } from '../../../util/json-object.ts';
+import { type SyntaxProblem, TOO_MANY_VALUES } from '../../../util/syntax/ast.ts';
+import {
+  hasTooManyYamlTokens,
+  parseTokensWithDepthLimit,
+  YamlProblemError,
+} from '../../../util/syntax/yaml-limits.ts';
 
-/** The parts of a kubeconfig that kubectl reads and the client library does not. */
+const TOO_MANY_ALIASES: SyntaxProblem = {
+  span: { start: 0, end: 1 },
+  message: 'Its YAML aliases repeat a value too often.',
+  fix: 'Replace the aliases with their values.',
+  isLimit: true,
+};
+
+/** A kubeconfig's named entries, with the fields that flannel-bigip reads itself. Any entry may be incomplete. */
 export interface KubeconfigDocument {
-  readonly clusters?: readonly {
-    readonly name: string;
-    readonly cluster: {
-      readonly extensions?: readonly { readonly name: string; readonly extension: unknown }[];
-    };
-  }[];
-  readonly users?: readonly { readonly name: string; readonly user?: KubeconfigUser | null }[];
+  readonly currentContext: string | null | undefined;
+  readonly contexts: readonly ContextEntry[];
+  readonly clusters: readonly ClusterEntry[];
+  readonly users: readonly UserEntry[];
 }
 
-export interface KubeconfigUser {
+export interface ContextEntry {
+  readonly name: string;
+  readonly context?: { readonly cluster?: string; readonly user?: string } | null;
+}
+
+export interface ClusterEntry {
+  readonly name: string;
+  readonly cluster?: { readonly server?: unknown; readonly extensions?: unknown } | null;
+}
+
+export interface UserEntry {
+  readonly name: string;
+  readonly user?: KubeconfigUser | null;
+}
+
+interface KubeconfigUser {
   readonly tokenFile?: string;
   readonly 'as-uid'?: string;
   readonly 'as-groups'?: readonly string[];
-  readonly 'as-user-extra'?: Readonly<Record<string, readonly string[]>>;
+  readonly 'as-user-extra'?: Readonly<Record<string, readonly string[] | null>>;
 }
 
-/** Parses a kubeconfig as kubectl does. The result has the declared shape only if the client library accepts it. */
+/**
+ * Parses a kubeconfig as kubectl does: only the first document counts, it may be empty, and the last of two equal keys wins.
+ *
+ * @throws YamlProblemError if the text exceeds a limit. Any other error means that it is invalid, and may quote a secret.
+ */
 export function parseKubeconfig(text: string): KubeconfigDocument {
-  // Suppress parser warnings, because they quote lines that may contain a token.
-  return parse(text, { merge: true, logLevel: 'error', customTags: omitExponents });
+  if (hasTooManyYamlTokens(text)) throw new YamlProblemError(TOO_MANY_VALUES);
+
+  const composer = new Composer({
+    merge: true,
+    uniqueKeys: false,
+    customTags: omitExponents,
+    // Suppress the library's warnings, because they quote text that may contain a token.
+    logLevel: 'error',
+  });
+  const [document] = composer.compose(parseTokensWithDepthLimit(text), true, text.length);
+  const root = (document && resolveDocument(document)) ?? {};
+  if (!isObject(root)) throw new TypeError('A kubeconfig must be a mapping.');
+
+  return {
+    currentContext: root['current-context'] as KubeconfigDocument['currentContext'],
+    contexts: listNamedEntries(root['contexts']),
+    clusters: listNamedEntries(root['clusters']),
+    users: listNamedEntries(root['users']),
+  };
+}
+
+/** Converts a document into plain values. The library limits how often its aliases repeat a value. */
+function resolveDocument(document: Document.Parsed): unknown {
+  const [syntaxError] = document.errors;
+  if (syntaxError) throw syntaxError;
+
+  try {
+    return document.toJS();
+  } catch (error) {
+    const isLimit = error instanceof ReferenceError && error.message.startsWith('Excessive alias');
+    throw isLimit ? new YamlProblemError(TOO_MANY_ALIASES) : error;
+  }
+}
+
+/** Omits the entries without a name, because nothing can select them. */
+function listNamedEntries<Entry extends { readonly name: string }>(list: unknown): Entry[] {
+  return Array.isArray(list) ? list.filter((entry) => entry?.name) : [];
 }
 
 /** kubectl does not quote a name such as `12e4567`, which YAML would otherwise take for an infinite number. */
@@ -30,19 +95,16 @@ function omitExponents(tags: Tags): Tags {
 }
 
 /** Returns the credential plugin settings from a cluster's `extensions`, or undefined if it has none. */
-export function findExecPluginConfig(
-  { clusters }: KubeconfigDocument,
-  clusterName: string,
-): unknown {
-  const extensions = clusters?.find(({ name }) => name === clusterName)?.cluster.extensions;
-  return extensions?.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension;
+export function findExecPluginConfig({ cluster }: ClusterEntry): unknown {
+  const extensions = listNamedEntries<{ name: string; extension: unknown }>(cluster?.extensions);
+  return extensions.find(({ name }) => name === 'client.authentication.k8s.io/exec')?.extension;
 }
 
 /** Builds a user's impersonation headers, except `Impersonate-User`, which the client library sends. */
 export function buildImpersonationHeaders(user: KubeconfigUser): Record<string, string | string[]> {
   const extraHeaders = Object.entries(user['as-user-extra'] ?? {}).map(([key, values]) => [
     `Impersonate-Extra-${encodeURIComponent(key)}`,
-    [...values],
+    [...(values ?? [])],
   ]);
   return {
     ...(user['as-uid'] ? { 'Impersonate-Uid': user['as-uid'] } : {}),

@@ -1,25 +1,24 @@
 import { X509Certificate } from 'node:crypto';
 import { accessSync, constants, readFileSync } from 'node:fs';
-import path from 'node:path';
 import { type Cluster, KubeConfig, type User } from '@kubernetes/client-node';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import type { Clock } from '../../../util/clock.ts';
-import { findEnvironmentProxy } from '../../../util/net/proxy-env.ts';
+import type { ProxySetting } from '../../../util/net/proxy-errors.ts';
 import { type PodTraits, readPodTraits } from '../permission-advice.ts';
+import { chooseProxy } from '../proxy.ts';
 import { type CredentialPluginRuntime, PluginCredentials } from './credential-plugin.ts';
 import {
   type ContextSelection,
   chooseContext,
   explainDefaultKubeconfig,
 } from './kubeconfig-context.ts';
-import { buildImpersonationHeaders } from './kubeconfig-document.ts';
 import {
-  findContextSources,
-  type KubeconfigFile,
-  loadKubeconfigFiles,
-  mergeKubeconfigFiles,
-} from './kubeconfig-files.ts';
+  assertServerUrl,
+  type ContextSettings,
+  readContextSettings,
+} from './kubeconfig-entries.ts';
+import { listContextNames, loadKubeconfigFiles } from './kubeconfig-files.ts';
 import { createOidcAuthenticator } from './oidc-token.ts';
 
 export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
@@ -39,7 +38,7 @@ export interface LoadedKubeconfig {
   readonly file: string;
   /** Set only if the pod's service account is used. */
   readonly pod?: PodTraits;
-  readonly proxy: string | null;
+  readonly proxy: ProxySetting | null;
   readonly plugin: PluginCredentials | null;
   /** The Node's name if the credentials are a kubelet's client certificate, and null otherwise. */
   readonly kubeletNodeName: string | null;
@@ -63,25 +62,12 @@ export function loadKubeconfig(access: KubeAccess): LoadedKubeconfig {
 
 function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   const { kubeconfig, env } = access;
-  const files = kubeconfig === null ? [] : loadKubeconfigFiles(kubeconfig);
-  const merged = buildMergedConfig(files, access);
+  if (access.server !== undefined)
+    assertServerUrl(access.server, 'kubernetes.server in the site file');
+  const settings =
+    kubeconfig === null ? readPodSettings(access) : readFileSettings(kubeconfig, access);
 
-  const currentCluster = merged.getCurrentCluster();
-  const cluster = currentCluster && {
-    ...currentCluster,
-    server: access.server ?? currentCluster.server,
-  };
-  if (!cluster?.server) {
-    throw new CliError('The kubeconfig does not select a cluster.', {
-      exit: EXIT.invalid,
-      fix: 'Set current-context in the kubeconfig, or pass --context.',
-    });
-  }
-
-  // A context may have no user, for example if it connects through `kubectl proxy`.
-  const user = merged.getCurrentUser() ?? { name: '' };
-  const { file, folder, userFields, pluginConfig } = findContextSources(merged, files);
-  const tokenFile = userFields.tokenFile ? path.resolve(folder, userFields.tokenFile) : undefined;
+  const { context, cluster, user, file, folder, tokenFile, headers, pluginConfig } = settings;
   assertReadable('certificate-authority', cluster.caFile);
   assertReadable('tokenFile', tokenFile);
 
@@ -95,13 +81,13 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   return {
     config: createLibraryConfig(cluster, staticCredentials, { tokenFile, plugin }, access.clock),
     server: cluster.server.replace(/\/$/, ''),
-    context: kubeconfig === null ? '' : merged.getCurrentContext(),
+    context,
     file,
     ...(kubeconfig === null && { pod: readPodTraits(env) }),
-    proxy: cluster.proxyUrl || findEnvironmentProxy(cluster.server, env),
+    proxy: chooseProxy(cluster, env),
     plugin,
     kubeletNodeName: findKubeletNodeName(user),
-    headers: buildImpersonationHeaders(userFields),
+    headers,
   };
 }
 
@@ -148,18 +134,32 @@ function hasStaticCredentials(user: User): boolean {
   return Boolean(user.token || user.username || hasClientCertificate);
 }
 
-function buildMergedConfig(files: readonly KubeconfigFile[], access: KubeAccess): KubeConfig {
-  const config = new KubeConfig();
-  if (access.kubeconfig === null) config.loadFromCluster();
-  else config.loadFromOptions(mergeKubeconfigFiles(files));
+function readFileSettings(list: string, access: KubeAccess): ContextSettings {
+  const files = loadKubeconfigFiles(list);
+  return readContextSettings(files, selectContext(listContextNames(files), access), access.server);
+}
 
-  const contextNames = config.getContexts().map(({ name }) => name);
-  const context = chooseContext(contextNames, access);
-  if (context !== undefined) {
-    config.setCurrentContext(context);
-    access.onContextSelected?.(context);
-  }
-  return config;
+/** Reads the settings of the pod's service account. */
+function readPodSettings(access: KubeAccess): ContextSettings {
+  const config = new KubeConfig();
+  config.loadFromCluster();
+  selectContext([config.getCurrentContext()], access);
+
+  const cluster = config.getCurrentCluster() as Cluster;
+  return {
+    context: '',
+    cluster: { ...cluster, server: access.server ?? cluster.server },
+    user: config.getCurrentUser() as User,
+    file: '',
+    folder: '.',
+    headers: {},
+  };
+}
+
+function selectContext(names: readonly string[], access: KubeAccess): string | undefined {
+  const context = chooseContext(names, access);
+  if (context !== undefined) access.onContextSelected?.(context);
+  return context;
 }
 
 function assertReadable(kubeconfigKey: string, file: string | undefined): void {
