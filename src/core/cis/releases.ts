@@ -5,8 +5,9 @@
 
 type Version = readonly [major: number, minor: number, patch: number];
 
+/** Ignores a fourth number, as in 2.20.4.1. */
 function parseCisVersion(text: string): Version | null {
-  const match = /^v?(\d+)\.(\d+)(?:\.(\d+))?$/.exec(text);
+  const match = /^v?(\d+)\.(\d+)(?:\.(\d+)(?:\.\d+)?)?$/.exec(text);
   return match && [Number(match[1]), Number(match[2]), Number(match[3] ?? 0)];
 }
 

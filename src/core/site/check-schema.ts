@@ -20,7 +20,7 @@ const PATTERN_DESCRIPTIONS: Readonly<Record<string, string>> = {
   '^\\S(.*\\S)?$': 'not be empty, and must not start or end with whitespace',
   '^\\S+$': 'not be empty or contain whitespace',
   '^[^:]+$': 'not be empty or contain a colon',
-  '^v?[0-9]+\\.[0-9]+(\\.[0-9]+)?$': 'be a version such as 2.20.1',
+  '^v?[0-9]+\\.[0-9]+(\\.[0-9]+){0,2}$': 'be a version such as 2.20.1',
 };
 
 const TYPE_DESCRIPTIONS: Readonly<Record<string, string>> = {
