@@ -13,19 +13,23 @@ const RESTART_SOME =
 describe.each([
   {
     api: 'v3',
+    affectedReleases: 'v0.21.3 to v0.28.9',
     afterBadValue: RESTART_SOME,
     afterYes: {
       code: 64,
-      stderr: /^error: The plan contains a disruptive change.*deletes all its routes/s,
+      stderr:
+        /^error: The plan contains a disruptive change.*can interrupt.*to v0\.28\.9 deletes all its routes/s,
     },
   },
   {
     api: 'v2',
+    affectedReleases: 'v0.17 and earlier',
     // The guarded removal puts the bad value once more.
     afterBadValue: RESTART_ALL,
     afterYes: { code: 0, stderr: '' },
   },
-] as const)('entries that flannel cannot read, etcd $api', ({ api, afterBadValue, afterYes }) => {
+] as const)('entries that flannel cannot read, etcd $api', (store) => {
+  const { api, affectedReleases, afterBadValue, afterYes } = store;
   const etcd = useEtcd({ v2: api === 'v2' });
   const client = createEtcdTestClient(etcd, api);
   const program = (...args: string[]) =>
@@ -50,6 +54,16 @@ describe.each([
     expect(Object.keys(await client.all())).toEqual(
       expect.not.arrayContaining([`${SUBNETS}/bigip`]),
     );
+  });
+
+  it('make doctor fail, and name only the flannel releases that they disrupt', async () => {
+    await client.fill({
+      [`${ETCD_PREFIX}/config`]: { value: CONFIG_VALUE, expires: false },
+      [`${SUBNETS}/10.244.120.0-24`]: { value: 'x', expires: true },
+    });
+    const result = await program('doctor', '--only', 'etcd');
+    expect(result).toEndWith(2, { stdout: [`flannel ${affectedReleases} `] });
+    expect(result.stdout).not.toContain('and later');
   });
 
   it('do not block apply from restoring the lease of a BIG-IP', async () => {

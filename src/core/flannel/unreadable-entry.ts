@@ -1,6 +1,7 @@
 /**
  * Describes how running flanneld processes react to an etcd key under `subnets/` whose name or value they cannot parse. The
- * behaviour was observed with v0.12.0 on etcd's v2 store, and with v0.20.0 to v0.28.9 on the v3 store.
+ * behaviour was observed with v0.12.0 on etcd's v2 store, and with v0.20.0 to v0.28.9 on the v3 store. From v0.28.10 on, flanneld
+ * logs such a key and skips it.
  */
 
 import type { StoreApi } from './snapshot.ts';
@@ -17,10 +18,11 @@ export const RESTART_SCOPE_TEXT: Readonly<Record<FlanneldRestartScope, string>> 
   'old-nodes': 'on every node where it was already running when the invalid lease was written',
 };
 
+export const RELEASES_THAT_DROP_ROUTES = 'flannel v0.21.3 to v0.28.9';
+
 const IGNORES_NEW_LEASES =
   'flannel v0.17 and earlier ignores new leases until flanneld is restarted';
-const DROPS_ALL_ROUTES =
-  'flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted';
+const DROPS_ALL_ROUTES = `${RELEASES_THAT_DROP_ROUTES} deletes all its routes on every node until flanneld is restarted`;
 
 /** Describes the effect of an invalid lease on the flannel releases that use the given etcd store. The text has no final full stop. */
 export function describeInvalidLeaseImpact(api: StoreApi): string {
@@ -42,5 +44,5 @@ export function getRestartScopeForInvalidValue(api: StoreApi): FlanneldRestartSc
  */
 export function describeKeyRemovalRisk(name: string, api: StoreApi): string | null {
   if (api !== 'v3') return null;
-  return `Deleting the key ${name} interrupts pod traffic. ${DROPS_ALL_ROUTES}.`;
+  return `Deleting the key ${name} can interrupt pod traffic. ${DROPS_ALL_ROUTES}.`;
 }

@@ -394,7 +394,7 @@ async function findKubeSubnetManager(
   return daemonSet ? { kubeSubnetManagerKey: daemonSet.key } : {};
 }
 
-/** Returns an error for a lease that flannel cannot parse, because writing it would make every node drop its routes. */
+/** Returns an error for a lease that flannel cannot parse, because writing it can make every node drop its routes. */
 function checkFlannelCanParseLease(
   { object, value, kind }: EtcdChange,
   prefix: string,

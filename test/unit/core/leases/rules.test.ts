@@ -392,7 +392,7 @@ describe('an entry that flannel cannot read', () => {
   const oldFlannelWarning =
     'flannel v0.17 and earlier ignores new leases until flanneld is restarted';
   const drops =
-    'flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted';
+    'flannel v0.21.3 to v0.28.9 deletes all its routes on every node until flanneld is restarted';
   const everyNode = 'restart flanneld on every node';
 
   it.each([

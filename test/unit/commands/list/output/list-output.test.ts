@@ -49,7 +49,7 @@ describe('the table of leases', () => {
       '10.244.100.0/24  10.1.10.245  vxlan    00:0c:29:2e:db:2e  -    never    bigip       bigip-1  no        -',
       'bigip            -            -        -                  -    -        unreadable  -        -         key-unreadable',
       '',
-      '  x error: The etcd key bigip is not a valid subnet lease. Because of this key, flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted. [key-unreadable]',
+      '  x error: The etcd key bigip is not a valid subnet lease. Because of this key, flannel v0.21.3 to v0.28.9 deletes all its routes on every node until flanneld is restarted. [key-unreadable]',
       '      Run `flannel-bigip remove bigip` to delete the key. Then restart flanneld on every node. Deleting the key can stop pod traffic until that restart.',
     ]);
   });

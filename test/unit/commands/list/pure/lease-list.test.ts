@@ -170,7 +170,7 @@ describe('the list of leases', () => {
             rule: 'value-unreadable',
             severity: 'error',
             message:
-              'Lease 10.244.20.0-24 is invalid: the value is empty. Because of this lease, flannel v0.21.3 and later deletes all its routes on every node until flanneld is restarted.',
+              'Lease 10.244.20.0-24 is invalid: the value is empty. Because of this lease, flannel v0.21.3 to v0.28.9 deletes all its routes on every node until flanneld is restarted.',
             fix: 'Overwrite the lease, or run `flannel-bigip remove 10.244.20.0-24` to delete it. Then restart flanneld on every node where it was already running when the invalid lease was written.',
             restarts: 'old-nodes',
             object: `${PREFIX}/subnets/10.244.20.0-24`,

@@ -9,6 +9,7 @@ import {
   hasFlannelKeys,
   type StoredLease,
 } from '../../../../../core/flannel/snapshot.ts';
+import { RELEASES_THAT_DROP_ROUTES } from '../../../../../core/flannel/unreadable-entry.ts';
 import { filterPodLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
 import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
 import { findNestedNetwork, mayBeNestedConfig } from '../../../../../core/leases/nested-network.ts';
@@ -321,9 +322,8 @@ function suggestPrune(
   return addCutOffs({ ...remediation, interrupts }, predictCutOffs(plan, context));
 }
 
-/** With etcd v3, flanneld drops all its routes when a malformed lease key is created, and again when the key is deleted. */
-const UNREADABLE_KEY_REMOVAL_IMPACT =
-  'Traffic between nodes and to the BIG-IP stops from the first command until the second one finishes.';
+/** These releases drop all their routes when a malformed lease key is created in etcd v3, and again when the key is deleted. */
+const UNREADABLE_KEY_REMOVAL_IMPACT = `With ${RELEASES_THAT_DROP_ROUTES}, traffic between nodes and to the BIG-IP stops from the first command until the second one finishes.`;
 
 /**
  * Suggests removing leases that break flanneld, followed by a restart of flanneld.

@@ -238,7 +238,7 @@ describe('a restart of flanneld can give a node a new subnet', () => {
   it('if every node must restart, and one lease is outside the range', () => {
     const parts = withRange(WITHOUT_REMOTE_LEASE, [...LEASES, reservation('bigip', 'x')]);
     expect(findFix('etcd-leases', parts)?.interrupts).toMatch(
-      /: 10\.244\.12\.0-24\. .*new subnet.*\. Traffic between nodes.*Docker restarts too/,
+      /: 10\.244\.12\.0-24\. .*new subnet.*\. With flannel v0\.21\.3 to v0\.28\.9, traffic between nodes.*Docker restarts too/,
     );
   });
 

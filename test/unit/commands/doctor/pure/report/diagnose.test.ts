@@ -217,7 +217,9 @@ it('warns that deleting an unparsable key interrupts traffic with etcd v3', () =
     return findFirstFailure(checks)?.remediation?.interrupts;
   };
 
-  expect(getFailureForApi('v3')).toMatch(/^Traffic between nodes/);
+  expect(getFailureForApi('v3')).toMatch(
+    /^With flannel v0\.21\.3 to v0\.28\.9, traffic between nodes/,
+  );
   expect(getFailureForApi('v2')).toMatch(/^Restarting flanneld interrupts no traffic/);
 });
 
