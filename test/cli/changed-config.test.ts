@@ -69,7 +69,7 @@ describe('a network config in etcd that only --confirm would replace', () => {
       'default backend',
       NETWORK,
       { ...NETWORK, Backend: undefined },
-      'Set Type: udp under network.Backend, and change the entry',
+      'Remove Backend from network, and change the entry',
     ],
   ])('is offered as an edit of the site file: %s', async (_, network, liveConfig, edit) => {
     const site = createSite(network, liveConfig);

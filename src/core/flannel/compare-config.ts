@@ -9,6 +9,7 @@ import {
   SECRET_BACKEND_KEYS,
 } from './backends.ts';
 import { CONFIG_FIELDS } from './config-fields.ts';
+import { describeBackend } from './default-backend.ts';
 import { foldKey, indexByFoldedKey } from './go-decode.ts';
 import { isVxlan, type NetworkConfig } from './network-config.ts';
 
@@ -156,6 +157,8 @@ const SERIALIZED_BACKEND_FIELDS = [
 function serializeEffectiveConfig(config: NetworkConfig): string {
   const comparable = {
     ...config,
+    // A missing `Backend` is no drift from a stated udp.
+    usesDefaultBackend: undefined,
     backendType: config.backendType.toLowerCase(),
     vxlan: isVxlan(config) ? { ...config.vxlan, port: effectiveVxlanPort(config) } : config.vxlan,
   };
@@ -172,12 +175,22 @@ interface TunnelChange {
 
 /** Compares the effective values of the settings that must be identical on all nodes. */
 export function listTunnelChanges(current: NetworkConfig, desired: NetworkConfig): TunnelChange[] {
-  const formatType = (config: NetworkConfig) => config.backendType.toLowerCase();
   const formatFamilies = (config: NetworkConfig) =>
     [config.ipv4 && 'IPv4', config.ipv6 && 'IPv6'].filter(Boolean).join(' and ');
 
+  const keepsBackend = current.backendType.toLowerCase() === desired.backendType.toLowerCase();
+  const backendChanges: TunnelChange[] = keepsBackend
+    ? []
+    : [
+        {
+          name: 'flannel backend',
+          before: describeBackend(current),
+          after: describeBackend(desired),
+        },
+      ];
+
   const settings: TunnelChange[] = [
-    { name: 'flannel backend', before: formatType(current), after: formatType(desired) },
+    ...backendChanges,
     { name: 'address family', before: formatFamilies(current), after: formatFamilies(desired) },
     { name: 'VNI', before: current.vxlan.vni, after: desired.vxlan.vni },
     { name: 'VXLAN port', before: effectiveVxlanPort(current), after: effectiveVxlanPort(desired) },

@@ -56,8 +56,10 @@ export interface AllocationRange {
 export interface NetworkConfig {
   readonly ipv4: AllocationRange | null;
   readonly ipv6: AllocationRange | null;
-  /** `Backend.Type` in its original case. It is empty if `Backend` has no type, and `udp` if `Backend` is missing. */
+  /** `Backend.Type` in its original case. It is empty if `Backend` has no type. Messages use `describeBackend` instead. */
   readonly backendType: string;
+  /** Present if `Backend` is missing. `backendType` is then `udp`, although flannel v0.29.0 and later use vxlan. */
+  readonly usesDefaultBackend?: true;
   readonly vxlan: VxlanSettings;
 }
 
@@ -156,7 +158,13 @@ class ConfigEvaluator {
     if (rejections.length > 0 || (networkMissing && !isV012)) {
       return { config: null, rejections, networkMissing };
     }
-    const config = { ipv4, ipv6, backendType, vxlan: decodeVxlanSettings(this.decoded) };
+    const config: NetworkConfig = {
+      ipv4,
+      ipv6,
+      backendType,
+      ...(this.decoded.Backend.length === 0 && { usesDefaultBackend: true }),
+      vxlan: decodeVxlanSettings(this.decoded),
+    };
     return { config, rejections, networkMissing };
   }
 

@@ -10,6 +10,7 @@ import {
 } from '../../util/net/address.ts';
 import { quoteShellWord } from '../../util/shell-quote.ts';
 import { keepsSubnetOnRestart } from '../flannel/allocation.ts';
+import { describeBackend, STATE_VXLAN_ADVICE } from '../flannel/default-backend.ts';
 import { describeLimitExceededByLease } from '../flannel/exceeded-limits.ts';
 import {
   isNodeLease,
@@ -186,9 +187,8 @@ function checkLeaseValue(
   value: LeaseValue,
   config: NetworkConfig | null,
 ): Finding[] {
-  const networkBackend = config?.backendType.toLowerCase();
-  if (networkBackend !== undefined && value.backendType !== networkBackend) {
-    return checkOtherBackend(lease, value.backendType, networkBackend);
+  if (config !== null && value.backendType !== config.backendType.toLowerCase()) {
+    return checkOtherBackend(lease, value.backendType, config);
   }
 
   const findings: Finding[] = [];
@@ -211,13 +211,20 @@ function checkLeaseValue(
 function checkOtherBackend(
   lease: StoredLease,
   backendType: string | null,
-  networkBackend: string,
+  config: NetworkConfig,
 ): Finding[] {
+  const networkBackend = config.backendType.toLowerCase();
   // flanneld writes no `BackendType` with the backends udp and alloc. In a lease without TTL, another client may have omitted it.
   const isUdpNode = backendType === null && isNodeLease(lease);
   if (isUdpNode && ['udp', 'alloc'].includes(networkBackend)) return [];
 
   const leaseBackend = backendType ?? (isUdpNode ? 'udp' : 'not set');
+  if (config.usesDefaultBackend) {
+    const message = `The backend of lease ${lease.name} is ${leaseBackend}, and the network config's backend is ${describeBackend(config)}. A node ignores the lease unless it runs the lease's backend.`;
+    const fix = backendType === 'vxlan' ? STATE_VXLAN_ADVICE : undefined;
+    return [liveWarning('lease-other-backend', undefined, message, fix)];
+  }
+
   const message = `flannel ignores lease ${lease.name}, because its backend is ${leaseBackend} and the network config's backend is ${networkBackend}.`;
   const fix = 'Restart flanneld on that node, so that it reads the current network config.';
   return [liveWarning('lease-other-backend', undefined, message, isUdpNode ? fix : undefined)];

@@ -147,14 +147,14 @@ export function suggestNetworkEdit(
   config: NetworkConfig,
   site: Site,
 ): Advice {
-  const fieldsBySection = groupBy(fields, ({ field }) =>
-    field.startsWith('Backend.') ? 'network.Backend' : 'network',
+  const editedFields = config.usesDefaultBackend ? mergeBackendFields(fields) : fields;
+  const fieldsBySection = groupBy(editedFields, (change) =>
+    isBackendField(change) ? 'network.Backend' : 'network',
   );
   const edits = [...fieldsBySection].flatMap(([section, sectionFields]) => {
     const values = sectionFields.map(({ field, before }): [string, unknown] => [
       field.replace('Backend.', ''),
-      // A site file must name its backend, even if the config relies on flannel's default.
-      field === 'Backend.Type' ? config.backendType : (before ?? null),
+      before ?? null,
     ]);
     const newValues = values.filter(([, value]) => value !== null);
     const removedKeys = values.filter(([, value]) => value === null).map(([key]) => key);
@@ -166,6 +166,17 @@ export function suggestNetworkEdit(
   });
   const modeEdits = isVxlan(config) ? [] : describeSwitchesFromVxlan(site);
   return formatEditInstruction(...edits, ...modeEdits);
+}
+
+function isBackendField({ field }: FieldChange): boolean {
+  return field.startsWith('Backend.');
+}
+
+/** Replaces the fields under `Backend` with `Backend` itself, because flannel rejects an empty one. */
+function mergeBackendFields(fields: readonly FieldChange[]): readonly FieldChange[] {
+  if (!fields.some(isBackendField)) return fields;
+  const otherFields = fields.filter((change) => !isBackendField(change));
+  return [...otherFields, { field: 'Backend', before: undefined, after: undefined }];
 }
 
 /**

@@ -2,6 +2,10 @@
 // where a lease would have no effect, or where `add` cannot write a complete one.
 
 import { type FieldChange, maskConfigField } from '../../../core/flannel/compare-config.ts';
+import {
+  explainTunnelNeedsStatedBackend,
+  STATE_VXLAN_ADVICE,
+} from '../../../core/flannel/default-backend.ts';
 import { parseLenientSubnet } from '../../../core/flannel/lenient-cidr.ts';
 import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-config.ts';
 import { differsOnlyInRange } from '../../../core/flannel/other-settings.ts';
@@ -68,20 +72,25 @@ function describeDifference({ field, before, after, byDefault }: FieldChange): s
 
 /** Checks that flannel's network has the backend and the address family for which `add` can write a lease. */
 export function checkConfigSupportsAdd(config: NetworkConfig): Finding | null {
-  if (!isVxlan(config)) {
-    const init = citeCommand('init', '--bigip', 'https://BIGIP-ADDRESS,mode=static-routes');
-    return createRefusal(
-      'backend-not-vxlan',
-      `flannel's backend is ${config.backendType}, but a BIG-IP can have a lease only in a vxlan network.`,
-      advise`Static routes work with every backend. To set them up, run ${init}.`,
-    );
-  }
+  if (!isVxlan(config)) return refuseBackend(config);
   if (config.ipv6 === null && config.ipv4 !== null) return null;
   return createRefusal(
     'family-mismatch',
     'The network uses IPv6, but add writes only IPv4 leases. Such a lease would crash flanneld on every node that needs a new subnet.',
     advise`Run ${citeCommand('init')}, which also asks for the BIG-IP's IPv6 values.`,
   );
+}
+
+function refuseBackend(config: NetworkConfig): Finding {
+  const init = citeCommand('init', '--bigip', 'https://BIGIP-ADDRESS,mode=static-routes');
+  const staticRoutesFix = advise`Static routes work with every backend. To set them up, run ${init}.`;
+  if (config.usesDefaultBackend) {
+    const fix = advise`${STATE_VXLAN_ADVICE} ${staticRoutesFix}`;
+    return createRefusal('backend-not-vxlan', explainTunnelNeedsStatedBackend(config), fix);
+  }
+
+  const message = `flannel's backend is ${config.backendType}, but a BIG-IP can have a lease only in a vxlan network.`;
+  return createRefusal('backend-not-vxlan', message, staticRoutesFix);
 }
 
 /** Checks that a cluster CIDR is given if etcd has no network config, and that it does not contradict an existing one. */

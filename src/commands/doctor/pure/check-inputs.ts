@@ -1,6 +1,7 @@
 // The inputs that the steps in `check-table.ts` can need. Each is either a value, or the reason why the checks cannot run.
 
 import { isCisAbsent } from '../../../core/cis/known-deployments.ts';
+import { describeBackend } from '../../../core/flannel/default-backend.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
 import { findNestedNetwork } from '../../../core/leases/nested-network.ts';
@@ -45,9 +46,7 @@ export function collectCheckInputs(basis: DiagnosisBasis) {
     leases: requireLeases(leases),
     host: requireHost(basis),
     localNode: requireValue(localNode, { skip: describeUnknownLeases() }),
-    vxlanBackend: isVxlan(basis.site.network.config)
-      ? AVAILABLE
-      : markNotApplicable('The flannel backend is not vxlan'),
+    vxlanBackend: requireVxlanBackend(basis),
     hostInCluster: requireHostInCluster(basis),
     pingSource: requirePingSource(basis),
     cisDeployments: requireCisDeployments(basis),
@@ -115,6 +114,16 @@ export function requireLeases(
   ...subjects: readonly string[]
 ): Input<readonly Lease[]> {
   return requireValue(leases, { skip: describeUnknownLeases(...subjects) });
+}
+
+function requireVxlanBackend({ site }: DiagnosisBasis) {
+  const { config } = site.network;
+  if (isVxlan(config)) return AVAILABLE;
+  return markNotApplicable(
+    config.usesDefaultBackend
+      ? `The network config does not state vxlan. Its backend is ${describeBackend(config)}`
+      : 'The flannel backend is not vxlan',
+  );
 }
 
 /** The site file may expect flannel's leases in etcd, although the Nodes show that flannel stores them in Kubernetes. */

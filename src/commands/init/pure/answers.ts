@@ -371,7 +371,7 @@ function buildFlannelConfig(answers: Answers, facts: InitFacts): FlannelDocument
     ...buildNumericField('Port', flagAnswers.get('port') ?? (answers.get('port') || undefined)),
   };
   const config = setKeysAfter(baseConfig, overrides, 'Network');
-  // Without `Backend`, flannel uses the udp backend, but it rejects an empty one.
+  // flannel has a default for a missing `Backend`, but it rejects an empty one.
   return Object.keys(backend).length === 0 ? config : { ...config, Backend: backend };
 }
 

@@ -4,6 +4,7 @@ import { formatSubnet, subnetContains } from '../../../util/net/address.ts';
 import { escapeUnprintable } from '../../../util/printable.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { listMisfits } from '../../flannel/allocation.ts';
+import { describeBackend, STATE_VXLAN_ADVICE } from '../../flannel/default-backend.ts';
 import { isNodeLease, isReadableLease, type Lease } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { differsOnlyInRange } from '../../flannel/other-settings.ts';
@@ -111,7 +112,7 @@ export function checkFlanneldRestartNeeded(
 
   const isForEarlierChange = changesOnlyRange(configChange, store);
   const message = isForEarlierChange
-    ? "A node's lease has another backend or VNI than the network config, so flanneld needs a restart. If the config is wrong, correct it first."
+    ? describeLeaseMismatch(store.config)
     : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
   const desired = parseWrittenConfig(configChange, store);
@@ -131,6 +132,12 @@ export function checkFlanneldRestartNeeded(
   const instruction = `After this change, restart flanneld on ${exclusion ? 'all other nodes' : 'every node'}, one node at a time.`;
   const fix = [...cutOffs, exclusion, instruction, impact].filter(Boolean).join(' ');
   return [liveWarning('flanneld-restart', configChange.object, message, fix)];
+}
+
+function describeLeaseMismatch(config: NetworkConfig | null): string {
+  return config?.usesDefaultBackend
+    ? `The network config's backend is ${describeBackend(config)}, so the config may not match a node's lease. In that case, flanneld needs a restart. ${STATE_VXLAN_ADVICE}`
+    : "A node's lease has another backend or VNI than the network config, so flanneld needs a restart. If the config is wrong, correct it first.";
 }
 
 /** Warns of each pod network that a change gives more addresses. The BIG-IP and the nodes then treat those addresses as pod IPs. */

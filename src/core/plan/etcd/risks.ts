@@ -2,6 +2,7 @@ import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { listTunnelChanges } from '../../flannel/compare-config.ts';
+import { describeBackend } from '../../flannel/default-backend.ts';
 import { isNodeLease, isReadableLease, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
@@ -148,8 +149,11 @@ function describeMismatchWithLeases(leases: readonly Lease[], desired: NetworkCo
   if (otherLeases.length === 0) return [];
 
   const names = truncatedList(otherLeases.map(({ name }) => name));
+  const mismatch = desired.usesDefaultBackend
+    ? `The new network config's backend is ${describeBackend(desired)}, so the config may not match`
+    : 'The new network config has another backend or VNI than';
   return [
-    `The new network config has another backend or VNI than the leases of ${pluralize(otherLeases.length, 'running node')}: ${names}. When flanneld restarts on such a node, its pods can be cut off from every node and BIG-IP that still has the old settings.`,
+    `${mismatch} the leases of ${pluralize(otherLeases.length, 'running node')}: ${names}. When flanneld restarts on such a node, its pods can be cut off from every node and BIG-IP that still has the old settings.`,
   ];
 }
 

@@ -9,6 +9,7 @@ import { CNI_DRIVERS, findCniDriver } from '../../cni/registry.ts';
 import { BACKEND_DATA, KUBE_SUBNET_MANAGER } from '../../flannel/annotations.ts';
 import { BACKEND_CHANGE_IMPACT, DEFAULT_VNI } from '../../flannel/backends.ts';
 import { effectiveVxlanPort } from '../../flannel/compare-config.ts';
+import { describeBackend } from '../../flannel/default-backend.ts';
 import { describeLimitExceededByValue } from '../../flannel/exceeded-limits.ts';
 import {
   getLeaseVtepMac,
@@ -176,7 +177,9 @@ function checkConfigMapBackend(site: Site, observed: ObservedState): Finding[] {
   if (bigip === undefined || config === null || isVxlan(config)) return [];
   if (checkNodesRunVxlan(bigip, site, observed) !== null) return [];
 
-  const message = `flannel's ConfigMap specifies the backend ${config.backendType}. Each node stops using the VXLAN tunnel of ${bigip.name} when its flanneld restarts.`;
+  const message = config.usesDefaultBackend
+    ? `flannel's ConfigMap has no Backend, so the backend is ${describeBackend(config)}. A node whose flanneld restarts with udp stops using the VXLAN tunnel of ${bigip.name}.`
+    : `flannel's ConfigMap specifies the backend ${config.backendType}. Each node stops using the VXLAN tunnel of ${bigip.name} when its flanneld restarts.`;
   const fix =
     'Set the backend in the ConfigMap to vxlan, or use mode: static-routes, which works with every backend.';
   return [liveWarning('network-differs', undefined, message, fix)];

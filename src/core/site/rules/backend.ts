@@ -12,6 +12,10 @@ import {
 import { effectiveVxlanPort, isSecretConfigKey } from '../../flannel/compare-config.ts';
 import { type DecodedConfig, decodeBackendType } from '../../flannel/config-fields.ts';
 import {
+  explainTunnelNeedsStatedBackend,
+  STATE_VXLAN_ADVICE,
+} from '../../flannel/default-backend.ts';
+import {
   describeReleasesReadingKey,
   type FlannelRelease,
   formatFlannelRelease,
@@ -175,17 +179,21 @@ export function checkBackendIsVxlan(
   if (isVxlan(config) || findBackendKeys(config.backendType) === undefined) return [];
 
   const backend = decoded.Backend.at(-1)?.entry;
-  const backendName = backend === undefined ? 'udp (the default)' : config.backendType;
   const path = `${configPath}${backend ? formatPointerSegment(backend.key) : ''}`;
-  const message = `flannel's backend is ${backendName}, but a BIG-IP tunnel requires vxlan. Static routes work with every backend.`;
+  const problem = config.usesDefaultBackend
+    ? explainTunnelNeedsStatedBackend(config)
+    : `flannel's backend is ${config.backendType}, but a BIG-IP tunnel requires vxlan.`;
+  const message = `${problem} Static routes work with every backend.`;
   const staticRoutesFix =
     vxlanEntries.length > 0
       ? suggestStaticRoutesEdit(vxlanEntries)
       : asSiteEdit('Set mode: static-routes for the BIG-IP in the site file.');
-  const fix = advise`${staticRoutesFix} For a new cluster, you can use Backend: { Type: vxlan } instead.`;
+  const fix = config.usesDefaultBackend
+    ? advise`${STATE_VXLAN_ADVICE} You can also do that for a new cluster. Otherwise, use static routes. ${staticRoutesFix}`
+    : advise`${staticRoutesFix} For a new cluster, you can use Backend: { Type: vxlan } instead.`;
 
   const createFinding = withBigip ? fileError : fileWarning;
-  // Without a backend type, flannel's `ParseConfig` uses `udp`. F5's tunnel setup for flannel works only with `vxlan`.
+  // F5's tunnel setup for flannel works only with `vxlan`.
   const finding = createFinding('backend-not-vxlan', path, message, fix);
   return [backend ? finding : { ...finding, missingKey: 'Backend' }];
 }

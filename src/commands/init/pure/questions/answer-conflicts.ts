@@ -2,6 +2,10 @@
 // non-interactive run reports the problem with the finished file instead.
 
 import { findBackendKeys } from '../../../../core/flannel/backends.ts';
+import {
+  explainTunnelNeedsStatedBackend,
+  STATE_VXLAN_ADVICE,
+} from '../../../../core/flannel/default-backend.ts';
 import { isVxlan } from '../../../../core/flannel/network-config.ts';
 import { adaptRangeFindingToLeases } from '../../../../core/leases/site-range.ts';
 import { type Answers, buildSiteDraft, type InitFacts } from '../answers.ts';
@@ -42,6 +46,8 @@ function findVxlanModeError(answers: Answers, facts: InitFacts): string | null {
     return reject(`flannel, but this cluster uses ${draft.cni}`);
   // The review of the site file reports a misspelt backend, with which no mode works.
   if (config === null || findBackendKeys(config.backendType) === undefined) return null;
+  if (config.usesDefaultBackend)
+    return `${explainTunnelNeedsStatedBackend(config)} ${STATE_VXLAN_ADVICE} Otherwise, choose static routes.`;
   if (!isVxlan(config))
     return reject(`flannel's vxlan backend, but the backend is ${config.backendType}`);
   if (config.ipv4 === null) return reject('an IPv4 pod network');

@@ -3,6 +3,11 @@
 
 import { CNI_DRIVERS } from '../../../../core/cni/registry.ts';
 import {
+  explainTunnelNeedsStatedBackend,
+  STATE_VXLAN_ADVICE,
+} from '../../../../core/flannel/default-backend.ts';
+import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import {
   isAddressInSubnet,
   parseBigipSubnet,
   stripRouteDomainAndMask,
@@ -32,14 +37,14 @@ type Recommendation = Pick<Question, 'initial' | 'isGuess' | 'isSettled' | 'note
 /** Builds the question that chooses between static routes and a VXLAN tunnel for the BIG-IP at `index`. */
 export function buildModeQuestion(
   index: number,
-  hasVxlanBackend: boolean,
+  config: NetworkConfig,
   answers: Answers,
   facts: InitFacts,
 ): Question {
-  const supportsTunnel = hasVxlanBackend && usesFlannel(facts);
+  const supportsTunnel = isVxlan(config) && usesFlannel(facts);
   const recommendation = supportsTunnel
     ? recommendMode(index, answers, facts)
-    : selectStaticRoutesWithoutPrompt(index, answers, facts);
+    : selectStaticRoutesWithoutPrompt(index, config, answers, facts);
 
   const recommendedMode = recommendation.isGuess ? undefined : recommendation.initial;
   const choices = MODES.map(({ value, name }) => ({
@@ -107,6 +112,7 @@ function hasRoutesToNodes(index: number, answers: Answers, facts: InitFacts): bo
 /** Selects static routes without prompting, because a tunnel requires flannel's vxlan backend. */
 function selectStaticRoutesWithoutPrompt(
   index: number,
+  config: NetworkConfig,
   answers: Answers,
   facts: InitFacts,
 ): Recommendation {
@@ -120,9 +126,7 @@ function selectStaticRoutesWithoutPrompt(
     if (secondaryInterfaceWarning) return { ...staticRoutes, warning: secondaryInterfaceWarning };
 
     const [nodeAddress = 0n] = listNodeIpv4Addresses(facts).flat();
-    const alternative = usesFlannel(facts)
-      ? " A tunnel is not an option, because it requires flannel's vxlan backend."
-      : '';
+    const alternative = usesFlannel(facts) ? ` ${explainWhyNoTunnel(config)}` : '';
     const warning = `Static routes require a self IP in the nodes' network, but this BIG-IP has none there. Create a self IP in the same network as the node ${formatAddress(4, nodeAddress)} first.${alternative}`;
     return { ...staticRoutes, warning };
   }
@@ -131,6 +135,12 @@ function selectStaticRoutesWithoutPrompt(
   }
   const note = `The BIG-IP's self IP ${selfIp.address} is in the nodes' network, so one static route per node is sufficient.`;
   return { ...staticRoutes, note };
+}
+
+function explainWhyNoTunnel(config: NetworkConfig): string {
+  return config.usesDefaultBackend
+    ? `${explainTunnelNeedsStatedBackend(config)} ${STATE_VXLAN_ADVICE}`
+    : "A tunnel is not an option, because it requires flannel's vxlan backend.";
 }
 
 /** Returns instructions for routing through the nodes' second interface, or null if the BIG-IP has no self IP in that interface's network. */

@@ -2,7 +2,7 @@
 // start to the first unanswered question, so a question can depend on all earlier ones.
 
 import { maskConfigSecrets } from '../../../../core/flannel/compare-config.ts';
-import { isVxlan, type NetworkConfig } from '../../../../core/flannel/network-config.ts';
+import type { NetworkConfig } from '../../../../core/flannel/network-config.ts';
 import { inferClusterCidrs } from '../../../../core/site/read-network.ts';
 import { selectsCluster } from '../../../../core/site/site.ts';
 import { formatSubnet } from '../../../../util/net/address.ts';
@@ -180,7 +180,7 @@ function* generateBigipQuestions(
   };
   yield* generateFingerprintQuestion(index, answers, facts);
   if (selection === 'new' || isHaPeer) {
-    yield buildModeQuestion(index, isVxlan(config), answers, facts);
+    yield buildModeQuestion(index, config, answers, facts);
   }
 
   for (const field of listFieldsToAsk(index, config, answers, facts)) {

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { buildSiteDraft } from '../../../../../src/commands/init/pure/answers.ts';
+import { findAnswerConflict } from '../../../../../src/commands/init/pure/questions/answer-conflicts.ts';
 import { findNextSiteQuestion } from '../../../../../src/commands/init/pure/questions/questions.ts';
 import {
   findUnlikelyPublicIPWarning,
@@ -14,7 +15,9 @@ function modeBeside(...publicIPs: string[]) {
   return modeWith({ Type: 'vxlan' }, publicIPs);
 }
 
-function modeWith(Backend: { readonly Type: string }, publicIPs: readonly string[]) {
+type Backend = { readonly Type: string } | undefined;
+
+function askForMode(Backend: Backend, publicIPs: readonly string[]) {
   const leases = publicIPs.map((PublicIP, i) => node(20 + i, { PublicIP }));
   const known = {
     name: 'site-a',
@@ -38,7 +41,14 @@ function modeWith(Backend: { readonly Type: string }, publicIPs: readonly string
   };
   const answers = { name: 'site-a', network: '10.244.0.0/16', 'bigips.0': 'new' };
   const allAnswers = new Map(Object.entries({ ...answers, 'bigips.0.management': URL }));
-  const { id, initial, isSettled, warning } = findNextSiteQuestion(allAnswers, known) ?? {};
+  const question = findNextSiteQuestion(allAnswers, known);
+  const validate = (mode: string) =>
+    question && findAnswerConflict(question, mode, allAnswers, known);
+  return { question, validate };
+}
+
+function modeWith(backend: Backend, publicIPs: readonly string[]) {
+  const { id, initial, isSettled, warning } = askForMode(backend, publicIPs).question ?? {};
   return { id, initial, isSettled, warning };
 }
 
@@ -67,6 +77,22 @@ it('init selects static routes if the backend is not vxlan, even for a BIG-IP be
       "A tunnel is not an option, because it requires flannel's vxlan backend",
     ),
   });
+});
+
+it('init names both defaults if a config without Backend rules out a tunnel', () => {
+  const { question, validate } = askForMode(undefined, ['192.168.5.17']);
+  const explanation = /udp before flannel v0\.29\.0, vxlan from v0\.29\.0 on.*"Type": "vxlan"/;
+  expect(question).toMatchObject({
+    initial: 'static-routes',
+    warning: expect.stringMatching(explanation),
+  });
+  expect(validate('vxlan')).toMatch(explanation);
+});
+
+it('init rejects VXLAN mode for a stated udp backend', () => {
+  expect(askForMode({ Type: 'udp' }, ['10.1.10.151']).validate('vxlan')).toBe(
+    "VXLAN mode requires flannel's vxlan backend, but the backend is udp. Choose static routes.",
+  );
 });
 
 it("init does not suggest a self IP outside the nodes' network, and warns if one is entered", () => {
