@@ -55,6 +55,6 @@ it('doctor names the pods with old addresses on a node that has a new lease in e
 
   const { failures } = await setup.diagnose();
   expect(failures[0]?.message).toMatch(
-    /^Node node-151 has returned with another pod subnet, 10\.244\.40\.0\/24.*10\.244\.23\.5/,
+    /^Node node-151 runs 1 pod with an IP outside the Node's pod subnets: .*10\.244\.23\.5/,
   );
 });

@@ -27,7 +27,7 @@ export function createLeaseLookupByNodeAddress(
 }
 
 /** Returns whether the site's CNI plugin gives each node one fixed pod subnet per address family, unlike Calico's blocks. */
-export function hasOneSubnetPerNode(site: Site): boolean {
+function hasOneSubnetPerNode(site: Site): boolean {
   return site.cni === 'flannel' || usesPodCidr(site);
 }
 

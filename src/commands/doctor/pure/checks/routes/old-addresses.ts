@@ -1,14 +1,10 @@
-/** Reports pods whose address is outside the pod subnet of their node, typically because the node has returned with another subnet. */
+/** Reports pods whose address is outside the pod subnet of their node, for example because the node once had another subnet. */
 
 import { extractNamespace } from '../../../../../core/cis/publication.ts';
 import { CNI_DRIVERS } from '../../../../../core/cni/registry.ts';
 import type { Lease } from '../../../../../core/flannel/lease.ts';
 import { filterPodLeases } from '../../../../../core/leases/bigip-lease.ts';
-import {
-  createLeaseLookupByNodeAddress,
-  formatLeaseSubnets,
-  hasOneSubnetPerNode,
-} from '../../../../../core/leases/former-subnets.ts';
+import { createLeaseLookupByNodeAddress } from '../../../../../core/leases/former-subnets.ts';
 import { filterManagedNodes } from '../../../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import { createLeaseLookupByAddress } from '../../../../../core/leases/pod-placement.ts';
@@ -22,7 +18,6 @@ import { isFromExport, listReadItems } from '../../../../../core/model/reading.t
 import { getKnownNodes, getObservedDevice } from '../../../../../core/model/state.ts';
 import { createLeaseLookupByNode } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { scopeToSite } from '../../../../../core/site/route-domain.ts';
-import type { Site } from '../../../../../core/site/site.ts';
 import { isMarkedUp, mayCarryTraffic } from '../../../../../core/traffic/member-state.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { getResolver } from '../../../../../core/traffic/routing/resolver.ts';
@@ -104,7 +99,7 @@ function findNodesWithStrayPods(context: CheckContextWithLeases): StrayPodGroup[
 
 function reportStrayPods(
   groups: readonly StrayPodGroup[],
-  { site, observed, trafficByBigip, report }: CheckContextWithLeases,
+  { observed, trafficByBigip, report }: CheckContextWithLeases,
 ): void {
   if (groups.length === 0) return;
 
@@ -125,7 +120,7 @@ function reportStrayPods(
     const explanation = isOutsideNetwork
       ? { pools, ...explainPodsOutsideNetwork(node, lease, formatPodList(pods), mustRouteFirst) }
       : {
-          message: describePodsOutsideNodeSubnet(node, lease, pods, site),
+          message: describePodsOutsideNodeSubnet(node, pods),
           ...(mustRouteFirst ? { advice: ROUTE_FIRST_ADVICE } : suggestRecreatingPods(node, pods)),
         };
     const details = { subjects: [node], ...explanation };
@@ -221,20 +216,8 @@ function findMembersInFormerSubnets(context: CheckContextWithLeases): StrayPod[]
   });
 }
 
-function describePodsOutsideNodeSubnet(
-  node: string,
-  lease: Lease,
-  pods: readonly StrayPod[],
-  site: Site,
-): string {
-  const isFormerSubnet =
-    hasOneSubnetPerNode(site) &&
-    pods.every(({ ip }) => site.network.pods.some((cidr) => isAddressInSubnet(ip, cidr)));
-  const podList = formatPodList(pods);
-  const podCount = pluralize(pods.length, 'pod');
-  return isFormerSubnet
-    ? `Node ${node} has returned with another pod subnet, ${formatLeaseSubnets(lease)}. Addresses from its former subnet are still used by ${podCount}: ${podList}.`
-    : `Node ${node} runs ${podCount} with an IP outside the Node's pod subnets: ${podList}.`;
+function describePodsOutsideNodeSubnet(node: string, pods: readonly StrayPod[]): string {
+  return `Node ${node} runs ${pluralize(pods.length, 'pod')} with an IP outside the Node's pod subnets: ${formatPodList(pods)}.`;
 }
 
 function formatPodList(pods: readonly StrayPod[]): string {
@@ -248,7 +231,7 @@ function suggestRecreatingPods(
 ): Pick<CheckDetails, 'remediation' | 'advice'> {
   const explanation =
     'A pod keeps its address until it is recreated, so restarting the CNI plugin does not help.';
-  const bridgeHint = `If the new pods get old addresses or do not start, reboot ${node}, because its pod bridge still has the former subnet.`;
+  const bridgeHint = `If the new pods get old addresses or do not start, reboot ${node}, because its pod bridge may have another subnet.`;
   const qualifiedNames = pods.flatMap(({ name }) => name ?? []);
   if (qualifiedNames.length < pods.length) {
     return { advice: `Recreate these pods. ${explanation} ${bridgeHint}` };

@@ -194,7 +194,7 @@ describe('a node that has returned with another subnet', () => {
     (_, parts, lease) => {
       expect(findFirstFailure(diagnoseCluster(parts).checks)).toMatchObject({
         message:
-          'Node node-12 has returned with another pod subnet, 10.244.40.0/24. Addresses from its former subnet are still used by 1 pod: shop/web-12 (10.244.12.5).',
+          "Node node-12 runs 1 pod with an IP outside the Node's pod subnets: shop/web-12 (10.244.12.5).",
         remediation: { commands: ['kubectl -n shop delete pod web-12'] },
         effect: 'lost',
         nodes: [lease],
@@ -208,7 +208,7 @@ describe('a node that has returned with another subnet', () => {
   it('is recognized by its old route if there is no access to Kubernetes', () => {
     const observed = { ...etcd, nodes: NOT_READ, pods: createFailedReading('not read') };
     expect(findFirstFailure(diagnoseCluster({ ...inEtcd, observed }).checks)).toMatchObject({
-      message: expect.stringMatching(/^Node 10\.1\.10\.12 has returned .*: 10\.244\.12\.5\.$/),
+      message: "Node 10.1.10.12 runs 1 pod with an IP outside the Node's pod subnets: 10.244.12.5.",
       advice: expect.stringMatching(/^Recreate these pods/),
     });
   });
@@ -235,11 +235,31 @@ describe('a node that has returned with another subnet', () => {
     const neighbours = [2, 3, 4].map((host) => pod(13, `10.244.12.${host}`, `other-${host}`));
     expect(checkLeases({ nodes, device, pods: [...pods, ...neighbours] })).toMatchObject([
       {
-        message: expect.stringContaining('node-12 has returned'),
+        message: expect.stringContaining('node-12 runs 1 pod with an IP outside'),
         nodes: ['node-12', 'node-13'],
       },
     ]);
   });
+});
+
+it("does not say that a new node has returned if its pod has an address of another node's subnet", () => {
+  const results = checkLeases({
+    nodes: [flannelNode(11), flannelNode(12)],
+    pods: [pod(11, '10.244.11.5'), pod(12, '10.244.11.9')],
+    device: {
+      routes: [routeTo(11), routeTo(12)],
+      members: [member('10.244.11.5'), member('10.244.11.9', 'down')],
+    },
+  });
+  expect(results).toMatchObject([
+    {
+      status: 'fail',
+      message:
+        "Node node-12 runs 1 pod with an IP outside the Node's pod subnets: shop/web-12 (10.244.11.9).",
+      remediation: { commands: ['kubectl -n shop delete pod web-12'] },
+      advice: expect.not.stringContaining('former subnet'),
+    },
+  ]);
 });
 
 describe('nodes that run another backend than the config says', () => {
@@ -272,6 +292,18 @@ describe('nodes that run another backend than the config says', () => {
     expect(findings.map(({ message }) => message).join()).toContain(
       'specifies the backend host-gw',
     );
+  });
+
+  it('get a warning that names both defaults if the ConfigMap has no Backend', () => {
+    const { findings } = plan({
+      site: tunnelSite,
+      nodes: [flannelNode(11)],
+      observed: { flannelConfig: createReading('{"Network":"10.244.0.0/16"}') },
+    });
+    expect(findings.find(({ rule }) => rule === 'network-differs')).toMatchObject({
+      severity: 'warning',
+      message: expect.stringContaining('udp before flannel v0.29.0, vxlan from v0.29.0 on'),
+    });
   });
 });
 
