@@ -9,12 +9,17 @@ export interface KnownCis {
   readonly cisDeployments: RequestedReading<readonly CisDeployment[]>;
 }
 
+/** Returns the full path of the tunnel in `--flannel-name`, or null if CIS runs without that flag. */
+export function resolveCisTunnelPath({ tunnel }: CisDeployment): string | null {
+  return tunnel?.replace(/^(?!\/)/, '/Common/') ?? null;
+}
+
 /** Lists the CIS Deployments whose `--flannel-name` is the tunnel with this full path. */
 export function listCisDeploymentsUsingTunnel(
   tunnel: string,
   deployments: readonly CisDeployment[],
 ): readonly CisDeployment[] {
-  return deployments.filter((cis) => cis.tunnel?.replace(/^(?!\/)/, '/Common/') === tunnel);
+  return deployments.filter((cis) => resolveCisTunnelPath(cis) === tunnel);
 }
 
 /** Returns whether the CIS Deployments were read, and there are none. */

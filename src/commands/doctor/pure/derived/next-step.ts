@@ -133,9 +133,10 @@ function suggestInit(
     : undefined;
 }
 
-/** Returns whether the fix for a problem edits a site file, or runs a command that reads one. */
+/** Returns whether the fix for a problem edits a site file, or runs a command that reads one, and does not create it first. */
 function needsSiteFile({ status, advice = '', remediation }: Check<Advice>): boolean {
   if (status !== 'fail' && status !== 'warn') return false;
+  if (listCommands(advice)[0]?.name === 'init') return false;
   return asksForSiteEdit(advice) || [advice, ...(remediation?.commands ?? [])].some(readsSiteFile);
 }
 

@@ -16,6 +16,7 @@ import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import { arePoolsKnown } from '../../impact.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { findPathOwner } from '../../paths/path-owner.ts';
+import { describeFlagOfMissingTunnel, listMissingCisTunnels } from './missing-cis-tunnel.ts';
 
 /**
  * Checks the arguments of Container Ingress Services (CIS) in a site that uses only static routes.
@@ -44,6 +45,7 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
   const needsTunnelFlag =
     context.isSiteDerived &&
     [...trafficByBigip.values()].some((traffic) => mayUseCniTunnel(traffic, context));
+  const missingTunnels = listMissingCisTunnels(context);
   for (const observedDeployment of needsTunnelFlag ? [] : deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis
@@ -57,7 +59,11 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
     );
     const details = { subjects: [name], advice };
     if (tunnel !== null) {
-      report.warn('nodes-cis', { message: describeTunnelFlag(label, context), ...details });
+      const missingTunnel = describeFlagOfMissingTunnel(observedDeployment, missingTunnels);
+      report.warn(
+        'nodes-cis',
+        missingTunnel ?? { message: describeTunnelFlag(label, context), ...details },
+      );
     } else if (doesCisAgentRequireTunnel(deployment)) {
       report.problem('nodes-cis', {
         message: `${label} runs with --agent=cccl. With that agent and no tunnel, CIS 2.13.1 and later stop updating pools.`,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { buildFlannelAnnotations } from '../../../../../../src/core/flannel/annotations.ts';
+import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
 import type { CniName } from '../../../../../../src/core/model/kube-node.ts';
 import { IN_SYNC_DEVICE, UNCONFIGURED_DEVICE } from '../../../../core/plan/bigip/states.ts';
 import {
@@ -24,6 +25,12 @@ import {
 } from '../observations.ts';
 
 const DOWN_MEMBERS = device().members.map((member) => ({ ...member, monitored: 'down' as const }));
+const DEFAULT_ROUTE = {
+  path: '/Common/default',
+  network: 'default',
+  gateway: '10.1.10.1',
+  description: null,
+};
 
 describe("flannel on an interface that is not in the BIG-IP's network", () => {
   function diagnoseWith(routes: ReturnType<typeof device>['routes']) {
@@ -89,6 +96,33 @@ describe("a tunnel's MAC that the account cannot read", () => {
     expect(advice).toMatch(/\n1\. The nodes have an old MAC/);
     expect(advice).toMatch(comparison);
     expect(advice).not.toContain('Checksum');
+  });
+});
+
+describe('a CIS with --flannel-name, and a BIG-IP without routes to pods', () => {
+  function diagnoseWith(parts: Partial<DeviceState>, tunnel = 'overlay') {
+    return diagnoseApplications({
+      cis: { tunnel, makesRoutes: false },
+      device: { routes: [], members: members(WEB_PODS, 'down'), ...parts },
+    }).text;
+  }
+
+  it.each<[string, Partial<DeviceState>]>([
+    ['has a pool', {}],
+    ['has no pool yet', { members: [] }],
+    ['has only a default route', { routes: [DEFAULT_ROUTE] }],
+  ])('misses the tunnel if the BIG-IP %s', (_, parts) => {
+    const text = diagnoseWith(parts);
+    expect(text).toContain('that tunnel is missing on bigip-1');
+    expect(text).not.toContain('still runs with');
+  });
+
+  it.each<[string, Partial<DeviceState>]>([
+    ['pods reply through a router', { routes: [DEFAULT_ROUTE], members: members(WEB_PODS, 'up') }],
+    ['BGP may provide routes', { routingProtocols: { 0: ['BGP'] } }],
+    ['its partition is hidden', { partitionAccess: { partitions: ['k8s'], isLimited: true } }],
+  ])('does not report the tunnel as missing if %s', (_, parts) => {
+    expect(diagnoseWith(parts, '/other/overlay')).not.toMatch(/tunnel.* is missing|mode=vxlan/);
   });
 });
 
