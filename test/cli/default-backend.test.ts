@@ -143,6 +143,11 @@ describe('a site file without Backend', () => {
     expect(output).toMatch(/vxlan from v0\.29\.0 on.*\[flanneld-restart\]/);
     expect(output).not.toContain('has another backend');
   });
+
+  it('says that the nodes have another backend if that change also writes udp', async () => {
+    const { output } = await run('diff', { file: { ...UDP, SubnetMax: '10.244.120.0' } });
+    expect(output).toMatch(/has another backend.*correct it first.*\[flanneld-restart\]/);
+  });
 });
 
 it.each([

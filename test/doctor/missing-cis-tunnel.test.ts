@@ -9,12 +9,20 @@ const TUNNEL_FLAG = '--flannel-name=flannel_vxlan';
 const LEFTOVER = 'still runs with --flannel-name';
 
 /** Serves a flannel cluster whose CIS has published a pool on a BIG-IP that reaches no pod. */
-async function startSite(cisFlags: readonly string[], configure?: (bigip: BigIpSimulator) => void) {
+async function startSite(
+  cisFlags: readonly string[],
+  configure?: (bigip: BigIpSimulator) => void,
+  bigipCount = 1,
+) {
   const bigip = await startBigip({ isAnswering: () => false });
-  putPool(bigip, 'web', Object.keys(PODS), 'down');
-  configure?.(bigip);
+  const bigips =
+    bigipCount === 1 ? [bigip] : [bigip, await startBigip({ isAnswering: () => false })];
+  for (const device of bigips) {
+    putPool(device, 'web', Object.keys(PODS), 'down');
+    configure?.(device);
+  }
 
-  const { api, setup } = await serveCluster([bigip]);
+  const { api, setup } = await serveCluster(bigips);
   const args = ['--pool-member-type=cluster', ...cisFlags];
   const containers = [{ name: 'cis', image: 'f5networks/k8s-bigip-ctlr:2.20.1', args }];
   api.deployments.push({
@@ -107,6 +115,44 @@ describe('doctor --bigip on a BIG-IP with neither a tunnel nor routes to pods', 
     const { stdout } = await setup.doctor();
     expect(stdout).toContain('it is missing routes to these subnets');
     expect(stdout).not.toContain('mode=vxlan');
+  });
+
+  it.each(['host-gw', 'udp'])('reports missing routes if the Nodes run %s', async (backend) => {
+    const { api, setup } = await startSite([TUNNEL_FLAG]);
+    for (const node of NODES)
+      api.store.update(JSON.parse(JSON.stringify(node).replaceAll('"vxlan"', `"${backend}"`)));
+
+    const { stdout } = await setup.doctor();
+    expect(stdout).toContain('it is missing routes to these subnets');
+    expect(stdout).not.toContain('mode=vxlan');
+  });
+
+  it('first advises stating vxlan if the network config has no Backend', async () => {
+    const { api, setup } = await startSite([TUNNEL_FLAG]);
+    const config = '{ "Network": "10.244.0.0/16" }';
+    api.configMaps.set('kube-flannel/configmaps/kube-flannel-cfg', { 'net-conf.json': config });
+
+    expect((await setup.doctor()).stdout).toMatch(/"Backend": \{"Type": "vxlan"\}.*mode=vxlan/s);
+  });
+
+  it('advises no tunnel if CIS and the pools use only nodes', async () => {
+    const { setup } = await startSite([TUNNEL_FLAG, '--pool-member-type=nodeport'], (bigip) => {
+      bigip.drop('/Common/web');
+      putPool(bigip, 'web', ['10.1.10.151', '10.1.10.152'], 'up');
+    });
+
+    const { code, stdout } = await setup.doctor();
+    expect(stdout).toContain(LEFTOVER);
+    expect(stdout).not.toContain('mode=vxlan');
+    expect(code).toBe(0);
+  });
+
+  it('reports one failure for two BIG-IPs, and advises the tunnel for both', async () => {
+    const { setup } = await startSite([TUNNEL_FLAG], undefined, 2);
+
+    const { stdout } = await setup.doctor();
+    expect(stdout.match(/✗ bigip-routes/g)).toHaveLength(1);
+    expect(stdout).toContain('to the --bigip values of bigip-1, bigip-2');
   });
 });
 

@@ -105,6 +105,7 @@ describe('doctor with a site file, on a node without a lease', requireNamespaces
     const result = await runOnNode('/typo');
     expect(result).toEndWith(2, { stdout: [`--prefix ${ETCD_PREFIX}\n`] });
     expect(result.stdout).not.toContain(RESTART);
+    expect(result.stdout).not.toContain('cannot reach its pods');
   });
 
   it('advises a restart if the prefix is right', async () => {

@@ -111,11 +111,11 @@ export function checkFlanneldRestartNeeded(
   if (!needsRestart(configChange, store, nodeLeases)) return [];
 
   const isForEarlierChange = changesOnlyRange(configChange, store);
+  const desired = parseWrittenConfig(configChange, store);
   const message = isForEarlierChange
-    ? describeLeaseMismatch(store.config)
+    ? describeLeaseMismatch(desired)
     : 'Nodes keep using the old network config until flanneld is restarted, because flanneld reads all settings but the allocation range only at startup.';
   const cutOffs = describeAddedAddresses(configChange, store);
-  const desired = parseWrittenConfig(configChange, store);
   const exclusion = warnOfExcludedNodes(nodeLeases, desired);
   const mayInterruptTraffic =
     risks.length > 0 ||

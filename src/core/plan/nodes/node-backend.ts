@@ -20,6 +20,11 @@ export function checkNodesRunVxlan(
   site: Site,
   observed: ObservedState,
 ): Finding | null {
+  // If the network config in etcd is not vxlan either, the plan switches it to vxlan and already reports that as a risk.
+  const { etcd } = observed;
+  const etcdConfig = etcd.state === 'read' ? etcd.value.keys.config : null;
+  if (!storesSubnetsInKubernetes(site) && etcdConfig !== null && !isVxlan(etcdConfig)) return null;
+
   const backends = new Set(listRunningBackends(site, observed));
   if (backends.size === 0 || backends.has('vxlan')) return null;
 
@@ -28,7 +33,8 @@ export function checkNodesRunVxlan(
   return { ...liveError('network-differs', name, message, fix), about: name, leavesOut: true };
 }
 
-function listRunningBackends(site: Site, { etcd, nodes }: ObservedState): readonly string[] {
+/** Lists the backends that the nodes' leases name. A lease of the udp backend in etcd names none. */
+export function listRunningBackends(site: Site, { etcd, nodes }: ObservedState): readonly string[] {
   if (storesSubnetsInKubernetes(site)) {
     return getKnownNodes(nodes)
       .filter((node) => isMachineNode(node) && node.annotations[KUBE_SUBNET_MANAGER] === 'true')
@@ -36,10 +42,7 @@ function listRunningBackends(site: Site, { etcd, nodes }: ObservedState): readon
   }
 
   if (etcd.state !== 'read') return [];
-  const { config, leases } = etcd.value.keys;
-  // If the network config in etcd is not vxlan either, the plan switches it to vxlan and already reports that as a risk.
-  if (config !== null && !isVxlan(config)) return [];
-  return filterNodeLeases(leases, site.bigips)
+  return filterNodeLeases(etcd.value.keys.leases, site.bigips)
     .filter(isReadableLease)
     .flatMap(({ value }) => value.backendType ?? []);
 }

@@ -189,7 +189,7 @@ export function checkBackendIsVxlan(
       ? suggestStaticRoutesEdit(vxlanEntries)
       : asSiteEdit('Set mode: static-routes for the BIG-IP in the site file.');
   const fix = config.usesDefaultBackend
-    ? advise`${STATE_VXLAN_ADVICE} You can also do that for a new cluster. Otherwise, use static routes. ${staticRoutesFix}`
+    ? advise`${STATE_VXLAN_ADVICE} A new cluster needs the same line. If the nodes run udp, use static routes. ${staticRoutesFix}`
     : advise`${staticRoutesFix} For a new cluster, you can use Backend: { Type: vxlan } instead.`;
 
   const createFinding = withBigip ? fileError : fileWarning;

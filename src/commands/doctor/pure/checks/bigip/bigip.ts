@@ -271,7 +271,10 @@ export function checkRoutedBigip(bigip: RoutedBigIp, bigipPlan: Plan, context: C
     analysis.missingPaths.length > 0 &&
     !plan.findings.some(isAboutWrongCluster)
   ) {
-    report.problem('bigip-routes', describePodsBehindMissingTunnel(missingTunnel, analysis));
+    report.problem(
+      'bigip-routes',
+      describePodsBehindMissingTunnel(missingTunnel, analysis, context),
+    );
     report.skip('bigip-self-ip', {
       message: `Requires a working tunnel on ${name}`,
       subjects: [name],

@@ -234,10 +234,16 @@ function checkLocalNodeHasLease(
     return;
   }
 
+  // A restart cannot help if the prefix has no network config, because flanneld acquires no lease there.
+  const prefixAdvice = adviseOnLeasePrefix(observed);
+  const detail =
+    prefixAdvice === null
+      ? ', so other nodes and the BIG-IP cannot reach its pods'
+      : ' under the checked prefix';
   const message =
     publicIP === null
       ? `flanneld is running, but no lease contains an IP of this host, and ${deviceName} does not exist.`
-      : `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`;
+      : `This node (${publicIP}) has no lease${detail}.`;
   const advice = forFlanneldUnit(
     (unit) => `If the restart does not help, run \`journalctl -u ${unit}\` to see why.`,
     "If the restart does not help, see flanneld's output.",
@@ -246,8 +252,6 @@ function checkLocalNodeHasLease(
     remediation: addImpact(createFlanneldRestartFix([]), NEW_SUBNET_IMPACT),
     advice,
   };
-  // A restart cannot help if the prefix has no network config, because flanneld acquires no lease there.
-  const prefixAdvice = adviseOnLeasePrefix(observed);
   const cause = failureOf(['linux-flanneld']);
   report.problem('linux-node', {
     message: hasReadLeftoverPrefix(observed)

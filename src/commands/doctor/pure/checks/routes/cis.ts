@@ -16,7 +16,7 @@ import { guardCisStartOnSite } from '../../fixes/cis-start.ts';
 import { arePoolsKnown } from '../../impact.ts';
 import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { findPathOwner } from '../../paths/path-owner.ts';
-import { describeFlagOfMissingTunnel, listMissingCisTunnels } from './missing-cis-tunnel.ts';
+import { describeFlagOfMissingTunnel } from './missing-cis-tunnel.ts';
 
 /**
  * Checks the arguments of Container Ingress Services (CIS) in a site that uses only static routes.
@@ -45,7 +45,6 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
   const needsTunnelFlag =
     context.isSiteDerived &&
     [...trafficByBigip.values()].some((traffic) => mayUseCniTunnel(traffic, context));
-  const missingTunnels = listMissingCisTunnels(context);
   for (const observedDeployment of needsTunnelFlag ? [] : deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis
@@ -59,7 +58,7 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
     );
     const details = { subjects: [name], advice };
     if (tunnel !== null) {
-      const missingTunnel = describeFlagOfMissingTunnel(observedDeployment, missingTunnels);
+      const missingTunnel = describeFlagOfMissingTunnel(observedDeployment, context);
       report.warn(
         'nodes-cis',
         missingTunnel ?? { message: describeTunnelFlag(label, context), ...details },

@@ -1,9 +1,10 @@
 // Without a site file, `doctor` checks a BIG-IP that has no tunnel as if it used static routes. If it has no routes to pods either, then
 // nothing shows that the site has left VXLAN mode, and the `--flannel-name` of CIS names a tunnel that is missing.
 
-import { formatDeploymentName } from '../../../../../core/cis/deployment.ts';
+import { formatDeploymentName, usesNodesAsMembers } from '../../../../../core/cis/deployment.ts';
 import { resolveCisTunnelPath } from '../../../../../core/cis/known-deployments.ts';
 import { doesCisTarget } from '../../../../../core/cis/partitions.ts';
+import { STATE_VXLAN_ADVICE } from '../../../../../core/flannel/default-backend.ts';
 import { isVxlan } from '../../../../../core/flannel/network-config.ts';
 import { storesSubnetsInKubernetes } from '../../../../../core/leases/leases.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../../../../../core/model/advice.ts';
@@ -12,8 +13,8 @@ import type { DeviceState } from '../../../../../core/model/bigip/device-state.t
 import { getObjectName, getPartition } from '../../../../../core/model/bigip/full-paths.ts';
 import type { CisDeployment } from '../../../../../core/model/cis.ts';
 import { listReadItems } from '../../../../../core/model/reading.ts';
+import { listRunningBackends } from '../../../../../core/plan/nodes/node-backend.ts';
 import { scopeToSite } from '../../../../../core/site/route-domain.ts';
-import type { Site } from '../../../../../core/site/site.ts';
 import { isPathMissing } from '../../../../../core/traffic/paths/paths.ts';
 import { createUntestedCarrierLookup } from '../../../../../core/traffic/paths/untested-paths.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
@@ -35,7 +36,7 @@ export interface MissingCisTunnel {
 
 /** Lists the tunnels that CIS expects on the BIG-IPs of a derived site. The list is empty if any BIG-IP uses routes to pods. */
 export function listMissingCisTunnels(context: CheckContext): MissingCisTunnel[] {
-  if (!context.isSiteDerived || !mayUseVxlanMode(context.site)) return [];
+  if (!context.isSiteDerived || !mayUseVxlanMode(context)) return [];
 
   const withoutTunnel = [...context.trafficByBigip.values()].filter(
     ({ bigip }) => bigip.mode === 'static-routes',
@@ -44,15 +45,19 @@ export function listMissingCisTunnels(context: CheckContext): MissingCisTunnel[]
     listCisOfBigip(traffic, context).flatMap((deployment) => {
       const path = resolveCisTunnelPath(deployment);
       const isMissing = path !== null && isTunnelKnownMissing(path, traffic.device);
-      return isMissing ? [{ bigipName: traffic.bigip.name, deployment, path }] : [];
+      const isNeeded = traffic.needsPodPaths || !usesNodesAsMembers(deployment);
+      return isMissing && isNeeded ? [{ bigipName: traffic.bigip.name, deployment, path }] : [];
     }),
   );
   return withoutTunnel.some((traffic) => mayUsePodRoutes(traffic, context)) ? [] : missingTunnels;
 }
 
-function mayUseVxlanMode(site: Site): boolean {
+function mayUseVxlanMode({ site, observed }: CheckContext): boolean {
   const { config } = site.network;
-  const mayRunVxlan = isVxlan(config) || config.usesDefaultBackend === true;
+  const nodeBackends = listRunningBackends(site, observed);
+  const mayRunVxlan = nodeBackends.includes('vxlan')
+    ? isVxlan(config) || config.usesDefaultBackend === true
+    : isVxlan(config) && nodeBackends.length === 0;
   const isDualStackInKubernetes = config.ipv6 !== null && storesSubnetsInKubernetes(site);
   return site.cni === 'flannel' && mayRunVxlan && config.ipv4 !== null && !isDualStackInKubernetes;
 }
@@ -95,33 +100,44 @@ function mayUsePodRoutes(traffic: Traffic, context: CheckContext): boolean {
 export function describePodsBehindMissingTunnel(
   tunnel: MissingCisTunnel,
   { missingPaths }: PathAnalysis,
+  context: CheckContext,
 ): ProblemDetails {
   const { bigipName, path } = tunnel;
   return {
-    message: `${bigipName} cannot reach the pods on ${formatPathDestinations(missingPaths)}. The tunnel ${path}, which CIS expects, is missing, and ${bigipName} has no routes to pods either.`,
+    message: `${bigipName} cannot reach the pods on ${formatPathDestinations(missingPaths)}. The tunnel ${path}, which CIS expects, is missing, and there are no routes to pods either.`,
     subjects: [bigipName],
     impact: [{ what: 'missing-paths', nodes: listPathNodes(missingPaths) }],
-    advice: suggestCreatingTunnel(tunnel),
+    advice: suggestCreatingTunnel(path, context),
   };
 }
 
 /** Describes the `--flannel-name` of a CIS Deployment. Returns null unless its tunnel is among the missing ones. */
 export function describeFlagOfMissingTunnel(
   deployment: CisDeployment,
-  missingTunnels: readonly MissingCisTunnel[],
+  context: CheckContext,
 ): CheckDetails | null {
-  const tunnels = missingTunnels.filter((tunnel) => tunnel.deployment === deployment);
+  const tunnels = listMissingCisTunnels(context).filter(
+    (tunnel) => tunnel.deployment === deployment,
+  );
   if (tunnels[0] === undefined) return null;
 
   const bigipNames = truncatedList(tunnels.map(({ bigipName }) => bigipName));
   return {
     message: `The CIS Deployment ${formatDeploymentName(deployment)} runs with --flannel-name=${deployment.tunnel}, but that tunnel is missing on ${bigipNames}.`,
     subjects: [deployment.name],
-    advice: suggestCreatingTunnel(tunnels[0]),
+    advice: suggestCreatingTunnel(tunnels[0].path, context),
   };
 }
 
-function suggestCreatingTunnel({ bigipName, path }: MissingCisTunnel): Advice {
+/** Advises one `init` for all BIG-IPs that are missing the tunnel, because `init` could choose static routes for any that is left out. */
+function suggestCreatingTunnel(path: string, context: CheckContext): Advice {
+  const tunnels = listMissingCisTunnels(context).filter((tunnel) => tunnel.path === path);
+  const bigipNames = [...new Set(tunnels.map(({ bigipName }) => bigipName))];
+  const flagValues = `--bigip ${bigipNames.length > 1 ? 'values' : 'value'} of ${bigipNames.join(', ')}`;
+  const backendStep = context.site.network.config.usesDefaultBackend
+    ? `A tunnel requires a network config that states vxlan. ${STATE_VXLAN_ADVICE}\n`
+    : '';
+
   const partition = getPartition(path);
   const values = [
     'mode=vxlan',
@@ -129,5 +145,5 @@ function suggestCreatingTunnel({ bigipName, path }: MissingCisTunnel): Advice {
     `tunnel=${getObjectName(path)}`,
   ];
   const suffix = `,${values.map(quoteShellWord).join(',')}`;
-  return advise`To create the tunnel, append "${suffix}" to the --bigip value of ${bigipName} in this command, and run it:${onOwnLine(citeCommand('init'))}\nThen run ${citeCommand('apply')}. To use static routes instead, append ",mode=static-routes", and then run doctor without --bigip.`;
+  return advise`${backendStep}To create the tunnel, append "${suffix}" to the ${flagValues} in this command, and run it:${onOwnLine(citeCommand('init'))}\nThen run ${citeCommand('apply')}. To use static routes instead, append ",mode=static-routes", and then run doctor without --bigip.`;
 }
