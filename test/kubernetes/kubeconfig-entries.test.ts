@@ -207,6 +207,19 @@ describe('an incomplete entry that the selected context needs', () => {
     await expectError(saveKubeconfigs(formatKubeconfig({ users })), ['"reader"', 'token-file']);
   });
 
+  it.each([
+    ['has no name', '{ user: { token: a } }', 'not defined'],
+    ['has exec without a command', '{ name: reader, user: { exec: { args: [a] } } }', 'command'],
+    ['has no key', '{ name: reader, user: { client-certificate-data: YQ== } }', 'client-key'],
+  ])('is named if it is a user that %s', async (_, entry, text) => {
+    await expectError(saveKubeconfigs(formatKubeconfig({ users: [entry] })), ['"reader"', text]);
+  });
+
+  it('is named if the only file is empty', async () => {
+    const list = saveKubeconfigs('');
+    await expectError(list, [`${list} has no context`, expect.not.stringContaining('--context')]);
+  });
+
   it("is not blamed for the site file's server without a scheme", async () => {
     const list = saveKubeconfigs(formatKubeconfig());
     const site = `kubernetes: { kubeconfig: "${list}", server: "${new URL(api.url).host}" }\n`;
@@ -221,6 +234,24 @@ describe('an incomplete entry that the selected context needs', () => {
 
     await diff(null, [], site);
     expect(listRequestUsers()).toEqual(['reader']);
+  });
+});
+
+it.each([
+  ['names an undefined user', ['{ name: other, user: { token: a } }']],
+  ['has a user without credentials', ['{ name: reader }']],
+])('sends anonymous requests, as kubectl does, if the context %s', async (_, users) => {
+  expect(await diff(saveKubeconfigs(formatKubeconfig({ users })))).toEndWith(1, {
+    stderr: ['did not authenticate the user'],
+  });
+});
+
+it('does not print a password in the server', async () => {
+  const clusters = [main.replace('https://', 'https://me:server-secret@')];
+  const users = ['{ name: reader, user: { token: wrong } }'];
+
+  expect(await diff(saveKubeconfigs(formatKubeconfig({ clusters, users })))).toEndWith(1, {
+    stderr: ['did not authenticate', expect.not.stringContaining('server-secret')],
   });
 });
 

@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { CLI_COMMAND, runCli } from '../support/cli/process.ts';
@@ -72,6 +72,20 @@ describe("a variable in flanneld's environment file that its unit does not pass 
 
   it('is ignored by doctor', async () => {
     expect(await checkHost()).toEndWith(2, { stdout: ['10.244.100.0-24'] });
+  });
+
+  it('is ignored by doctor and init if the unit is named flannel.service', async () => {
+    const units = path.join(host.folder, 'units');
+    renameSync(path.join(units, 'flanneld.service'), path.join(units, 'flannel.service'));
+
+    expect(await checkHost()).toEndWith(2, { stdout: ['10.244.100.0-24'] });
+    expect(await host.run(...INIT)).toEndWith(0);
+  });
+
+  it('is ignored by init if the unit does not even load that file', async () => {
+    installFlanneld(`--etcd-endpoints=file:${host.folder}/etcd.json`);
+
+    expect(await host.run(...INIT)).toEndWith(0);
   });
 
   it.each([

@@ -17,6 +17,7 @@ import { promptForPassword } from '../../io/output/terminal/ask.ts';
 import type { EtcdConnection, HttpProxy } from '../../providers/etcd/connection.ts';
 import { normalizePrefix } from '../../providers/host/flanneld-prefix.ts';
 import { findEnvironmentProxy } from '../../util/net/proxy-env.ts';
+import { PROXY_URL_FIX, parseProxyUrl } from '../../util/net/proxy-url.ts';
 import { maskPasswordInAddress } from '../../util/redact.ts';
 import { SharedCredentials } from './shared-credentials.ts';
 
@@ -302,8 +303,10 @@ function resolveProxy(
   const [url, secondUrl] = new Set(endpoints.flatMap((endpoint) => findProxy(endpoint) ?? []));
   if (url === undefined) return null;
 
-  const parsed = URL.canParse(url) ? new URL(url) : null;
-  if (parsed?.protocol !== 'http:' || secondUrl !== undefined) {
+  const parsed = parseProxyUrl(url);
+  if (parsed === null)
+    throw usageError('The proxy in the environment is not a valid URL.', PROXY_URL_FIX);
+  if (parsed.protocol !== 'http:' || secondUrl !== undefined) {
     const message =
       secondUrl === undefined
         ? 'The proxy in the environment is not an http:// URL.'

@@ -46,7 +46,7 @@ export interface FlanneldFile {
  * Reads flanneld's etcd settings from a file. For a systemd unit, this includes its drop-ins and environment files.
  *
  * @param explicitFile the file to read. If undefined, the first of `defaultFiles` that sets etcd endpoints is used, or flanneld's unit
- *   if it shows which of that file's variables flanneld gets.
+ *   if that runs flanneld itself.
  * @returns null if no file was named and no default file sets endpoints
  * @throws CliError if `explicitFile` cannot be read
  */
@@ -59,11 +59,21 @@ export function findFlanneldFile(
 
   const defaultFile = findDefaultFile(defaultFiles);
   if (defaultFile === null) return null;
-  const unit = findServiceUnit(DEFAULT_FLANNELD_UNIT, SYSTEMD_UNIT_FOLDERS);
-  if (!unit?.environmentFiles.includes(defaultFile.file)) return defaultFile;
-  return runsFlanneldDirectly(unit.text, unit.environmentText)
-    ? parseFlanneldFile(unit)
-    : defaultFile;
+  const unit = findOverridingUnit(defaultFile.file, SYSTEMD_UNIT_FOLDERS);
+  return unit ? parseFlanneldFile(unit) : defaultFile;
+}
+
+/** Finds the unit that is read instead of a default environment file, because the unit shows every setting that flanneld gets. */
+function findOverridingUnit(
+  defaultFile: string,
+  unitFolders: readonly string[],
+): ServiceUnit | null {
+  const [unit] = FLANNELD_UNIT_NAMES.flatMap((name) => findServiceUnit(name, unitFolders) ?? []);
+  if (unit === undefined || !runsFlanneldDirectly(unit.text, unit.environmentText)) return null;
+
+  // A unit of another name may be a leftover that has nothing to do with the file.
+  const hasDefaultName = path.basename(unit.file) === DEFAULT_FLANNELD_UNIT;
+  return hasDefaultName || unit.environmentFiles.includes(defaultFile) ? unit : null;
 }
 
 function parseFlanneldFile({ file, sources, text, environmentText }: ServiceUnit): FlanneldFile {
@@ -99,7 +109,8 @@ export interface LocalFlanneld extends FlanneldFile {
 
 /**
  * Finds the configuration of this node's flanneld in its systemd unit. If the unit sets no etcd endpoints, but
- * /etc/sysconfig/flanneld or /etc/default/flanneld does, that file is used. Returns null without a unit or such a file.
+ * /etc/sysconfig/flanneld or /etc/default/flanneld does, that file is used, through `flannel.service` if that unit loads it.
+ * Returns null without a unit or such a file.
  */
 export function findLocalFlanneld(
   unitName = DEFAULT_FLANNELD_UNIT,
@@ -110,7 +121,9 @@ export function findLocalFlanneld(
   if (fromUnit?.settings.endpoints !== undefined) return fromUnit;
 
   const defaultFile = findDefaultFile(DEFAULT_ENVIRONMENT_FILES);
-  return defaultFile ? readLocalFlanneld(defaultFile.file, '/') : fromUnit;
+  if (defaultFile === null) return fromUnit;
+  const otherUnit = unit ? null : findOverridingUnit(defaultFile.file, unitFolders);
+  return otherUnit ? parseFlanneldUnit(otherUnit) : readLocalFlanneld(defaultFile.file, '/');
 }
 
 /**

@@ -97,7 +97,7 @@ function toStoreError(reason: ConnectionFailure, url: string, cause: unknown): S
 export function etcdProxyError(endpoint: string, proxyUrl: string, cause: ProxyError): StoreError {
   const proxy = {
     url: proxyUrl,
-    source: 'https_proxy or http_proxy',
+    source: 'https_proxy, http_proxy or all_proxy',
     bypass: 'omit --use-env-proxy',
   };
   const { kind, message, fix } = describeProxyFailure(

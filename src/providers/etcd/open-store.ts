@@ -17,7 +17,7 @@ import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { isNetworkFailure } from '../../util/net/errors.ts';
 import type { EtcdConnection } from './connection.ts';
-import { StoreError, V2UnavailableError } from './errors.ts';
+import { isCausedByProxy, StoreError, V2UnavailableError } from './errors.ts';
 import { findNetworkConfigs } from './store.ts';
 import type { V2Store } from './v2/store.ts';
 
@@ -223,7 +223,13 @@ async function openBothStores(connection: EtcdConnection): Promise<readonly Open
   for (const { store } of openStores) store.close();
   if (failure instanceof StoreError && v3Store) throw explainOnlyV3Responded(failure, connection);
   const message = `${errors[0]?.message} The v3 API is not available either, so the server may not be etcd.`;
-  throw failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' });
+  // Only the v2 API shows a proxy's own failure, because gRPC hides it.
+  const proxyFailure = errors.find(
+    (error) => error instanceof StoreError && isCausedByProxy(error),
+  );
+  throw (
+    proxyFailure ?? failure ?? new StoreError('api-off', message, { fix: 'Check --endpoints.' })
+  );
 }
 
 /**

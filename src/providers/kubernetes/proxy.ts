@@ -10,6 +10,7 @@ import {
   ProxyRefusalError,
   type ProxySetting,
 } from '../../util/net/proxy-errors.ts';
+import { parseProxyUrl } from '../../util/net/proxy-url.ts';
 import { buildTlsOptions, type TlsOptions } from '../tls/client-options.ts';
 import {
   createHttp1Agent,
@@ -47,8 +48,8 @@ export function createKubeDispatcher(options: ConnectOptions, proxy: string | nu
   const connect = { ...options, keepAliveInitialDelay: 30_000 };
   if (proxy === null) return createHttp1Agent({ connect: createConnector(connect) });
 
-  const url = URL.parse(proxy);
-  if (!url?.host || !/^(https?:|socks)/.test(url.protocol)) throw new InvalidProxyError();
+  const url = parseProxyUrl(proxy);
+  if (url === null || !/^(https?:|socks)/.test(url.protocol)) throw new InvalidProxyError();
   if (url.protocol.startsWith('socks'))
     return createHttp1Agent({ connect: createSocksConnector(url, connect) });
   return createProxyAgent(proxy, connect, url.protocol === 'https:' ? buildTlsOptions({}) : {});

@@ -8,6 +8,7 @@ import {
   quoteUnknownFailure,
   type ServerDescription,
 } from './errors.ts';
+import { PROXY_URL_FIX, parseProxyUrl } from './proxy-url.ts';
 
 /** The proxy of a connection, and how the user can change it. */
 export interface ProxySetting {
@@ -75,7 +76,7 @@ export function describeProxyFailure(
       classifyConnectionError(`${code} ${detail}`, error.cause) ?? quoteUnknownFailure(detail);
     const { protocol, host } = new URL(url);
     const proxy = {
-      name: `${server.name}'s proxy`,
+      name: 'the proxy',
       url: `${protocol}//${host}`,
       addressSetting: source,
       untrustedServerFix: "Add the proxy's CA to the system's CAs.",
@@ -87,13 +88,13 @@ export function describeProxyFailure(
 
   return {
     kind: 'unreachable',
-    message: `${problem}: the proxy's URL in ${source} is not valid.`,
-    fix: 'Use a URL such as http://proxy.example.com:3128, and percent-encode any special characters in its password.',
+    message: `${problem}: ${source} is not a valid URL for a proxy.`,
+    fix: PROXY_URL_FIX,
   };
 }
 
 /** Adds a proxy, without its credentials, to the message of an error that the server behind it may have caused. */
 export function mentionProxy(message: string, proxyUrl: string | undefined): string {
-  const host = proxyUrl && URL.parse(proxyUrl)?.host;
+  const host = proxyUrl && parseProxyUrl(proxyUrl)?.host;
   return host ? `${message} The connection uses the proxy at ${host}.` : message;
 }

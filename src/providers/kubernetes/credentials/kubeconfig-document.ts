@@ -20,6 +20,8 @@ export interface KubeconfigDocument {
   readonly contexts: readonly ContextEntry[];
   readonly clusters: readonly ClusterEntry[];
   readonly users: readonly UserEntry[];
+  /** True if `users` omits an entry, which a context may have been meant to use. */
+  readonly hasUnnamedUser: boolean;
 }
 
 export interface ContextEntry {
@@ -63,11 +65,13 @@ export function parseKubeconfig(text: string): KubeconfigDocument {
   const root = (document && resolveDocument(document)) ?? {};
   if (!isObject(root)) throw new TypeError('A kubeconfig must be a mapping.');
 
+  const users = root['users'];
   return {
     currentContext: root['current-context'] as KubeconfigDocument['currentContext'],
     contexts: listNamedEntries(root['contexts']),
     clusters: listNamedEntries(root['clusters']),
-    users: listNamedEntries(root['users']),
+    users: listNamedEntries(users),
+    hasUnnamedUser: Array.isArray(users) && users.some((entry) => !entry?.name),
   };
 }
 

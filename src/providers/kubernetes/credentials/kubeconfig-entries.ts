@@ -11,7 +11,11 @@ import {
   findExecPluginConfig,
   type UserEntry,
 } from './kubeconfig-document.ts';
-import { invalidKubeconfigError, type KubeconfigFile } from './kubeconfig-files.ts';
+import {
+  invalidKubeconfigError,
+  type KubeconfigFile,
+  listContextNames,
+} from './kubeconfig-files.ts';
 
 /** What a context says about its cluster and its user. */
 export interface ContextSettings extends UserSettings {
@@ -56,7 +60,7 @@ export function readContextSettings(
 ): ContextSettings {
   const contextEntry = findContext(files, requestedName);
   const clusterEntry = findCluster(files, contextEntry);
-  const userEntry = findEntry(files, 'users', contextEntry.context?.user);
+  const userEntry = findUser(files, contextEntry);
   const usedFiles = [contextEntry, clusterEntry, userEntry].flatMap((entry) => entry?.file ?? []);
 
   return {
@@ -71,7 +75,7 @@ export function readContextSettings(
 function findEntry<List extends 'contexts' | 'clusters' | 'users'>(
   files: readonly KubeconfigFile[],
   list: List,
-  name: string | undefined,
+  name: string,
 ): Located<KubeconfigFile[List][number]> | null {
   for (const { file, [list]: entries } of files) {
     const entry = entries.find((candidate) => candidate.name === name);
@@ -84,6 +88,12 @@ function findContext(
   files: readonly KubeconfigFile[],
   requestedName: string | undefined,
 ): Located<ContextEntry> {
+  if (listContextNames(files).length === 0) {
+    const list = files.map(({ file }) => file).join(path.delimiter);
+    const message = `The kubeconfig does not select a cluster, because ${list} has no context.`;
+    throw entryError(message, 'Pass --kubeconfig with another file.');
+  }
+
   const name = requestedName ?? files.map(({ currentContext }) => currentContext).find(Boolean);
   if (!name) throw entryError('The kubeconfig does not select a cluster.', SELECT_CONTEXT_FIX);
 
@@ -107,6 +117,23 @@ function findCluster(
   throw entryError(
     `${context} has the cluster ${JSON.stringify(name)}, which is not defined.`,
     fix,
+  );
+}
+
+/** As in kubectl, a context may name an undefined user, which a server without a login accepts. */
+function findUser(
+  files: readonly KubeconfigFile[],
+  contextEntry: Located<ContextEntry>,
+): Located<UserEntry> | null {
+  const name = contextEntry.context?.user;
+  if (!name) return null;
+
+  const entry = findEntry(files, 'users', name);
+  const faultyFile = files.find(({ hasUnnamedUser }) => hasUnnamedUser);
+  if (entry || faultyFile === undefined) return entry;
+  throw entryError(
+    `The context ${describeEntry(contextEntry)} has the user ${JSON.stringify(name)}, which is not defined.`,
+    `A user in ${faultyFile.file} has no name. Give that user a name, or remove it.`,
   );
 }
 

@@ -30,7 +30,7 @@ export interface KubeAccess extends CredentialPluginRuntime, ContextSelection {
 
 export interface LoadedKubeconfig {
   readonly config: KubeConfig;
-  /** The API server's URL, without a trailing slash. */
+  /** The API server's URL, without a trailing slash or a password. */
   readonly server: string;
   /** The name of the selected context. Empty if the pod's service account is used. */
   readonly context: string;
@@ -45,6 +45,9 @@ export interface LoadedKubeconfig {
   /** These headers are sent with every request. */
   readonly headers: Readonly<Record<string, string | string[]>>;
 }
+
+/** Matches a URL's user name and password, which the HTTP client never sends. */
+const CREDENTIALS_IN_URL = /(?<=^https?:\/\/)[^/?#]*@/i;
 
 /**
  * Loads the kubeconfig, selects the context and prepares its authentication.
@@ -72,15 +75,17 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   assertReadable('tokenFile', tokenFile);
 
   const { exec, ...staticCredentials } = user;
-  const shouldRunPlugin = exec && !tokenFile && !hasStaticCredentials(user);
-  const plugin = shouldRunPlugin
-    ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
-    : null;
-  if (!plugin && !tokenFile && !hasStaticCredentials(user)) rejectRemovedAuthProvider(user, file);
+  const hasNoOtherCredentials = !tokenFile && !hasStaticCredentials(user);
+  if (hasNoOtherCredentials) rejectIncompleteUser(settings);
+  const plugin =
+    exec && hasNoOtherCredentials
+      ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
+      : null;
+  if (!plugin && hasNoOtherCredentials) rejectRemovedAuthProvider(user, file);
 
   return {
     config: createLibraryConfig(cluster, staticCredentials, { tokenFile, plugin }, access.clock),
-    server: cluster.server.replace(/\/$/, ''),
+    server: cluster.server.replace(CREDENTIALS_IN_URL, '').replace(/\/$/, ''),
     context,
     file,
     ...(kubeconfig === null && { pod: readPodTraits(env) }),
@@ -101,8 +106,12 @@ function createLibraryConfig(
   const oidc = createOidcAuthenticator(user, hasStaticCredentials(user), clock);
   const config = new KubeConfig();
   config.loadFromClusterAndUser(
-    // The client library rejects an http:// URL unless `skipTLSVerify` is set.
-    { ...cluster, skipTLSVerify: cluster.skipTLSVerify || cluster.server.startsWith('http:') },
+    // The client library rejects an http:// URL unless `skipTLSVerify` is set. It opens no connection, so it needs no proxy.
+    {
+      ...cluster,
+      skipTLSVerify: cluster.skipTLSVerify || cluster.server.startsWith('http:'),
+      proxyUrl: '',
+    },
     { ...user, ...(tokenFile ? { token: '' } : {}), ...(oidc ? { authProvider: undefined } : {}) },
   );
 
@@ -110,6 +119,20 @@ function createLibraryConfig(
   else if (tokenFile) config.addAuthenticator(createTokenFileAuthenticator(tokenFile));
   else if (plugin) config.addAuthenticator(plugin);
   return config;
+}
+
+/** Rejects a user whose only credentials are incomplete. Without TLS, a client certificate is never needed. */
+function rejectIncompleteUser({ user, cluster, file }: ContextSettings): void {
+  const reject = (problem: string, fix: string) => {
+    const message = `The user ${JSON.stringify(user.name)} in ${file} ${problem}.`;
+    throw new CliError(message, { exit: EXIT.invalid, fix });
+  };
+  if (user.exec && !user.exec.command)
+    reject('has exec without a command', 'Set `command` to the credential plugin.');
+
+  const needsCertificate = !user.exec && !user.authProvider && /^https:/i.test(cluster.server);
+  if (needsCertificate && (user.certData || user.certFile))
+    reject('has a client certificate without a key', 'Add client-key or client-key-data.');
 }
 
 /** kubectl 1.26 and the client library have removed the auth providers `gcp` and `azure`. Such a user's requests would be anonymous. */

@@ -10,6 +10,13 @@ const PASSWORD = 'proxy-secret';
 /** Only a proxy would look up this name. */
 const API_SERVER = 'api.invalid:6443';
 
+/** In the last URL, the user name and the start of the password look like a host and a port. */
+const INVALID_URLS = [
+  `http://me:${PASSWORD}@127.0.0.1:port`,
+  `http://me:${PASSWORD}%zz@127.0.0.1:1`,
+  `http://127.0.0.1:1#${PASSWORD}@127.0.0.1:1`,
+];
+
 const lacks = (text: string) => expect.not.stringContaining(text);
 const NO_TIMEOUT = expect.not.stringMatching(/timed out|--timeout/);
 
@@ -105,7 +112,7 @@ export function defineProxyErrorTests({ command }: Form): void {
 
       expect(await readNodes(['diff'], env)).toEndWith(1, {
         stderr: [
-          `Cannot connect to the API server's proxy at ${host}: the connection was refused.`,
+          `Cannot connect to the proxy at ${host}: the connection was refused.`,
           'HTTPS_PROXY',
           lacks('the API server is running'),
           lacks(PASSWORD),
@@ -145,15 +152,19 @@ export function defineProxyErrorTests({ command }: Form): void {
       });
     });
 
-    it.each([
-      `http://me:${PASSWORD}@a:port`,
-      `http://me:${PASSWORD}#1@a`,
-      `ftp://me:${PASSWORD}@a`,
-    ])('is not quoted if it is the invalid URL %s', async (url) => {
-      expect(await readNodes(['diff'], { HTTPS_PROXY: url })).toEndWith(1, {
-        stderr: ['HTTPS_PROXY', 'is not valid', lacks(PASSWORD)],
-      });
-    });
+    it.each([...INVALID_URLS, `ftp://me:${PASSWORD}@127.0.0.1`])(
+      'is not quoted if it is the invalid URL %s',
+      async (url) => {
+        const expected = ['is not a valid URL', lacks(PASSWORD), lacks('proxy at')];
+
+        expect(await readNodes(['diff'], { HTTPS_PROXY: url })).toEndWith(1, {
+          stderr: ['HTTPS_PROXY', ...expected],
+        });
+        expect(await readNodes(['diff'], {}, { 'proxy-url': url })).toEndWith(1, {
+          stderr: ['proxy-url', ...expected],
+        });
+      },
+    );
 
     it('is not named if no_proxy has the server', async () => {
       const env = { ...buildProxyVariables(await startRefusingProxy(403)), NO_PROXY: '0.0.0.0' };
@@ -173,10 +184,10 @@ export function defineProxyErrorTests({ command }: Form): void {
       return runCli(args, { command, env: buildProxyVariables(proxyHost) });
     }
 
-    it('is named once, with its status, by the v2 API', async () => {
+    it.each(['v2', 'auto'])('is named once, with its status, with --etcd-api %s', async (api) => {
       const host = await startRefusingProxy(403);
 
-      expect(await list('v2', host)).toEndWith(1, {
+      expect(await list(api, host)).toEndWith(1, {
         stderr: [
           `the proxy at ${host} responded with HTTP 403.`,
           lacks('The connection uses the proxy'),
@@ -186,19 +197,27 @@ export function defineProxyErrorTests({ command }: Form): void {
       });
     });
 
-    it('gets the blame from the v2 API if it is down', async () => {
+    it.each(['v2', 'auto'])('gets the blame if it is down, with --etcd-api %s', async (api) => {
       const host = await findClosedHost();
 
-      expect(await list('v2', host)).toEndWith(1, {
-        stderr: [`Cannot connect to etcd's proxy at ${host}`, lacks('--listen-client-urls')],
+      expect(await list(api, host)).toEndWith(1, {
+        stderr: [`Cannot connect to the proxy at ${host}`, lacks('--listen-client-urls')],
       });
     });
 
-    it.each(['v3', 'auto'])('is named, and no timeout, with --etcd-api %s', async (api) => {
+    it('is named, and no timeout, with --etcd-api v3', async () => {
       const host = await startRefusingProxy(403);
 
-      expect(await list(api, host)).toEndWith(1, {
+      expect(await list('v3', host)).toEndWith(1, {
         stderr: [`proxy at ${host}`, lacks('timed out'), lacks(PASSWORD)],
+      });
+    });
+
+    it.each(INVALID_URLS)('is not quoted if it is the invalid URL %s', async (url) => {
+      const args = ['list', '--endpoints', `https://${await findClosedHost()}`, '--use-env-proxy'];
+
+      expect(await runCli(args, { command, env: { HTTPS_PROXY: url } })).toEndWith(64, {
+        stderr: ['is not a valid URL', lacks(PASSWORD), lacks('proxy at')],
       });
     });
 
