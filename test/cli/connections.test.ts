@@ -113,15 +113,17 @@ describe.each(APIS)('a proxy in the environment, with etcd %s', (api) => {
       env: environment(proxy.url.replace(PASSWORD, 'wrong')),
     });
 
-    expect(unreachable).toEndWith(1, {
-      stderr: [`The connection uses the proxy at 127.0.0.1:${closedPort}.`],
-    });
-    expect(refused).toEndWith(1, {
-      stderr: [
-        `The connection uses the proxy at ${new URL(proxy.url).host}.`,
-        expect.not.stringContaining('wrong'),
-      ],
-    });
+    // gRPC hides whether the proxy or etcd has failed.
+    const [closedHost, { host }] = [`127.0.0.1:${closedPort}`, new URL(proxy.url)];
+    const [unreachableText, refusedText] =
+      api === 'v3'
+        ? [closedHost, host].map((address) => `The connection uses the proxy at ${address}.`)
+        : [
+            `Cannot connect to the proxy at ${closedHost}:`,
+            `the proxy at ${host} responded with HTTP 407.`,
+          ];
+    expect(unreachable).toEndWith(1, { stderr: [unreachableText] });
+    expect(refused).toEndWith(1, { stderr: [refusedText, expect.not.stringContaining('wrong')] });
     const lines = [unreachable, refused].map(({ stderr }) => stderr.trimEnd().split('\n').length);
     expect(lines).toEqual([1, 1]);
   });
