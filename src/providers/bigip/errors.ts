@@ -1,10 +1,9 @@
 import { CliError, type CliErrorOptions, EXIT } from '../../core/model/errors.ts';
 import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
 import {
-  classifyConnectionError,
   describeConnectionFailure,
+  identifyConnectionFailure,
   type NetworkFailureKind,
-  quoteUnknownFailure,
   REFUSED_FAILURE,
 } from '../../util/net/errors.ts';
 
@@ -54,9 +53,7 @@ export function explainDeviceConnectionError(url: string, error: unknown): Devic
     return new DeviceError('not-a-bigip', message, { fix: REPLY_LIMIT_FIX, cause: error });
   }
 
-  const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure =
-    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
+  const failure = identifyConnectionFailure(error);
   const server = {
     name: 'the BIG-IP',
     url,

@@ -2,10 +2,9 @@ import { CliError, type CliErrorOptions } from '../../core/model/errors.ts';
 import { REPLY_LIMIT_FIX, ReplyLimitError } from '../../util/bounded-reply.ts';
 import { parseJsonObject } from '../../util/json-object.ts';
 import {
-  classifyConnectionError,
   describeConnectionFailure,
   extractHostAndPort,
-  quoteUnknownFailure,
+  identifyConnectionFailure,
 } from '../../util/net/errors.ts';
 import {
   describeProxyFailure,
@@ -117,9 +116,7 @@ function describeConnectionError(
   };
   if (proxy && error instanceof ProxyError) return describeProxyFailure(error, apiServer, proxy);
 
-  const { code = '', message: detail } = error as NodeJS.ErrnoException;
-  const failure =
-    classifyConnectionError(`${code} ${detail}`, error) ?? quoteUnknownFailure(detail);
+  const failure = identifyConnectionFailure(error);
   const { message, fix } = describeConnectionFailure(apiServer, failure);
   return { message: mentionProxy(message, proxy?.url), fix };
 }

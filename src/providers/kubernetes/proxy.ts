@@ -108,7 +108,7 @@ function createSocksConnector(proxy: URL, tlsOptions: ConnectOptions): buildConn
   };
 }
 
-/** The library has the proxy's response only in its message. Its error is dropped, because that has the password among its properties. */
+/** Converts an error of the SOCKS library. Only its message is kept, because its other properties contain the proxy's password. */
 function convertSocksError({ message }: Error): ProxyError {
   if (/Authentication failed|no accepted authentication/i.test(message))
     return new ProxyRefusalError('a login failure', true);

@@ -228,6 +228,12 @@ export function classifyConnectionError(
   return KNOWN_FAILURES.find(({ pattern }) => pattern.test(normalizedText));
 }
 
+/** Identifies the cause of an error from Node.js or undici. An error without a known cause is quoted. */
+export function identifyConnectionFailure(error: unknown): ConnectionFailure {
+  const { code = '', message } = error as NodeJS.ErrnoException;
+  return classifyConnectionError(`${code} ${message}`, error) ?? quoteUnknownFailure(message);
+}
+
 /** Builds the error message and suggested fix for a server that cannot be reached. */
 export function describeConnectionFailure(server: ServerDescription, failure: ConnectionFailure) {
   const host = extractHostAndPort(server.url);

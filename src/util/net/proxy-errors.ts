@@ -1,11 +1,10 @@
 /** Tells the failure of a proxy from that of the server behind it, and translates it into a message and a fix. */
 
 import {
-  classifyConnectionError,
   describeConnectionFailure,
   extractHostAndPort,
+  identifyConnectionFailure,
   type NetworkFailureKind,
-  quoteUnknownFailure,
   type ServerDescription,
 } from './errors.ts';
 import { PROXY_URL_FIX, parseProxyUrl } from './proxy-url.ts';
@@ -71,9 +70,7 @@ export function describeProxyFailure(
   }
 
   if (error instanceof ProxyConnectionError) {
-    const { code = '', message: detail } = error.cause as NodeJS.ErrnoException;
-    const failure =
-      classifyConnectionError(`${code} ${detail}`, error.cause) ?? quoteUnknownFailure(detail);
+    const failure = identifyConnectionFailure(error.cause);
     const { protocol, host } = new URL(url);
     const proxy = {
       name: 'the proxy',
@@ -86,6 +83,7 @@ export function describeProxyFailure(
     return { kind: failure.kind, message, fix: `${fix} ${bypassFix}` };
   }
 
+  // The only other kind is `InvalidProxyError`.
   return {
     kind: 'unreachable',
     message: `${problem}: ${source} is not a valid URL for a proxy.`,

@@ -8,10 +8,10 @@ export function parseProxyUrl(text: string): URL | null {
 
   // A `/`, `?` or `#` in the password ends the host early, as in `http://me:2024#secret@proxy`.
   if (`${url.pathname}${url.search}${url.hash}`.includes('@')) return null;
-  return isPercentEncoded(url.username) && isPercentEncoded(url.password) ? url : null;
+  return canPercentDecode(url.username) && canPercentDecode(url.password) ? url : null;
 }
 
-function isPercentEncoded(text: string): boolean {
+function canPercentDecode(text: string): boolean {
   try {
     decodeURIComponent(text);
     return true;

@@ -75,13 +75,15 @@ function loadSelectedContext(access: KubeAccess): LoadedKubeconfig {
   assertReadable('tokenFile', tokenFile);
 
   const { exec, ...staticCredentials } = user;
-  const hasNoOtherCredentials = !tokenFile && !hasStaticCredentials(user);
-  if (hasNoOtherCredentials) rejectIncompleteUser(settings);
-  const plugin =
-    exec && hasNoOtherCredentials
-      ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
-      : null;
-  if (!plugin && hasNoOtherCredentials) rejectRemovedAuthProvider(user, file);
+  const hasStoredCredentials = tokenFile !== undefined || hasStaticCredentials(user);
+  if (!hasStoredCredentials) {
+    rejectIncompleteUser(settings);
+    if (!exec) rejectRemovedAuthProvider(user, file);
+  }
+  const shouldRunPlugin = exec && !hasStoredCredentials;
+  const plugin = shouldRunPlugin
+    ? new PluginCredentials(exec, { ...access, folder, cluster, config: pluginConfig })
+    : null;
 
   return {
     config: createLibraryConfig(cluster, staticCredentials, { tokenFile, plugin }, access.clock),

@@ -29,10 +29,7 @@ import { suggestApply } from '../../fixes/remediation.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import { analyzePaths, type PathAnalysis } from '../../paths/path-analysis.ts';
 import { checkCisTunnelFlag } from '../routes/cis.ts';
-import {
-  describePodsBehindMissingTunnel,
-  listMissingCisTunnels,
-} from '../routes/missing-cis-tunnel.ts';
+import { describePodsBehindMissingTunnel } from '../routes/missing-cis-tunnel.ts';
 import { checkNodeReachability } from '../routes/reachability.ts';
 import { reportRouteOwner, reportWiderRoutes } from '../routes/route-owner.ts';
 import { reportStaleArpEntries } from '../routes/stale-arp-entries.ts';
@@ -265,16 +262,9 @@ export function checkRoutedBigip(bigip: RoutedBigIp, bigipPlan: Plan, context: C
   if (analysis === null) return;
 
   // The plan creates static routes, so its findings would mislead a site that needs its tunnel.
-  const missingTunnel = listMissingCisTunnels(context).find(({ bigipName }) => bigipName === name);
-  if (
-    missingTunnel &&
-    analysis.missingPaths.length > 0 &&
-    !plan.findings.some(isAboutWrongCluster)
-  ) {
-    report.problem(
-      'bigip-routes',
-      describePodsBehindMissingTunnel(missingTunnel, analysis, context),
-    );
+  const missingTunnelProblem = describePodsBehindMissingTunnel(name, analysis, context);
+  if (missingTunnelProblem && !plan.findings.some(isAboutWrongCluster)) {
+    report.problem('bigip-routes', missingTunnelProblem);
     report.skip('bigip-self-ip', {
       message: `Requires a working tunnel on ${name}`,
       subjects: [name],

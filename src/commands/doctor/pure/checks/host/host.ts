@@ -236,14 +236,14 @@ function checkLocalNodeHasLease(
 
   // A restart cannot help if the prefix has no network config, because flanneld acquires no lease there.
   const prefixAdvice = adviseOnLeasePrefix(observed);
-  const detail =
+  const missingLeaseMessage =
     prefixAdvice === null
-      ? ', so other nodes and the BIG-IP cannot reach its pods'
-      : ' under the checked prefix';
+      ? `This node (${publicIP}) has no lease, so other nodes and the BIG-IP cannot reach its pods.`
+      : `This node (${publicIP}) has no lease under the checked prefix.`;
   const message =
     publicIP === null
       ? `flanneld is running, but no lease contains an IP of this host, and ${deviceName} does not exist.`
-      : `This node (${publicIP}) has no lease${detail}.`;
+      : missingLeaseMessage;
   const advice = forFlanneldUnit(
     (unit) => `If the restart does not help, run \`journalctl -u ${unit}\` to see why.`,
     "If the restart does not help, see flanneld's output.",

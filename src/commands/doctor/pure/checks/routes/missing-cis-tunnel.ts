@@ -27,7 +27,7 @@ import type { PathAnalysis } from '../../paths/path-analysis.ts';
 import { findPathOwner } from '../../paths/path-owner.ts';
 import { formatPathDestinations, listPathNodes } from '../../paths/pod-paths.ts';
 
-export interface MissingCisTunnel {
+interface MissingCisTunnel {
   readonly bigipName: string;
   readonly deployment: CisDeployment;
   /** The full path of the tunnel. */
@@ -35,7 +35,7 @@ export interface MissingCisTunnel {
 }
 
 /** Lists the tunnels that CIS expects on the BIG-IPs of a derived site. The list is empty if any BIG-IP uses routes to pods. */
-export function listMissingCisTunnels(context: CheckContext): MissingCisTunnel[] {
+function listMissingCisTunnels(context: CheckContext): MissingCisTunnel[] {
   if (!context.isSiteDerived || !mayUseVxlanMode(context)) return [];
 
   const withoutTunnel = [...context.trafficByBigip.values()].filter(
@@ -49,15 +49,18 @@ export function listMissingCisTunnels(context: CheckContext): MissingCisTunnel[]
       return isMissing && isNeeded ? [{ bigipName: traffic.bigip.name, deployment, path }] : [];
     }),
   );
+  if (missingTunnels.length === 0) return [];
   return withoutTunnel.some((traffic) => mayUsePodRoutes(traffic, context)) ? [] : missingTunnels;
 }
 
 function mayUseVxlanMode({ site, observed }: CheckContext): boolean {
   const { config } = site.network;
   const nodeBackends = listRunningBackends(site, observed);
-  const mayRunVxlan = nodeBackends.includes('vxlan')
-    ? isVxlan(config) || config.usesDefaultBackend === true
-    : isVxlan(config) && nodeBackends.length === 0;
+  const configAllowsVxlan = isVxlan(config) || config.usesDefaultBackend === true;
+  const mayRunVxlan =
+    nodeBackends.length === 0
+      ? isVxlan(config)
+      : configAllowsVxlan && nodeBackends.includes('vxlan');
   const isDualStackInKubernetes = config.ipv6 !== null && storesSubnetsInKubernetes(site);
   return site.cni === 'flannel' && mayRunVxlan && config.ipv4 !== null && !isDualStackInKubernetes;
 }
@@ -96,18 +99,22 @@ function mayUsePodRoutes(traffic: Traffic, context: CheckContext): boolean {
   return paths.some((path) => !isPathMissing(path) || findUntestedCarrier(path) !== null);
 }
 
-/** Describes the pods that a BIG-IP cannot reach without the tunnel. */
+/** Describes the pods that a BIG-IP cannot reach without the tunnel that CIS expects. Returns null unless that tunnel is missing. */
 export function describePodsBehindMissingTunnel(
-  tunnel: MissingCisTunnel,
+  bigipName: string,
   { missingPaths }: PathAnalysis,
   context: CheckContext,
-): ProblemDetails {
-  const { bigipName, path } = tunnel;
+): ProblemDetails | null {
+  if (missingPaths.length === 0) return null;
+  const missingTunnels = listMissingCisTunnels(context);
+  const path = missingTunnels.find((tunnel) => tunnel.bigipName === bigipName)?.path;
+  if (path === undefined) return null;
+
   return {
     message: `${bigipName} cannot reach the pods on ${formatPathDestinations(missingPaths)}. The tunnel ${path}, which CIS expects, is missing, and there are no routes to pods either.`,
     subjects: [bigipName],
     impact: [{ what: 'missing-paths', nodes: listPathNodes(missingPaths) }],
-    advice: suggestCreatingTunnel(path, context),
+    advice: suggestCreatingTunnel(path, missingTunnels, context),
   };
 }
 
@@ -116,22 +123,25 @@ export function describeFlagOfMissingTunnel(
   deployment: CisDeployment,
   context: CheckContext,
 ): CheckDetails | null {
-  const tunnels = listMissingCisTunnels(context).filter(
-    (tunnel) => tunnel.deployment === deployment,
-  );
+  const missingTunnels = listMissingCisTunnels(context);
+  const tunnels = missingTunnels.filter((tunnel) => tunnel.deployment === deployment);
   if (tunnels[0] === undefined) return null;
 
   const bigipNames = truncatedList(tunnels.map(({ bigipName }) => bigipName));
   return {
     message: `The CIS Deployment ${formatDeploymentName(deployment)} runs with --flannel-name=${deployment.tunnel}, but that tunnel is missing on ${bigipNames}.`,
     subjects: [deployment.name],
-    advice: suggestCreatingTunnel(tunnels[0].path, context),
+    advice: suggestCreatingTunnel(tunnels[0].path, missingTunnels, context),
   };
 }
 
 /** Advises one `init` for all BIG-IPs that are missing the tunnel, because `init` could choose static routes for any that is left out. */
-function suggestCreatingTunnel(path: string, context: CheckContext): Advice {
-  const tunnels = listMissingCisTunnels(context).filter((tunnel) => tunnel.path === path);
+function suggestCreatingTunnel(
+  path: string,
+  missingTunnels: readonly MissingCisTunnel[],
+  context: CheckContext,
+): Advice {
+  const tunnels = missingTunnels.filter((tunnel) => tunnel.path === path);
   const bigipNames = [...new Set(tunnels.map(({ bigipName }) => bigipName))];
   const flagValues = `--bigip ${bigipNames.length > 1 ? 'values' : 'value'} of ${bigipNames.join(', ')}`;
   const backendStep = context.site.network.config.usesDefaultBackend
