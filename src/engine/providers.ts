@@ -108,14 +108,15 @@ export function getUnusableKubeconfig({ nodes }: Pick<ProviderAccess, 'nodes'>) 
 
 /** Reads a command's providers in parallel, looks them up for writing, and closes them. */
 export class ProviderSet {
+  readonly access: ProviderAccess;
+  readonly runtime: Runtime;
   /** The monotonic time at which etcd and the Nodes were last read. */
   leasesReadAt = Number.NEGATIVE_INFINITY;
   readonly #removeExitHandler: () => void;
 
-  constructor(
-    readonly access: ProviderAccess,
-    readonly runtime: Runtime,
-  ) {
+  constructor(access: ProviderAccess, runtime: Runtime) {
+    this.access = access;
+    this.runtime = runtime;
     this.#removeExitHandler = runtime.beforeExit(() => this.close());
   }
 

@@ -7,13 +7,15 @@ import { writeAdvice, writeWrapped } from '../io/output/terminal/write-wrapped.t
 
 /** Prints the result of a run and what follows it, and knows whether that result is still on the screen. With JSON, it prints only advice. */
 export class ResultPrinter {
+  readonly runtime: Runtime;
+  readonly isJson: boolean;
   readonly #printedTexts: string[] = [];
   #hasPrintedSteps = false;
 
-  constructor(
-    readonly runtime: Runtime,
-    readonly isJson: boolean,
-  ) {}
+  constructor(runtime: Runtime, isJson: boolean) {
+    this.runtime = runtime;
+    this.isJson = isJson;
+  }
 
   /** Counts a result that the last row of the plan has already stated. */
   recordResultInPlan(text: string): void {

@@ -36,6 +36,10 @@ export function describeOrigin(job: Job, isIncomplete: boolean): BackupOrigin {
 
 /** The backups of one run: one file for each provider that the run writes to. Each file also records what the run writes there. */
 export class RunBackups {
+  readonly changes: readonly Change[];
+  readonly observed: ObservedState;
+  readonly options: BackupOptions;
+  readonly runtime: Runtime;
   /** Set if the run created keys in etcd although it could not record them. */
   recordingError: CliError | undefined;
   readonly #origin: RecordedOrigin;
@@ -47,11 +51,15 @@ export class RunBackups {
   readonly #completedByPlanned = new Map<Change, Change>();
 
   constructor(
-    readonly changes: readonly Change[],
-    readonly observed: ObservedState,
-    readonly options: BackupOptions,
-    readonly runtime: Runtime,
+    changes: readonly Change[],
+    observed: ObservedState,
+    options: BackupOptions,
+    runtime: Runtime,
   ) {
+    this.changes = changes;
+    this.observed = observed;
+    this.options = options;
+    this.runtime = runtime;
     this.#origin = assignRunId(options.origin);
   }
 

@@ -178,17 +178,27 @@ export async function executeJob(
 
 /** One execution of a job. It records its progress in `report`. */
 class JobRun {
+  readonly job: Job;
+  readonly providers: ProviderSet;
+  readonly options: RunOptions;
+  readonly runtime: Runtime;
+  readonly report: RunReport;
   /** The changes of the latest plan that may be written once the user has confirmed them. */
   #changes: readonly Change[] = [];
   readonly #printer: ResultPrinter;
 
   constructor(
-    readonly job: Job,
-    readonly providers: ProviderSet,
-    readonly options: RunOptions,
-    readonly runtime: Runtime,
-    readonly report: RunReport,
+    job: Job,
+    providers: ProviderSet,
+    options: RunOptions,
+    runtime: Runtime,
+    report: RunReport,
   ) {
+    this.job = job;
+    this.providers = providers;
+    this.options = options;
+    this.runtime = runtime;
+    this.report = report;
     this.#printer = new ResultPrinter(runtime, options.output === 'json');
   }
 

@@ -107,6 +107,11 @@ function splitBeforeRechecks(changes: readonly Change[]): [Change, ...Change[]][
 
 /** Writes groups of changes, and tracks the results and failed providers across groups. */
 class ChangeWriter {
+  readonly backups: RunBackups;
+  readonly observed: ObservedState;
+  readonly providers: ProviderSet;
+  readonly options: WriteOptions;
+  readonly runtime: Runtime;
   readonly written: WriteResult[] = [];
   readonly #failedProviders = new Set<string>();
   /** The BIG-IPs whose tunnel was not changed as planned, for example because a write to their HA peer failed. */
@@ -114,12 +119,17 @@ class ChangeWriter {
   readonly #expectedRoutes: ExpectedRoutes;
 
   constructor(
-    readonly backups: RunBackups,
-    readonly observed: ObservedState,
-    readonly providers: ProviderSet,
-    readonly options: WriteOptions,
-    readonly runtime: Runtime,
+    backups: RunBackups,
+    observed: ObservedState,
+    providers: ProviderSet,
+    options: WriteOptions,
+    runtime: Runtime,
   ) {
+    this.backups = backups;
+    this.observed = observed;
+    this.providers = providers;
+    this.options = options;
+    this.runtime = runtime;
     this.#expectedRoutes = new ExpectedRoutes(observed);
   }
 

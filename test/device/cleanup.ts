@@ -18,12 +18,15 @@ export function buildDeletionStep(url: string, object: string): CleanupStep {
 }
 
 export class CleanupStack {
+  private readonly client: SuiteClient;
   /** The steps that are still to be done, in the order of creation. They run in reverse. */
   #steps: CleanupStep[] = [];
   /** The reason for the last failure of each pending step. */
   readonly #failures = new Map<CleanupStep, string>();
 
-  constructor(private readonly client: SuiteClient) {}
+  constructor(client: SuiteClient) {
+    this.client = client;
+  }
 
   get steps(): readonly CleanupStep[] {
     return [...this.#steps];

@@ -11,11 +11,11 @@ const RECOVERY_TIME_MS = 60_000;
 
 /** A BIG-IP responds to an endpoint that it does not have as if it were still starting. */
 export class UnavailableEndpointError extends DeviceError {
-  constructor(
-    readonly operation: string,
-    cause: DeviceError,
-  ) {
+  readonly operation: string;
+
+  constructor(operation: string, cause: DeviceError) {
     super(cause.kind, cause.message, { fix: cause.fix, cause });
+    this.operation = operation;
   }
 }
 

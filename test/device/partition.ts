@@ -62,6 +62,8 @@ function urlInPartition(collection: string, name: string): string {
 const FOLDER_URL = `${TM_URL}/sys/folder/~${PARTITION}`;
 
 export class TestPartition {
+  private readonly client: SuiteClient;
+  private readonly signal: AbortSignal;
   readonly #cleanup: CleanupStack;
   /** Identifies the partition as this run's if the reply to its creation was lost. */
   readonly #description = `flannel-bigip device test ${randomUUID()}`;
@@ -69,10 +71,9 @@ export class TestPartition {
   /** The value of `accept-ip-options` before the run. Empty if the BIG-IP does not report it. */
   #originalIpOptions = '';
 
-  constructor(
-    private readonly client: SuiteClient,
-    private readonly signal: AbortSignal,
-  ) {
+  constructor(client: SuiteClient, signal: AbortSignal) {
+    this.client = client;
+    this.signal = signal;
     this.#cleanup = new CleanupStack(client);
   }
 

@@ -108,13 +108,15 @@ async function missAdvice(history: History) {
 }
 
 class History {
+  readonly lab: EtcdLab;
+  readonly newNode: EtcdLabNode;
+  readonly cisVersion: string;
   #nodes: readonly EtcdLabNode[];
 
-  constructor(
-    readonly lab: EtcdLab,
-    readonly newNode: EtcdLabNode,
-    readonly cisVersion: string,
-  ) {
+  constructor(lab: EtcdLab, newNode: EtcdLabNode, cisVersion: string) {
+    this.lab = lab;
+    this.newNode = newNode;
+    this.cisVersion = cisVersion;
     this.#nodes = lab.nodes;
   }
 

@@ -32,6 +32,8 @@ export interface PublishedPod {
  * writing that result to the BIG-IP, whatever happens to the annotations.
  */
 export class LabCis {
+  readonly device: BigIpSimulator;
+  readonly cluster: ApiServer;
   version = '2.16.1';
   /** True if CIS has stopped reconciling. Only a restart clears this state. */
   isHung = false;
@@ -43,10 +45,10 @@ export class LabCis {
   /** The latest result. Null if no computation has succeeded since the start. */
   #macByPodIP: ReadonlyMap<string, string> | null = null;
 
-  constructor(
-    readonly device: BigIpSimulator,
-    readonly cluster: ApiServer,
-  ) {}
+  constructor(device: BigIpSimulator, cluster: ApiServer) {
+    this.device = device;
+    this.cluster = cluster;
+  }
 
   /** Replaces the published pods. */
   publish(pods: readonly PublishedPod[]): void {

@@ -18,6 +18,7 @@ interface EtcdEntry {
 
 /** Runs a real etcd, and writes to it as flanneld and its users do. */
 export class LabEtcd {
+  readonly securedApi: 'v2' | 'v3' | undefined;
   readonly url: string;
   /** Null unless etcd requires client certificates. */
   readonly tls: Certificates | null;
@@ -29,10 +30,8 @@ export class LabEtcd {
   #isV2Enabled: boolean;
 
   /** @param securedApi if set, etcd requires client certificates, and flanneld uses this store instead of v3 without TLS */
-  constructor(
-    folder: string,
-    readonly securedApi?: 'v2' | 'v3',
-  ) {
+  constructor(folder: string, securedApi?: 'v2' | 'v3') {
+    this.securedApi = securedApi;
     this.url = securedApi ? LAB_ETCD_URL.replace('http:', 'https:') : LAB_ETCD_URL;
     this.tls = securedApi ? getTestCertificates() : null;
     const connection = { endpoints: [this.url], tls: this.tls };

@@ -35,16 +35,22 @@ export const BIGIP_LEASE_KEY = 'subnets/10.244.100.0-24';
  * scripts/test/lab.mjs starts the lab in its own namespaces, so everything disappears when it exits.
  */
 export class EtcdLab extends LabBase {
+  readonly etcd: LabEtcd;
+  readonly cluster: ApiServer;
+  readonly cis: LabCis;
   readonly nodes: readonly [EtcdLabNode, EtcdLabNode];
   readonly leaseStoreDescription = 'etcd at 10.1.10.150';
 
   private constructor(
     infrastructure: LabInfrastructure,
-    readonly etcd: LabEtcd,
-    readonly cluster: ApiServer,
-    readonly cis: LabCis,
+    etcd: LabEtcd,
+    cluster: ApiServer,
+    cis: LabCis,
   ) {
     super(infrastructure);
+    this.etcd = etcd;
+    this.cluster = cluster;
+    this.cis = cis;
     const { folder, flanneld } = infrastructure;
     const node = (spec: LabNodeSpec) => new EtcdLabNode(spec, etcd, folder, flanneld !== null);
     this.nodes = [node(NODE_SPECS[0]), node(NODE_SPECS[1])];

@@ -28,6 +28,8 @@ export type LeaseEventDelivery = 'everything' | 'not-the-next' | 'nothing';
  * Kubernetes.
  */
 export abstract class LabMachine {
+  readonly spec: LabNodeSpec;
+  readonly folder: string;
   /** The name of the network namespace of the node's first pod. */
   readonly podNamespace: string;
   readonly podIP: string;
@@ -44,10 +46,9 @@ export abstract class LabMachine {
   protected flanneld: ChildProcess | null = null;
   protected readonly bridge: string = 'docker0';
 
-  constructor(
-    readonly spec: LabNodeSpec,
-    readonly folder: string,
-  ) {
+  constructor(spec: LabNodeSpec, folder: string) {
+    this.spec = spec;
+    this.folder = folder;
     this.podNamespace = `${spec.name}-pod`;
     this.podIP = spec.subnet.replace(/0$/, '2');
   }

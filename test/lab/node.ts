@@ -11,15 +11,14 @@ import { waitForStep } from './time-limits.ts';
  * that supports fault injection.
  */
 export class EtcdLabNode extends LabMachine {
+  readonly etcd: LabEtcd;
+  readonly hasRealFlanneld: boolean;
   readonly #simulation = new SimulatedFlanneld(this);
 
-  constructor(
-    spec: LabNodeSpec,
-    readonly etcd: LabEtcd,
-    folder: string,
-    readonly hasRealFlanneld: boolean,
-  ) {
+  constructor(spec: LabNodeSpec, etcd: LabEtcd, folder: string, hasRealFlanneld: boolean) {
     super(spec, folder);
+    this.etcd = etcd;
+    this.hasRealFlanneld = hasRealFlanneld;
   }
 
   /**

@@ -57,6 +57,7 @@ const KERNEL_VXLAN_PORT = 8472;
 const RECREATED_DEVICE_MAC = 'de:ad:00:00:00:28';
 
 export class SimulatedFlanneld {
+  readonly machine: LabMachine;
   #vni = 1;
   /** The config's `Port`, or 0 if it has none. */
   #port = 0;
@@ -64,7 +65,9 @@ export class SimulatedFlanneld {
   /** The leases for which entries were created. A lease is missing if its event was lost. */
   readonly #handledLeases = new Map<string, RemoteLease>();
 
-  constructor(readonly machine: LabMachine) {}
+  constructor(machine: LabMachine) {
+    this.machine = machine;
+  }
 
   private get device(): string {
     return `flannel.${this.#vni}`;

@@ -21,6 +21,7 @@ type EntryCommands = ReadonlyMap<string, string>;
  * simulator.
  */
 export class LabVtep {
+  readonly device: BigIpSimulator;
   /**
    * The script that last created the tunnel and its self IPs. If it changes, all entries are
    * recreated.
@@ -28,7 +29,9 @@ export class LabVtep {
   #appliedTunnelScript = '';
   #appliedEntries: EntryCommands = new Map();
 
-  constructor(readonly device: BigIpSimulator) {}
+  constructor(device: BigIpSimulator) {
+    this.device = device;
+  }
 
   async boot(): Promise<void> {
     await runInNamespaceOrThrow(

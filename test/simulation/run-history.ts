@@ -55,6 +55,7 @@ export async function runHistory(history: History): Promise<Outcome> {
 }
 
 class Simulation implements Stage {
+  private readonly history: History;
   readonly world: World;
   readonly oracle: Oracle;
   readonly schedule: Schedule;
@@ -62,7 +63,8 @@ class Simulation implements Stage {
   readonly #commands: CommandRunner;
   #watch: Actor | null = null;
 
-  constructor(private readonly history: History) {
+  constructor(history: History) {
+    this.history = history;
     this.world = new World(history.site);
     this.oracle = new Oracle(this.world);
     this.folder = new SiteFolder(this.world);

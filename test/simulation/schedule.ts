@@ -8,6 +8,9 @@ const MAX_WAIT_MS = 65_000;
 
 /** Carries out the steps of a history in order, each when its trigger occurs. */
 export class Schedule {
+  private readonly clock: FakeClock;
+  private readonly carryOut: (event: SimulationEvent) => void;
+  private readonly isCommandRunning: () => boolean;
   /** The awaited requests, writes, prompts and exits that never occurred. */
   readonly missedTriggers: Occurrence[] = [];
   #remainingSteps: Step[] = [];
@@ -15,10 +18,14 @@ export class Schedule {
   #cancelTimer: () => void = () => undefined;
 
   constructor(
-    private readonly clock: FakeClock,
-    private readonly carryOut: (event: SimulationEvent) => void,
-    private readonly isCommandRunning: () => boolean,
-  ) {}
+    clock: FakeClock,
+    carryOut: (event: SimulationEvent) => void,
+    isCommandRunning: () => boolean,
+  ) {
+    this.clock = clock;
+    this.carryOut = carryOut;
+    this.isCommandRunning = isCommandRunning;
+  }
 
   get isFinished(): boolean {
     return this.#remainingSteps.length === 0;

@@ -31,15 +31,19 @@ interface DoctorReport {
 
 /** A working directory without a site file, from which tests run `doctor --bigip`. */
 export class ExistingSetup {
+  readonly devices: readonly BigIpSimulator[];
+  readonly clusterFlags: readonly string[];
   readonly folder: string;
   readonly home = temporaryFolder();
 
   /** @param clusterFlags select the cluster; the default is the file store `store.json` */
   constructor(
-    readonly devices: readonly BigIpSimulator[],
-    readonly clusterFlags: readonly string[] = ['--endpoints', 'file:store.json'],
+    devices: readonly BigIpSimulator[],
+    clusterFlags: readonly string[] = ['--endpoints', 'file:store.json'],
     store = bigipStoreJson(),
   ) {
+    this.devices = devices;
+    this.clusterFlags = clusterFlags;
     this.folder = temporaryFolder({ 'store.json': store, 'empty.json': storeWith({}) });
   }
 

@@ -14,11 +14,14 @@ async function letWokenCodeRun(): Promise<void> {
 
 /** A clock that stands still until a test advances it. */
 export class FakeClock implements Clock {
+  readonly startTime: Date;
   #elapsedMs = 0;
   /** The pending timers, in the order in which they fire. */
   #timers: Timer[] = [];
 
-  constructor(readonly startTime = new Date(0)) {}
+  constructor(startTime = new Date(0)) {
+    this.startTime = startTime;
+  }
 
   now(): Date {
     return new Date(this.startTime.getTime() + this.#elapsedMs);

@@ -41,6 +41,8 @@ interface UntrustedCertificate {
 
 /** Connects to the BIG-IPs named by `doctor --bigip`. One login and one read serve both to generate a site file in memory, and to run the checks. */
 export class ExistingBigips {
+  readonly flags: BigipFlags & Pick<InitOptions, 'bigip'>;
+  readonly runtime: Runtime;
   readonly #endpoints: readonly ManagementEndpoint[];
   readonly #createProvider: ReturnType<typeof createBigipProviderFactory>;
   /** The errors of the last `read`, by management URL. */
@@ -50,10 +52,9 @@ export class ExistingBigips {
   readonly #removeExitHandler: () => void;
 
   /** @throws CliError (exit 64) if a flag has no valid management URL */
-  constructor(
-    readonly flags: BigipFlags & Pick<InitOptions, 'bigip'>,
-    readonly runtime: Runtime,
-  ) {
+  constructor(flags: BigipFlags & Pick<InitOptions, 'bigip'>, runtime: Runtime) {
+    this.flags = flags;
+    this.runtime = runtime;
     this.#endpoints = (flags.bigip ?? []).map(parseEndpoint);
     this.#createProvider = createBigipProviderFactory(flags, runtime.cwd, runtime, {
       hasWarnedAboutInsecure: true,

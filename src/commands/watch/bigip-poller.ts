@@ -39,6 +39,8 @@ const MAX_SINGLE_ROUTE_READS = 10;
  * produces no event, and saves its configuration after `watch` has changed it.
  */
 export class BigipPoller implements Reconciler {
+  readonly session: PollerContext;
+  readonly provider: BigipProvider;
   readonly name: string;
   readonly pools: PoolReader;
   /** The monotonic time at which the last finished read of the BIG-IP's configuration began. */
@@ -59,10 +61,9 @@ export class BigipPoller implements Reconciler {
   #writesSinceRead: readonly ManualStep[] = [];
   #isRepairWaiting = false;
 
-  constructor(
-    readonly session: PollerContext,
-    readonly provider: BigipProvider,
-  ) {
+  constructor(session: PollerContext, provider: BigipProvider) {
+    this.session = session;
+    this.provider = provider;
     this.name = provider.name;
     this.pools = new PoolReader(session, provider);
     this.#pollIntervalMs = session.service.intervalMs;

@@ -32,6 +32,10 @@ type DiagnosisContext = Pick<
 const FAILURE_KEY = 'page';
 
 export class DiagnosisLoop {
+  readonly session: DiagnosisContext;
+  readonly diagnoser: Diagnoser;
+  readonly page: WatchPage;
+  readonly poolMonitor: PoolMonitor;
   readonly #postponement: Postponement;
   readonly #riskMetrics: RiskMetrics;
   readonly #unreachableLog: UnreachableNodeLog;
@@ -42,11 +46,15 @@ export class DiagnosisLoop {
   #failingSince: number | null = null;
 
   constructor(
-    readonly session: DiagnosisContext,
-    readonly diagnoser: Diagnoser,
-    readonly page: WatchPage,
-    readonly poolMonitor: PoolMonitor,
+    session: DiagnosisContext,
+    diagnoser: Diagnoser,
+    page: WatchPage,
+    poolMonitor: PoolMonitor,
   ) {
+    this.session = session;
+    this.diagnoser = diagnoser;
+    this.page = page;
+    this.poolMonitor = poolMonitor;
     this.#postponement = new Postponement(session.activity);
     this.#riskMetrics = new RiskMetrics(session.metrics.risks);
     this.#unreachableLog = new UnreachableNodeLog(session.service.conditions, session.clock);

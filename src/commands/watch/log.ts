@@ -86,16 +86,19 @@ type Reporter = object | string;
  * Each reconciler passes all of its problems after every round, so a problem disappears as soon as a round no longer finds it.
  */
 export class ConditionTracker {
+  readonly write: WatchLogger;
+  readonly clock: Clock;
+  private readonly formatAdvice: AdviceFormatter;
   readonly #byReporter = new Map<Reporter, readonly ActiveCondition[]>();
   readonly #keysByTopic = new Map<string, ReadonlySet<string>>();
   /** True if the last log line reported that the site is in sync. */
   #hasLoggedInSync = false;
 
-  constructor(
-    readonly write: WatchLogger,
-    readonly clock: Clock,
-    private readonly formatAdvice: AdviceFormatter,
-  ) {}
+  constructor(write: WatchLogger, clock: Clock, formatAdvice: AdviceFormatter) {
+    this.write = write;
+    this.clock = clock;
+    this.formatAdvice = formatAdvice;
+  }
 
   /** Logs a problem or a change. Afterwards, "In sync" is logged again as soon as it is true. */
   log(...line: Parameters<WatchLogger>): void {

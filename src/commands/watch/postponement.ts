@@ -12,12 +12,15 @@ const LARGE_MEMBER_COUNT = 2_500;
 
 /** Knows whether `watch` is busy with the changes of a large cluster. */
 export class ClusterActivity {
+  readonly clock: Clock;
   #hasManyNodes = false;
   #hasManyMembers = false;
   #changedAt = Number.NEGATIVE_INFINITY;
   #routeAttemptCount = 0;
 
-  constructor(readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
 
   /** The time until the cluster counts as quiet, if nothing else happens. It is zero in a small cluster. */
   get timeUntilQuietMs(): number {
@@ -52,10 +55,13 @@ export class ClusterActivity {
 
 /** Decides when one kind of work on the whole cluster may run. */
 export class Postponement {
+  readonly activity: ClusterActivity;
   #hasRun = false;
   #waitingSince: number | null = null;
 
-  constructor(readonly activity: ClusterActivity) {}
+  constructor(activity: ClusterActivity) {
+    this.activity = activity;
+  }
 
   /** The time until the work that is waiting may run. It is infinite if none is waiting. */
   get remainingMs(): number {

@@ -7,10 +7,13 @@ const MAX_RESTORES_IN_WINDOW = 3;
 
 /** Counts how often `watch` has restored each object. Three restores to the same value in ten minutes mean that another client keeps changing the object. */
 export class RestoreHistory {
+  readonly clock: Clock;
   #restores: { readonly object: string; readonly key: string; readonly at: number }[] = [];
   readonly #suspended = new Set<string>();
 
-  constructor(readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
 
   /** Records that an object was restored to `value`. Restores to different values are counted separately. */
   record(object: string, value: unknown = null): void {

@@ -6,10 +6,13 @@ import { MAX_RETRY_INTERVAL_MS, RETRY_INTERVAL_MS } from './timing.ts';
  * otherwise be repeated in a tight loop. An attempt with a different `workId` is never delayed.
  */
 export class RetryBackoff {
+  readonly clock: Clock;
   #lastAttempt: { readonly workId: string; readonly at: number; readonly delayMs: number } | null =
     null;
 
-  constructor(readonly clock: Clock) {}
+  constructor(clock: Clock) {
+    this.clock = clock;
+  }
 
   /** The time until the last attempt may be repeated. It is infinite if there is nothing to repeat. */
   get remainingMs(): number {

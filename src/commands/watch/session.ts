@@ -50,6 +50,10 @@ const PENDING_RESULT = { state: 'pending', why: 'The first read has not finished
  * that they share, and wakes them when it changes.
  */
 export class WatchSession {
+  readonly watched: WatchedSite;
+  readonly providers: ProviderSet;
+  readonly service: WatchService;
+  readonly abortController: AbortController;
   /** Has no pools, so that no decision can use old ones by accident. They come from `PoolReader`. */
   observed: ObservedState;
   /** Holds the monotonic time at which a lease or the network config last changed. */
@@ -74,11 +78,15 @@ export class WatchSession {
 
   /** @param abortController ends the session, either to reload the site file or to shut down */
   constructor(
-    readonly watched: WatchedSite,
-    readonly providers: ProviderSet,
-    readonly service: WatchService,
-    readonly abortController: AbortController,
+    watched: WatchedSite,
+    providers: ProviderSet,
+    service: WatchService,
+    abortController: AbortController,
   ) {
+    this.watched = watched;
+    this.providers = providers;
+    this.service = service;
+    this.abortController = abortController;
     const { etcd, nodes, bigips } = watched.access;
     this.observed = {
       etcd: chooseInitialResult(etcd),

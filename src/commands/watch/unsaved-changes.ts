@@ -22,15 +22,17 @@ interface MarkerFile {
  * until the save. If `watch` is killed in between, the next `watch` process finds the file and saves the configuration.
  */
 export class UnsavedChanges {
+  readonly runtime: Runtime;
+  readonly conditions: ConditionTracker;
   /** The time of the first unsaved change in ISO 8601 format, by BIG-IP name. */
   readonly #startTimes = new Map<string, string>();
   readonly #markers = new Map<string, MarkerFile>();
   #hasReportedFileError = false;
 
-  constructor(
-    readonly runtime: Runtime,
-    readonly conditions: ConditionTracker,
-  ) {}
+  constructor(runtime: Runtime, conditions: ConditionTracker) {
+    this.runtime = runtime;
+    this.conditions = conditions;
+  }
 
   /** Reads the marker file that an earlier `watch` process leaves behind if it is killed before saving a BIG-IP's configuration. */
   load({ name, at: url }: BigipProvider, site: Site): void {

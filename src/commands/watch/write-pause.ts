@@ -8,13 +8,15 @@ import type { Condition, ConditionTracker } from './log.ts';
 type PauseState = 'none' | 'finishing-writes' | 'in-effect';
 
 export class WritePause {
+  readonly file: string | undefined;
+  readonly conditions: ConditionTracker;
   #state: PauseState = 'none';
   #runningBatchCount = 0;
 
-  constructor(
-    readonly file: string | undefined,
-    readonly conditions: ConditionTracker,
-  ) {}
+  constructor(file: string | undefined, conditions: ConditionTracker) {
+    this.file = file;
+    this.conditions = conditions;
+  }
 
   /** True if the last `check` found the pause file, and no write in progress. */
   get isInEffect(): boolean {

@@ -52,9 +52,12 @@ interface WriterContext extends ChangeLogContext {
 
 /** Performs the writes of a session's reconcilers, and records them in the log, in the metrics and on the status page. */
 export class WatchWriter {
+  readonly session: WriterContext;
   writesInProgress = 0;
 
-  constructor(readonly session: WriterContext) {}
+  constructor(session: WriterContext) {
+    this.session = session;
+  }
 
   /** True during a dry run, while the pause file exists, and while the Nodes may belong to another site's cluster. */
   get areWritesDisabled(): boolean {

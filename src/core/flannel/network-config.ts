@@ -130,13 +130,16 @@ export function getRangeBoundKeys(family: Family) {
 }
 
 class ConfigEvaluator {
+  readonly decoded: DecodedConfig;
+  readonly root: SourceNode;
+  readonly version: FlannelVersion;
   readonly #rejections: Rejection[] = [];
 
-  constructor(
-    readonly decoded: DecodedConfig,
-    readonly root: SourceNode,
-    readonly version: FlannelVersion,
-  ) {}
+  constructor(decoded: DecodedConfig, root: SourceNode, version: FlannelVersion) {
+    this.decoded = decoded;
+    this.root = root;
+    this.version = version;
+  }
 
   evaluate(): ConfigEvaluation {
     const isV012 = this.version === 'v0.12.0';

@@ -59,7 +59,11 @@ type ResolvedPart = string | AdvisedCommand | typeof SITE_EDIT;
 type AdvicePart = ResolvedPart | ConditionalPart | UnitText;
 
 class StructuredAdvice {
-  constructor(readonly parts: readonly AdvicePart[]) {}
+  readonly parts: readonly AdvicePart[];
+
+  constructor(parts: readonly AdvicePart[]) {
+    this.parts = parts;
+  }
 
   /** Renders the advice as text. Its commands do not get the user's flags, such as `--file`. */
   toString(): string {

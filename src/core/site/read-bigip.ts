@@ -56,16 +56,18 @@ interface TextField {
 
 /** Parses the entries of a site file's `bigips` list, and collects findings about invalid values. */
 export class BigipEntryReader {
+  readonly network: NetworkConfig | null;
+  readonly isInKubernetes: boolean;
   readonly findings: FileFinding[] = [];
 
   /**
    * @param network the site's network config, which provides the expected subnet length
    * @param isInKubernetes true if leases are stored in Kubernetes, which allocates omitted subnets
    */
-  constructor(
-    readonly network: NetworkConfig | null = null,
-    readonly isInKubernetes = false,
-  ) {}
+  constructor(network: NetworkConfig | null = null, isInKubernetes = false) {
+    this.network = network;
+    this.isInKubernetes = isInKubernetes;
+  }
 
   /**
    * Parses one item of the site file's `bigips` list.

@@ -45,15 +45,17 @@ const indexSlices = oncePerObject((slices: readonly ServiceSlice[]) => new Servi
  * plans need none. Addresses are in canonical form, without a route domain.
  */
 export class ClusterView {
+  readonly site: Site;
+  readonly allLeases: readonly Lease[];
+  readonly state: ClusterState;
   /** The leases of the hosts that run pods. */
   readonly leases: readonly Lease[];
 
   /** @param allLeases may be empty, in which case pods are recognized by the cluster CIDR and the EndpointSlices */
-  constructor(
-    readonly site: Site,
-    readonly allLeases: readonly Lease[],
-    readonly state: ClusterState,
-  ) {
+  constructor(site: Site, allLeases: readonly Lease[], state: ClusterState) {
+    this.site = site;
+    this.allLeases = allLeases;
+    this.state = state;
     this.leases = filterPodLeases(allLeases, site);
   }
 

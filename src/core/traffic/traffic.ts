@@ -51,17 +51,29 @@ import {
 import { traceAllSubnets } from './routing/subnet-traces.ts';
 
 export class Traffic {
+  readonly bigip: BigIp;
+  readonly device: DeviceState;
+  readonly cluster: ClusterView;
+  readonly options: TrafficOptions;
+  private readonly earlierModel: Traffic | undefined;
+
   /**
    * @param device the BIG-IP as it was observed
    * @param earlierModel a model whose input differs only in the pings. Pools and matches do not depend on pings, so they are reused.
    */
   constructor(
-    readonly bigip: BigIp,
-    readonly device: DeviceState,
-    readonly cluster: ClusterView,
-    readonly options: TrafficOptions = {},
-    private readonly earlierModel?: Traffic,
-  ) {}
+    bigip: BigIp,
+    device: DeviceState,
+    cluster: ClusterView,
+    options: TrafficOptions = {},
+    earlierModel?: Traffic,
+  ) {
+    this.bigip = bigip;
+    this.device = device;
+    this.cluster = cluster;
+    this.options = options;
+    this.earlierModel = earlierModel;
+  }
 
   /** How far each of the cluster's publications gets on this BIG-IP. */
   get publications(): readonly PublicationMatch[] {

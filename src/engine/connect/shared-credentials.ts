@@ -10,6 +10,9 @@ const MAX_ATTEMPTS = 3;
  * a prompt is rejected, the user is prompted again.
  */
 export class SharedCredentials<T extends object> {
+  readonly load: () => Promise<T>;
+  readonly isPrompted: boolean;
+  readonly runtime: Runtime;
   #current: Promise<T> | null = null;
   readonly #rejected = new Set<T>();
 
@@ -17,11 +20,11 @@ export class SharedCredentials<T extends object> {
    * @param load loads or prompts for the credentials; it must return a new object on each call
    * @param isPrompted true if `load` prompts for the password
    */
-  constructor(
-    readonly load: () => Promise<T>,
-    readonly isPrompted: boolean,
-    readonly runtime: Runtime,
-  ) {}
+  constructor(load: () => Promise<T>, isPrompted: boolean, runtime: Runtime) {
+    this.load = load;
+    this.isPrompted = isPrompted;
+    this.runtime = runtime;
+  }
 
   get(): Promise<T> {
     this.#current ??= this.load();

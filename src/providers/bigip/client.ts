@@ -69,6 +69,8 @@ const TOKEN_DELETION_TIMEOUT_MS = 3_000;
 
 /** An iControl REST client for one BIG-IP and one user. It handles authentication and retries. */
 export class DeviceClient {
+  readonly access: DeviceAccess;
+  readonly loginHistory: LoginHistory;
   readonly host: string;
   readonly #http: DeviceHttp;
   /** The background task, such as `AS3`, that made the BIG-IP too busy for the last request. Null if there was none. */
@@ -90,10 +92,9 @@ export class DeviceClient {
   #release: Release | null = null;
 
   /** @param loginHistory the login results of earlier clients, so that no rejected login is repeated */
-  constructor(
-    readonly access: DeviceAccess,
-    readonly loginHistory = new LoginHistory(access.clock),
-  ) {
+  constructor(access: DeviceAccess, loginHistory = new LoginHistory(access.clock)) {
+    this.access = access;
+    this.loginHistory = loginHistory;
     this.host = new URL(access.url).host;
     this.#http = new DeviceHttp(access);
     this.#collections = new CollectionReader(access.url, access.clock, (path, options) =>

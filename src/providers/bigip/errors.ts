@@ -27,12 +27,11 @@ export type DeviceErrorKind =
   | 'lost';
 
 export class DeviceError extends CliError {
-  constructor(
-    readonly kind: DeviceErrorKind,
-    message: string,
-    options: CliErrorOptions = {},
-  ) {
+  readonly kind: DeviceErrorKind;
+
+  constructor(kind: DeviceErrorKind, message: string, options: CliErrorOptions = {}) {
     super(message, options);
+    this.kind = kind;
   }
 }
 

@@ -24,10 +24,12 @@ const TOKEN_RETRY_DELAYS_MS = [300, 700, 1_000];
 
 /** Sends HTTP requests to one BIG-IP, over connections that it keeps open. */
 export class DeviceHttp {
+  private readonly access: DeviceAccess;
   #agent: Agent;
   #pendingRequests = 0;
 
-  constructor(private readonly access: DeviceAccess) {
+  constructor(access: DeviceAccess) {
+    this.access = access;
     this.#agent = createDeviceAgent(access);
   }
 

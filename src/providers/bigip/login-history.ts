@@ -36,6 +36,8 @@ interface Rejection {
  * Each login is identified by a key that includes the password, so a new password may be tried.
  */
 export class LoginHistory {
+  readonly clock: Clock;
+  readonly isService: boolean;
   readonly #succeeded = new Set<string>();
   readonly #rejections = new Map<string, Rejection>();
 
@@ -43,10 +45,10 @@ export class LoginHistory {
    * @param isService true for the long-running `watch` command. If a login that used to work is rejected, `watch`
    *   retries it, because a BIG-IP also rejects correct passwords while its TACACS or LDAP server is down.
    */
-  constructor(
-    readonly clock: Clock,
-    readonly isService = false,
-  ) {}
+  constructor(clock: Clock, isService = false) {
+    this.clock = clock;
+    this.isService = isService;
+  }
 
   hasSucceeded(loginKey: string): boolean {
     return this.#succeeded.has(loginKey);

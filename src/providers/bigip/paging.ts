@@ -38,15 +38,14 @@ export class PageTimeoutError extends Error {}
 
 /** Thrown if a BIG-IP returns fewer objects than it counts. `objects` holds those that it did return. */
 export class TruncatedListError extends DeviceError {
-  constructor(
-    deviceUrl: string,
-    path: string,
-    readonly objects: readonly RestObject[],
-  ) {
+  readonly objects: readonly RestObject[];
+
+  constructor(deviceUrl: string, path: string, objects: readonly RestObject[]) {
     const message = `The BIG-IP at ${new URL(deviceUrl).host} returned fewer objects for GET ${stripQuery(path)} than it counts in totalItems.`;
     super('truncated-list', message, {
       fix: 'Check that the account has access to all partitions, and look for errors in /var/log/restjavad.0.log on the BIG-IP.',
     });
+    this.objects = objects;
   }
 }
 
@@ -73,6 +72,9 @@ interface Page {
 
 /** Reads the collections of one BIG-IP, and remembers how many objects per page it can return without a timeout. */
 export class CollectionReader {
+  private readonly deviceUrl: string;
+  private readonly clock: Clock;
+  private readonly requestPage: PageRequest;
   /** The page size of each collection that has had a timeout. */
   readonly #reducedPageSizes = new Map<string, number>();
   /** The monotonic time at which a page of each collection was last slow or timed out. */
@@ -82,11 +84,11 @@ export class CollectionReader {
   /** The monotonic time until which each optional collection is not requested. */
   readonly #pausedUntil = new Map<string, number>();
 
-  constructor(
-    private readonly deviceUrl: string,
-    private readonly clock: Clock,
-    private readonly requestPage: PageRequest,
-  ) {}
+  constructor(deviceUrl: string, clock: Clock, requestPage: PageRequest) {
+    this.deviceUrl = deviceUrl;
+    this.clock = clock;
+    this.requestPage = requestPage;
+  }
 
   /** The collection whose read has been in progress for the longest time, or null if none is being read. */
   get longestPendingPath(): string | null {

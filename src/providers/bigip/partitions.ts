@@ -16,11 +16,14 @@ interface PartitionReader {
 
 /** Reads and caches the default route domains of one BIG-IP's partitions. */
 export class DefaultRouteDomainCache {
+  private readonly client: PartitionReader;
   #routeDomainByPartition: Map<string, number> | null = null;
   #listedPartitions: string[] = [];
   #hasOnlyRouteDomainZero = false;
 
-  constructor(private readonly client: PartitionReader) {}
+  constructor(client: PartitionReader) {
+    this.client = client;
+  }
 
   /** Returns the default route domain of a partition, or 0 if the partition does not exist. */
   async lookUp(partition: string): Promise<number> {

@@ -72,6 +72,9 @@ export interface BigipAccess {
 
 /** Reads and writes one BIG-IP through iControl REST. */
 export class BigipProvider implements Provider<ObservedBigip> {
+  readonly access: BigipAccess;
+  /** The BIG-IP's management URL, which messages show as "NAME at URL". */
+  readonly at: string;
   readonly name: string;
   /** Remembers rejected logins. `watch` replaces it with a longer-lived history, which it shares with later providers. */
   loginHistory: LoginHistory;
@@ -85,11 +88,9 @@ export class BigipProvider implements Provider<ObservedBigip> {
   readonly #partitionAccess = new PartitionAccessReader();
   readonly #monitorCache: MonitorCache;
 
-  constructor(
-    readonly access: BigipAccess,
-    /** The BIG-IP's management URL, which messages show as "NAME at URL". */
-    readonly at: string,
-  ) {
+  constructor(access: BigipAccess, at: string) {
+    this.access = access;
+    this.at = at;
     this.name = access.name;
     this.loginHistory = new LoginHistory(access.clock);
     this.#monitorCache = new MonitorCache(access.clock);

@@ -34,16 +34,18 @@ const TIMEOUT_GRACE_MS = 100;
  * timeout covers all attempts.
  */
 export class EndpointPool {
+  readonly connection: EtcdConnection;
+  readonly tls: TlsOptions | null;
   #preferredIndex = 0;
   #hasSucceeded = false;
   /** The `https://` endpoints that have had a TLS fault or lacked the API, and have not succeeded since. */
   readonly #faultyHttpsEndpoints = new Set<string>();
   readonly #tlsFaultByEndpoint = new Map<string, StoreError>();
 
-  constructor(
-    readonly connection: EtcdConnection,
-    readonly tls: TlsOptions | null,
-  ) {}
+  constructor(connection: EtcdConnection, tls: TlsOptions | null) {
+    this.connection = connection;
+    this.tls = tls;
+  }
 
   /** The endpoint that responded most recently. */
   get preferred(): string {

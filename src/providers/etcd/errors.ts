@@ -40,12 +40,11 @@ const TRANSIENT_FAILURES: readonly StoreFailure[] = [
 
 /** A failure to read or write the store that holds flannel's keys. */
 export class StoreError extends CliError {
-  constructor(
-    readonly failure: StoreFailure,
-    message: string,
-    options: CliErrorOptions = {},
-  ) {
+  readonly failure: StoreFailure;
+
+  constructor(failure: StoreFailure, message: string, options: CliErrorOptions = {}) {
     super(message, options);
+    this.failure = failure;
   }
 
   get transient(): boolean {

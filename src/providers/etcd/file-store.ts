@@ -55,18 +55,19 @@ const EMPTY_STORE: StoreDocument = { flannelBigipStore: 1, revision: 0, keys: {}
 
 /** A `KeyStore` backed by a file: either flannel-bigip's own JSON format, or an etcd dump, which is read-only. */
 export class FileStore implements KeyStore {
+  readonly prefix: string;
+  readonly timeout: number;
+  readonly clock: Clock;
   readonly api = 'file';
   readonly description: string;
   settle = 0;
   readonly #path: string;
   #dump: EtcdDump | null = null;
 
-  constructor(
-    file: string,
-    readonly prefix: string,
-    readonly timeout: number,
-    readonly clock: Clock,
-  ) {
+  constructor(file: string, prefix: string, timeout: number, clock: Clock) {
+    this.prefix = prefix;
+    this.timeout = timeout;
+    this.clock = clock;
     this.#path = resolveSymlinks(path.resolve(file));
     const missingNote = existsSync(this.#path) ? '' : ' (does not exist yet)';
     this.description = `file ${file}${missingNote}`;

@@ -86,6 +86,7 @@ const WRITES_PER_DELAY_CHECK = 100;
  * instead of etcd.
  */
 export class EtcdProvider implements Provider<ObservedEtcd> {
+  readonly access: EtcdProviderOptions;
   readonly name = 'etcd';
   #store: KeyStore | null = null;
   /** True once an optional read of the other store has failed. Trying again could add a timeout to each read. */
@@ -98,7 +99,8 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   #connection: EtcdConnection;
   readonly #abortController = new AbortController();
 
-  constructor(readonly access: EtcdProviderOptions) {
+  constructor(access: EtcdProviderOptions) {
+    this.access = access;
     // Each parallel request listens to the signal, and Node.js would warn about more than ten listeners.
     setMaxListeners(0, this.#abortController.signal);
     this.#connection = { ...access.connection, signal: this.#abortController.signal };

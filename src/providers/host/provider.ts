@@ -9,15 +9,18 @@ import type { TraceOptions } from './trace.ts';
 
 /** Reads the network state of the local Linux host, and changes it with iproute2. */
 export class HostProvider implements Provider<HostState> {
+  readonly clock: Clock;
+  readonly trace: TraceOptions | undefined;
+  readonly subnetFile: string | undefined;
   readonly name = 'host';
   readonly at = 'this host';
 
   /** @param trace if set, each read also pings the BIG-IPs and pods in `trace.targets` */
-  constructor(
-    readonly clock: Clock,
-    readonly trace?: TraceOptions,
-    readonly subnetFile?: string,
-  ) {}
+  constructor(clock: Clock, trace?: TraceOptions, subnetFile?: string) {
+    this.clock = clock;
+    this.trace = trace;
+    this.subnetFile = subnetFile;
+  }
 
   read(): Promise<HostState> {
     return readHost(this.clock, this.trace, this.subnetFile);

@@ -35,6 +35,8 @@ interface KubeApiErrorOptions extends CliErrorOptions {
 }
 
 export class KubeApiError extends CliError {
+  /** The HTTP status, or null if the API server did not respond. */
+  readonly status: number | null;
   /** How long the API server asks clients to wait before a retry. Null if it does not say. */
   readonly retryAfterMs: number | null;
   /** What created the account. It is known only if the API server denied the request. */
@@ -48,8 +50,7 @@ export class KubeApiError extends CliError {
 
   constructor(
     message: string,
-    /** The HTTP status, or null if the API server did not respond. */
-    readonly status: number | null,
+    status: number | null,
     {
       retryAfterSeconds,
       accountOrigin = 'unknown',
@@ -59,6 +60,7 @@ export class KubeApiError extends CliError {
     }: KubeApiErrorOptions = {},
   ) {
     super(message, options);
+    this.status = status;
     this.accountOrigin = accountOrigin;
     this.serviceAccount = serviceAccount;
     this.deniedResource = deniedResource;

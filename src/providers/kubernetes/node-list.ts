@@ -39,6 +39,9 @@ const parsedListByRun = new WeakMap<object, { version: string; contents: NodeLis
 
 /** Reads Nodes from the saved output of `kubectl get nodes -o json` or `-o yaml`. */
 export class NodeListProvider implements Provider<readonly KubeNode[]> {
+  readonly file: string;
+  readonly runtime: FileReadRuntime & { readonly clock: Clock };
+  readonly cni: CniName | null;
   readonly name = 'nodes';
   readonly isFile = true;
   readonly readOnly = 'The Nodes cannot be changed, because they were read from a file.';
@@ -50,10 +53,14 @@ export class NodeListProvider implements Provider<readonly KubeNode[]> {
    * @param cni the CNI plugin, or null to detect it from the file
    */
   constructor(
-    readonly file: string,
-    readonly runtime: FileReadRuntime & { readonly clock: Clock },
-    readonly cni: CniName | null = 'flannel',
-  ) {}
+    file: string,
+    runtime: FileReadRuntime & { readonly clock: Clock },
+    cni: CniName | null = 'flannel',
+  ) {
+    this.file = file;
+    this.runtime = runtime;
+    this.cni = cni;
+  }
 
   get at(): string {
     return this.file === '-' ? 'standard input' : `${this.file}${this.#ageSuffix}`;

@@ -9,13 +9,16 @@ import { createKubeDispatcher } from './proxy.ts';
 
 /** Thrown for a reply whose HTTP status is not 2xx. */
 export class HttpStatusError extends Error {
-  constructor(
-    readonly code: number,
-    readonly headers: HttpResponse['headers'],
-    /** The body is usually a Kubernetes `Status` object in JSON. */
-    readonly body: string,
-  ) {
+  readonly code: number;
+  readonly headers: HttpResponse['headers'];
+  /** The body is usually a Kubernetes `Status` object in JSON. */
+  readonly body: string;
+
+  constructor(code: number, headers: HttpResponse['headers'], body: string) {
     super(`HTTP ${code}`);
+    this.code = code;
+    this.headers = headers;
+    this.body = body;
   }
 }
 
@@ -38,14 +41,17 @@ export interface KubeRequest {
 
 /** Sends authenticated HTTP requests to the API server of a kubeconfig. */
 export class KubeTransport {
+  readonly kubeconfig: LoadedKubeconfig;
+  readonly connectTimeoutMs: number;
+  readonly transport: Transport | undefined;
   /** The connection pool, with a key that identifies its TLS settings. */
   #pool: { readonly tlsKey: string; readonly dispatcher: Dispatcher } | null = null;
 
-  constructor(
-    readonly kubeconfig: LoadedKubeconfig,
-    readonly connectTimeoutMs: number,
-    readonly transport?: Transport,
-  ) {}
+  constructor(kubeconfig: LoadedKubeconfig, connectTimeoutMs: number, transport?: Transport) {
+    this.kubeconfig = kubeconfig;
+    this.connectTimeoutMs = connectTimeoutMs;
+    this.transport = transport;
+  }
 
   /**
    * Sends a request. If the credentials from a plugin are rejected, it retries once with new ones.

@@ -24,16 +24,18 @@ const MIN_RECOVERY_MS = 10_000;
  * a server may accept every request and still end each watch immediately.
  */
 export class WatchBackoff {
+  private readonly clock: Clock;
+  private readonly signal: AbortSignal;
   #delayMs = INITIAL_DELAY_MS;
   #wasLastWatchShort = false;
   #emptyWatchCount = 0;
   /** The monotonic time at which the current throttling began. Null if there is none. */
   #throttledSince: number | null = null;
 
-  constructor(
-    private readonly clock: Clock,
-    private readonly signal: AbortSignal,
-  ) {}
+  constructor(clock: Clock, signal: AbortSignal) {
+    this.clock = clock;
+    this.signal = signal;
+  }
 
   get hasTooManyEmptyWatches(): boolean {
     return this.#emptyWatchCount >= MAX_EMPTY_WATCHES;

@@ -24,18 +24,23 @@ export class ProxyError extends Error {}
 
 /** The connection to the proxy itself has failed. */
 export class ProxyConnectionError extends ProxyError {
-  constructor(override readonly cause: Error) {
+  override readonly cause: Error;
+
+  constructor(cause: Error) {
     super('Cannot connect to the proxy');
+    this.cause = cause;
   }
 }
 
 export class ProxyRefusalError extends ProxyError {
-  constructor(
-    /** The proxy's response, such as `HTTP 403`. */
-    readonly response: string,
-    readonly needsLogin: boolean,
-  ) {
+  /** The proxy's response, such as `HTTP 403`. */
+  readonly response: string;
+  readonly needsLogin: boolean;
+
+  constructor(response: string, needsLogin: boolean) {
     super(`The proxy responded with ${response}`);
+    this.response = response;
+    this.needsLogin = needsLogin;
   }
 }
 

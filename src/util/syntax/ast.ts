@@ -192,11 +192,14 @@ export interface Position {
 
 /** Converts offsets in a text to line and column numbers. */
 export class LineIndex {
+  readonly text: string;
   #lineStarts: readonly number[] | undefined;
   /** Caches the most recent result of `line`, because many findings can refer to the same very long line. */
   #cachedLine = { number: 0, text: '' };
 
-  constructor(readonly text: string) {}
+  constructor(text: string) {
+    this.text = text;
+  }
 
   /** The offset at which each line starts, computed on first use. */
   private get lineStarts(): readonly number[] {

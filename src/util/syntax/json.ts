@@ -51,8 +51,11 @@ export function findExceededParseLimit(text: string): string | null {
 }
 
 class FirstErrorFound extends Error {
-  constructor(readonly parseError: ParseError) {
+  readonly parseError: ParseError;
+
+  constructor(parseError: ParseError) {
     super();
+    this.parseError = parseError;
   }
 }
 

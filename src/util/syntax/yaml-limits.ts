@@ -4,8 +4,11 @@ import { MAX_NESTING_DEPTH, MAX_PARSED_VALUES, type SyntaxProblem } from './ast.
 export const TOO_DEEP_MESSAGE = `The document is nested more than ${MAX_NESTING_DEPTH} levels deep.`;
 
 export class YamlProblemError extends Error {
-  constructor(readonly problem: SyntaxProblem) {
+  readonly problem: SyntaxProblem;
+
+  constructor(problem: SyntaxProblem) {
     super(problem.message);
+    this.problem = problem;
   }
 }
 

@@ -230,13 +230,16 @@ function explainYamlError(text: string, { code, message, pos }: YamlError): Synt
 
 /** Converts a document from the YAML library into `SourceNode`s, resolving aliases and merge keys within limits. */
 class SyntaxTreeBuilder {
+  readonly document: Document.Parsed;
   #aliasCount = 0;
   /** The number of values that were copied while resolving aliases. */
   #aliasedValueCount = 0;
   /** The position of the outermost alias that is being resolved, or null outside of aliases. */
   #outermostAlias: Span | null = null;
 
-  constructor(readonly document: Document.Parsed) {}
+  constructor(document: Document.Parsed) {
+    this.document = document;
+  }
 
   convert(node: Node | null, depth: number, fallback: Span = { start: 0, end: 0 }): SourceNode {
     const span = node?.range ? { start: node.range[0], end: node.range[1] } : fallback;

@@ -25,17 +25,19 @@ const IPV6_CONFIG = {
 
 /** A scenario's flannel network in a real etcd, and the folder in which its user runs commands. */
 export class Network {
+  readonly etcd: Etcd;
+  readonly prefix: string;
+  readonly scenario: Scenario;
   readonly #cwd = temporaryFolder();
   readonly #config: object;
   readonly otherStore: Store;
   /** The files, commands and output so far, which explain a failure. */
   readonly transcript: string[] = [];
 
-  constructor(
-    readonly etcd: Etcd,
-    readonly prefix: string,
-    readonly scenario: Scenario,
-  ) {
+  constructor(etcd: Etcd, prefix: string, scenario: Scenario) {
+    this.etcd = etcd;
+    this.prefix = prefix;
+    this.scenario = scenario;
     this.#config = { ...IPV4_CONFIG, ...(scenario.isDualStack && IPV6_CONFIG) };
     this.otherStore = scenario.store === 'v2' ? 'v3' : 'v2';
   }

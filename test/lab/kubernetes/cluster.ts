@@ -35,6 +35,9 @@ type NodeWithPodCidr = NodeObject & { readonly spec: { readonly podCIDR?: string
  * interface.
  */
 export class LabCluster {
+  readonly folder: string;
+  readonly cidr: string;
+  readonly at: { readonly etcd: string; readonly port: number };
   readonly url: string;
   readonly #certificates = getTestCertificates();
   readonly #kubeconfigs = new Map<string, string>();
@@ -43,11 +46,10 @@ export class LabCluster {
   #programFolder = '';
 
   /** @param cidr the cluster CIDR, from which Nodes are allocated their subnets */
-  constructor(
-    readonly folder: string,
-    readonly cidr: string,
-    readonly at = { etcd: LAB_ETCD_URL, port: 6443 },
-  ) {
+  constructor(folder: string, cidr: string, at = { etcd: LAB_ETCD_URL, port: 6443 }) {
+    this.folder = folder;
+    this.cidr = cidr;
+    this.at = at;
     this.url = `https://127.0.0.1:${at.port}`;
   }
 

@@ -29,17 +29,23 @@ const CLUSTER_CIDR = { kubernetes: '10.244.20.0/23', 'kubernetes-tunnel': '10.24
 
 /** A lab in which flannel stores its leases in a real Kubernetes cluster. */
 export class KubernetesLab extends LabBase {
+  readonly etcd: LabEtcd;
+  readonly cluster: LabCluster;
+  readonly mode: KubernetesMode;
   nodes: readonly [KubernetesNode, KubernetesNode];
   readonly leaseStoreDescription = 'kube-apiserver';
   readonly machines: readonly [KubernetesNode, KubernetesNode, KubernetesNode];
 
   private constructor(
     infrastructure: LabInfrastructure,
-    readonly etcd: LabEtcd,
-    readonly cluster: LabCluster,
-    readonly mode: KubernetesMode,
+    etcd: LabEtcd,
+    cluster: LabCluster,
+    mode: KubernetesMode,
   ) {
     super(infrastructure);
+    this.etcd = etcd;
+    this.cluster = cluster;
+    this.mode = mode;
     const { folder, flanneld } = infrastructure;
     const machine = (i: 0 | 1 | 2) =>
       new KubernetesNode(NODE_SPECS[i], cluster, folder, flanneld !== null);

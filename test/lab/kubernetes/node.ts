@@ -12,16 +12,15 @@ import { BACKEND_DATA, readNodeLease, renderLeaseAnnotations } from './node-leas
  * simulation.
  */
 export class KubernetesNode extends LabMachine {
+  readonly cluster: LabCluster;
+  readonly hasRealFlanneld: boolean;
   protected override readonly bridge = 'cni0';
   readonly #simulation = new SimulatedFlanneld(this);
 
-  constructor(
-    spec: LabNodeSpec,
-    readonly cluster: LabCluster,
-    folder: string,
-    readonly hasRealFlanneld: boolean,
-  ) {
+  constructor(spec: LabNodeSpec, cluster: LabCluster, folder: string, hasRealFlanneld: boolean) {
     super(spec, folder);
+    this.cluster = cluster;
+    this.hasRealFlanneld = hasRealFlanneld;
   }
 
   async start(mac = this.spec.mac): Promise<void> {

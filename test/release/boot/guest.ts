@@ -29,6 +29,8 @@ export interface GuestHost {
 
 /** A machine that boots a real systemd in a container. Its disk survives a reboot, and its network state does not. */
 export class Guest {
+  readonly host: GuestHost;
+  readonly name: string;
   /** The folder with the files in which this guest differs from the image. */
   readonly disk: string;
   /** The mount point of the guest's file system, in the site's mount namespace. */
@@ -38,10 +40,9 @@ export class Guest {
   #container: ChildProcess | null = null;
   #initPid = '';
 
-  constructor(
-    readonly host: GuestHost,
-    readonly name: string,
-  ) {
+  constructor(host: GuestHost, name: string) {
+    this.host = host;
+    this.name = name;
     this.disk = path.join(host.folder, `${name}.disk`);
     this.root = path.join(host.folder, name);
     const cgroupName = `flannel-bigip-guest-${randomUUID()}`;

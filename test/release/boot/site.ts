@@ -42,6 +42,8 @@ const CREATE_NETWORK = `
 
 /** A network in its own namespaces, with a real etcd, a fake API server, a Linux host in place of the BIG-IP, and guests as nodes. */
 export class BootSite implements GuestHost {
+  readonly imageLayers: string;
+  readonly api: ApiServer;
   readonly folder = temporaryFolder();
   readonly guests: Guest[] = [];
   readonly #log = openSync(path.join(this.folder, 'site.log'), 'a');
@@ -55,10 +57,10 @@ export class BootSite implements GuestHost {
   );
   #etcd: ChildProcess | null = null;
 
-  constructor(
-    readonly imageLayers: string,
-    readonly api: ApiServer,
-  ) {}
+  constructor(imageLayers: string, api: ApiServer) {
+    this.imageLayers = imageLayers;
+    this.api = api;
+  }
 
   async start(): Promise<void> {
     // Until `unshare` has started `sleep`, the namespaces are still those of the test.

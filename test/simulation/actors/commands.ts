@@ -18,14 +18,16 @@ interface CommandLine {
 }
 
 export class CommandRunner {
+  private readonly stage: Stage;
+  private readonly folder: SiteFolder;
   #current: { readonly actor: Actor; readonly commandLine: CommandLine } | null = null;
   /** The backup files of each run that wrote any, oldest run first. */
   readonly #runs: { readonly site: string; readonly files: readonly string[] }[] = [];
 
-  constructor(
-    private readonly stage: Stage,
-    private readonly folder: SiteFolder,
-  ) {}
+  constructor(stage: Stage, folder: SiteFolder) {
+    this.stage = stage;
+    this.folder = folder;
+  }
 
   get isRunning(): boolean {
     return this.#current?.actor.isRunning ?? false;

@@ -12,16 +12,20 @@ interface Connection {
 
 /** The connection of one process to the etcd in memory. */
 export class MemoryKeyStore implements KeyStore {
+  private readonly etcd: EtcdKeys;
+  readonly prefix: string;
+  readonly clock: Clock;
+  private readonly connection: Connection;
   readonly api = 'v3';
   readonly description = 'etcd v3 in memory';
   settle = 0;
 
-  constructor(
-    private readonly etcd: EtcdKeys,
-    readonly prefix: string,
-    readonly clock: Clock,
-    private readonly connection: Connection,
-  ) {}
+  constructor(etcd: EtcdKeys, prefix: string, clock: Clock, connection: Connection) {
+    this.etcd = etcd;
+    this.prefix = prefix;
+    this.clock = clock;
+    this.connection = connection;
+  }
 
   async read(previous?: Snapshot): Promise<Snapshot> {
     await this.#reachEtcd(previous !== undefined);

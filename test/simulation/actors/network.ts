@@ -29,11 +29,15 @@ export function createTransport(stage: Stage, actor: Actor, clock: ProcessClock)
 }
 
 class Network {
-  constructor(
-    private readonly stage: Stage,
-    private readonly actor: Actor,
-    private readonly clock: ProcessClock,
-  ) {}
+  private readonly stage: Stage;
+  private readonly actor: Actor;
+  private readonly clock: ProcessClock;
+
+  constructor(stage: Stage, actor: Actor, clock: ProcessClock) {
+    this.stage = stage;
+    this.actor = actor;
+    this.clock = clock;
+  }
 
   openKeyStore(prefix: string): KeyStore {
     const { world, oracle } = this.stage;

@@ -17,11 +17,13 @@ const TIMEOUT_ERROR = new DOMException('The operation timed out.', 'TimeoutError
 
 /** Shows the time of the world's clock, and fires timers only while a process is running. */
 export class ProcessClock extends FakeClock {
-  constructor(
-    private readonly worldClock: FakeClock,
-    private readonly actor: Actor,
-  ) {
+  private readonly worldClock: FakeClock;
+  private readonly actor: Actor;
+
+  constructor(worldClock: FakeClock, actor: Actor) {
     super();
+    this.worldClock = worldClock;
+    this.actor = actor;
   }
 
   override now(): Date {

@@ -45,6 +45,9 @@ export interface EntryWrite {
 }
 
 export class Actor {
+  readonly words: readonly string[];
+  readonly site: string;
+  private readonly clock: FakeClock;
   readonly startedAt: number;
   readonly exemptions = new ExemptionLog();
   isRunning = true;
@@ -77,11 +80,10 @@ export class Actor {
   #idleSince: number;
 
   /** @param words the command line without the flags for approval and files */
-  constructor(
-    readonly words: readonly string[],
-    readonly site: string,
-    private readonly clock: FakeClock,
-  ) {
+  constructor(words: readonly string[], site: string, clock: FakeClock) {
+    this.words = words;
+    this.site = site;
+    this.clock = clock;
     this.startedAt = clock.monotonicMs();
     this.waitEndedAt = this.startedAt;
     this.#idleSince = this.startedAt;

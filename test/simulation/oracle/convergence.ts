@@ -41,16 +41,19 @@ const WITHHOLDING_OBSERVATION_MS = 90_000;
 const MAX_LEASE_RESTORES = 3;
 
 export class ConvergenceCheck {
+  private readonly world: World;
+  private readonly watch: Actor;
+  private readonly canBackUp: boolean;
+  private readonly exemptions: ExemptionLog;
   readonly #records: Records;
   readonly #withheld;
 
   /** @param canBackUp false if the backup folder of `watch` is unwritable, which rules out pruning */
-  constructor(
-    private readonly world: World,
-    private readonly watch: Actor,
-    private readonly canBackUp: boolean,
-    private readonly exemptions: ExemptionLog,
-  ) {
+  constructor(world: World, watch: Actor, canBackUp: boolean, exemptions: ExemptionLog) {
+    this.world = world;
+    this.watch = watch;
+    this.canBackUp = canBackUp;
+    this.exemptions = exemptions;
     this.#records = world.leaseSource.records ?? [];
     this.#withheld = watch.conditions.flatMap(({ withheld }) => withheld ?? []);
   }

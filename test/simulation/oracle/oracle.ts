@@ -25,6 +25,7 @@ import type { Invariant, Violation } from './violation.ts';
 const RELOAD_DURATION_MS = 3_000;
 
 export class Oracle {
+  private readonly world: World;
   violation: Violation | null = null;
   readonly #writes: EntryWrite[] = [];
   readonly #actors: Actor[] = [];
@@ -38,7 +39,9 @@ export class Oracle {
   #planObjection: string | null = null;
   #hasEventFollowedCommandStart = false;
 
-  constructor(private readonly world: World) {}
+  constructor(world: World) {
+    this.world = world;
+  }
 
   get usedExemptions(): Exemption[] {
     return [...new Set(this.#actors.flatMap(({ exemptions }) => [...exemptions.used]))];

@@ -39,6 +39,8 @@ export async function runHistory(history: History, store: Store): Promise<Outcom
 }
 
 class Simulation {
+  private readonly store: Store;
+  private readonly folder: string;
   readonly #oracle = new Oracle();
   readonly #trace: string[] = [];
   readonly #seenRecords = new Set<string>();
@@ -50,10 +52,10 @@ class Simulation {
   #latestInvocation: Invocation | null = null;
   #time = Date.UTC(2026, 0);
 
-  constructor(
-    private readonly store: Store,
-    private readonly folder: string,
-  ) {}
+  constructor(store: Store, folder: string) {
+    this.store = store;
+    this.folder = folder;
+  }
 
   async run({ bounds, steps }: History): Promise<Outcome> {
     const oracle = this.#oracle;

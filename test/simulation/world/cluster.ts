@@ -30,6 +30,10 @@ export interface Machine {
 }
 
 export class Cluster {
+  private readonly clock: FakeClock;
+  private readonly networkPrefix: string;
+  private lastHost: number;
+  private readonly isDualStack: boolean;
   readonly machines: Machine[] = [];
   /** Every subnet that was ever allocated. */
   readonly subnets: string[] = [];
@@ -41,12 +45,12 @@ export class Cluster {
    * @param networkPrefix the first two octets of the cluster CIDR
    * @param lastHost the last octet of the most recently allocated node address
    */
-  constructor(
-    private readonly clock: FakeClock,
-    private readonly networkPrefix: string,
-    private lastHost: number,
-    private readonly isDualStack = false,
-  ) {}
+  constructor(clock: FakeClock, networkPrefix: string, lastHost: number, isDualStack = false) {
+    this.clock = clock;
+    this.networkPrefix = networkPrefix;
+    this.lastHost = lastHost;
+    this.isDualStack = isDualStack;
+  }
 
   get records(): NodeRecord[] {
     return this.machines.filter(({ isRegistered }) => isRegistered).map(({ record }) => record);

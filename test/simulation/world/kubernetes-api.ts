@@ -19,6 +19,9 @@ const LISTED_RESOURCES = [
 ];
 
 export class KubernetesApi {
+  private readonly clock: FakeClock;
+  private readonly isCalico: boolean;
+  private readonly isDualStack: boolean;
   /** Responses that never change, by path. */
   readonly fixedResponses = new Map<string, object>();
   /** Lists the objects of the workload, by the name of their resource. */
@@ -34,11 +37,11 @@ export class KubernetesApi {
   /** Sends the watch events that are being delayed. Null while events are sent at once. */
   #delayedEvents: (() => void)[] | null = null;
 
-  constructor(
-    private readonly clock: FakeClock,
-    private readonly isCalico: boolean,
-    private readonly isDualStack = false,
-  ) {}
+  constructor(clock: FakeClock, isCalico: boolean, isDualStack = false) {
+    this.clock = clock;
+    this.isCalico = isCalico;
+    this.isDualStack = isDualStack;
+  }
 
   /** Lists the Nodes that clients have created for BIG-IPs. */
   listBigipLeases(): string[] {

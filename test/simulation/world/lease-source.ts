@@ -26,6 +26,9 @@ export interface View {
 }
 
 export class LeaseSource {
+  private readonly clock: FakeClock;
+  private readonly cluster: Cluster;
+  private readonly otherCluster: SiteOptions['otherCluster'];
   /** Every view so far, oldest first. */
   readonly views: View[] = [];
   onChange: (view: View) => void = () => undefined;
@@ -41,11 +44,11 @@ export class LeaseSource {
   #downUntil = 0;
   #cancelTimers: (() => void)[] = [];
 
-  constructor(
-    private readonly clock: FakeClock,
-    private readonly cluster: Cluster,
-    private readonly otherCluster: SiteOptions['otherCluster'] = {},
-  ) {}
+  constructor(clock: FakeClock, cluster: Cluster, otherCluster: SiteOptions['otherCluster'] = {}) {
+    this.clock = clock;
+    this.cluster = cluster;
+    this.otherCluster = otherCluster;
+  }
 
   get view(): View {
     const view = this.views.at(-1);

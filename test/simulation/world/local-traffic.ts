@@ -38,6 +38,9 @@ interface Pool {
 }
 
 export class LocalTraffic {
+  private readonly options: SiteOptions;
+  private readonly servers: Servers;
+  private readonly objects: ObjectHandler;
   readonly podMonitors: Monitors;
   readonly foreignMonitors: Monitors;
   readonly #nodePortMonitors: Monitors;
@@ -45,12 +48,10 @@ export class LocalTraffic {
   readonly #pools: readonly Pool[];
   #arePoolsOutdated = true;
 
-  constructor(
-    private readonly options: SiteOptions,
-    clock: FakeClock,
-    private readonly servers: Servers,
-    private readonly objects: ObjectHandler,
-  ) {
+  constructor(options: SiteOptions, clock: FakeClock, servers: Servers, objects: ObjectHandler) {
+    this.options = options;
+    this.servers = servers;
+    this.objects = objects;
     const lacksMonitor = (address: string) =>
       options.hasUnmonitoredSubnet && getPodSubnet(address) === formatPodSubnet(0);
     const createMonitors = (areMonitored: boolean) =>

@@ -17,15 +17,18 @@ export interface Member {
 }
 
 export class Monitors {
+  private readonly clock: FakeClock;
+  private readonly isMonitored: (address: string) => boolean;
+  private readonly onChange: () => void;
   readonly members = new Map<string, Member>();
   /** Holds a function that cancels the change for each member whose state is about to change. */
   readonly #pendingChanges = new Map<string, () => void>();
 
-  constructor(
-    private readonly clock: FakeClock,
-    private readonly isMonitored: (address: string) => boolean,
-    private readonly onChange: () => void,
-  ) {}
+  constructor(clock: FakeClock, isMonitored: (address: string) => boolean, onChange: () => void) {
+    this.clock = clock;
+    this.isMonitored = isMonitored;
+    this.onChange = onChange;
+  }
 
   /** Tells the monitor of a pod whether its probes succeed from now on. A new pod becomes a member. */
   follow(address: string, isReachable: boolean): void {

@@ -50,6 +50,9 @@ const FAILURE_REPLIES: Record<RequestFailure, ServerReply> = {
 };
 
 export class Unit {
+  readonly index: number;
+  private readonly options: SiteOptions;
+  private readonly clock: FakeClock;
   readonly name: string;
   readonly host: string;
   readonly selfIp: string;
@@ -77,12 +80,10 @@ export class Unit {
   #refusesLoginsUntil = 0;
 
   /** @param index 0 for the unit that is active at first, and 1 for its peer */
-  constructor(
-    readonly index: number,
-    private readonly options: SiteOptions,
-    private readonly clock: FakeClock,
-    servers: Servers,
-  ) {
+  constructor(index: number, options: SiteOptions, clock: FakeClock, servers: Servers) {
+    this.index = index;
+    this.options = options;
+    this.clock = clock;
     this.name = `bigip-${index + 1}`;
     this.host = `${this.name}.invalid`;
     this.selfIp = `10.1.10.${245 + index}`;

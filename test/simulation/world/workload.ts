@@ -9,14 +9,17 @@ export const POD_PORT = 80;
 export const NODE_PORT = 30080;
 
 export class Workload {
+  private readonly options: SiteOptions;
+  private readonly cluster: Cluster;
+  private readonly getTime: () => number;
   /** While the pods restart, they keep their addresses and stay in the pool, but fail their monitors. */
   restartEndsAt = 0;
 
-  constructor(
-    private readonly options: SiteOptions,
-    private readonly cluster: Cluster,
-    private readonly getTime: () => number,
-  ) {}
+  constructor(options: SiteOptions, cluster: Cluster, getTime: () => number) {
+    this.options = options;
+    this.cluster = cluster;
+    this.getTime = getTime;
+  }
 
   get isRestarting(): boolean {
     return this.getTime() < this.restartEndsAt;

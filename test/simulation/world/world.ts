@@ -19,6 +19,7 @@ export function formatManualRouteName(subnet: string): string {
 }
 
 export class World {
+  readonly options: SiteOptions;
   readonly clock = new FakeClock(new Date('2030-01-01T00:00:00Z'));
   readonly cluster: Cluster;
   readonly workload: Workload;
@@ -37,7 +38,8 @@ export class World {
   /** The value of `clusterId`, if the site file has that key. */
   declaredClusterId = FIRST_CLUSTER_ID;
 
-  constructor(readonly options: SiteOptions) {
+  constructor(options: SiteOptions) {
+    this.options = options;
     const { clock } = this;
     const cluster = new Cluster(clock, '10.244', 10, options.isDualStack);
     const workload = new Workload(options, cluster, () => this.now);

@@ -27,11 +27,13 @@ function deriveHardwareIdentity(hostname: string): JsonFields {
 
 /** The backend of the simulator, which dispatches each REST request to its handler. */
 export class SimulatorBackend {
+  private readonly settings: SimulatorSettings;
   readonly sessions: Sessions;
   readonly configuration: SimulatorConfiguration;
   readonly objects: ObjectHandler;
 
-  constructor(private readonly settings: SimulatorSettings) {
+  constructor(settings: SimulatorSettings) {
+    this.settings = settings;
     this.configuration = new SimulatorConfiguration(settings.macs, settings.macDelay);
     this.sessions = new Sessions(settings, this.configuration);
     this.objects = new ObjectHandler(this.configuration, settings);

@@ -21,6 +21,8 @@ export function listVlans(routeDomain: JsonFields | null): readonly string[] {
 
 /** The running and the saved configuration of a simulated BIG-IP. */
 export class SimulatorConfiguration {
+  private readonly macs: readonly string[];
+  private readonly delay: number;
   /** The running configuration, keyed by collection and full path. */
   #objects = new Map<string, ConfigObject>();
   #macs = new Map([
@@ -37,10 +39,10 @@ export class SimulatorConfiguration {
    * @param macs the MACs to assign to new tunnels, in order
    * @param delay how many reads of a new tunnel do not show its MAC yet
    */
-  constructor(
-    private readonly macs: readonly string[],
-    private readonly delay: number,
-  ) {}
+  constructor(macs: readonly string[], delay: number) {
+    this.macs = macs;
+    this.delay = delay;
+  }
 
   get(collection: string, fullPath: string): ConfigObject | null {
     return this.#objects.get(`${collection} ${fullPath}`) ?? null;

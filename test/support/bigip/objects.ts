@@ -52,10 +52,13 @@ function selectPage<T>(items: readonly T[], query: URLSearchParams): T[] {
 
 /** Handles the REST requests that list, read, create, update and delete configuration objects. */
 export class ObjectHandler {
-  constructor(
-    private readonly configuration: SimulatorConfiguration,
-    private readonly settings: SimulatorSettings,
-  ) {}
+  private readonly configuration: SimulatorConfiguration;
+  private readonly settings: SimulatorSettings;
+
+  constructor(configuration: SimulatorConfiguration, settings: SimulatorSettings) {
+    this.configuration = configuration;
+    this.settings = settings;
+  }
 
   /** Handles a request. Throws, without changing anything, if the object is missing or invalid. */
   handle({ method, path, query, body }: ParsedRestRequest): SimulatorResponse {

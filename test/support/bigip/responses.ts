@@ -12,8 +12,11 @@ export interface SimulatorResponse {
 
 /** Thrown to reject a request with the given response. */
 export class SimulatorError extends Error {
-  constructor(readonly answer: SimulatorResponse) {
+  readonly answer: SimulatorResponse;
+
+  constructor(answer: SimulatorResponse) {
     super(JSON.stringify(answer.body));
+    this.answer = answer;
   }
 }
 

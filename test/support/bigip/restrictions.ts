@@ -34,7 +34,11 @@ interface ListedObject {
 }
 
 export class RestrictedAccount {
-  constructor(private readonly settings: AccountSettings) {}
+  private readonly settings: AccountSettings;
+
+  constructor(settings: AccountSettings) {
+    this.settings = settings;
+  }
 
   /** Handles a request for the account's own definition. Returns null for other requests, and throws if they are denied. */
   handle(method: string, path: string): SimulatorResponse | null {

@@ -26,15 +26,17 @@ export function detectAuthMethod(headers: IncomingHttpHeaders): BigIpRequest['au
 
 /** Authenticates the simulator's main user and the accounts in `auth/user`, and manages their tokens. */
 export class Sessions {
+  private readonly settings: SimulatorSettings;
+  private readonly configuration: SimulatorConfiguration;
   readonly tokens = new Set<string>();
   readonly issued: string[] = [];
   readonly #issuedAtByToken = new Map<string, number>();
   readonly #readersByToken = new Map<string, string>();
 
-  constructor(
-    private readonly settings: SimulatorSettings,
-    private readonly configuration: SimulatorConfiguration,
-  ) {}
+  constructor(settings: SimulatorSettings, configuration: SimulatorConfiguration) {
+    this.settings = settings;
+    this.configuration = configuration;
+  }
 
   /** Issues a token without checking the limit on active tokens. */
   issueToken(): string {

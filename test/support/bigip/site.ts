@@ -81,12 +81,11 @@ export function bigipStoreJson(
 
 /** A temporary folder with a site file, in which the CLI runs with the simulators' credentials. */
 export class BigIpSite {
+  readonly devices: readonly BigIpSimulator[];
   readonly folder: string;
 
-  constructor(
-    readonly devices: readonly BigIpSimulator[],
-    files: Readonly<Record<string, string>> = {},
-  ) {
+  constructor(devices: readonly BigIpSimulator[], files: Readonly<Record<string, string>> = {}) {
+    this.devices = devices;
     this.folder = temporaryFolder({
       'flannel-bigip.yaml': bigipSiteYaml(devices),
       'store.json': bigipStoreJson(),

@@ -18,16 +18,19 @@ export type PathSetting = 'cis: false' | 'cis: true' | 'podRoutes: true';
 const getPodAddress = (subnet: string) => subnet.replace(/0$/, '5');
 
 export class TunnelSite extends BigIpSite {
-  constructor(
-    readonly device: BigIpSimulator,
-    readonly setting: PathSetting,
-    readonly partition = 'Common',
-  ) {
+  readonly device: BigIpSimulator;
+  readonly setting: PathSetting;
+  readonly partition: string;
+
+  constructor(device: BigIpSimulator, setting: PathSetting, partition = 'Common') {
     const text = bigipSiteYaml([device], { management: [`partition: ${partition}`] });
     super([device], {
       'flannel-bigip.yaml': text.replace('    management', `    ${setting}\n    management`),
       'store.json': bigipStoreJson({}, TUNNEL_SITE_NODES),
     });
+    this.device = device;
+    this.setting = setting;
+    this.partition = partition;
     if (partition !== 'Common') device.put('auth/partition', { name: partition });
     const address = '10.1.10.246/24';
     device.put('net/self', { name: 'u2', partition: 'Common', address, vlan: '/Common/internal' });

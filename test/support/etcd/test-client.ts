@@ -29,13 +29,14 @@ const TTL_SECONDS = 3600;
 
 /** A test client for etcd's v2 or v3 store. It uses HTTP, so it does not have to spawn etcdctl. */
 export abstract class EtcdTestClient implements ExternalStoreClient {
+  readonly etcd: Pick<Etcd, 'endpoints' | 'tls'>;
+  protected readonly login: string | undefined;
   readonly #dispatcher: Dispatcher | undefined;
 
   /** @param login `name:password` */
-  constructor(
-    readonly etcd: Pick<Etcd, 'endpoints' | 'tls'>,
-    protected readonly login?: string,
-  ) {
+  constructor(etcd: Pick<Etcd, 'endpoints' | 'tls'>, login?: string) {
+    this.etcd = etcd;
+    this.login = login;
     const { tls } = etcd;
     if (!tls) return;
     // etcd's JSON gateway rejects client certificates that have a common name.

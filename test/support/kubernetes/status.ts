@@ -1,10 +1,10 @@
 /** Thrown to reject a request with an HTTP status. */
 export class ApiStatusError extends Error {
-  constructor(
-    readonly code: number,
-    message: string,
-  ) {
+  readonly code: number;
+
+  constructor(code: number, message: string) {
     super(message);
+    this.code = code;
   }
 
   /** The Status object for the response body, as defined by the Kubernetes API conventions. */

@@ -66,16 +66,19 @@ async function repeatIfHttp1IsRejected(
 }
 
 class ProbeConnection {
+  private readonly protocol: Protocol;
+  private readonly secureContext: tls.SecureContext;
+  private readonly timeout: AbortSignal;
   #stage: 'connecting' | 'handshake' | 'request' = 'connecting';
   #socket = new net.Socket();
   #handshake: Pick<ProbeAttempt, 'hasHandshake' | 'alpnProtocol' | 'certificateError'> = {};
   #findCertificateRequest: ReturnType<typeof watchCertificateRequest> = () => 'none';
 
-  constructor(
-    private readonly protocol: Protocol,
-    private readonly secureContext: tls.SecureContext,
-    private readonly timeout: AbortSignal,
-  ) {}
+  constructor(protocol: Protocol, secureContext: tls.SecureContext, timeout: AbortSignal) {
+    this.protocol = protocol;
+    this.secureContext = secureContext;
+    this.timeout = timeout;
+  }
 
   async run({ address, port, request }: Probe): Promise<UntimedAttempt> {
     const url = request && new URL(formatWebTarget(request));

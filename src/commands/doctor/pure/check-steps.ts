@@ -41,9 +41,12 @@ export function defineStep<Needs extends Inputs>(definition: StepDefinition<Need
 
 /** Runs steps, and skips those with a missing input. Each check is skipped only once for the same input. */
 export class StepRunner {
+  private readonly report: Report;
   readonly #reportedIdsByInput = new Map<MissingInput, Set<CheckId>>();
 
-  constructor(private readonly report: Report) {}
+  constructor(report: Report) {
+    this.report = report;
+  }
 
   run({ when = true, needs = {}, skips = [], run }: CheckStep): void {
     if (!when) return;

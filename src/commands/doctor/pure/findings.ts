@@ -124,7 +124,11 @@ export function describeUnknownLeases(...subjects: readonly string[]): CheckDeta
 
 /** Takes the findings of the checks. It offers no way to read them. */
 export class Report {
-  constructor(private readonly add: (finding: CheckFinding) => void) {}
+  private readonly add: (finding: CheckFinding) => void;
+
+  constructor(add: (finding: CheckFinding) => void) {
+    this.add = add;
+  }
 
   problem(id: CheckId, details: ProblemDetails): void {
     this.add({ subjects: [], ...details, id, kind: 'problem' });

@@ -11,13 +11,16 @@ export interface AnsweredQuestion {
 
 /** Records the answers of `init` in order, so that the user can return to an earlier question. */
 export class AnswerHistory {
+  readonly initialAnswers: Answers;
   #current: AnsweredQuestion[] = [];
   /** While the user changes one value, these are its old answer and the answers that followed it, by question id. */
   #setAside = new Map<string, AnsweredQuestion>();
   #changedId: string | undefined;
 
   /** @param initialAnswers values from an existing site file, which cannot be changed */
-  constructor(readonly initialAnswers: Answers) {}
+  constructor(initialAnswers: Answers) {
+    this.initialAnswers = initialAnswers;
+  }
 
   get answers(): Answers {
     return new Map([...this.initialAnswers, ...this.#current.map(toMapEntry)]);

@@ -17,6 +17,10 @@ import { buildClusterSelection, toSiteFilePath } from './site-file-paths.ts';
 
 /** Builds the `kubernetes` section for a site whose leases are in etcd, from a flag or a prompt. */
 export class AnnotatedClusterResolver {
+  readonly flags: InitOptions;
+  readonly siteFolder: string;
+  readonly runtime: Runtime;
+  readonly providers: WizardProviders;
   /**
    * Caches the result for each kubeconfig path, because `init` recomputes all prompts after each input.
    */
@@ -24,11 +28,16 @@ export class AnnotatedClusterResolver {
   readonly #nodes = new Map<string | undefined, Promise<readonly KubeNode[]>>();
 
   constructor(
-    readonly flags: InitOptions,
-    readonly siteFolder: string,
-    readonly runtime: Runtime,
-    readonly providers: WizardProviders,
-  ) {}
+    flags: InitOptions,
+    siteFolder: string,
+    runtime: Runtime,
+    providers: WizardProviders,
+  ) {
+    this.flags = flags;
+    this.siteFolder = siteFolder;
+    this.runtime = runtime;
+    this.providers = providers;
+  }
 
   /** Returns the `kubernetes` section of the site file, or undefined if the user has named no cluster. */
   async getSection(answers: Answers): Promise<KubernetesDocument | undefined> {

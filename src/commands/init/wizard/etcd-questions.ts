@@ -44,6 +44,11 @@ function describeConfigWrites({ configWrites = [] }: FlanneldFile): string | nul
 
 /** Prompts for the etcd connection settings, and tests them by reading flannel's keys. */
 export class EtcdQuestions {
+  readonly flags: InitOptions;
+  readonly flanneld: FlanneldFile | null;
+  readonly siteFolder: string;
+  readonly runtime: Runtime;
+  readonly providers: WizardProviders;
   /**
    * Caches each connection attempt by its settings, because `init` recomputes all prompts after
    * each input.
@@ -51,12 +56,18 @@ export class EtcdQuestions {
   readonly #attempts = new Map<string, Promise<ConnectionAttempt>>();
 
   constructor(
-    readonly flags: InitOptions,
-    readonly flanneld: FlanneldFile | null,
-    readonly siteFolder: string,
-    readonly runtime: Runtime,
-    readonly providers: WizardProviders,
-  ) {}
+    flags: InitOptions,
+    flanneld: FlanneldFile | null,
+    siteFolder: string,
+    runtime: Runtime,
+    providers: WizardProviders,
+  ) {
+    this.flags = flags;
+    this.flanneld = flanneld;
+    this.siteFolder = siteFolder;
+    this.runtime = runtime;
+    this.providers = providers;
+  }
 
   /** Returns the next question, or null once etcd has been read or the user continues without it. */
   async findNextQuestion(answers: Answers): Promise<Question | null> {

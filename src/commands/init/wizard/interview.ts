@@ -50,6 +50,10 @@ export const CHANGE_A_VALUE = {
  * prompt's default.
  */
 export class Interview {
+  readonly script: InterviewScript;
+  readonly flagAnswers: Map<string, string>;
+  readonly isInteractive: boolean;
+  readonly runtime: Runtime;
   readonly #history: AnswerHistory;
   /** The user's earlier input by question id, if it differed from the default. It is offered again if the user returns to that question. */
   readonly #previousInput = new Map<string, string>();
@@ -65,12 +69,16 @@ export class Interview {
    * @param initialAnswers values that are accepted without validation
    */
   constructor(
-    readonly script: InterviewScript,
-    readonly flagAnswers: Map<string, string>,
-    readonly isInteractive: boolean,
-    readonly runtime: Runtime,
+    script: InterviewScript,
+    flagAnswers: Map<string, string>,
+    isInteractive: boolean,
+    runtime: Runtime,
     initialAnswers: Answers = new Map(),
   ) {
+    this.script = script;
+    this.flagAnswers = flagAnswers;
+    this.isInteractive = isInteractive;
+    this.runtime = runtime;
     this.#history = new AnswerHistory(initialAnswers);
   }
 

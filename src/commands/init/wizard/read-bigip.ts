@@ -53,6 +53,12 @@ const ONBOARDING_WARNING = advise`warning: F5 Declarative Onboarding is installe
 
 /** Reads each BIG-IP whose management address has been entered, so that `init` can suggest its values. */
 export class BigipDiscovery {
+  readonly flags: InitOptions;
+  readonly flagAnswers: Answers;
+  readonly isInteractive: boolean;
+  readonly siteFolder: string;
+  readonly runtime: Runtime;
+  readonly providers: WizardProviders;
   /**
    * Caches each BIG-IP by URL and fingerprint, because `init` recomputes all prompts after each
    * input.
@@ -63,13 +69,19 @@ export class BigipDiscovery {
   #credentials: { readonly user: string; readonly password: string } | null = null;
 
   constructor(
-    readonly flags: InitOptions,
-    readonly flagAnswers: Answers,
-    readonly isInteractive: boolean,
-    readonly siteFolder: string,
-    readonly runtime: Runtime,
-    readonly providers: WizardProviders,
+    flags: InitOptions,
+    flagAnswers: Answers,
+    isInteractive: boolean,
+    siteFolder: string,
+    runtime: Runtime,
+    providers: WizardProviders,
   ) {
+    this.flags = flags;
+    this.flagAnswers = flagAnswers;
+    this.isInteractive = isInteractive;
+    this.siteFolder = siteFolder;
+    this.runtime = runtime;
+    this.providers = providers;
     this.#timeout = providers.bigipTimeout(flags);
   }
 

@@ -43,6 +43,13 @@ interface RejectedCluster extends Pick<DiscoveredCluster, 'kubernetes'> {
 
 /** Detects the CNI plugin and reads the Nodes of a cluster that stores its pod subnets in Kubernetes. */
 export class ClusterReader {
+  readonly flags: InitOptions;
+  readonly siteFolder: string;
+  readonly etcdSelectedBy: 'option' | 'host' | null;
+  readonly readEtcd: () => Promise<DecodedSnapshot | null>;
+  readonly runtime: Runtime;
+  readonly providers: WizardProviders;
+  readonly isQuiet: boolean;
   /** Caches the detected cluster, because `init` recomputes all prompts after each input. */
   #cluster: Promise<DiscoveredCluster | null> | null = null;
   #hasWarned = false;
@@ -58,14 +65,22 @@ export class ClusterReader {
    * @param isQuiet skips the reads, notes and warnings that concern only writing a site file
    */
   constructor(
-    readonly flags: InitOptions,
-    readonly siteFolder: string,
-    readonly etcdSelectedBy: 'option' | 'host' | null,
-    readonly readEtcd: () => Promise<DecodedSnapshot | null>,
-    readonly runtime: Runtime,
-    readonly providers: WizardProviders,
-    readonly isQuiet = false,
-  ) {}
+    flags: InitOptions,
+    siteFolder: string,
+    etcdSelectedBy: 'option' | 'host' | null,
+    readEtcd: () => Promise<DecodedSnapshot | null>,
+    runtime: Runtime,
+    providers: WizardProviders,
+    isQuiet = false,
+  ) {
+    this.flags = flags;
+    this.siteFolder = siteFolder;
+    this.etcdSelectedBy = etcdSelectedBy;
+    this.readEtcd = readEtcd;
+    this.runtime = runtime;
+    this.providers = providers;
+    this.isQuiet = isQuiet;
+  }
 
   /** True if a flag or this host's settings select etcd. A flag that selects a Kubernetes cluster overrides the host's settings. */
   private get isEtcdSelected(): boolean {

@@ -86,6 +86,11 @@ export async function askForSite(
 }
 
 class InitScript implements InterviewScript {
+  readonly flags: InitOptions;
+  readonly sitePath: string;
+  readonly isInteractive: boolean;
+  readonly opened: OpenedSite | null;
+  readonly buildConfirmation: ConfirmationBuilder;
   /** The answers that come from flags and from the existing site file, if there is one, by question id. */
   readonly flagAnswers: Answers;
   /** The number of BIG-IPs already in the site file. The first `--bigip` flag describes the BIG-IP at this index. */
@@ -96,13 +101,18 @@ class InitScript implements InterviewScript {
   readonly #annotatedCluster: AnnotatedClusterResolver;
 
   constructor(
-    readonly flags: InitOptions,
-    readonly sitePath: string,
-    readonly isInteractive: boolean,
-    readonly opened: OpenedSite | null,
-    readonly buildConfirmation: ConfirmationBuilder,
+    flags: InitOptions,
+    sitePath: string,
+    isInteractive: boolean,
+    opened: OpenedSite | null,
+    buildConfirmation: ConfirmationBuilder,
     { runtime, providers }: Pick<WizardContext, 'runtime' | 'providers'>,
   ) {
+    this.flags = flags;
+    this.sitePath = sitePath;
+    this.isInteractive = isInteractive;
+    this.opened = opened;
+    this.buildConfirmation = buildConfirmation;
     const siteFolder = path.dirname(sitePath);
     this.existingCount = opened?.facts.existing.bigips.length ?? 0;
     const flagAnswers = new Map(opened?.answers);

@@ -35,6 +35,7 @@ import { ObjectHistory } from './object-history.ts';
 type UnnamedExplanation = Explanation & { readonly holder?: SubnetHolder | undefined };
 
 export class ChangeExplainer {
+  readonly holders: SubnetHolders;
   #nodes: readonly KubeNode[] = [];
   readonly #isLeaseInEtcd: boolean;
   readonly #devices: ReadonlyMap<string, DeviceHistory>;
@@ -48,7 +49,8 @@ export class ChangeExplainer {
     (node) => (this.#isLeaseInEtcd || node.kubelet === undefined ? formatAnnotations(node) : null),
   );
 
-  constructor(readonly holders: SubnetHolders) {
+  constructor(holders: SubnetHolders) {
+    this.holders = holders;
     const { site } = holders;
     this.#isLeaseInEtcd = !storesSubnetsInKubernetes(site);
     this.#devices = new Map(site.bigips.map(({ name }) => [name, new DeviceHistory(site)]));

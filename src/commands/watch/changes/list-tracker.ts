@@ -8,10 +8,13 @@ interface ListDifference<T> {
 
 /** Compares each version of a list with the previous one. It compares items only by identity, so that thousands of them cost little. */
 export class ListTracker<T> {
+  readonly getKey: (item: T) => string;
   readonly #itemsByKey = new Map<string, T>();
   #list: readonly T[] | null = null;
 
-  constructor(readonly getKey: (item: T) => string) {}
+  constructor(getKey: (item: T) => string) {
+    this.getKey = getKey;
+  }
 
   get(key: string): T | undefined {
     return this.#itemsByKey.get(key);

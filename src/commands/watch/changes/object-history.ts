@@ -15,6 +15,8 @@ export interface ObjectRecord {
 
 /** Remembers when the objects of one kind, such as the routes of a BIG-IP, have appeared, changed and disappeared. */
 export class ObjectHistory<T> {
+  readonly getKey: (item: T) => string;
+  readonly getValue: (item: T) => string | null;
   readonly #records = new Map<string, ObjectRecord>();
   /** The objects as last read, including those without a record. */
   readonly current: ListTracker<T>;
@@ -23,10 +25,9 @@ export class ObjectHistory<T> {
    * @param getKey returns the `object` of the changes that concern an item
    * @param getValue returns null for an item that needs no record, such as one that belongs to another client
    */
-  constructor(
-    readonly getKey: (item: T) => string,
-    readonly getValue: (item: T) => string | null,
-  ) {
+  constructor(getKey: (item: T) => string, getValue: (item: T) => string | null) {
+    this.getKey = getKey;
+    this.getValue = getValue;
     this.current = new ListTracker(getKey);
   }
 

@@ -23,9 +23,12 @@ interface Inquiry {
 
 /** Reads the pools of one BIG-IP in the background, while its lease has an IP that may be translated. */
 export class LeasePools {
+  readonly poller: BigipPoller;
   #inquiry: Inquiry | null = null;
 
-  constructor(readonly poller: BigipPoller) {}
+  constructor(poller: BigipPoller) {
+    this.poller = poller;
+  }
 
   /** True if the repair of the lease must wait for the pools. */
   get isPending(): boolean {

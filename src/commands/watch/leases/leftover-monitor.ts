@@ -35,6 +35,7 @@ interface QueuedCheck {
 
 /** Marks the leases in etcd as leftovers of a move to `--kube-subnet-mgr`, by the same evidence as `apply`. Plans then ignore them. */
 export class LeftoverLeaseMonitor {
+  readonly session: LeftoverContext;
   #lastCheck: Check | null = null;
   #queuedCheck: QueuedCheck | null = null;
   /** The monotonic time at which etcd last changed. The first read is no change. */
@@ -42,7 +43,9 @@ export class LeftoverLeaseMonitor {
   /** The state of etcd in which the leases were found to be leftovers. */
   #leftoverEtcd: ObservedState['etcd'] | null = null;
 
-  constructor(readonly session: LeftoverContext) {}
+  constructor(session: LeftoverContext) {
+    this.session = session;
+  }
 
   recordEtcdChange(): void {
     this.#etcdChangedAt = this.session.clock.monotonicMs();

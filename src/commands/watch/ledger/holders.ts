@@ -36,6 +36,7 @@ export interface SubnetHolder {
 
 /** Knows which nodes hold the pod subnets, and which held them before. */
 export class SubnetHolders {
+  readonly site: Site;
   #version = 0;
   /** The current holders, by Node name or etcd key. A Node that joins gets its entry together with its first subnet. */
   readonly #holdersByLease = new Map<string, readonly SubnetHolder[]>();
@@ -45,7 +46,9 @@ export class SubnetHolders {
   readonly #nodeTracker = new ListTracker<KubeNode>(({ name }) => name);
   readonly #leaseTracker = new ListTracker<Lease>(({ object }) => object);
 
-  constructor(readonly site: Site) {}
+  constructor(site: Site) {
+    this.site = site;
+  }
 
   /** Counts the updates of the observed state, so that events can be put in order. */
   get version(): number {

@@ -44,15 +44,16 @@ interface BigipRecord {
 }
 
 export class Ledger {
+  readonly site: Site;
+  readonly clock: Clock;
   readonly holders: SubnetHolders;
   readonly origins: LeaseOrigins;
   readonly shownRisks = new ShownRisks();
   readonly #bigips = new Map<string, BigipRecord>();
 
-  constructor(
-    readonly site: Site,
-    readonly clock: Clock,
-  ) {
+  constructor(site: Site, clock: Clock) {
+    this.site = site;
+    this.clock = clock;
     this.holders = new SubnetHolders(site);
     this.origins = new LeaseOrigins(site, clock);
   }

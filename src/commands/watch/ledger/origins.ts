@@ -19,6 +19,8 @@ import { formatSubnet } from '../../../util/net/address.ts';
 const MAX_FORMER_ADDRESSES = 64;
 
 export class LeaseOrigins {
+  readonly site: Site;
+  readonly clock: Clock;
   /** Observed states share this value, so it is replaced rather than modified. */
   #events: LeaseEvents = { formerAddresses: new Map(), newSubnets: new Set() };
   /** By subnet, the monotonic time at which a full list, rather than an event, showed the subnet's Node as new or changed. */
@@ -30,10 +32,10 @@ export class LeaseOrigins {
   /** True if the Nodes or changed leases have been listed since `#listedVtepKeys` was updated. */
   #hasNewList = false;
 
-  constructor(
-    readonly site: Site,
-    readonly clock: Clock,
-  ) {}
+  constructor(site: Site, clock: Clock) {
+    this.site = site;
+    this.clock = clock;
+  }
 
   /** What events have shown about each subnet. */
   get events(): LeaseEvents {

@@ -41,13 +41,15 @@ interface Evidence {
  * cause no request to a BIG-IP. A BIG-IP that cannot be read adds no risk either.
  */
 export class AnnotationGuard {
+  readonly session: AnnotationGuardContext;
+  readonly pollers: readonly BigipPoller[];
   /** The evidence by BIG-IP name. It is discarded when a list reveals a new difference, so that no older read decides about it. */
   readonly #evidence = new Map<string, Evidence>();
 
-  constructor(
-    readonly session: AnnotationGuardContext,
-    readonly pollers: readonly BigipPoller[],
-  ) {}
+  constructor(session: AnnotationGuardContext, pollers: readonly BigipPoller[]) {
+    this.session = session;
+    this.pollers = pollers;
+  }
 
   /** Returns the risks that the plan lacks, without waiting for a BIG-IP. Call it in every round. */
   assess(observed: ObservedState, plan: Plan): Risk[] {

@@ -22,6 +22,9 @@ type RestorerContext = Pick<
 
 /** Restores the Node of one BIG-IP. Each round calls `updateTask`, and then `runTask`. */
 export class BigipNodeRestorer {
+  readonly session: RestorerContext;
+  readonly bigip: TunnelBigIp;
+  readonly poller: BigipPoller | undefined;
   /** The latest decision about the Node. */
   task = EMPTY_NODE_TASK;
   /** The task's warnings about a MAC. Unlike its other warnings, the caller logs them, and counts them in the metric `problems`. */
@@ -36,11 +39,10 @@ export class BigipNodeRestorer {
   readonly #backoff: RetryBackoff;
   readonly #pools: LeasePools | undefined;
 
-  constructor(
-    readonly session: RestorerContext,
-    readonly bigip: TunnelBigIp,
-    readonly poller: BigipPoller | undefined,
-  ) {
+  constructor(session: RestorerContext, bigip: TunnelBigIp, poller: BigipPoller | undefined) {
+    this.session = session;
+    this.bigip = bigip;
+    this.poller = poller;
     this.#backoff = new RetryBackoff(session.clock);
     this.#pools = poller && new LeasePools(poller);
   }

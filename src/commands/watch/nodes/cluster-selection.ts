@@ -18,11 +18,14 @@ interface SelectionContext {
  * the guards that count routes, this check does not end when pool members are down.
  */
 export class ClusterSelection {
+  readonly session: SelectionContext;
   /** Stays true for the session, so that replacing all nodes does not stop the writes. */
   #hasMatched = false;
   #lastCheckedState: ObservedState | null = null;
 
-  constructor(readonly session: SelectionContext) {}
+  constructor(session: SelectionContext) {
+    this.session = session;
+  }
 
   /** With leases in etcd, nothing needs to wait: only the annotations depend on the Nodes, and each requires a matching lease. */
   preventsWrites(): boolean {

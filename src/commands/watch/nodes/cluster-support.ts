@@ -30,6 +30,8 @@ type ClusterSupportContext = Pick<
  * sample was too small. An uncertain verdict is only a warning, because blocking routes could break a working site.
  */
 export class ClusterSupportMonitor implements Reconciler {
+  readonly session: ClusterSupportContext;
+  readonly provider: KubernetesProvider;
   #verdict: UnsupportedClusterVerdict | null = null;
   /** True once a large enough sample of pod IPs has shown that the cluster is supported. */
   #isConfirmed = false;
@@ -37,10 +39,10 @@ export class ClusterSupportMonitor implements Reconciler {
   #lastReadAt: number | null = null;
   #latestRead: Promise<void> = Promise.resolve();
 
-  constructor(
-    readonly session: ClusterSupportContext,
-    readonly provider: KubernetesProvider,
-  ) {}
+  constructor(session: ClusterSupportContext, provider: KubernetesProvider) {
+    this.session = session;
+    this.provider = provider;
+  }
 
   async runRound(): Promise<RoundResult> {
     const verdict = await this.getVerdict(false);

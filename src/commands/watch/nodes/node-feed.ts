@@ -27,6 +27,8 @@ const ALL_NODES = '*';
 
 /** Watches the cluster's Nodes, and publishes them to the session. */
 export class NodeFeed {
+  readonly session: NodeFeedContext;
+  readonly provider: KubernetesProvider;
   /** Caches the cluster's Nodes by name. It is null until the first list arrives. */
   nodes: Map<string, KubeNode> | null = null;
   /** Aborting this controller ends the current watch, and starts a new one with a full list. */
@@ -34,10 +36,10 @@ export class NodeFeed {
   #isRestarting = false;
   #lastEventAt = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    readonly session: NodeFeedContext,
-    readonly provider: KubernetesProvider,
-  ) {}
+  constructor(session: NodeFeedContext, provider: KubernetesProvider) {
+    this.session = session;
+    this.provider = provider;
+  }
 
   /** Follows the Nodes until the session ends. */
   async run(): Promise<void> {

@@ -51,6 +51,8 @@ type NodeReconcilerContext = AnnotationGuardContext &
  * annotations of its Node. Otherwise it restores the Node objects that represent BIG-IPs.
  */
 export class NodeReconciler implements Reconciler {
+  readonly session: NodeReconcilerContext;
+  readonly feed: NodeFeed;
   readonly #guard: AnnotationGuard;
   readonly #postponement: Postponement;
   readonly #restorers: readonly BigipNodeRestorer[];
@@ -61,11 +63,9 @@ export class NodeReconciler implements Reconciler {
   /** The monotonic time of the last lease change that has been copied to the Node annotations. */
   #lastProcessedLeaseChangeAt = 0;
 
-  constructor(
-    readonly session: NodeReconcilerContext,
-    readonly feed: NodeFeed,
-    pollers: readonly BigipPoller[],
-  ) {
+  constructor(session: NodeReconcilerContext, feed: NodeFeed, pollers: readonly BigipPoller[]) {
+    this.session = session;
+    this.feed = feed;
     this.#guard = new AnnotationGuard(session, pollers);
     this.#postponement = new Postponement(session.activity);
     this.#restorers = vxlanBigips(session.watched.site).map((bigip) => {

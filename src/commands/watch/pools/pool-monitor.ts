@@ -20,14 +20,12 @@ const CHECKS_NEEDING_POOLS = ['bigip-pools', 'bigip-pool-members', 'bigip-self-i
 export type PoolReadings = ReadonlyMap<string, PoolReading>;
 
 export class PoolMonitor {
+  readonly session: PoolMonitorContext;
   readonly #reporters: readonly PoolReporter[];
   #publishedStatuses: ReadonlyMap<string, PoolStatus> = new Map();
 
-  constructor(
-    readonly session: PoolMonitorContext,
-    pollers: readonly BigipPoller[],
-    slices: SliceReader,
-  ) {
+  constructor(session: PoolMonitorContext, pollers: readonly BigipPoller[], slices: SliceReader) {
+    this.session = session;
     this.#reporters = pollers.map((poller) => new PoolReporter(session, poller, slices));
     publishPoolMetrics(session.metrics.pools, this.#publishedStatuses);
   }

@@ -85,6 +85,8 @@ interface ScheduleEntry {
  * take no lock on the BIG-IP, so they cannot delay a write.
  */
 export class PoolReader {
+  readonly session: PoolReaderContext;
+  readonly provider: BigipProvider;
   readonly #cache = new PoolCache();
   readonly #policies: OptionalRead<readonly Named<Policy>[]>;
   readonly #dataGroups: OptionalRead<readonly Named<PoolDataGroup>[]>;
@@ -100,10 +102,9 @@ export class PoolReader {
   /** The wait of `readAllPatiently` that is in progress. A unit that leaves its HA group continues the same wait. */
   #longWait: Promise<void> | null = null;
 
-  constructor(
-    readonly session: PoolReaderContext,
-    readonly provider: BigipProvider,
-  ) {
+  constructor(session: PoolReaderContext, provider: BigipProvider) {
+    this.session = session;
+    this.provider = provider;
     this.#policies = new OptionalRead(session);
     this.#dataGroups = new OptionalRead(session);
     session.onWake(() => {

@@ -53,6 +53,9 @@ export interface PoolReading {
  * too quickly to confirm an outage.
  */
 export class PoolReporter {
+  readonly session: PoolReporterContext;
+  readonly poller: BigipPoller;
+  readonly sliceReader: SliceReader;
   readonly name: string;
   /** Null before the first successful read, and after the latest result has expired. */
   reading: PoolReading | null = null;
@@ -63,11 +66,10 @@ export class PoolReporter {
   /** The last successful read of the EndpointSlices, with the pools at that time. */
   #lastSlices: { readonly listing: PoolListing; readonly slices: SliceState } | null = null;
 
-  constructor(
-    readonly session: PoolReporterContext,
-    readonly poller: BigipPoller,
-    readonly sliceReader: SliceReader,
-  ) {
+  constructor(session: PoolReporterContext, poller: BigipPoller, sliceReader: SliceReader) {
+    this.session = session;
+    this.poller = poller;
+    this.sliceReader = sliceReader;
     this.name = poller.name;
     session.metrics.lastPoolRead.set({ bigip: this.name }, 0);
   }

@@ -22,6 +22,7 @@ const SERVICES_PENDING = {
 
 /** Makes all reads of the cluster's EndpointSlices, Services and CIS Deployments, which show whose pools a BIG-IP has. */
 export class SliceReader {
+  readonly session: SliceReaderContext;
   /** The finished read that started last. `hasFailed` stands for a failure that may pass, unlike a missing permission. */
   latest = { state: NOT_CONNECTED, startedAt: Number.NEGATIVE_INFINITY, hasFailed: false };
   #sharedRead = { state: Promise.resolve(NOT_CONNECTED), expiresAt: Number.NEGATIVE_INFINITY };
@@ -30,7 +31,8 @@ export class SliceReader {
   #deploymentsWait = Promise.resolve();
   #deploymentsReadAt = Number.NEGATIVE_INFINITY;
 
-  constructor(readonly session: SliceReaderContext) {
+  constructor(session: SliceReaderContext) {
+    this.session = session;
     this.#services = new OptionalRead(session);
     this.#deployments = new OptionalRead(session);
   }

@@ -48,18 +48,28 @@ const formatPostponedPruningKey = (bigipName: string) => `the postponed pruning 
  * start and reset the timers. They can lag behind, so everything is read again immediately before a deletion.
  */
 export class PruneReconciler implements Reconciler {
+  readonly session: PruneContext;
+  readonly units: readonly RoutedUnit[];
+  readonly clusterSupport: ClusterSupportMonitor | null;
+  readonly slices: SliceReader;
+  readonly pruneAfterMs: number;
   #timers: PruneTimers = new Map();
   /** Lists the subnets that the last attempt did not prune, although their timers had expired. */
   #postponedSubnets: readonly string[] = [];
   #conditions: readonly Condition[] = [];
 
   constructor(
-    readonly session: PruneContext,
-    readonly units: readonly RoutedUnit[],
-    readonly clusterSupport: ClusterSupportMonitor | null,
-    readonly slices: SliceReader,
-    readonly pruneAfterMs: number,
+    session: PruneContext,
+    units: readonly RoutedUnit[],
+    clusterSupport: ClusterSupportMonitor | null,
+    slices: SliceReader,
+    pruneAfterMs: number,
   ) {
+    this.session = session;
+    this.units = units;
+    this.clusterSupport = clusterSupport;
+    this.slices = slices;
+    this.pruneAfterMs = pruneAfterMs;
     // A round can take long, and a node that returns briefly in the meantime must still reset its timer.
     session.onWake(() => this.updateTimers());
   }

@@ -54,6 +54,10 @@ const OTHER_PATH_SLOWDOWN = 5;
 
 /** Supplies the pools and EndpointSlices for the route decisions of an HA group, and has them polled while they hold back a change. */
 export class RouteEvidence {
+  readonly session: RouteEvidenceContext;
+  readonly slices: SliceReader;
+  readonly firstUnitName: string;
+  readonly patience: PeerPatience;
   /** What the last decision on fresh state needed. Later rounds get the latest read of the same, and so reach the same decision. */
   #needs: 'nothing' | 'pools' | 'pools-and-slices' = 'nothing';
   #decidedAt = 0;
@@ -65,11 +69,16 @@ export class RouteEvidence {
   #expeditedSubnets: ReadonlySet<string> = new Set();
 
   constructor(
-    readonly session: RouteEvidenceContext,
-    readonly slices: SliceReader,
-    readonly firstUnitName: string,
-    readonly patience: PeerPatience,
-  ) {}
+    session: RouteEvidenceContext,
+    slices: SliceReader,
+    firstUnitName: string,
+    patience: PeerPatience,
+  ) {
+    this.session = session;
+    this.slices = slices;
+    this.firstUnitName = firstUnitName;
+    this.patience = patience;
+  }
 
   /** Returns a state that shows whether there is work to do. Its pools may be old, so no write may rest on it. */
   getCachedState(units: readonly RoutedUnit[]): ObservedState {

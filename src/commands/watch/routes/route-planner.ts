@@ -22,13 +22,16 @@ export interface RoutePlanning {
 
 /** Plans the routes of an HA group, and reuses what the last whole plan has shown. */
 export class RoutePlanner {
+  readonly site: Site;
   #wholePlan: { readonly bigipNames: readonly string[]; readonly planning: RoutePlanning } | null =
     null;
   #settled: SettledCluster | null = null;
   /** The last two partial plans, newest first. The reconciler alternates between the same state with and without pools. */
   #partialPlans: readonly { observed: ObservedState; planning: RoutePlanning }[] = [];
 
-  constructor(readonly site: Site) {}
+  constructor(site: Site) {
+    this.site = site;
+  }
 
   plan(bigipNames: readonly string[], observed: ObservedState): RoutePlanning {
     const previous = this.#wholePlan;

@@ -33,6 +33,11 @@ type RouteReconcilerContext = RouteEvidenceContext & RouteWriterContext & SlowUn
  * once. HA groups are known only after the BIG-IPs are read, so every BIG-IP gets a reconciler, and only the group's first one acts.
  */
 export class RouteReconciler implements Reconciler {
+  readonly session: RouteReconcilerContext;
+  readonly unit: RoutedUnit;
+  readonly allUnits: readonly RoutedUnit[];
+  readonly clusterSupport: ClusterSupportMonitor | null;
+  readonly nodeFeed: NodeFeed | null;
   readonly #writer: RouteWriter;
   readonly #evidence: RouteEvidence;
   readonly #planner: RoutePlanner;
@@ -45,13 +50,18 @@ export class RouteReconciler implements Reconciler {
 
   /** @param allUnits every BIG-IP whose routes `watch` reconciles, in the order of the site file */
   constructor(
-    readonly session: RouteReconcilerContext,
-    readonly unit: RoutedUnit,
-    readonly allUnits: readonly RoutedUnit[],
-    readonly clusterSupport: ClusterSupportMonitor | null,
-    readonly nodeFeed: NodeFeed | null,
+    session: RouteReconcilerContext,
+    unit: RoutedUnit,
+    allUnits: readonly RoutedUnit[],
+    clusterSupport: ClusterSupportMonitor | null,
+    nodeFeed: NodeFeed | null,
     slices: SliceReader,
   ) {
+    this.session = session;
+    this.unit = unit;
+    this.allUnits = allUnits;
+    this.clusterSupport = clusterSupport;
+    this.nodeFeed = nodeFeed;
     this.#planner = new RoutePlanner(session.watched.site);
     this.#wholePlanPostponement = new Postponement(session.activity);
     this.#patience = new PeerPatience(session);

@@ -60,14 +60,22 @@ interface GroupContext {
 
 /** Obtains the safety gate's decision on the routes of an HA group, reads whatever a write must rest on, and writes. */
 export class RouteWriter {
+  readonly session: RouteWriterContext;
+  readonly planner: RoutePlanner;
+  readonly evidence: RouteEvidence;
+  readonly context: GroupContext;
   readonly backoff: RetryBackoff;
 
   constructor(
-    readonly session: RouteWriterContext,
-    readonly planner: RoutePlanner,
-    readonly evidence: RouteEvidence,
-    readonly context: GroupContext,
+    session: RouteWriterContext,
+    planner: RoutePlanner,
+    evidence: RouteEvidence,
+    context: GroupContext,
   ) {
+    this.session = session;
+    this.planner = planner;
+    this.evidence = evidence;
+    this.context = context;
     this.backoff = new RetryBackoff(session.clock);
   }
 

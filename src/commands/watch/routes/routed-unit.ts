@@ -42,6 +42,8 @@ type RoutedUnitContext = Pick<
 
 /** One BIG-IP whose routes `watch` reconciles. It holds what must be remembered between rounds, and reports the BIG-IP's problems. */
 export class RoutedUnit {
+  readonly session: RoutedUnitContext;
+  readonly poller: BigipPoller;
   readonly name: string;
   readonly pools: PoolReader;
   /** True while the unit is reconciled apart from its HA group, which has stopped waiting for it. See `slow-units.ts`. */
@@ -58,10 +60,9 @@ export class RoutedUnit {
   /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
   #hasRival = false;
 
-  constructor(
-    readonly session: RoutedUnitContext,
-    readonly poller: BigipPoller,
-  ) {
+  constructor(session: RoutedUnitContext, poller: BigipPoller) {
+    this.session = session;
+    this.poller = poller;
     this.name = poller.name;
     this.pools = poller.pools;
     this.#restores = new RestoreHistory(session.clock);

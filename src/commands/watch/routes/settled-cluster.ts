@@ -39,6 +39,9 @@ interface RouteRanges {
 }
 
 export class SettledCluster {
+  readonly site: Site;
+  readonly bigipNames: readonly string[];
+  readonly settledState: ObservedState;
   readonly #sources = new Map<string, object>();
   readonly #nodes: readonly NodeRanges[];
   readonly #routes: readonly RouteRanges[];
@@ -46,11 +49,10 @@ export class SettledCluster {
   readonly #omittableRoutes: ReadonlySet<StaticRoute>;
 
   /** @param settledState a state for which the plan of these BIG-IPs had nothing to write, withhold or reject */
-  constructor(
-    readonly site: Site,
-    readonly bigipNames: readonly string[],
-    readonly settledState: ObservedState,
-  ) {
+  constructor(site: Site, bigipNames: readonly string[], settledState: ObservedState) {
+    this.site = site;
+    this.bigipNames = bigipNames;
+    this.settledState = settledState;
     forEachLeaseSource(site, settledState, (key, source) => this.#sources.set(key, source));
     const leases = getObservedLeases(settledState, site) ?? [];
     this.#nodes = leases.filter(isNodeLease).map(toNodeRanges);

@@ -16,17 +16,23 @@ export type SlowUnitsContext = Pick<
 
 /** Ends the round of an HA group, so that it can be repeated without the slow units. */
 export class SlowUnitsError extends Error {
-  constructor(readonly units: readonly RoutedUnit[]) {
+  readonly units: readonly RoutedUnit[];
+
+  constructor(units: readonly RoutedUnit[]) {
     super('A unit of the HA group is slow.');
+    this.units = units;
   }
 }
 
 /** Limits how long the units of a group wait for each other in one round. */
 export class PeerPatience {
+  readonly session: SlowUnitsContext;
   #remainingMs = SLOW_BIGIP_PATIENCE_MS;
   #hasRunInGroup = false;
 
-  constructor(readonly session: SlowUnitsContext) {}
+  constructor(session: SlowUnitsContext) {
+    this.session = session;
+  }
 
   /** At startup, one unit has already waited for the first read of the other. */
   startRound(units: readonly RoutedUnit[]): void {

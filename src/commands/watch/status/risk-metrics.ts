@@ -13,10 +13,12 @@ import type { WatchMetrics } from './metrics.ts';
 const MAX_NAMED_NODES = 10;
 
 export class RiskMetrics {
+  readonly gauges: WatchMetrics['risks'];
   /** The nodes that have a series, by BIG-IP. They keep it while they are unreachable, so that their alerts are not interrupted. */
   readonly #namedNodes = new Map<string, readonly string[]>();
 
-  constructor(readonly gauges: WatchMetrics['risks']) {
+  constructor(gauges: WatchMetrics['risks']) {
+    this.gauges = gauges;
     this.reset();
   }
 

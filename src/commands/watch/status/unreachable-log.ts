@@ -6,13 +6,15 @@ import { UNREACHABLE_LOG_DELAY_MS } from '../timing.ts';
 
 /** Logs each node that stays in the metric `node_unreachable`. The cause may be one that no reconciler reports, such as a missing flanneld. */
 export class UnreachableNodeLog {
+  readonly conditions: ConditionTracker;
+  readonly clock: Clock;
   /** By BIG-IP and node, the monotonic time at which the node is logged. It is infinite once that has happened. */
   readonly #logTimesByBigip = new Map<string, ReadonlyMap<string, number>>();
 
-  constructor(
-    readonly conditions: ConditionTracker,
-    readonly clock: Clock,
-  ) {}
+  constructor(conditions: ConditionTracker, clock: Clock) {
+    this.conditions = conditions;
+    this.clock = clock;
+  }
 
   /** The time until `update` has a node to log. */
   get remainingMs(): number {

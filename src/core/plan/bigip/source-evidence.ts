@@ -72,6 +72,9 @@ const OTHER_PODS: Suspicion = { reason: 'other-pods', members: [] };
 
 /** The evidence about the source of the leases, for one BIG-IP. It is evaluated on first use, because most plans do not need it. */
 export class SourceEvidence {
+  readonly input: EvidenceInput;
+  readonly cluster: ClusterEvidence;
+  readonly traces: readonly Reachability[];
   #comparedRoutes: readonly ComparedRoute[] | null = null;
   #explainedSubnets: ReadonlySet<string> | null = null;
 
@@ -79,11 +82,11 @@ export class SourceEvidence {
    * @param input its device must be as observed, with the routes that may belong to another site of the same name
    * @param traces the packet traces from that device to all pod subnets
    */
-  constructor(
-    readonly input: EvidenceInput,
-    readonly cluster: ClusterEvidence,
-    readonly traces: readonly Reachability[],
-  ) {}
+  constructor(input: EvidenceInput, cluster: ClusterEvidence, traces: readonly Reachability[]) {
+    this.input = input;
+    this.cluster = cluster;
+    this.traces = traces;
+  }
 
   /** True if a route leads to a node that had its subnet before an event. The source has then agreed with the BIG-IP. */
   get hasOutdatedRoute(): boolean {

@@ -66,6 +66,9 @@ export type MonitorDoubt = 'broken' | 'hidden';
 const FLANNEL_DEVICES = "flannel's devices";
 
 export class EvidenceScale {
+  readonly cluster: ClusterView;
+  private readonly httpStatuses: ReadonlyMap<string, number>;
+  private readonly monitors: MonitorIndex;
   readonly #answers: BigipPingResults['answers'];
   readonly #membersWithClients: ReadonlySet<string>;
   /** The pool and port of each pod member that is up. */
@@ -82,12 +85,15 @@ export class EvidenceScale {
    * @param httpStatuses the statuses with which members fail their monitors, by member key
    */
   constructor(
-    readonly cluster: ClusterView,
+    cluster: ClusterView,
     podMembers: readonly Member[],
     pings: BigipPingResults | undefined,
-    private readonly httpStatuses: ReadonlyMap<string, number>,
-    private readonly monitors: MonitorIndex,
+    httpStatuses: ReadonlyMap<string, number>,
+    monitors: MonitorIndex,
   ) {
+    this.cluster = cluster;
+    this.httpStatuses = httpStatuses;
+    this.monitors = monitors;
     this.#answers = pings?.answers ?? {};
     this.#membersWithClients = new Set(pings?.activeMembers);
     this.#getWorkingPorts = once(

@@ -73,6 +73,7 @@ interface ObservedMember extends PoolBackend, MemberEvidence {
 const NODE_PORT_RANGE = { first: 30000, last: 32767 };
 
 export class MemberEvaluator {
+  readonly traffic: Traffic;
   readonly #findUntestedCarrier: ReturnType<typeof createUntestedCarrierLookup>;
   readonly #addressPaths: ReadonlyMap<string, AddressPath>;
   readonly #silentNodes: ReadonlySet<string>;
@@ -81,7 +82,8 @@ export class MemberEvaluator {
   readonly #poolsOnClosedPort: ReadonlySet<string>;
   readonly #resolver: Resolver;
 
-  constructor(readonly traffic: Traffic) {
+  constructor(traffic: Traffic) {
+    this.traffic = traffic;
     this.#findUntestedCarrier = createUntestedCarrierLookup(traffic);
     this.#addressPaths = new Map(traffic.addressPaths.map((path) => [path.address, path]));
     this.#findEvidence = createEvidenceLookup(traffic);

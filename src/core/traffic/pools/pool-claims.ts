@@ -20,10 +20,13 @@ interface ClaimInput {
 }
 
 export class PoolClaims {
-  constructor(
-    readonly rules: PoolOwnershipRules,
-    readonly input: ClaimInput,
-  ) {}
+  readonly rules: PoolOwnershipRules;
+  readonly input: ClaimInput;
+
+  constructor(rules: PoolOwnershipRules, input: ClaimInput) {
+    this.rules = rules;
+    this.input = input;
+  }
 
   /** Returns why a pool is ours, `possible` if only a weak sign says so, or null if nothing does. */
   weigh(poolPath: string, members: readonly PoolMember[]): PoolClaim | 'possible' | null {

@@ -73,18 +73,28 @@ export function isOnlyClaimed({ reason }: PoolOwnership): boolean {
 export type MemberKind = 'pod' | 'node' | 'load-balancer' | 'misplaced' | 'foreign';
 
 export class PoolOwnershipRules {
+  readonly bigip: BigIp;
+  readonly device: DeviceState;
+  readonly cluster: ClusterView;
+  readonly multiClusterScopes: ReadonlyMap<string, PoolScope>;
+  readonly monitors: MonitorIndex;
   readonly #routeDomain: number;
   readonly #resolver: Resolver;
   readonly #siteRoutes: ReadonlySet<StaticRoute>;
   readonly #tracesByLease = new Map<Lease, readonly Reachability[]>();
 
   constructor(
-    readonly bigip: BigIp,
-    readonly device: DeviceState,
-    readonly cluster: ClusterView,
-    readonly multiClusterScopes: ReadonlyMap<string, PoolScope>,
-    readonly monitors: MonitorIndex,
+    bigip: BigIp,
+    device: DeviceState,
+    cluster: ClusterView,
+    multiClusterScopes: ReadonlyMap<string, PoolScope>,
+    monitors: MonitorIndex,
   ) {
+    this.bigip = bigip;
+    this.device = device;
+    this.cluster = cluster;
+    this.multiClusterScopes = multiClusterScopes;
+    this.monitors = monitors;
     this.#routeDomain = resolveDeviceNames(bigip).routeDomain;
     this.#resolver = getResolver(device);
     this.#siteRoutes = new Set(listOwnedRoutes(device, cluster.site));

@@ -9,9 +9,11 @@ interface IndexEntry {
 
 /** Finds the rules of one LTM policy that apply to a request, without evaluating all of them. */
 export class PolicyIndex {
+  private readonly policy: Policy;
   readonly #entriesByKey: ReadonlyMap<string, readonly IndexEntry[]>;
 
-  constructor(private readonly policy: Policy) {
+  constructor(policy: Policy) {
+    this.policy = policy;
     const entries = (policy.rules ?? []).flatMap((rule, position) =>
       listRuleKeys(rule).map((key) => ({ key, rule, position })),
     );

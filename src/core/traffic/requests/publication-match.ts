@@ -50,14 +50,16 @@ const STATES_BEST_FIRST: readonly PublicationMatch['state'][] = [
 const NOTHING_FOUND = { gap: null, listener: null, selection: null, pools: [] } as const;
 
 export class PublicationMatcher {
+  readonly device: DeviceState;
+  readonly cluster: ClusterView;
+  readonly selector: PoolSelector;
   readonly #membersByPool: ReadonlyMap<string, readonly PoolMember[]>;
   readonly #servicesByPool = new Map<string, ReadonlySet<string>>();
 
-  constructor(
-    readonly device: DeviceState,
-    readonly cluster: ClusterView,
-    readonly selector: PoolSelector,
-  ) {
+  constructor(device: DeviceState, cluster: ClusterView, selector: PoolSelector) {
+    this.device = device;
+    this.cluster = cluster;
+    this.selector = selector;
     const emptyPools = (device.emptyPools ?? []).map((path): [string, PoolMember[]] => [path, []]);
     this.#membersByPool = new Map([...emptyPools, ...groupBy(device.members, ({ pool }) => pool)]);
   }

@@ -50,6 +50,7 @@ interface Match {
 const NO_SELECTION: Selection = { by: null, object: null, pools: [], isSplit: false, doubt: null };
 
 export class PoolSelector {
+  private readonly device: DeviceState;
   /** False if a virtual server may exist that `findListeners` cannot find. */
   readonly areListenersKnown: boolean;
   readonly #listeners: readonly Listener[];
@@ -61,7 +62,8 @@ export class PoolSelector {
   /** The partitions with policies whose virtual servers are unknown. */
   readonly #partitionsWithUnplacedPolicies: ReadonlySet<string>;
 
-  constructor(private readonly device: DeviceState) {
+  constructor(device: DeviceState) {
+    this.device = device;
     const { policies = [], dataGroups = [] } = device;
     const listeners = listAllVirtualServers(device);
     this.#listeners = listeners;

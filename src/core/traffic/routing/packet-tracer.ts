@@ -57,6 +57,11 @@ type Trace = Omit<Reachability, 'lease' | 'subnet'>;
  * or Node.
  */
 export class PacketTracer {
+  readonly leases: readonly Lease[];
+  readonly device: DeviceState;
+  readonly bigip: BigIp;
+  readonly site: Site;
+  readonly readyDownPods: ReadonlySet<string>;
   readonly #resolver: Resolver;
   readonly #routeDomain: number;
   readonly #table: ForwardingTable;
@@ -64,12 +69,17 @@ export class PacketTracer {
 
   /** @param readyDownPods the addresses of the members that are marked down although their pods are ready */
   constructor(
-    readonly leases: readonly Lease[],
-    readonly device: DeviceState,
-    readonly bigip: BigIp,
-    readonly site: Site,
-    readonly readyDownPods: ReadonlySet<string> = new Set(),
+    leases: readonly Lease[],
+    device: DeviceState,
+    bigip: BigIp,
+    site: Site,
+    readyDownPods: ReadonlySet<string> = new Set(),
   ) {
+    this.leases = leases;
+    this.device = device;
+    this.bigip = bigip;
+    this.site = site;
+    this.readyDownPods = readyDownPods;
     const { routeDomain } = resolveDeviceNames(bigip);
     this.#resolver = getResolver(device);
     this.#routeDomain = routeDomain;

@@ -47,6 +47,7 @@ const SCOPES = [
 
 /** The variables of one script, as far as it has been read. */
 export class ShellVariables {
+  readonly script: ParsedScript;
   readonly #variables = new Map<string, Variable>();
   readonly #assignedNames: ReadonlySet<string>;
   readonly #constantNames: ReadonlySet<string>;
@@ -56,7 +57,8 @@ export class ShellVariables {
   /** The total length of the values that have replaced variables so far. */
   #expandedLength = 0;
 
-  constructor(readonly script: ParsedScript) {
+  constructor(script: ParsedScript) {
+    this.script = script;
     const { nodes, listAncestors } = script;
     const settings = nodes.flatMap((node) =>
       listVariablesSetBy(node).map((name) => ({ name, node })),

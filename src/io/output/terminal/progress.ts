@@ -23,15 +23,15 @@ let openPromptCount = 0;
 
 /** Shows the progress of a known number of steps on a single line, which `end` erases. */
 export class ProgressBar {
+  label: Label;
+  readonly total: number;
   readonly #line: StatusLine;
   readonly #timer: NodeJS.Timeout | undefined;
   #completedSteps = 0;
 
-  constructor(
-    screen: ProgressScreen,
-    public label: Label,
-    readonly total: number,
-  ) {
+  constructor(screen: ProgressScreen, label: Label, total: number) {
+    this.label = label;
+    this.total = total;
     this.#line = new StatusLine(screen);
     // The timer makes the bar appear even if the first step takes a long time.
     if (supportsProgress(screen)) {
@@ -99,10 +99,12 @@ export async function withProgressHidden<T>(prompt: () => Promise<T>): Promise<T
 
 /** A terminal line that is overwritten on each update. */
 class StatusLine {
+  readonly screen: ProgressScreen;
   readonly #startTime: number;
   #lastDrawTime = Number.NEGATIVE_INFINITY;
 
-  constructor(readonly screen: ProgressScreen) {
+  constructor(screen: ProgressScreen) {
+    this.screen = screen;
     // The first call to performance.now() is slow, so it is avoided if nothing will be drawn.
     this.#startTime = supportsProgress(screen) ? performance.now() : 0;
   }

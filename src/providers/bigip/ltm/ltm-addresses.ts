@@ -16,10 +16,13 @@ export interface VirtualAddress {
 
 /** Reads the virtual addresses and the SNAT translations, each on first use. A list is null if its request is denied. */
 export class LtmAddresses {
-  constructor(
-    private readonly client: DeviceReader,
-    private readonly optional: OptionalReads,
-  ) {}
+  private readonly client: DeviceReader;
+  private readonly optional: OptionalReads;
+
+  constructor(client: DeviceReader, optional: OptionalReads) {
+    this.client = client;
+    this.optional = optional;
+  }
 
   readonly readVirtualAddresses = once(() =>
     this.optional.attempt('addresses', () =>

@@ -63,12 +63,15 @@ export function parseMonitorRule(poolOrMember: RestObject): MonitorRule {
 
 /** Remembers the monitors of one BIG-IP. CIS creates one for each pool, and they rarely change, so most reads of the pools need no list. */
 export class MonitorCache {
+  private readonly clock: Clock | undefined;
   /** The value is null for a monitor that was not found. */
   readonly #monitors = new Map<string, Monitor | null>();
   #expiresAt = Number.NEGATIVE_INFINITY;
 
   /** @param clock without one, the monitors never expire */
-  constructor(private readonly clock?: Clock) {}
+  constructor(clock?: Clock) {
+    this.clock = clock;
+  }
 
   /** Reads the monitors that are new, or all of them if the cache has expired. */
   async update(client: DeviceReader, paths: ReadonlySet<string>): Promise<void> {

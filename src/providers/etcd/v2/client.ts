@@ -35,6 +35,7 @@ interface JsonReply {
 
 /** An HTTP client for etcd's v2 API. */
 export class V2Client {
+  readonly connection: EtcdConnection;
   readonly endpoints: EndpointPool;
   readonly #directAgent: Agent;
   readonly #proxyAgent: Dispatcher | null;
@@ -42,7 +43,8 @@ export class V2Client {
   /** The first key that etcd let this user read. */
   #readableKey: string | undefined;
 
-  constructor(readonly connection: EtcdConnection) {
+  constructor(connection: EtcdConnection) {
+    this.connection = connection;
     const tls = loadTlsOptions(connection);
     const { credentials, proxy, timeout } = connection;
     this.endpoints = new EndpointPool(connection, tls);

@@ -25,6 +25,7 @@ const EXPIRY_TIMEOUT_MS = 3_000;
 
 /** Accesses flannel's keys in etcd's v2 store, which flannel uses up to v0.17. */
 export class V2Store implements KeyStore {
+  readonly connection: EtcdConnection;
   readonly api = 'v2';
   readonly prefix: string;
   readonly description: string;
@@ -37,7 +38,8 @@ export class V2Store implements KeyStore {
    */
   #hasWritten = false;
 
-  constructor(readonly connection: EtcdConnection) {
+  constructor(connection: EtcdConnection) {
+    this.connection = connection;
     // The v2 store treats keys as paths, so the prefix always has a leading slash there.
     this.prefix = connection.prefix.replace(/^(?=[^/])/, '/');
     this.clock = connection.clock;

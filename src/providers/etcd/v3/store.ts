@@ -31,6 +31,7 @@ const ZERO_KEY = Buffer.from([0]);
 
 /** Accesses flannel's keys in etcd's v3 store, which flannel uses since v0.18. */
 export class V3Store implements KeyStore {
+  readonly connection: EtcdConnection;
   readonly api = 'v3';
   readonly prefix: string;
   readonly description: string;
@@ -45,7 +46,8 @@ export class V3Store implements KeyStore {
    */
   #wasDisconnected = false;
 
-  constructor(readonly connection: EtcdConnection) {
+  constructor(connection: EtcdConnection) {
+    this.connection = connection;
     this.prefix = connection.prefix;
     this.settle = connection.settle;
     this.clock = connection.clock;

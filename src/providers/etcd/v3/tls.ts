@@ -11,10 +11,12 @@ type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
  * name, which RFC 6066 forbids. They also never abandon a handshake, so an unresponsive host would keep the process alive.
  */
 export class EtcdTls extends ChannelCredentials {
+  private readonly tlsOptions: TlsOptions;
   #lastNameMismatch: Error | undefined;
 
-  constructor(private readonly tlsOptions: TlsOptions) {
+  constructor(tlsOptions: TlsOptions) {
     super();
+    this.tlsOptions = tlsOptions;
   }
 
   /** Returns the error with the server's certificate if a call failed because of the certificate's names. gRPC keeps only that error's text. */

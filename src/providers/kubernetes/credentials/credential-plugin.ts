@@ -62,6 +62,8 @@ const WAITING_NOTICE_DELAY_MS = 5_000;
  * run the plugin for every request.
  */
 export class PluginCredentials implements Authenticator {
+  readonly plugin: CredentialPlugin;
+  readonly context: PluginContext;
   /**
    * The number of times that the plugin has run. It serves as the version of the cached
    * credentials.
@@ -69,10 +71,10 @@ export class PluginCredentials implements Authenticator {
   generation = 0;
   #cached: Promise<Credentials> | null = null;
 
-  constructor(
-    readonly plugin: CredentialPlugin,
-    readonly context: PluginContext,
-  ) {}
+  constructor(plugin: CredentialPlugin, context: PluginContext) {
+    this.plugin = plugin;
+    this.context = context;
+  }
 
   isAuthProvider(): boolean {
     return true;

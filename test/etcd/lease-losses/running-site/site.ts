@@ -24,6 +24,9 @@ const CREDENTIALS = {
 };
 
 export class RunningSite {
+  readonly history: History;
+  readonly folder: string;
+  readonly cluster: Cluster;
   readonly timeline: Timeline;
   readonly #commands = new Commands();
   readonly #devices = new Map<number, BigIpSimulator>();
@@ -34,11 +37,10 @@ export class RunningSite {
   /** The output of the last command that the user ran to write. */
   #lastOutput = '';
 
-  private constructor(
-    readonly history: History,
-    readonly folder: string,
-    readonly cluster: Cluster,
-  ) {
+  private constructor(history: History, folder: string, cluster: Cluster) {
+    this.history = history;
+    this.folder = folder;
+    this.cluster = cluster;
     const { edit, original, edited, editedAgain } = history;
     const movedEntries = MOVES.includes(edit) ? [...edited.entries, ...editedAgain.entries] : [];
     const correctEntries = [...original.entries, ...movedEntries];

@@ -29,6 +29,8 @@ const RISK_FOR_ALL_HOSTS = /^x disruptive change: The (VXLAN port|VNI) changes/;
 const RECREATED_TUNNEL = /The tunnel on \S+ would be recreated/;
 
 export class Timeline {
+  readonly entries: readonly Entry[];
+  readonly site: Observations;
   readonly losses: Loss[] = [];
   transcript = '';
   /** The risks that the user has confirmed for the running `apply`. */
@@ -38,10 +40,10 @@ export class Timeline {
   readonly #outputByDevice = new Map<number, string>();
 
   /** @param entries the entries that correctly describe a device, before or after the edit */
-  constructor(
-    readonly entries: readonly Entry[],
-    readonly site: Observations,
-  ) {}
+  constructor(entries: readonly Entry[], site: Observations) {
+    this.entries = entries;
+    this.site = site;
+  }
 
   get #hasOneBigip(): boolean {
     return new Set(this.entries.map(({ name }) => name)).size === 1;

@@ -3,7 +3,11 @@ import { escapeUnprintable } from '../../../../io/output/terminal/style.ts';
 
 /** HTML that is already escaped, and is inserted into other elements unchanged. */
 export class Markup {
-  constructor(readonly text: string) {}
+  readonly text: string;
+
+  constructor(text: string) {
+    this.text = text;
+  }
 }
 
 type Child = Markup | string | number | null;

@@ -48,15 +48,14 @@ type GatewayProblem = Pick<Finding, 'rule' | 'message' | 'fix'> &
 
 /** Chooses the gateway of the static route to each node's pod subnet. */
 export class GatewayFinder {
+  readonly bigip: RoutedBigIp;
+  readonly site: Site;
   readonly #nodeAddresses: NodeAddressIndex;
   readonly #leftoverNames: ReadonlySet<string>;
 
-  constructor(
-    leases: readonly Lease[],
-    readonly bigip: RoutedBigIp,
-    readonly site: Site,
-    device: DeviceNetworking,
-  ) {
+  constructor(leases: readonly Lease[], bigip: RoutedBigIp, site: Site, device: DeviceNetworking) {
+    this.bigip = bigip;
+    this.site = site;
     this.#nodeAddresses = getNodeAddressIndex(leases, bigip, site, device);
     this.#leftoverNames = collectLeftoverNames(leases);
   }

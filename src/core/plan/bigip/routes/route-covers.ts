@@ -18,9 +18,12 @@ export interface RouteCover {
 
 /** Tracks the routes that each BIG-IP should have while a plan is being written. */
 export class ExpectedRoutes {
+  readonly observed: ObservedState;
   readonly #routesByBigip = new Map<string, RouteIndex>();
 
-  constructor(readonly observed: ObservedState) {}
+  constructor(observed: ObservedState) {
+    this.observed = observed;
+  }
 
   /** Updates the expected routes after a change has been written. */
   record(change: Change): void {

@@ -37,6 +37,7 @@ export function routeOfSite(siteName: string, number: number, folder = '/Common'
 const isSynced = (path: string) => path.startsWith('/Common/');
 
 export class RouteLab {
+  readonly topology: Topology;
   readonly site: Site;
   readonly devices = new Map<string, DeviceState>();
   readonly backups: RollbackRecord[] = [];
@@ -44,10 +45,8 @@ export class RouteLab {
   /** The result of `reachable` after each write. */
   readonly reachability: (readonly string[])[] = [];
 
-  constructor(
-    readonly topology: Topology,
-    routes: readonly Route[],
-  ) {
+  constructor(topology: Topology, routes: readonly Route[]) {
+    this.topology = topology;
     const names = topology === 'single' ? ['bigip-1'] : ['bigip-1', 'bigip-2'];
     const hasLocalRoutes = routes.some(({ path }) => !isSynced(path));
     const localFolder = { path: '/LOCAL_ONLY', deviceGroup: 'none', trafficGroup: '' };
