@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { LabCluster } from '../../test/lab/kubernetes/cluster.ts';
 import { findFreePort, nodeIp, WRITES_PER_TRANSACTION } from './etcd.mjs';
 
 export const PODS_PER_SERVICE = 6;
@@ -141,7 +141,6 @@ function writeSiteFile(folder, cluster, user, cni = 'calico') {
  * @returns the cluster, the path of an admin kubeconfig, the paths of three site files, and a `stop` function
  */
 export async function startKubernetes(folder, etcdEndpoint, nodeCount, podCount) {
-  const { LabCluster } = await importTypeScript('test/lab/kubernetes/cluster.ts');
   const port = await findFreePort();
   const cluster = new LabCluster(folder, '10.0.0.0/8', { etcd: etcdEndpoint, port });
   await cluster.serve();

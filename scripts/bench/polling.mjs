@@ -3,7 +3,9 @@
 //   npm run build && node scripts/bench/bench.mjs polling
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { startBigIp } from '../../test/support/bigip/device.ts';
+import { startApiServer } from '../../test/support/kubernetes/api-server.ts';
+import { leaseNode } from '../../test/support/kubernetes/nodes.ts';
 import { addApplication, addRoute, createWaiter, getHostPart, startWatch } from './routed-site.mjs';
 
 export const CLUSTER_POOL_COUNT = 50;
@@ -48,11 +50,6 @@ function averageLoad(requests, divisor) {
 
 /** Measures from the second read of the pools to the third, which excludes the startup of `watch`. */
 export async function benchPolling(commandLine, parentFolder, poolCount) {
-  const { startBigIp, startApiServer, leaseNode } = await importTypeScript(
-    'test/support/bigip/device.ts',
-    'test/support/kubernetes/api-server.ts',
-    'test/support/kubernetes/nodes.ts',
-  );
   const nodeIndexes = Array.from({ length: NODE_COUNT }, (_, index) => index);
   const apiServer = await startApiServer(nodeIndexes.map((index) => leaseNode(index + 10, index)));
   const device = await startBigIp();

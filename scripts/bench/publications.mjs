@@ -3,7 +3,7 @@
 //   npm run build && node scripts/bench/bench.mjs publications
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { loadAs3Tenants } from '../../test/support/bigip/as3.ts';
 import {
   createPodEndpoint,
   defineCustomResource,
@@ -115,7 +115,6 @@ async function publishApplications(device, { kubernetes, etcd, nodeCount, poolCo
     createCisDeployment(device.url),
   );
 
-  const { loadAs3Tenants } = await importTypeScript('test/support/bigip/as3.ts');
   const applications = Array.from({ length: poolCount }, (_, index) =>
     declareApplication(index, nodeCount),
   );

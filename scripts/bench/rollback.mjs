@@ -5,7 +5,8 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { startBigIp } from '../../test/support/bigip/device.ts';
+import { nodeLease, storeWith } from '../../test/support/sites.ts';
 
 const RUNS = 3;
 const DESCRIPTION = 'flannel-bigip bench';
@@ -52,7 +53,7 @@ function listAdoptionChanges(node) {
 }
 
 /** Writes the site file, the leases and the backup of a completed adoption. */
-function writeInputFiles(folder, device, nodes, { nodeLease, storeWith }) {
+function writeInputFiles(folder, device, nodes) {
   const network = { Network: '10.0.0.0/8', SubnetLen: 24, Backend: { Type: 'vxlan' } };
   const management = { url: device.url, ca: device.ca };
   const site = {
@@ -105,20 +106,16 @@ async function timeRollback([command, ...program], folder, device, lastNode) {
 
 /** Returns the shortest time, in milliseconds, in which the rollback of `routeCount` adopted routes is planned. */
 export async function benchRollback(commandLine, parentFolder, routeCount) {
-  const testSupport = await importTypeScript(
-    'test/support/bigip/device.ts',
-    'test/support/sites.ts',
-  );
   const folder = mkdtempSync(path.join(parentFolder, 'rollback-'));
   const nodes = Array.from({ length: routeCount }, (_, index) => createNode(index));
-  const device = await testSupport.startBigIp({ underlay: '172.16.255.245/16' });
+  const device = await startBigIp({ underlay: '172.16.255.245/16' });
   try {
     for (const node of nodes) {
       const { object, values } = createOwnRoute(node, `${node.prefix}.0/24`);
       const { gateway: gw, ...fields } = values;
       device.put('net/route', { name: path.posix.basename(object), gw, ...fields });
     }
-    writeInputFiles(folder, device, nodes, testSupport);
+    writeInputFiles(folder, device, nodes);
 
     const durations = [];
     for (let run = 0; run < RUNS; run++) {

@@ -1,7 +1,7 @@
 // Starts a cluster on a real API server, and a BIG-IP simulator that serves each of its Services.
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { startBigIp } from '../../test/support/bigip/device.ts';
 import { nodeIp, startEtcd } from './etcd.mjs';
 import {
   createPodEndpoint,
@@ -30,7 +30,6 @@ export async function withCluster(parentFolder, { nodeCount, poolCount }, measur
 
 /** Returns a simulator with a route to each node, and a pool for each Service. */
 export async function startDevice({ nodeCount, poolCount }, hasDefaultRoute) {
-  const { startBigIp } = await importTypeScript('test/support/bigip/device.ts');
   const device = await startBigIp({ underlay: `${SELF_IP}/16` });
   for (let index = 0; index < nodeCount; index++)
     addRoute(device, getPodSubnet(index), nodeIp(index));

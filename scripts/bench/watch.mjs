@@ -4,7 +4,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Etcd3 } from 'etcd3';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { buildFlannelAnnotations } from '../../src/core/flannel/annotations.ts';
+import { startApiServer } from '../../test/support/kubernetes/api-server.ts';
 import { root } from '../lib/root.mjs';
 import { createLeaseEntry, nodeIp, nodeVtepMac } from './etcd.mjs';
 import { readCpuSeconds, readMegabytes } from './routed-site.mjs';
@@ -16,10 +17,6 @@ const BACKEND_DATA_ANNOTATION = 'flannel.alpha.coreos.com/backend-data';
 
 /** Starts the fake API server of the tests, with Nodes whose annotations match their leases. */
 async function startFakeApiServer(nodeCount) {
-  const { startApiServer, buildFlannelAnnotations } = await importTypeScript(
-    'test/support/kubernetes/api-server.ts',
-    'src/core/flannel/annotations.ts',
-  );
   const nodes = Array.from({ length: nodeCount }, (_, index) => ({
     apiVersion: 'v1',
     kind: 'Node',

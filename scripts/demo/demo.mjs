@@ -39,12 +39,6 @@ function parseOptions() {
   return flags;
 }
 
-async function loadSimulators() {
-  // A static import would fail before `npm ci`, and hide the message that says to run it.
-  const { importTypeScript } = await import('../lib/bundle-typescript.mjs');
-  return importTypeScript('test/support/simulators.ts');
-}
-
 function createFolder(name) {
   const folder = path.join(demoFolder, name);
   mkdirSync(folder);
@@ -61,7 +55,8 @@ async function trackServer(starting) {
 try {
   await showLease(createFolder('lease'));
 
-  const simulators = await loadSimulators();
+  // A static import would fail before `npm ci`, and hide the message that says to run it.
+  const simulators = await import('../../test/support/simulators.ts');
   await showBrokenRoute(createFolder('routes'), simulators, trackServer);
   if (options.all) {
     await showTunnel(createFolder('tunnel'), await trackServer(simulators.startBigIp()));

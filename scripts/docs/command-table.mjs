@@ -1,6 +1,5 @@
 // Loads the command definitions that drive argument parsing and `--help`, so that the command
 // reference and the man pages are generated from the same source.
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import '../build/generate.mjs';
 
 /** yargs adds these options to every command, so the command definitions do not list them. */
@@ -41,11 +40,12 @@ function flattenCommands(commands, definitions, parentWords = []) {
  * command. `commonOptions` and the titled `optionGroups` apply to many.
  */
 export async function loadCommandTable() {
-  const definitions = await importTypeScript(
-    'src/commands/index.ts',
-    'src/io/command-line/define-command.ts',
-    'src/io/command-line/options.ts',
-  );
+  // These modules import src/generated, which may not exist until generate.mjs has run.
+  const definitions = {
+    ...(await import('../../src/commands/index.ts')),
+    ...(await import('../../src/io/command-line/define-command.ts')),
+    ...(await import('../../src/io/command-line/options.ts')),
+  };
   const { timeout, ...etcdOptions } = definitions.ETCD_OPTIONS;
   return {
     commands: flattenCommands(await definitions.loadCommands(), definitions),

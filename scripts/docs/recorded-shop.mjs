@@ -4,19 +4,15 @@ import { execFile } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { loadAs3Tenants } from '../../test/support/bigip/as3.ts';
+import { putPool, startApiServer, startBigIp } from '../../test/support/simulators.ts';
 import { credentialsFor } from '../demo/terminal.mjs';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
 import { root } from '../lib/root.mjs';
 
 // The simulators write their certificates to TMPDIR once, and use them for every example.
 const tempFolder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-examples-'));
 process.env.TMPDIR = tempFolder;
 process.on('exit', () => rmSync(tempFolder, { recursive: true, force: true }));
-
-const { loadAs3Tenants, putPool, startApiServer, startBigIp } = await importTypeScript(
-  'test/support/simulators.ts',
-  'test/support/bigip/as3.ts',
-);
 
 /** Commands and output show these addresses instead of the random ports of the simulators. */
 export const BIGIP_URL = 'https://10.1.1.245';

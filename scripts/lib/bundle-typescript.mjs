@@ -1,7 +1,6 @@
-// Lets scripts use the TypeScript code in src/ and test/. That code has parameter properties, so Node.js cannot run it directly.
+// Bundles the simulation, which replaces modules of src/. Node.js runs all other TypeScript directly.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { root } from './root.mjs';
 
@@ -33,13 +32,4 @@ export async function withBundle(inputOptions, useBundle) {
     process.off('exit', deleteFolder);
     deleteFolder();
   }
-}
-
-/** Imports TypeScript files, given relative to the repository root, and returns all their exports. */
-export function importTypeScript(...files) {
-  const contents = files.map((file) => `export * from './${file}';`).join('\n');
-  return withBundle(
-    { stdin: { contents, resolveDir: root } },
-    (folder) => import(pathToFileURL(path.join(folder, 'stdin.js')).href),
-  );
 }

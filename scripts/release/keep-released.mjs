@@ -14,7 +14,20 @@ import {
   writeFileSync,
 } from 'node:fs';
 import path from 'node:path';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { loadAs3Tenants } from '../../test/support/bigip/as3.ts';
+import { endpointsOf, serveEndpoints } from '../../test/support/kubernetes/endpoints.ts';
+import { gatewayOf, httpRouteOf, ruleOf } from '../../test/support/kubernetes/web-routes.ts';
+import {
+  ENDPOINT_SLICES_PATH,
+  leaseNode,
+  nodeObject,
+  putPool,
+  putVirtualServer,
+  serviceOf,
+  sliceOf,
+  startApiServer,
+  startBigIp,
+} from '../../test/support/simulators.ts';
 import { root } from '../lib/root.mjs';
 
 /** This path appears in the samples and reveals nothing about the host. An empty tmpfs is mounted on it. */
@@ -125,8 +138,6 @@ async function runCli(expectedExitCode, commandLine, env = {}, { cwd, onSpawn } 
   return output.stdout;
 }
 
-const importSimulators = () => importTypeScript('test/support/simulators.ts');
-
 function saveSample(source, name = source) {
   cpSync(source, path.join(SAMPLE_FOLDER, name), { recursive: true });
 }
@@ -210,7 +221,6 @@ async function runInterruptedApply(device, credentials) {
 
 /** Records the state of an interrupted `apply`, a saved plan for a BIG-IP, backups of BIG-IP objects and Nodes, and a support bundle. */
 async function recordBigipAndNodeFiles() {
-  const { startApiServer, startBigIp, nodeObject } = await importSimulators();
   const device = await startBigIp({ port: 8443, macs: ['00:0c:29:2e:db:2e'] });
   const staleAnnotations = { 'flannel.alpha.coreos.com/public-ip': '10.1.10.99' };
   const cluster = await startApiServer([nodeObject(151, { annotations: staleAnnotations })]);
@@ -278,7 +288,6 @@ async function recordFilteredPod() {
  * the same IP as this node's, and the BIG-IP's URL in CIS has a port.
  */
 async function recordFirstDay(credentials) {
-  const { startApiServer, nodeObject, sliceOf, ENDPOINT_SLICES_PATH } = await importSimulators();
   const cluster = await startApiServer([nodeObject(151), nodeObject(152)]);
   const slices = ['151', '152'].map((n) => sliceOf(`web-${n}`, { '172.17.0.2': `node-${n}` }));
   cluster.lists.set(ENDPOINT_SLICES_PATH, slices);
@@ -333,7 +342,6 @@ async function recordLeftoverUnit() {
 
 /** Records a support bundle of a node whose flanneld ignores etcd, and one in which flannel's DaemonSet shows that for the whole cluster. */
 async function recordLeftoverLeases() {
-  const { startApiServer, leaseNode } = await importSimulators();
   const args = ['--kube-subnet-mgr'];
   const flanneld = spawn(path.resolve('bin/flanneld'), ['-s', '--', ...args]);
   await once(flanneld, 'spawn');
@@ -360,7 +368,6 @@ async function recordLeftoverLeases() {
 
 /** Records the site files that `init` writes for static routes, with leases in Kubernetes and in etcd. */
 async function recordNewSiteFiles() {
-  const { startApiServer, leaseNode } = await importSimulators();
   const cluster = await startApiServer([leaseNode(151, 23)]);
   const init = 'init --yes --name site-a --bigip mode=static-routes,publicIP=10.1.10.245';
   const kubeconfig = { KUBECONFIG: cluster.kubeconfig('admin') };
@@ -375,8 +382,6 @@ const readCisData = (name) =>
 
 /** Sets up a site from a recording of CIS and some more Kubernetes objects, and writes its site file and its support bundle. */
 async function bundleRecordedSite(recording, extraObjects, { siteFile, bundle }) {
-  const { startBigIp } = await importSimulators();
-  const { loadAs3Tenants } = await importTypeScript('test/support/bigip/as3.ts');
   const { objects, acceptedTenants } = readCisData(`recordings/${recording}`);
 
   const items = [...readCisData('common-objects.json'), ...objects, ...extraObjects];
@@ -399,7 +404,6 @@ async function bundleRecordedSite(recording, extraObjects, { siteFile, bundle })
 
 /** Records a site file with a `clusterId`, and a support bundle in which two resources of CIS ask for the same address. */
 async function recordPublications() {
-  const { serviceOf } = await importSimulators();
   const apiService = {
     ...serviceOf('kubernetes'),
     kind: 'Service',
@@ -413,9 +417,6 @@ async function recordPublications() {
 
 /** Records a support bundle with monitors, and with a rejected HTTPRoute behind the pool of an IngressLink. */
 async function recordWebRoutes() {
-  const { gatewayOf, httpRouteOf, ruleOf } = await importTypeScript(
-    'test/support/kubernetes/web-routes.ts',
-  );
   const route = httpRouteOf([ruleOf('/', { web: 1 })], { parents: [{ failures: ['Accepted'] }] });
   const files = { siteFile: 'web-routes.yaml', bundle: 'web-routes.tar.gz' };
   await bundleRecordedSite('ok-ingresslink.json', [gatewayOf(null), route], files);
@@ -424,11 +425,6 @@ async function recordWebRoutes() {
 
 /** Records a support bundle of a cluster without EndpointSlices. One pool member is not in the Endpoints, and may be a terminating pod. */
 async function recordEndpoints() {
-  const { leaseNode, putPool, putVirtualServer, startApiServer, startBigIp } =
-    await importSimulators();
-  const { endpointsOf, serveEndpoints } = await importTypeScript(
-    'test/support/kubernetes/endpoints.ts',
-  );
   const [readyPod, oldPod] = ['10.244.23.5', '10.244.23.7'];
   const cluster = await startApiServer([leaseNode(23, 23)]);
   serveEndpoints(cluster, [endpointsOf('web', [readyPod])]);
@@ -466,7 +462,6 @@ function listDeviceObjects(device) {
 
 /** Records the objects that `apply` creates on an HA pair with static routes and on a BIG-IP with a tunnel. */
 async function recordCreatedObjects() {
-  const { startBigIp } = await importSimulators();
   const [active, standby, tunnel] = [1, 2, 3].map((number) => `bigip-${number}.example.com`);
   const deviceOptions = [
     { hostname: active, peer: standby, underlay: '10.1.10.245/24' },

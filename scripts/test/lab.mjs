@@ -4,7 +4,6 @@ import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { withBundle } from '../lib/bundle-typescript.mjs';
 import { root } from '../lib/root.mjs';
 import { addCondaProgramsToPath } from './conda-programs.mjs';
 
@@ -20,9 +19,9 @@ if (needsNamespaces && process.getuid?.() !== 0) {
   process.exit(1);
 }
 
-/** Runs the bundled lab with this script's arguments, and returns its exit code. */
-function runLab(bundleFolder, tempFolder) {
-  const mainFile = path.join(bundleFolder, 'main.js');
+/** Runs the lab with this script's arguments, and returns its exit code. */
+function runLab(tempFolder) {
+  const mainFile = path.join(root, 'test/lab/main.ts');
   const labCommand = [process.execPath, mainFile, '--root', root, ...process.argv.slice(2)];
   const [command, ...args] = needsNamespaces
     ? ['unshare', ...UNSHARE_FLAGS, ...labCommand]
@@ -43,13 +42,7 @@ function runLab(bundleFolder, tempFolder) {
 addCondaProgramsToPath();
 const tempFolder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-lab-'));
 try {
-  const inputs = {
-    entryPoints: ['test/lab/main.ts', 'test/lab/agent.ts'],
-    splitting: true,
-    // The agents run the bundle in dist/, so the sources of the CLI do not have to be bundled again.
-    external: ['*/src/cli/main.ts'],
-  };
-  process.exitCode = await withBundle(inputs, (bundleFolder) => runLab(bundleFolder, tempFolder));
+  process.exitCode = await runLab(tempFolder);
 } finally {
   rmSync(tempFolder, { recursive: true, force: true });
 }

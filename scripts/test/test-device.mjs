@@ -3,10 +3,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { importTypeScript } from '../lib/bundle-typescript.mjs';
+import { runDeviceSuite } from '../../test/device/suite.ts';
 import { root } from '../lib/root.mjs';
-
-const { runDeviceSuite } = await importTypeScript('test/device/suite.ts');
 
 // No signal may cut the cleanup short. One Ctrl-C can arrive twice, because npm forwards it.
 const interrupt = new AbortController();

@@ -1,17 +1,13 @@
 import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setImmediate as nextEventLoopTurn } from 'node:timers/promises';
-import { aroundAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { GuardedWrite } from '../../src/core/model/key-store.ts';
 import { FileStore } from '../../src/providers/etcd/file-store.ts';
 import { systemClock } from '../../src/system-clock.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
 import { captureStoreError } from '../support/etcd/store-error.ts';
-import {
-  type WriterProcess,
-  type WriterSpawner,
-  withWriterSpawner,
-} from '../support/etcd/writer-process.ts';
+import { startWriter, type WriterProcess } from '../support/etcd/writer-process.ts';
 import { SleepOnlyClock } from '../support/sleep-only-clock.ts';
 import { waitUntil } from '../support/wait.ts';
 
@@ -23,15 +19,6 @@ const NEW_CONFIG: GuardedWrite = {
   revision: null,
   configRevision: null,
 };
-
-let startWriter: WriterSpawner;
-
-aroundAll((runTests) =>
-  withWriterSpawner((spawner) => {
-    startWriter = spawner;
-    return runTests();
-  }),
-);
 
 function newFile(): string {
   return path.join(temporaryFolder(), 'store.json');

@@ -242,7 +242,7 @@ export abstract class LabBase {
     forwardedPorts: readonly string[],
     env: Readonly<Record<string, string>>,
   ): Promise<ChildProcess> {
-    const agentFile = path.join(import.meta.dirname, 'agent.js');
+    const agentFile = path.join(import.meta.dirname, 'agent.ts');
     const command = [process.execPath, agentFile, this.root, this.folder, ...forwardedPorts];
     const [program = '', ...args] = [...namespacePrefix, ...command];
     const child = spawn(program, args, {

@@ -1,4 +1,4 @@
-/** The entry point of `npm run lab`. scripts/test/lab.mjs bundles it and runs it in new namespaces. */
+/** The entry point of `npm run lab`. scripts/test/lab.mjs runs it in new namespaces. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';

@@ -4,20 +4,18 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { withBundle } from '../../scripts/lib/bundle-typescript.mjs';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-ping-'));
 let results: Readonly<Record<string, unknown>>;
 
 beforeAll(async () => {
-  const entryPoints = ['test/lab/ping-scenarios.ts'];
+  const script = path.join(import.meta.dirname, 'ping-scenarios.ts');
+  const command = [process.execPath, script];
   const namespaceFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
   const env = { ...process.env, TMPDIR: folder };
 
-  const { stdout } = await withBundle({ entryPoints }, (bundleFolder) => {
-    const script = path.join(bundleFolder, 'ping-scenarios.js');
-    return promisify(execFile)('unshare', [...namespaceFlags, process.execPath, script], { env });
-  });
+  const args = [...namespaceFlags, ...command];
+  const { stdout } = await promisify(execFile)('unshare', args, { env });
   results = JSON.parse(stdout);
 });
 

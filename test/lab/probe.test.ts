@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { withBundle } from '../../scripts/lib/bundle-typescript.mjs';
 import { ensureBunBinary } from '../../scripts/release/bun.mjs';
 import type { ProbeScenarioResults } from './probe-scenarios.ts';
 import { getApplicationAddress } from './probe-site.ts';
@@ -14,15 +13,13 @@ const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-probe-'));
 let results: ProbeScenarioResults;
 
 beforeAll(async () => {
-  const entryPoints = ['test/lab/probe-scenarios.ts'];
+  const script = path.join(import.meta.dirname, 'probe-scenarios.ts');
+  const command = [process.execPath, script, process.cwd(), folder, ensureBunBinary()];
   const namespaceFlags = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
   const env = { ...process.env, TMPDIR: folder };
 
-  const { stdout } = await withBundle({ entryPoints }, (bundleFolder) => {
-    const script = path.join(bundleFolder, 'probe-scenarios.js');
-    const command = [process.execPath, script, process.cwd(), folder, ensureBunBinary()];
-    return promisify(execFile)('unshare', [...namespaceFlags, ...command], { env });
-  });
+  const args = [...namespaceFlags, ...command];
+  const { stdout } = await promisify(execFile)('unshare', args, { env });
   results = JSON.parse(stdout);
 });
 

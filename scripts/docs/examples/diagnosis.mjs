@@ -1,13 +1,10 @@
 // The output of doctor and doctor trace in the guide to diagnosis and in the reference.
-import { importTypeScript } from '../../lib/bundle-typescript.mjs';
+
+import { serviceOf } from '../../../test/support/kubernetes/services.ts';
+import { sliceOf } from '../../../test/support/kubernetes/slices.ts';
+import { ingressOf } from '../../../test/support/kubernetes/web-routes.ts';
 import { ENDING, excerpt, matchCheck, matchParagraph, STATEMENT, VERDICT } from '../excerpt.mjs';
 import { BIGIP_URL, runInShop, WORKER_1_ROUTE, WORKER_3 } from '../recorded-shop.mjs';
-
-const { ingressOf, serviceOf, sliceOf } = await importTypeScript(
-  'test/support/kubernetes/web-routes.ts',
-  'test/support/kubernetes/services.ts',
-  'test/support/kubernetes/slices.ts',
-);
 
 const DOCTOR = `doctor --bigip ${BIGIP_URL}`;
 const TRACE = `doctor trace http://shop.example.test --bigip ${BIGIP_URL}`;
