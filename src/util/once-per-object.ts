@@ -1,18 +1,11 @@
 import { dequal as isDeepEqual } from 'dequal';
 
 /** Returns a function that computes a value once for each object, and retains the value while the object exists. The object must not change. */
-export function oncePerObject<Input extends object, Result extends NonNullable<unknown> | null>(
+export function oncePerObject<Input extends object, Result>(
   compute: (input: Input) => Result,
 ): (input: Input) => Result {
   const resultByInput = new WeakMap<Input, Result>();
-  return (input) => {
-    const known = resultByInput.get(input);
-    if (known !== undefined) return known;
-
-    const result = compute(input);
-    resultByInput.set(input, result);
-    return result;
-  };
+  return (input) => resultByInput.getOrInsertComputed(input, compute);
 }
 
 /** Works like `oncePerObject` for a value that also depends on settings, such as the site. Settings are compared by value, and must have few variants. */

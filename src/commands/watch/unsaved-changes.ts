@@ -71,7 +71,7 @@ export class UnsavedChanges {
       if (isDeviceChange(change, 'saved-config')) {
         if (status === 'done') this.#startTimes.delete(name);
       } else if (kind === 'device' && ['done', 'unknown'].includes(status)) {
-        this.#startTimes.set(name, this.#startTimes.get(name) ?? now);
+        this.#startTimes.getOrInsert(name, now);
       }
     }
 

@@ -137,10 +137,9 @@ export class CauseFinder {
       mayNameResource(line, resource, service);
     if (isNamed(publication) || mayConcern(line, publication)) return false;
 
-    const namesSomeResource =
-      this.#namesSomeResourceByLine.get(line) ?? this.#publications.some(isNamed);
-    this.#namesSomeResourceByLine.set(line, namesSomeResource);
-    return namesSomeResource;
+    return this.#namesSomeResourceByLine.getOrInsertComputed(line, () =>
+      this.#publications.some(isNamed),
+    );
   }
 
   /** Returns the first cause that the cluster alone shows, or null if the publication may work. */

@@ -20,7 +20,7 @@ export class CisFlags {
       if (name !== undefined) {
         const nextWord = words[index + 1] ?? '';
         const value = inlineValue ?? (nextWord.startsWith('-') ? '' : nextWord);
-        this.#valuesByName.set(name, [...(this.#valuesByName.get(name) ?? []), value]);
+        this.#valuesByName.getOrInsert(name, []).push(value);
       } else if (word.startsWith('$') && !isBareFlag(words[index - 1])) {
         this.#hasHiddenFlags = true;
       }

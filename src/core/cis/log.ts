@@ -20,7 +20,7 @@ export function selectErrorLines(logText: string): string[] {
     // The first cut bounds the work of masking, and leaves room to recognize a secret that the second cut divides.
     const error = redactText(entry.slice(0, 10 * MAX_LINE_LENGTH), []).slice(0, MAX_LINE_LENGTH);
     const withoutCounter = error.replace(/\[(?:Request: \d+|Retry)\]/g, '');
-    if (!errors.has(withoutCounter)) errors.set(withoutCounter, error);
+    errors.getOrInsert(withoutCounter, error);
     if (errors.size === MAX_LINES) break;
   }
   return [...errors.values()].reverse();

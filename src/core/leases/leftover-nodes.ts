@@ -25,8 +25,7 @@ export function linkLeftoverNodes(leases: readonly Lease[]): readonly Lease[] {
     for (const key of listIdentifyingKeys(leftover)) {
       const [match, secondMatch] = candidatesByKey.get(key) ?? [];
       if (match === undefined || secondMatch !== undefined) continue;
-      const leftovers = leftoversBySuccessor.get(match.lease) ?? new Set();
-      leftoversBySuccessor.set(match.lease, leftovers.add(leftover));
+      leftoversBySuccessor.getOrInsert(match.lease, new Set()).add(leftover);
     }
   }
   return leases.map((lease) => {

@@ -134,7 +134,7 @@ function reportRejections(
 ): FileFinding[] {
   const byMessage = new Map<string, { path: string; span: Span }>();
   for (const { message, path, span } of results.flatMap(({ result }) => result.rejections)) {
-    if (!byMessage.has(message)) byMessage.set(message, { path, span });
+    byMessage.getOrInsert(message, { path, span });
   }
 
   const lead = describeRejectingVersions(results, release);

@@ -143,8 +143,7 @@ export function rememberBigipCredentials(
   url: string,
   credentials: BigipCredentials,
 ): void {
-  const credentialsByUrl = acceptedCredentials.get(runtime.stdin) ?? new Map();
-  acceptedCredentials.set(runtime.stdin, credentialsByUrl.set(url, credentials));
+  acceptedCredentials.getOrInsert(runtime.stdin, new Map()).set(url, credentials);
 }
 
 type ManagedBigip = Pick<

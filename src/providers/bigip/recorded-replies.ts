@@ -23,10 +23,10 @@ export function recordReplies(client: DeviceClient): RecordingReader {
   ) => {
     const replies = new Map<string, Promise<Reply>>();
     return (url: string, ...options: Options) => {
-      if (!replies.has(url)) requests.push({ method, url });
-      const reply = replies.get(url) ?? request(url, ...options);
-      replies.set(url, reply);
-      return reply;
+      return replies.getOrInsertComputed(url, () => {
+        requests.push({ method, url });
+        return request(url, ...options);
+      });
     };
   };
 

@@ -64,8 +64,7 @@ export class StepRunner {
 
   private skip(ids: readonly CheckId[], input: MissingInput): void {
     const { explanation, skip, isNotApplicable } = input;
-    const reportedIds = this.#reportedIdsByInput.get(input) ?? new Set();
-    this.#reportedIdsByInput.set(input, reportedIds);
+    const reportedIds = this.#reportedIdsByInput.getOrInsertComputed(input, () => new Set());
 
     if (explanation && !reportedIds.has(explanation.id)) {
       explanation.report(this.report);

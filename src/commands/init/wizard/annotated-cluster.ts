@@ -44,18 +44,14 @@ export class AnnotatedClusterResolver {
     const enteredPath = this.getEnteredPath(answers);
     if (enteredPath === undefined && this.flags.context === undefined) return undefined;
 
-    const section = this.#sections.get(enteredPath) ?? this.buildSection(enteredPath);
-    this.#sections.set(enteredPath, section);
-    return section;
+    return this.#sections.getOrInsertComputed(enteredPath, () => this.buildSection(enteredPath));
   }
 
   /** Reads the Nodes of the cluster that the user has named. The list is empty if there is no such cluster, or if the read fails. */
   async readNodes(answers: Answers): Promise<readonly KubeNode[]> {
     if ((await this.getSection(answers)) === undefined) return [];
     const enteredPath = this.getEnteredPath(answers);
-    const nodes = this.#nodes.get(enteredPath) ?? this.readNodesOrWarn(enteredPath);
-    this.#nodes.set(enteredPath, nodes);
-    return nodes;
+    return this.#nodes.getOrInsertComputed(enteredPath, () => this.readNodesOrWarn(enteredPath));
   }
 
   /** Returns the error from loading a kubeconfig that was entered at the prompt, or null if it loads. */

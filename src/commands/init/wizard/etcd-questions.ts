@@ -198,11 +198,9 @@ export class EtcdQuestions {
     ]);
     const usesFlanneld = answers.get('flanneld') === 'yes';
     const cacheKey = JSON.stringify([usesFlanneld, enteredSettings]);
-    const attempt =
-      this.#attempts.get(cacheKey) ??
-      this.connect({ ...this.flags, ...Object.fromEntries(enteredSettings) }, usesFlanneld);
-    this.#attempts.set(cacheKey, attempt);
-    return attempt;
+    return this.#attempts.getOrInsertComputed(cacheKey, () =>
+      this.connect({ ...this.flags, ...Object.fromEntries(enteredSettings) }, usesFlanneld),
+    );
   }
 
   private async connect(flags: InitOptions, usesFlanneld: boolean): Promise<ConnectionAttempt> {

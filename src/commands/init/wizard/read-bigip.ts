@@ -90,8 +90,9 @@ export class BigipDiscovery {
     const bigipsByUrl = new Map<string, DiscoveredBigip>();
     const targets = this.listBigipsToRead(answers);
     for (const { cacheKey, url, trust } of targets) {
-      const result = this.#results.get(cacheKey) ?? this.discoverBigip(url, trust);
-      this.#results.set(cacheKey, result);
+      const result = this.#results.getOrInsertComputed(cacheKey, () =>
+        this.discoverBigip(url, trust),
+      );
       const bigip = await result;
       if (bigip !== null) bigipsByUrl.set(url, bigip);
     }

@@ -32,7 +32,7 @@ export async function findFiles(
   for (const name of names) {
     for (const match of await expandPathArgument(name, cwd, recursive)) {
       const absolutePath = match.file === '-' ? '-' : path.resolve(cwd, match.file);
-      if (!matchesByPath.has(absolutePath)) matchesByPath.set(absolutePath, match);
+      matchesByPath.getOrInsert(absolutePath, match);
     }
   }
   return [...matchesByPath.values()];

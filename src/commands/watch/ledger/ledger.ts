@@ -60,13 +60,11 @@ export class Ledger {
 
   /** Only the files of this folder use the record. Other code calls their functions. */
   getBigip(name: string): BigipRecord {
-    const record = this.#bigips.get(name) ?? {
+    return this.#bigips.getOrInsertComputed(name, () => ({
       routedEarlier: new Map(),
       plannedSubnets: null,
       joinedAt: new Map(),
-    };
-    this.#bigips.set(name, record);
-    return record;
+    }));
   }
 
   /** Call this after every update of the observed state. */

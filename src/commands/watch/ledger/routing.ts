@@ -38,7 +38,7 @@ export function recordRoutes(ledger: Ledger, place: string, observed: ObservedSt
   const routes = device === null ? [] : listOwnedRoutes(device, ledger.site);
   const networks = routes.map(({ network }) => network);
   for (const network of networks.map(stripRouteDomain))
-    if (!bigip.routedEarlier.has(network)) bigip.routedEarlier.set(network, parseRange(network));
+    bigip.routedEarlier.getOrInsertComputed(network, parseRange);
   if (device !== null) {
     bigip.lastRoutes = routes;
     bigip.routedAtStart ??= new Set(networks);

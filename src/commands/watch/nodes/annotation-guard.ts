@@ -77,8 +77,8 @@ export class AnnotationGuard {
   private assessOnBigip(changes: readonly VtepChange[], bigip: TunnelBigIp): Risk | null {
     const { name } = bigip;
     const poller = this.pollers.find((candidate) => candidate.name === name);
-    if (this.session.isConnected(name) && !this.#evidence.has(name))
-      this.#evidence.set(name, { device: 'pending', failsSince: null });
+    if (this.session.isConnected(name))
+      this.#evidence.getOrInsert(name, { device: 'pending', failsSince: null });
     const evidence = this.#evidence.get(name);
     // The BIG-IP is skipped, or was already unreachable when the differences were found.
     if (poller === undefined || evidence === undefined) return null;

@@ -103,9 +103,7 @@ function findDependents(
   const deviceAfter = simulateChanges(device, steps);
   const dependents = new Map<string, string[]>();
   const addDependent = (path: string, dependent: string) => {
-    const existing = dependents.get(path);
-    if (existing) existing.push(dependent);
-    else dependents.set(path, [dependent]);
+    dependents.getOrInsert(path, []).push(dependent);
   };
 
   const changedObjects = new Set(steps.map(({ object }) => object));

@@ -90,9 +90,10 @@ export function simulateChanges(device: DeviceState, changes: readonly ManualSte
 
 function createSimulatorForObjectList(name: ListName): Simulator {
   return ({ original, changedLists }, change) => {
-    const objectsByPath: Map<string, object> =
-      changedLists.get(name) ?? new Map(original[name].map((object) => [object.path, object]));
-    changedLists.set(name, objectsByPath);
+    const objectsByPath: Map<string, object> = changedLists.getOrInsertComputed(
+      name,
+      () => new Map(original[name].map((object) => [object.path, object])),
+    );
     setOrDeleteMapEntry(
       objectsByPath,
       change.object,

@@ -102,7 +102,7 @@ export function findLiveMemberPerNode(
   const memberByNode = new Map<string, PoolMember>();
   for (const member of scopeToRouteDomain(device, routeDomain).members) {
     const change = isMarkedUp(member) ? findChange(member) : undefined;
-    if (change && !memberByNode.has(change.nodeName)) memberByNode.set(change.nodeName, member);
+    if (change) memberByNode.getOrInsert(change.nodeName, member);
   }
   return memberByNode;
 }

@@ -255,10 +255,9 @@ export class PoolOwnershipRules {
     const lease = this.cluster.findLease(address);
     if (lease === undefined) return false;
 
-    const traces =
-      this.#tracesByLease.get(lease) ??
-      lease.subnets.map((subnet) => this.#getTracer().traceSubnet(lease, subnet));
-    this.#tracesByLease.set(lease, traces);
+    const traces = this.#tracesByLease.getOrInsertComputed(lease, () =>
+      lease.subnets.map((subnet) => this.#getTracer().traceSubnet(lease, subnet)),
+    );
     const trace = traces.find(({ subnet }) => isAddressInSubnet(address, clearHostBits(subnet)));
     return trace !== undefined && isReached(trace);
   }

@@ -118,9 +118,7 @@ export class PoolUsage {
   }
 
   private addFrontend(poolPath: string, frontend: PoolFrontend): void {
-    const frontends = this.#frontendsByPool.get(poolPath) ?? [];
-    frontends.push(frontend);
-    this.#frontendsByPool.set(poolPath, frontends);
+    this.#frontendsByPool.getOrInsert(poolPath, []).push(frontend);
   }
 }
 

@@ -64,12 +64,11 @@ export class ServiceIndex {
       const family = (ready[0] ?? notReady[0])?.includes(':') ? 'ipv6' : 'ipv4';
       const servicePorts = [...new Set(ports.length > 0 ? ports : [''])].map((port) => {
         const key = `${service} ${port} ${family}`;
-        const servicePort = servicePortsByKey.get(key) ?? {
+        const servicePort = servicePortsByKey.getOrInsertComputed(key, () => ({
           service,
           targetPorts,
           ready: new Set(),
-        };
-        servicePortsByKey.set(key, servicePort);
+        }));
         for (const address of ready) servicePort.ready.add(address);
         return servicePort;
       });
@@ -81,6 +80,7 @@ export class ServiceIndex {
 
   private addEndpoint(endpoint: Endpoint, addresses: readonly string[]): void {
     for (const address of addresses) {
+      // Unlike `push` on an empty array, a literal reserves no spare room, which would add up over thousands of pods.
       const endpoints = this.#endpointsByAddress.get(address);
       if (endpoints) endpoints.push(endpoint);
       else this.#endpointsByAddress.set(address, [endpoint]);
@@ -193,10 +193,12 @@ export class ServiceIndex {
     const scores = new Map<ServicePort, { shared: number; missing: number }>();
     for (const address of addresses) {
       for (const servicePort of this.listServicePorts(address)) {
-        const score = scores.get(servicePort) ?? { shared: 0, missing: servicePort.ready.size };
+        const score = scores.getOrInsert(servicePort, {
+          shared: 0,
+          missing: servicePort.ready.size,
+        });
         score.shared++;
         if (servicePort.ready.has(address)) score.missing--;
-        scores.set(servicePort, score);
       }
     }
     const rankPort = ({ targetPorts }: ServicePort) => (targetPorts.includes(memberPort) ? 0 : 1);

@@ -236,13 +236,11 @@ export class PublicationMatcher {
   /** Lists the Services to which a pool's labels, name or members tie it. */
   private listServices(pool: string): ReadonlySet<string> {
     const { cluster } = this;
-    const services =
-      this.#servicesByPool.get(pool) ??
+    return this.#servicesByPool.getOrInsertComputed(pool, () =>
       cluster
         .getServiceDirectory()
-        .listPossibleServices(pool, this.#membersByPool.get(pool) ?? [], cluster.isNodeAddress);
-    this.#servicesByPool.set(pool, services);
-    return services;
+        .listPossibleServices(pool, this.#membersByPool.get(pool) ?? [], cluster.isNodeAddress),
+    );
   }
 
   readonly #getHiddenPartitionTest = once(() => createHiddenPartitionTest(this.device));
@@ -264,9 +262,7 @@ export function indexPublicationsByPool(
   const publicationsByPool = new Map<string, Publication[]>();
   for (const { publication, pools } of matches.filter(({ state }) => state === 'published')) {
     for (const pool of pools) {
-      const publications = publicationsByPool.get(pool) ?? [];
-      publications.push(publication);
-      publicationsByPool.set(pool, publications);
+      publicationsByPool.getOrInsert(pool, []).push(publication);
     }
   }
   return publicationsByPool;

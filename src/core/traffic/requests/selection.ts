@@ -225,7 +225,7 @@ export class PoolSelector {
         .flatMap((path) => [...(this.#dataGroups.get(path)?.keys() ?? [])])
         .map((key) => key.replace(/\/.*/, ''));
       for (const host of [...rules.flatMap(listRuleHosts), ...recordHosts])
-        listenersByHost.set(host, (listenersByHost.get(host) ?? new Set<Listener>()).add(listener));
+        listenersByHost.getOrInsert(host, new Set()).add(listener);
     }
     return listenersByHost;
   });

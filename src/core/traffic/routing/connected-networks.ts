@@ -89,6 +89,7 @@ export class NodeAddressIndex {
           ? this.#nodesByStatusAddress
           : this.#nodesByFlannelAddress;
         const key = addressToString(address);
+        // Unlike `push` on an empty array, a literal reserves no spare room, which would add up over thousands of nodes.
         const nodeNames = index.get(key);
         if (nodeNames) nodeNames.push(lease.object);
         else index.set(key, [lease.object]);

@@ -97,14 +97,11 @@ export class Resolver {
   }
 
   getTable(routeDomain: number): ForwardingTable {
-    const known = this.#tableByRouteDomain.get(routeDomain);
-    if (known) return known;
-
-    const routes = this.#routesByRouteDomain.get(routeDomain) ?? [];
-    const selfIps = this.#selfIpsByRouteDomain.get(routeDomain) ?? [];
-    const table = new ForwardingTable({ routes, selfIps }, routeDomain);
-    this.#tableByRouteDomain.set(routeDomain, table);
-    return table;
+    return this.#tableByRouteDomain.getOrInsertComputed(routeDomain, () => {
+      const routes = this.#routesByRouteDomain.get(routeDomain) ?? [];
+      const selfIps = this.#selfIpsByRouteDomain.get(routeDomain) ?? [];
+      return new ForwardingTable({ routes, selfIps }, routeDomain);
+    });
   }
 
   /**
@@ -126,9 +123,7 @@ export class Resolver {
   resolveRoute({ gateway, interface: interfacePath, pool }: StaticRoute): Egress {
     if (gateway === null) return { ...NO_EGRESS, target: interfacePath ?? pool ?? null };
 
-    const egress = this.#egressByGateway.get(gateway) ?? this.resolveGateway(gateway);
-    this.#egressByGateway.set(gateway, egress);
-    return egress;
+    return this.#egressByGateway.getOrInsertComputed(gateway, () => this.resolveGateway(gateway));
   }
 
   /**

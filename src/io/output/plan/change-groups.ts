@@ -96,9 +96,8 @@ function groupChanges(changes: readonly NetChange[]): ChangeGroup[] {
     const entry = toListedObject(change);
     const operation = change.replacement?.kind ?? change.action;
     const key = entry ? [operation, entry.nouns[1], entry.location].join(' ') : change;
-    const group = groups.get(key) ?? { firstChange: change, entries: [] };
+    const group = groups.getOrInsert(key, { firstChange: change, entries: [] });
     if (entry) group.entries.push(entry);
-    groups.set(key, group);
   }
   return [...groups.values()];
 }

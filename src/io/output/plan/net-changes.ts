@@ -12,8 +12,7 @@ export function computeNetChanges(changes: readonly Change[]): readonly NetChang
   const firstActions = new Map<string, ChangeAction>();
   const lastActions = new Map<string, ChangeAction>();
   for (const change of changes) {
-    if (!firstActions.has(formatObjectKey(change)))
-      firstActions.set(formatObjectKey(change), change.action);
+    firstActions.getOrInsert(formatObjectKey(change), change.action);
     lastActions.set(formatObjectKey(change), change.action);
   }
   const isTransient = (change: Change) =>

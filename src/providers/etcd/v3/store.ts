@@ -261,11 +261,10 @@ export class V3Store implements KeyStore {
   }
 
   private getClient(endpoint: string): EndpointClient {
-    const cached = this.#clients.get(endpoint);
-    if (cached) return cached;
-    const client = new EndpointClient(endpoint, this.connection, this.#endpoints.tls);
-    this.#clients.set(endpoint, client);
-    return client;
+    return this.#clients.getOrInsertComputed(
+      endpoint,
+      () => new EndpointClient(endpoint, this.connection, this.#endpoints.tls),
+    );
   }
 }
 

@@ -76,9 +76,9 @@ export class ExpectedRoutes {
   }
 
   private getIndex(bigipName: string): RouteIndex {
-    const index = this.#routesByBigip.get(bigipName) ?? indexRoutes(this.observed, bigipName);
-    this.#routesByBigip.set(bigipName, index);
-    return index;
+    return this.#routesByBigip.getOrInsertComputed(bigipName, () =>
+      indexRoutes(this.observed, bigipName),
+    );
   }
 }
 
