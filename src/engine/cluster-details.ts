@@ -39,7 +39,7 @@ export async function readCisIfAccountIsLimited(
 ): Promise<Pick<ObservedState, 'cisDeployments'>> {
   if (cluster === undefined || state.nodes.state !== 'read') return {};
   const isLimited = (name: string) => getObservedDevice(state, name)?.partitionAccess?.isLimited;
-  return [...state.bigips.keys()].some(isLimited) ? readCisIfPoolsMayBeHidden(cluster, state) : {};
+  return state.bigips.keys().some(isLimited) ? readCisIfPoolsMayBeHidden(cluster, state) : {};
 }
 
 /** The CIS Deployments name the partitions that an account must be able to see. Not every setup may list them. */
@@ -48,7 +48,7 @@ async function readCisIfPoolsMayBeHidden(
   state: Pick<ObservedState, 'bigips'>,
 ): Promise<Pick<ObservedState, 'cisDeployments'>> {
   const mayHidePools = (name: string) => getObservedDevice(state, name)?.partitionAccess;
-  if (![...state.bigips.keys()].some(mayHidePools)) return {};
+  if (!state.bigips.keys().some(mayHidePools)) return {};
   try {
     return { cisDeployments: await cluster.listCisDeployments() };
   } catch (error) {

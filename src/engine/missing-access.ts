@@ -33,7 +33,9 @@ export function needsMacOfSkippedBigip(
   const bigipsWithUnknownMac = findings
     .filter(({ rule }) => rule === 'tunnel-missing')
     .map(({ place }) => place);
-  return [...findMissingAccess(access).keys()].some((name) => bigipsWithUnknownMac.includes(name));
+  return findMissingAccess(access)
+    .keys()
+    .some((name) => bigipsWithUnknownMac.includes(name));
 }
 
 /** Returns the state to report, in which the read of each target without access has failed. No plan may be based on that state. */

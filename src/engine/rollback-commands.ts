@@ -52,7 +52,7 @@ export async function describeRollback(
   if (changes.some(isNodeDeletion)) return [];
 
   const mayHaveContinuedOnBigip =
-    continuedRuns.length > 0 && [...before.bigips.values()].some(({ state }) => state === 'read');
+    continuedRuns.length > 0 && before.bigips.values().some(({ state }) => state === 'read');
   const needsSiteFile = mayHaveContinuedOnBigip || changes.some(({ kind }) => kind === 'device');
   const instruction = await formatRollback({ runIds, access, needsSiteFile });
   return continuedRuns.length > 0 ? [CONTINUED_RUN_NOTE, instruction] : [instruction];

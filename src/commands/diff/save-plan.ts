@@ -70,6 +70,6 @@ function buildPlanDocument(plan: Plan, origin: SitePlanOrigin, now: Date): PlanD
  * MAC of the BIG-IP's tunnel, and is pruned only if the BIG-IP's static routes have replaced the tunnel.
  */
 function dependsOnBigip({ changes }: Plan, { bigips }: ObservedState): boolean {
-  const isAnyBigipRead = [...bigips.values()].some(({ state }) => state === 'read');
+  const isAnyBigipRead = bigips.values().some(({ state }) => state === 'read');
   return isAnyBigipRead && changes.some(({ kind }) => kind === 'lease');
 }

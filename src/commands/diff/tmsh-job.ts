@@ -86,7 +86,7 @@ export async function parseBigipsFromTmshOutput(
   for (const bigip of offlineBigips) {
     devices.set(bigip.name, await readDeviceFromListing(listing ?? EMPTY_LISTING, bigip, config));
   }
-  const hasListedPeer = [...devices.values()].some(({ device }) => device.peers.length > 0);
+  const hasListedPeer = devices.values().some(({ device }) => device.peers.length > 0);
   return {
     site: useObjectNamesFromTmsh(site, devices),
     offlineBigips,

@@ -64,9 +64,9 @@ export class ExistingBigips {
 
   /** True if a BIG-IP has rejected the credentials. The caller must then stop retrying, because that could lock the account. */
   get isLoginRefused(): boolean {
-    return [...this.#errors.values()].some(
-      (error) => error instanceof DeviceError && error.kind === 'refused-login',
-    );
+    return this.#errors
+      .values()
+      .some((error) => error instanceof DeviceError && error.kind === 'refused-login');
   }
 
   /** Reads the BIG-IPs in parallel, and returns those that could be read, by management URL. */

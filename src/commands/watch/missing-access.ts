@@ -9,7 +9,7 @@ export function reportMissingAccess(access: ProviderAccess): Condition[] {
   const missingByTarget = findMissingAccess(access);
   const isBigip = (target: string) => access.bigips.has(target);
   // All BIG-IPs share one account. A BIG-IP with static routes is opened even without credentials, and then cannot be read.
-  const hasCredentials = ![...missingByTarget.keys()].some(isBigip);
+  const hasCredentials = !missingByTarget.keys().some(isBigip);
   const usableTargets = listWritableTargets(access).filter(
     (target) => hasCredentials || !isBigip(target),
   );

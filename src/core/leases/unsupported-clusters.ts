@@ -176,9 +176,9 @@ export function findUnsupportedCluster(
 ): UnsupportedClusterVerdict | null {
   const { nodes, candidates } = evidence;
   const pods = listReadItems(evidence.pods);
-  const arePodsInNodeSubnets = [...candidates.values()].some((cniNodes) =>
-    doPodIpsFitNodeSubnets(cniNodes, pods),
-  );
+  const arePodsInNodeSubnets = candidates
+    .values()
+    .some((cniNodes) => doPodIpsFitNodeSubnets(cniNodes, pods));
   const indicatedCni = findIndicatedCni(nodes);
   const facts = { ...evidence, pods, indicatedCni, declaredCni, arePodsInNodeSubnets };
 

@@ -97,7 +97,7 @@ export function joinAdvice(items: readonly (Advice | AdvicePart)[], separator = 
 /** Joins the distinct pieces of advice. If a piece has several lines, each piece starts on a new line. */
 export function joinDistinctAdvice(pieces: readonly Advice[]): Advice {
   const piecesByText = new Map(pieces.map((piece) => [renderAdvice(piece), piece]));
-  const hasSeveralLines = [...piecesByText.keys()].some((text) => text.includes('\n'));
+  const hasSeveralLines = piecesByText.keys().some((text) => text.includes('\n'));
   return joinAdvice([...piecesByText.values()], hasSeveralLines ? '\n' : ' ');
 }
 

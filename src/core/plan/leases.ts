@@ -85,9 +85,9 @@ function planKubernetesLeases(
   const { prune, bigipsNeedingOldLease } = options;
   // The plans of BIG-IPs with static routes also check the CNI plugin, so avoid reporting a
   // mismatch twice.
-  const isMismatchReported = [...devicePlans.values()].some(({ findings }) =>
-    findings.some(({ rule }) => rule === 'network-differs'),
-  );
+  const isMismatchReported = devicePlans
+    .values()
+    .some(({ findings }) => findings.some(({ rule }) => rule === 'network-differs'));
   const findings = checkSiteAgainstCluster(site, observed, isMismatchReported);
   const pendingTunnels = findPendingTunnels(site, observed, devicePlans);
   const desiredPlan = planBigipNodes(site, observed, pendingTunnels, options);

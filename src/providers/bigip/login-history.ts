@@ -66,7 +66,7 @@ export class LoginHistory {
 
   /** Returns the monotonic time from which the login that failed with this error may be tried again. It is infinite for other errors. */
   getRetryTime(error: DeviceError): number {
-    const rejection = [...this.#rejections.values()].find((candidate) => candidate.error === error);
+    const rejection = this.#rejections.values().find((candidate) => candidate.error === error);
     return rejection?.retryAt ?? Number.POSITIVE_INFINITY;
   }
 

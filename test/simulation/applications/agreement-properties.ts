@@ -108,9 +108,9 @@ export function checkInvariance(
   [world, before]: readonly [World, Diagnosis],
   [busyWorld, after]: readonly [World, Diagnosis],
 ): string[] {
-  const hasPool = [...before.applications.values()].every((applications) =>
-    applications.some(({ members }) => members.length > 0),
-  );
+  const hasPool = before.applications
+    .values()
+    .every((applications) => applications.some(({ members }) => members.length > 0));
   const summarize = ({ verdict: { traffic, atRisk }, checks }: Diagnosis) =>
     JSON.stringify({ traffic, atRisk, ok: isHealthy(checks) });
   // An added node with a route shows that the default route is not the intended path.

@@ -37,9 +37,9 @@ export function checkHealing(world: World, watch: Actor, lastEventAt: number): s
   if (now < quietSince + HEALING_LIMIT_MS) return null;
 
   for (const unit of world.units) {
-    const member = [...unit.monitors.members.values()].find((candidate) =>
-      isLostWithoutExcuse(world, unit, watch, candidate),
-    );
+    const member = unit.monitors.members
+      .values()
+      .find((candidate) => isLostWithoutExcuse(world, unit, watch, candidate));
     if (member)
       return `${unit.name} does not reach the pool member ${member.address}, ${Math.round((now - quietSince) / 1000)} s after the last event.`;
   }

@@ -66,9 +66,9 @@ export function mayServeRestartingCluster(
 ): boolean {
   const { records } = world.cluster;
   const { confirmed, contradicted } = compareRoutes(unit.entries, records, subnet);
-  const hasWorkingPod = [...unit.monitors.members.values()].some(
-    ({ address, state }) => state !== 'down' && confirmed.includes(getPodSubnet(address)),
-  );
+  const hasWorkingPod = unit.monitors.members
+    .values()
+    .some(({ address, state }) => state !== 'down' && confirmed.includes(getPodSubnet(address)));
   if (!world.canListEndpoints || confirmed.length > 1 || hasWorkingPod) return false;
 
   const observedSince = Math.max(watch.reloadedAt ?? watch.startedAt, unit.faultsEndAt);

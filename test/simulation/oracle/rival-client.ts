@@ -5,7 +5,7 @@ import type { Actor } from './actor.ts';
 /** Returns whether `watch` has more than once overwritten a change that another client made to the same entry while `watch` ran. */
 export function hasRivalClient(unit: Unit, watch: Actor): boolean {
   const ids = new Set(unit.revisions.flatMap(({ entries }) => entries.map(({ id }) => id)));
-  return [...ids].some((id) => countCorrections(unit, watch, id) > 1);
+  return ids.values().some((id) => countCorrections(unit, watch, id) > 1);
 }
 
 function countCorrections({ revisions }: Unit, watch: Actor, entryId: string): number {

@@ -56,7 +56,7 @@ export class SimulatorConfiguration {
   }
 
   hasObjectsIn(folder: string): boolean {
-    return [...this.#objects.values()].some(({ fullPath }) => fullPath.startsWith(`${folder}/`));
+    return this.#objects.values().some(({ fullPath }) => fullPath.startsWith(`${folder}/`));
   }
 
   /** Stores an object, and assigns a MAC if it is a new tunnel. */

@@ -224,7 +224,7 @@ async function addCluster(
 }
 
 function hasReadBigip({ bigips }: ObservedState): boolean {
-  return [...bigips.values()].some(({ state }) => state === 'read');
+  return bigips.values().some(({ state }) => state === 'read');
 }
 
 /** Adds the Services and EndpointSlices if they were not read along with the Nodes, as on a site with leases in etcd. */

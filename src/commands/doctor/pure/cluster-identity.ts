@@ -18,8 +18,8 @@ export type ClusterEvidence = Pick<CheckContext, 'trafficByBigip' | 'observed' |
 export function mayBeWrongCluster(input: ClusterEvidence): boolean {
   const { length } = listBigipsWithoutPools(input);
   if (length === 0 || length < input.trafficByBigip.size) return false;
-  if ([...input.trafficByBigip.values()].some(awaitsPublications)) return false;
-  return input.isSiteDerived === true || ![...input.trafficByBigip.values()].some(matchesCluster);
+  if (input.trafficByBigip.values().some(awaitsPublications)) return false;
+  return input.isSiteDerived === true || !input.trafficByBigip.values().some(matchesCluster);
 }
 
 /** Returns whether neither a pool nor the routes or tunnel lead to this cluster, so that replies to pings may come from another one. */

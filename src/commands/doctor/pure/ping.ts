@@ -62,9 +62,9 @@ export function hasLostRequestedPing({
 }: Observations): boolean {
   const traces = host.state === 'read' ? (host.value.traces ?? []) : [];
   if (traces.some((trace) => !trace.pings.every(hasNoPacketLoss))) return true;
-  return [...pings.values()].some(({ answers }) =>
-    requestedPodIPs.some((podIP) => answers[podIP] === false),
-  );
+  return pings
+    .values()
+    .some(({ answers }) => requestedPodIPs.some((podIP) => answers[podIP] === false));
 }
 
 /**
@@ -156,7 +156,7 @@ export function createNoPingSentError(
   if (host.state === 'failed') return host.why;
 
   const isIpv6Only = destinations.every(({ selfIP }) => parseAddress(selfIP)?.family === 6);
-  const failedBigip = [...pings].find(([, { failure }]) => failure !== null);
+  const failedBigip = pings.entries().find(([, { failure }]) => failure !== null);
   if (failedBigip !== undefined) {
     const [name, { failure }] = failedBigip;
     const nodeHint = site.cni === 'flannel' && !isIpv6Only ? ', or run this command on a node' : '';
@@ -165,7 +165,7 @@ export function createNoPingSentError(
     });
   }
 
-  const unreadBigip = [...bigips.values()].find((result) => result.state === 'failed');
+  const unreadBigip = bigips.values().find((result) => result.state === 'failed');
   if (unreadBigip) return new CliError(unreadBigip.why.message, { fix: unreadBigip.why.fix });
 
   if (isIpv6Only) {

@@ -38,7 +38,7 @@ export function offerProbe(diagnosis: Diagnosis<Advice>): Advice | null {
   const { trafficByBigip, applications } = diagnosis;
   if (hasBrokenApplication(diagnosis)) return null;
 
-  const traffic = [...trafficByBigip.values()].find(({ isActive }) => isActive);
+  const traffic = trafficByBigip.values().find(({ isActive }) => isActive);
   const exposed = (applications.get(traffic?.bigip.name ?? '') ?? []).filter(
     ({ pool }) => !pool.isControlPlane && pool.virtualServers.some(({ isEnabled }) => isEnabled),
   );

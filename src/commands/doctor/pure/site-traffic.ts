@@ -96,8 +96,7 @@ export function listClusterMembers(trafficByBigip: SiteTraffic): readonly Member
 /** Returns whether every BIG-IP that was read marks at least one pod on the node as up. */
 export function hasHealthyPodMember(trafficByBigip: SiteTraffic, node: string): boolean {
   return (
-    trafficByBigip.size > 0 &&
-    [...trafficByBigip.values()].every((traffic) => traffic.hasPodUpOn(node))
+    trafficByBigip.size > 0 && trafficByBigip.values().every((traffic) => traffic.hasPodUpOn(node))
   );
 }
 

@@ -72,7 +72,9 @@ export function replacesOwnWrite({ before, after }: Change, { written }: ObjectR
   const toMap = (values: unknown) => new Map(Object.entries(values ?? {}));
   const oldValues = toMap(before);
   const ownValues = toMap(written);
-  return [...toMap(after).keys()].every(
-    (name) => ownValues.has(name) && isDeepStrictEqual(ownValues.get(name), oldValues.get(name)),
-  );
+  return toMap(after)
+    .keys()
+    .every(
+      (name) => ownValues.has(name) && isDeepStrictEqual(ownValues.get(name), oldValues.get(name)),
+    );
 }

@@ -89,9 +89,9 @@ export function addPoolReadings(observed: ObservedState, readings: PoolReadings)
     ([name, { listing }]) => [name, createReading(listing)] as const,
   );
   const newestFirst = [...readings.values()].toSorted((a, b) => b.endedAt - a.endedAt);
-  const hasUnreadPools = [...observed.bigips].some(
-    ([name, { state }]) => state === 'read' && !readings.has(name),
-  );
+  const hasUnreadPools = observed.bigips
+    .entries()
+    .some(([name, { state }]) => state === 'read' && !readings.has(name));
   return {
     ...addPools(observed, listings),
     serviceSlices: createFailedReading('no BIG-IP has a pool'),

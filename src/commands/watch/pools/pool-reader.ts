@@ -132,7 +132,7 @@ export class PoolReader {
   renewRecent(): void {
     const { clock, service } = this.session;
     const now = clock.monotonicMs();
-    const isPolling = [...this.#schedule.values()].some(({ previous }) => previous === 'running');
+    const isPolling = this.#schedule.values().some(({ previous }) => previous === 'running');
     if (isPolling || now - this.#lastFullRead.endedAt <= service.intervalMs) return;
     this.schedule('new-nodes', { getDueAt: () => now, read: () => this.readAll() });
   }

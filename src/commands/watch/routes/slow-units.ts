@@ -79,9 +79,7 @@ export function listUnitsWithTimedOutWrite(
 /** At startup, an active unit waits for the first read of its standby peer. If that takes too long, the peer counts as unreachable until it ends. */
 export function limitWaitForFirstReads(session: SlowUnitsContext): void {
   const isAnyUnitWaiting = () =>
-    [...session.observed.bigips.keys()].some((name) =>
-      mayHaveUnreadStandby(name, session.observed),
-    );
+    session.observed.bigips.keys().some((name) => mayHaveUnreadStandby(name, session.observed));
   let cancelTimer: (() => void) | undefined;
   session.onWake(() => {
     if (session.hasEnded || !isAnyUnitWaiting()) {

@@ -117,6 +117,6 @@ function listHeldSubnets(successor: Lease) {
 
 function includesTwoMachines(machines: readonly MachineAddresses[]): boolean {
   const areDistinct = (first: MachineAddresses, second: MachineAddresses) =>
-    ![...first].some((address) => second.has(address));
+    first.isDisjointFrom(second);
   return machines.some((first) => machines.some((second) => areDistinct(first, second)));
 }

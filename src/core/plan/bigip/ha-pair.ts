@@ -75,7 +75,7 @@ export function listObservedHaPeers(name: string, observed: BigipStates): readon
  * written first.
  */
 export function mayHaveUnreadStandby(name: string, observed: BigipStates): boolean {
-  const isAnyPending = [...observed.bigips.values()].some(({ state }) => state === 'pending');
+  const isAnyPending = observed.bigips.values().some(({ state }) => state === 'pending');
   const isActive = getObservedDevice(observed, name)?.failoverState === 'active';
   return isAnyPending && isActive && findHaPeers(name, observed) === null;
 }

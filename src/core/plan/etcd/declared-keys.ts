@@ -180,9 +180,9 @@ function selectReservationsToDeleteFirst(
     const isInDesiredRange =
       desiredRange !== null &&
       lease.subnets.some((subnet) => overlapsAllocationRange(subnet, desiredRange));
-    const mayHaveMacOfNewTunnel = [...options.pendingTunnels].some((name) =>
-      isReservationOfDevice(lease, name, options),
-    );
+    const mayHaveMacOfNewTunnel = options.pendingTunnels
+      .values()
+      .some((name) => isReservationOfDevice(lease, name, options));
     return (
       isInDesiredRange ||
       mayHaveMacOfNewTunnel ||

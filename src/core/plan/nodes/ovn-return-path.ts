@@ -273,10 +273,13 @@ function assessReturnPathFromSiteFile(
   observed: ObservedState,
 ): readonly ReturnPathFailure[] {
   const nodes = getKnownNodes(observed.nodes);
-  const wasAnyBigipQueried = [...observed.bigips.values()].some(
-    (result) =>
-      isStateUnknown(result) || (result.state === 'read' && result.value.device.selfIps.length > 0),
-  );
+  const wasAnyBigipQueried = observed.bigips
+    .values()
+    .some(
+      (result) =>
+        isStateUnknown(result) ||
+        (result.state === 'read' && result.value.device.selfIps.length > 0),
+    );
   if (!CNI_DRIVERS[site.cni].needsReturnPath || nodes.length === 0 || wasAnyBigipQueried) return [];
 
   const offLinkNames = new Set(checkPublicIpsNearNodes(site, observed).map(({ place }) => place));

@@ -252,6 +252,6 @@ function isPoolMissingReadyPods(
 ): boolean {
   const podMembers = members.filter(({ kind }) => kind === 'pod');
   const podIPs = new Set(podMembers.map(({ address }) => toCanonicalIP(address)));
-  const readyIPs = endpoints?.findBestMatchingServicePort(podIPs)?.ready ?? [];
-  return [...readyIPs].some((ip) => !podIPs.has(ip));
+  const readyIPs = endpoints?.findBestMatchingServicePort(podIPs)?.ready;
+  return readyIPs !== undefined && !readyIPs.isSubsetOf(podIPs);
 }

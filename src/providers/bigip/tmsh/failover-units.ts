@@ -58,7 +58,8 @@ function findOwnName(
   devices: Devices,
   members: readonly string[],
 ): string | null {
-  const [markedName] = [...devices].find(([, fields]) => fields['selfDevice'] === 'true') ?? [];
+  const [markedName] =
+    devices.entries().find(([, fields]) => fields['selfDevice'] === 'true') ?? [];
   if (markedName !== undefined) return markedName;
 
   const settings = listObjects(listing, 'sys').find(

@@ -71,7 +71,7 @@ export async function readDeviceFromListing(
 
   const paths = [...matchesByPath.keys()].join(' and ');
   const fix = `Add the tunnel's name to ${bigip.name} in the site file:\n  management: { tunnel: NAME }`;
-  const reservedName = [...matchesByPath.keys()].map(getObjectName).find(isReservedTunnelName);
+  const reservedName = matchesByPath.keys().map(getObjectName).find(isReservedTunnelName);
   throw new CliError(
     `Cannot tell which tunnel belongs to ${bigip.name}. ${paths} both have the key ${desired.key} and the local address ${desired.localAddress}.`,
     { fix: addReservedNameAdvice(fix, reservedName) },

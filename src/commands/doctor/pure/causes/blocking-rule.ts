@@ -83,6 +83,6 @@ function doesBigipReachLocalPod(
           ?.members.some((member) => hasAnsweredMonitor(member) && member.monitorKind !== 'icmp');
   return (
     respondingIPs.some((ip) => isLocalPod(ip, node)) ||
-    [...trafficByBigip.values()].some(hasMonitorReply)
+    trafficByBigip.values().some(hasMonitorReply)
   );
 }

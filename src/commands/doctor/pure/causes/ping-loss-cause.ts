@@ -24,11 +24,13 @@ export function selectPingLossCause(
   { requestedPodIPs = [], trafficByBigip, observed }: CheckContext,
   alsoPingedIPs: readonly string[] = [],
 ): Cause {
-  const isAnyPathMissing = [...trafficByBigip.values()].some((traffic) =>
-    [...requestedPodIPs, ...alsoPingedIPs].some((podIP) =>
-      lacksPathToPod(podIP, traffic, observed),
-    ),
-  );
+  const isAnyPathMissing = trafficByBigip
+    .values()
+    .some((traffic) =>
+      [...requestedPodIPs, ...alsoPingedIPs].some((podIP) =>
+        lacksPathToPod(podIP, traffic, observed),
+      ),
+    );
   if (requestedPodIPs.length === 0 || isAnyPathMissing) return packetLossOn(bigipName, nodes);
 
   const ids = PACKET_LOSS_CAUSES.filter((id) => !MAY_CONCERN_OTHER_PODS.includes(id));

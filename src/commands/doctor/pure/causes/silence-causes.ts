@@ -262,9 +262,7 @@ function differOnOneNode(
   getValue: (target: SilentTarget) => string | undefined,
 ): boolean {
   const targetsByNode = groupBy(targets, ({ node }) => node);
-  return [...targetsByNode.values()].some(
-    (neighbours) => new Set(neighbours.map(getValue)).size > 1,
-  );
+  return targetsByNode.values().some((neighbours) => new Set(neighbours.map(getValue)).size > 1);
 }
 
 /** A node port uses flannel's tunnel between the nodes, whatever the mode of the BIG-IP. */

@@ -32,9 +32,11 @@ export function diagnoseDerivedSite(
   const diagnosis = diagnose(observations, { extent, isSelected });
 
   const init = citeCommand('init', derivation.initFlags, ...initFlags);
-  const hasSharedTunnel = [...diagnosis.trafficByBigip.values()].some(
-    ({ bigip, device }) => bigip.mode === 'vxlan' && sharesTunnelWithPeer(device, observations),
-  );
+  const hasSharedTunnel = diagnosis.trafficByBigip
+    .values()
+    .some(
+      ({ bigip, device }) => bigip.mode === 'vxlan' && sharesTunnelWithPeer(device, observations),
+    );
   const checks = diagnosis.checks
     .map((check) => (hasSharedTunnel ? replaceApplyWithManualFix(check) : check))
     .map((check) => startFixWithInit(check, init));

@@ -68,13 +68,13 @@ function suggestSetup(
   if (isReadFailure(firstFailure) || startsWithInit) return undefined;
   if (!unroutable) return suggestInit([firstFailure], setup);
   // `unroutable.fix` sets up a path to the pods. A BIG-IP that gets a response from a pod already has one.
-  return [...trafficByBigip.values()].every(doesAnyPodRespond) ? undefined : unroutable.fix;
+  return trafficByBigip.values().every(doesAnyPodRespond) ? undefined : unroutable.fix;
 }
 
 function doesAnyPodRespond({ nodes, clusterMembers }: Traffic): boolean {
   return (
     clusterMembers.some((member) => member.kind === 'pod' && hasAnsweredMonitor(member)) ||
-    [...nodes.values()].some(({ evidence }) => evidence.proof !== null)
+    nodes.values().some(({ evidence }) => evidence.proof !== null)
   );
 }
 

@@ -26,7 +26,8 @@ export function findContestedPartition(
 ): string | null {
   const partitions = collectCisPartitions(instances.filter(({ multiCluster }) => !multiCluster));
   return (
-    [...partitions].find((partition) => collectForeignPartitions(traffic).has(partition)) ?? null
+    partitions.values().find((partition) => collectForeignPartitions(traffic).has(partition)) ??
+    null
   );
 }
 

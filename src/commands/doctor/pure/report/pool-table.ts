@@ -159,12 +159,14 @@ function describeHealthyPools(
   const count = paths.size;
   if (count === 0) return [];
   const pools = pluralize(count, hasOtherPools ? 'other pool' : 'pool');
-  const hasUnknownState = [...trafficByBigip.values()].some(({ clusterMembers }) =>
-    clusterMembers.some(({ pool, unknownState }) => unknownState && paths.has(pool)),
-  );
+  const hasUnknownState = trafficByBigip
+    .values()
+    .some(({ clusterMembers }) =>
+      clusterMembers.some(({ pool, unknownState }) => unknownState && paths.has(pool)),
+    );
   if (hasUnknownState)
     return [`No problem was found in ${pools}, but some members are in an unknown state.`];
-  if ([...trafficByBigip.values()].some((traffic) => traffic.paths.some(isPathUnverified)))
+  if (trafficByBigip.values().some((traffic) => traffic.paths.some(isPathUnverified)))
     return [`No problem was found in ${pools}, but the path to the pods is not verified.`];
 
   const members = rows.every((row) => row.serving === row.members)

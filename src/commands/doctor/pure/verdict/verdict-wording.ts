@@ -299,7 +299,7 @@ export function describeRisk(
   if (effect === undefined)
     return isVerified ? [`Some checks did not run, because ${id} failed.`] : [];
 
-  const hasActiveUnit = [...trafficByBigip.values()].some(({ isActive }) => isActive);
+  const hasActiveUnit = trafficByBigip.values().some(({ isActive }) => isActive);
   const isOnStandby =
     subjects.length > 0 && subjects.every((name) => trafficByBigip.get(name)?.isActive === false);
   const mayHaveActiveUnit = hasActiveUnit || trafficByBigip.size === 0;
@@ -307,9 +307,11 @@ export function describeRisk(
     return [`Traffic may be lost, because ${id} failed.`];
   if (!isOnStandby) return [`Traffic may be lost later, because ${id} failed.`];
 
-  const isTunnelShared = [...trafficByBigip.values()].some(
-    ({ bigip, device }) => subjects.includes(bigip.name) && sharesTunnelWithPeer(device, input),
-  );
+  const isTunnelShared = trafficByBigip
+    .values()
+    .some(
+      ({ bigip, device }) => subjects.includes(bigip.name) && sharesTunnelWithPeer(device, input),
+    );
   if (isTunnelShared)
     return [
       `${id} failed, but the effect on a failover is unknown, because a standby unit cannot use a shared tunnel.`,

@@ -70,9 +70,9 @@ function findRoutesOfInterruptedRollback(
 ): DeviceRoute[] {
   const routeByNetwork = new Map(device.routes.map((route) => [route.network, route]));
   const ownedRoutes = new Set(listOwnedRoutes(device, site));
-  const isAnySubnetRedirectedToNode = [...temporaryRoutes.values()].some((routes) =>
-    routes.every(leadsToCluster),
-  );
+  const isAnySubnetRedirectedToNode = temporaryRoutes
+    .values()
+    .some((routes) => routes.every(leadsToCluster));
 
   return [...temporaryRoutes].flatMap(([podSubnet, routes]) => {
     const mainRoute = routeByNetwork.get(podSubnet);

@@ -157,7 +157,7 @@ function planStepsToRevertChanges({ objectChanges: changes, device, isUnfinished
 
   // Some objects are deleted and recreated unchanged, such as the self IP of a tunnel that is replaced. The rollback needs the same
   // detour, so these changes are reverted too, provided that the rollback has another reason to touch the tunnel.
-  if ([...changesToRevert].some(({ target }) => !KINDS_THAT_KEEP_TUNNEL.includes(target))) {
+  if (changesToRevert.values().some(({ target }) => !KINDS_THAT_KEEP_TUNNEL.includes(target))) {
     for (const change of roundTripChanges) changesToRevert.add(change);
   }
 

@@ -57,9 +57,7 @@ export function describeUnitWithRightMembers(
       problem === null && unit.poolDifferences?.every((other) => other.pool !== pool.path);
     return peerApplications.length > 0 && peerApplications.every(matchesCluster);
   };
-  const peer = [...trafficByBigip.values()].find(
-    (unit) => unit !== traffic && hasRightMembers(unit),
-  );
+  const peer = trafficByBigip.values().find((unit) => unit !== traffic && hasRightMembers(unit));
   if (peer === undefined) return null;
 
   const { name } = peer.bigip;

@@ -38,13 +38,13 @@ export function checkCisArguments(hasPendingBigipChanges: boolean, context: Chec
   }
 
   const deployments = cisDeployments.value;
-  const isMaintainedByCis = [...trafficByBigip.values()].some(
-    (traffic) => findPathOwner(traffic, context) === 'cis',
-  );
+  const isMaintainedByCis = trafficByBigip
+    .values()
+    .some((traffic) => findPathOwner(traffic, context) === 'cis');
   // CIS needs --flannel-name for the FDB records of another CNI plugin's tunnel too.
   const needsTunnelFlag =
     context.isSiteDerived &&
-    [...trafficByBigip.values()].some((traffic) => mayUseCniTunnel(traffic, context));
+    trafficByBigip.values().some((traffic) => mayUseCniTunnel(traffic, context));
   for (const observedDeployment of needsTunnelFlag ? [] : deployments) {
     // If CIS is the one that maintains the routes, --static-routing-mode is not a conflict.
     const deployment = isMaintainedByCis
@@ -144,9 +144,9 @@ function checkPoolMemberTypes(deployments: readonly CisDeployment[], context: Ch
 
   // Without a site file, nothing says that the user wants routes to pods, so NodePort mode is not a problem.
   if (isSiteDerived && deployments.length > 0) {
-    const mayHavePodMembers = [...trafficByBigip].some(
-      ([name, { needsPodPaths }]) => needsPodPaths || !arePoolsKnown(name, observed),
-    );
+    const mayHavePodMembers = trafficByBigip
+      .entries()
+      .some(([name, { needsPodPaths }]) => needsPodPaths || !arePoolsKnown(name, observed));
     report.pass(
       'nodes-cis',
       mayHavePodMembers

@@ -89,7 +89,7 @@ function assessTrafficImpact(
 ): Impact {
   const hasPods = (name: string) =>
     listReadItems(observed.pods).some(({ node }) => node === name) ||
-    [...trafficByBigip.values()].some((traffic) => traffic.nodes.get(name)?.members.length);
+    trafficByBigip.values().some((traffic) => traffic.nodes.get(name)?.members.length);
   // A node without a subnet loses no traffic until a pod is scheduled on it.
   const isEmpty = rule === 'node-without-subnet' && !nodes.some(hasPods);
   return isEmpty ? [{ what: 'later', nodes }] : assessImpactOnNodes(trafficByBigip, nodes);

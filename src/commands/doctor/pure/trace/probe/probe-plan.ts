@@ -181,8 +181,7 @@ function countServers(pools: readonly TracedPool[]): EntryPoint['serverCounts'] 
 }
 
 function countRequests(serverCounts: EntryPoint['serverCounts']): number {
-  const total =
-    [...serverCounts.values()].reduce((sum, count) => sum + count, 0) * REQUESTS_PER_MEMBER;
+  const total = serverCounts.values().reduce((sum, count) => sum + count, 0) * REQUESTS_PER_MEMBER;
   return Math.min(Math.max(total, MIN_REQUESTS), MAX_REQUESTS);
 }
 
