@@ -56,9 +56,8 @@ describe('with an etcd that does not respond', () => {
     const clock = new FakeClock();
     const timers = vi.spyOn(clock, 'startTimer');
     const onEnd = vi.fn();
-    const request = new Promise<void>((resolve) => {
-      onRequest = resolve;
-    });
+    const { promise: request, resolve } = Promise.withResolvers<void>();
+    onRequest = resolve;
     const connectionArgs = ['--endpoints', `http://${host}`, '--etcd-api', api];
     // The timeout exceeds the test's own time limit, so only the fake clock can end the command.
     const result = runBuiltCli(['list', ...connectionArgs, '--timeout', '600s'], { clock }).finally(
@@ -83,9 +82,8 @@ describe('with an etcd that does not respond', () => {
   });
 
   it('Ctrl-C exits immediately', async () => {
-    const question = new Promise<void>((resolve) => {
-      onRequest = resolve;
-    });
+    const { promise: question, resolve } = Promise.withResolvers<void>();
+    onRequest = resolve;
     const running = startCli(['list', '--endpoints', `http://${host}`, '--timeout', '2m']);
     await question;
     running.child.kill('SIGINT');

@@ -63,10 +63,7 @@ describe.each(['v2', 'v3'] as const)('writing to etcd %s', (api) => {
 
   it('lets exactly one of two concurrent runs succeed, and the other names the conflicting key', async () => {
     // Both have read the same empty store before either may write.
-    let release: () => void = () => undefined;
-    const bothHaveRead = new Promise<void>((resolve) => {
-      release = resolve;
-    });
+    const { promise: bothHaveRead, resolve: release } = Promise.withResolvers<void>();
     let waiting = 0;
     const hold = (count: number) => {
       if (count === 1) waiting += 1;

@@ -186,13 +186,12 @@ it('writes the route of a new node during a slow poll, and does not write it aga
   const { watch, join } = await startSettledWatch([device]);
   // The onboarding endpoint is the last request of a poll, so the routes were listed before the write.
   let releasePoll: (() => void) | undefined;
-  device.before(({ path }) =>
-    path.includes('onboarding')
-      ? new Promise<void>((resolve) => {
-          releasePoll = resolve;
-        })
-      : undefined,
-  );
+  device.before(({ path }) => {
+    if (!path.includes('onboarding')) return undefined;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    releasePoll = resolve;
+    return promise;
+  });
   watch.clock.advance(3_600_000);
   await waitUntil('the poll', () => releasePoll);
   const earlierCount = device.requests.length;

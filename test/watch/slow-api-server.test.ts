@@ -57,8 +57,8 @@ async function start(): Promise<void> {
 
 /** Delays the responses for a path until the returned function is called. */
 function holdList(path: string): () => void {
-  let release = (): void => undefined;
-  api.listDelays.set(path, new Promise((resolve) => (release = resolve)));
+  const { promise, resolve: release } = Promise.withResolvers<void>();
+  api.listDelays.set(path, promise);
   return release;
 }
 

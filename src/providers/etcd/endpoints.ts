@@ -240,12 +240,9 @@ async function withTimeout<T>(
   endpoint: string,
   { clock, signal }: EtcdConnection,
 ): Promise<T> {
-  let cancelTimer = () => {};
-  let abort = () => {};
-  const timeout = new Promise<never>((_, reject) => {
-    cancelTimer = clock.startTimer(timeoutMs, () => reject(etcdTimeoutError(endpoint)));
-    abort = () => reject(signal?.reason);
-  });
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const cancelTimer = clock.startTimer(timeoutMs, () => reject(etcdTimeoutError(endpoint)));
+  const abort = () => reject(signal?.reason);
   signal?.addEventListener('abort', abort);
   try {
     return await Promise.race([attempt, timeout]);

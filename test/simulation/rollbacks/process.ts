@@ -27,10 +27,7 @@ export function runProcess(
 ): Promise<number | null> {
   const { connection, beforeWrite, afterWrite } = surroundings;
   const ctrlC = new AbortController();
-  let exitByKill: (status: null) => void;
-  const killed = new Promise<null>((resolve) => {
-    exitByKill = resolve;
-  });
+  const { promise: killed, resolve: exitByKill } = Promise.withResolvers<null>();
   const kill = () => new Promise<never>(() => exitByKill(null));
   let writeCount = 0;
 

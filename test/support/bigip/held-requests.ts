@@ -18,10 +18,7 @@ function holdRequests(
   { onlyMethod, holdsAll }: { onlyMethod?: string | undefined; holdsAll: boolean },
 ) {
   let hasArrived = false;
-  let release = (): void => undefined;
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
   onTestFinished(() => release());
 
   device.before(async ({ method, path }) => {

@@ -168,10 +168,10 @@ async function runPlugin(
 
   child.stderr?.on('data', (chunk) => stderr.write(chunk));
 
-  let cancelTimeLimit = () => {};
-  const timeLimit = new Promise<null>((resolve) => {
-    if (!lendTerminal) cancelTimeLimit = clock.startTimer(timeLimitMs, () => resolve(null));
-  });
+  const timeLimit = Promise.withResolvers<null>();
+  const cancelTimeLimit = lendTerminal
+    ? null
+    : clock.startTimer(timeLimitMs, () => timeLimit.resolve(null));
   const exit = once(child, 'exit').catch((error: NodeJS.ErrnoException) => {
     const hint = installHint?.replace(/\s+/g, ' ').trim() || `Install ${command}.`;
     throw pluginError(plugin, `cannot be started (${error.code})`, hint, error);
@@ -179,7 +179,7 @@ async function runPlugin(
 
   try {
     const completion = Promise.all([exit, child.stdout ? text(child.stdout) : '']);
-    const result = await Promise.race([completion, timeLimit]);
+    const result = await Promise.race([completion, timeLimit.promise]);
     if (result === null) {
       child.kill();
       child.stdout?.destroy();
@@ -192,7 +192,7 @@ async function runPlugin(
     return output;
   } finally {
     cancelNotice();
-    cancelTimeLimit();
+    cancelTimeLimit?.();
     // The plugin's last messages must precede any error about it.
     await flushPendingReads();
     // A subprocess of the plugin may still write to standard error, so leave the pipe open, but let this process exit.

@@ -14,14 +14,6 @@ function createScreen({ isTTY = true, columns = 100, env = {} } = {}) {
   return { screen: { stderr: stream, env }, drawn };
 }
 
-function pending<T>() {
-  let resolve: (value: T) => void = () => undefined;
-  const promise = new Promise<T>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
-}
-
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ['performance', 'setInterval', 'clearInterval'] });
 });
@@ -78,7 +70,7 @@ describe('the progress of many steps', () => {
 describe('a wait', () => {
   it('shows the elapsed seconds, and is erased afterwards', async () => {
     const { screen, drawn } = createScreen();
-    const { promise, resolve } = pending<string>();
+    const { promise, resolve } = Promise.withResolvers<string>();
     let what = 'Waiting';
     const waiting = showWhileWaiting(screen, () => what, promise);
     vi.advanceTimersByTime(1_500);
@@ -101,7 +93,11 @@ describe('a wait', () => {
 
   it('does not overwrite a prompt or another progress line', async () => {
     const { screen, drawn } = createScreen();
-    const [outer, inner, question] = [pending<void>(), pending<void>(), pending<void>()];
+    const [outer, inner, question] = [
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+      Promise.withResolvers<void>(),
+    ];
     const waits = [
       showWhileWaiting(screen, 'outer', outer.promise),
       showWhileWaiting(screen, 'inner', inner.promise),
