@@ -40,6 +40,5 @@ export function createNormalizer(build) {
 
 /** The pattern for the version 0.8.0 does not match the address 10.0.8.0. */
 function matchWholeValue(text) {
-  const escapedText = text.replace(/[^\w]/g, '\\$&');
-  return new RegExp(`(?<![\\d.])${escapedText}(?!\\.?\\d)`, 'g');
+  return new RegExp(`(?<![\\d.])${RegExp.escape(text)}(?!\\.?\\d)`, 'g');
 }

@@ -29,7 +29,7 @@ export function redactForReport(text: string, { access, hostname }: Target): str
   // A BIG-IP also refers to itself by the first label of its hostname.
   const shortNames = hostnames.map((name) => /^[a-z][^.:]*/i.exec(name)?.[0] ?? name);
   const names = [url.host, ...hostnames, ...shortNames, access.user];
-  const namePattern = new RegExp(`(?<!\\w)(${names.map(escapeRegExp).join('|')})(?!\\w)`, 'gi');
+  const namePattern = new RegExp(`(?<!\\w)(${names.map(RegExp.escape).join('|')})(?!\\w)`, 'gi');
   const maskAddress = (address: string) => (DOCUMENTATION_ADDRESS.test(address) ? address : MASK);
 
   return text
@@ -38,10 +38,6 @@ export function redactForReport(text: string, { access, hostname }: Target): str
     .replace(TOKEN, MASK)
     .replace(IPV4_ADDRESS, maskAddress)
     .replace(IPV6_ADDRESS, maskAddress);
-}
-
-function escapeRegExp(text: string): string {
-  return text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 }
 
 export function formatResult({ result, isHarmless }: Verdict): string {

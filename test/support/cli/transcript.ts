@@ -73,7 +73,10 @@ async function runCommandLine(line: string, cwd: string) {
 }
 
 function toOutputPattern(expected: string): RegExp {
-  const text = expected.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  const lines = text.replace(/\n\\\.\\\.\\\.(?=\n|$)/g, '(?:\n.*)*');
-  return new RegExp(`^${lines.replaceAll('\\.\\.\\.', '.*')}$`);
+  const toLinePattern = (line: string) => line.split('...').map(RegExp.escape).join('.*');
+  const [firstLine = '', ...otherLines] = expected.split('\n');
+  const otherPatterns = otherLines.map((line) =>
+    line === '...' ? '(?:\n.*)*' : `\n${toLinePattern(line)}`,
+  );
+  return new RegExp(`^${toLinePattern(firstLine)}${otherPatterns.join('')}$`);
 }
