@@ -12,7 +12,7 @@ import {
 import { ignoreCliError } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import { listReadItems } from '../core/model/reading.ts';
-import type { ObservedState } from '../core/model/state.ts';
+import { getKnownEtcdLeases, type ObservedState } from '../core/model/state.ts';
 import type { KubeApiError } from '../providers/kubernetes/errors.ts';
 import type { NodeListProvider } from '../providers/kubernetes/node-list.ts';
 import type { KubernetesProvider } from '../providers/kubernetes/provider.ts';
@@ -49,8 +49,7 @@ export function needsClusterSupportCheck(
   cluster: ClusterProvider,
 ): boolean {
   // Node leases in etcd show that the cluster runs flannel.
-  if (etcd.state === 'read' && filterNodeLeases(etcd.value.keys.leases, []).length > 0)
-    return false;
+  if (filterNodeLeases(getKnownEtcdLeases(etcd), []).length > 0) return false;
   if (nodes.state === 'read') return mayBeUnsupportedCluster(nodes.value, listReadItems(pods));
   if (nodes.state === 'skipped') return false;
 

@@ -2,7 +2,7 @@
 // nodes it takes seconds, during which no route is written. In a large cluster, it therefore waits until no change or route attempt is in
 // progress, but no longer than a fixed time. First runs never wait, and neither do the plans that a write needs.
 
-import { getKnownNodes, type ObservedState } from '../../core/model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../core/model/state.ts';
 import type { Clock } from '../../util/clock.ts';
 import { MAX_POSTPONEMENT_MS, QUIET_PERIOD_MS } from './timing.ts';
 
@@ -31,7 +31,7 @@ export class ClusterActivity {
 
   /** Records that the leases or the Nodes have changed. */
   recordChange({ nodes, etcd }: Pick<ObservedState, 'nodes' | 'etcd'>): void {
-    const leaseCount = etcd.state === 'read' ? etcd.value.keys.leases.length : 0;
+    const leaseCount = getKnownEtcdLeases(etcd).length;
     const nodeCount = Math.max(getKnownNodes(nodes).length, leaseCount);
     this.#hasManyNodes = nodeCount >= LARGE_NODE_COUNT;
     this.#changedAt = this.clock.monotonicMs();

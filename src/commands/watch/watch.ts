@@ -1,5 +1,6 @@
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { CliError } from '../../core/model/errors.ts';
+import { getKnownEtcdLeases } from '../../core/model/state.ts';
 import { type ActiveCondition, CONDITION_KEYS } from '../../core/model/watch-status.ts';
 import { hasPodRoutes } from '../../core/site/site.ts';
 import {
@@ -295,7 +296,7 @@ async function consumeEtcdUpdates(etcd: EtcdProvider, session: WatchSession): Pr
     conditions.update(CONDITION_KEYS.restoredEtcd, restartReminder.update(result));
 
     const { etcd: previous } = session.observed;
-    const knownLeases = previous.state === 'read' ? previous.value.keys.leases : [];
+    const knownLeases = getKnownEtcdLeases(previous);
     const origin = result.isFromEvent ? 'event' : 'list';
     session.ledger.origins.recordLeases(origin, knownLeases, keys.leases);
     if (previous.state === 'read') session.leftoverMonitor.recordEtcdChange();

@@ -6,7 +6,7 @@
 import type { BackupDocument } from '../../generated/documents.ts';
 import type { LeftoverUnit } from '../flannel/flanneld-unit.ts';
 import type { ReadableLease } from '../flannel/lease.ts';
-import type { DecodedSnapshot, StoreApi } from '../flannel/snapshot.ts';
+import type { DecodedSnapshot, StoreApi, StoredLease } from '../flannel/snapshot.ts';
 import type { RollbackRecord } from './backup.ts';
 import type { Attributes } from './bigip/attributes.ts';
 import type { DeviceState } from './bigip/device-state.ts';
@@ -397,6 +397,11 @@ export interface WriteResult {
 /** Returns the Nodes in `ObservedState.nodes`, or an empty list if they were not read. */
 export function getKnownNodes(nodes: ObservedState['nodes']): readonly KubeNode[] {
   return nodes.state === 'read' ? nodes.value : [];
+}
+
+/** Returns the leases in `ObservedState.etcd`, or an empty list if they were not read. Leftovers of a move to Kubernetes are included. */
+export function getKnownEtcdLeases(etcd: ObservedState['etcd']): readonly StoredLease[] {
+  return etcd.state === 'read' ? etcd.value.keys.leases : [];
 }
 
 /** A successful read of etcd, with the address that messages name. */

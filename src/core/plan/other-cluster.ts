@@ -6,7 +6,7 @@ import { isNodeLease, isReadableLease } from '../flannel/lease.ts';
 import { describeOtherClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import type { Change, Plan } from '../model/change.ts';
 import type { Risk } from '../model/risk.ts';
-import { getKnownNodes, type ObservedState } from '../model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { formatLeasePublicIP } from './nodes/match-nodes.ts';
 
@@ -27,7 +27,7 @@ export function addOtherClusterRisks(plan: Plan, site: Site | null, observed: Ob
  * BIG-IP has lost, and copies leases to Nodes that show the same machines.
  */
 export function createRestoredClusterRepairPredicate(observed: ObservedState) {
-  const leases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(observed.etcd);
   const hasSameMachines = doNodesShowSameMachines(observed);
 
   return (change: Change): boolean => {

@@ -26,7 +26,7 @@ import {
 } from '../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { Risk, RiskId } from '../model/risk.ts';
-import type { ObservedState } from '../model/state.ts';
+import { getKnownEtcdLeases, type ObservedState } from '../model/state.ts';
 import { type BigIp, hasPodRoutes, type Site } from '../site/site.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import { buildDesiredDevice } from './bigip/desired.ts';
@@ -117,7 +117,7 @@ export function findUnknownRemovalTargets(
   site: Site | null,
   unfinishedDeletions: readonly StoredLease[],
 ): string[] {
-  const storedLeases = observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const storedLeases = getKnownEtcdLeases(observed.etcd);
   const leases = [...storedLeases, ...unfinishedDeletions];
   return targets.filter((target) => {
     const isBigip = site?.bigips.some(({ name }) => name === target);

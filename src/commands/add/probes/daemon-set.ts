@@ -1,5 +1,5 @@
 import type { KubeSubnetManager } from '../../../core/flannel/annotations.ts';
-import type { ObservedState } from '../../../core/model/state.ts';
+import { getKnownEtcdLeases, type ObservedState } from '../../../core/model/state.ts';
 import { getKubernetesProvider, type ProviderSet } from '../../../engine/providers.ts';
 import { isEtcdUsedByNodes } from '../pure/lease-store.ts';
 import type { PartialAddRequest } from '../pure/request.ts';
@@ -11,7 +11,7 @@ export async function findDaemonSetIfNeeded(
   { access }: ProviderSet,
 ): Promise<KubeSubnetManager | null> {
   if (nodes.state !== 'read') return null;
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   if (isEtcdUsedByNodes(leases, nodes.value, given)) return null;
   return (await getKubernetesProvider(access)?.findKubeSubnetManager()) ?? null;
 }

@@ -10,7 +10,11 @@ import {
   readLeaseHistory,
   readNodeHistory,
 } from '../../../core/leases/replaced-addresses.ts';
-import { getKnownNodes, type ObservedState } from '../../../core/model/state.ts';
+import {
+  getKnownEtcdLeases,
+  getKnownNodes,
+  type ObservedState,
+} from '../../../core/model/state.ts';
 import { formatLeasePublicIP } from '../../../core/plan/nodes/match-nodes.ts';
 import { findBigipNode } from '../../../core/site/allocated-subnet.ts';
 import type { Site, TunnelBigIp } from '../../../core/site/site.ts';
@@ -24,7 +28,7 @@ export function readAddressHistory(
   if (storesSubnetsInKubernetes(site)) {
     return readNodeHistory(findBigipNode(bigip, getKnownNodes(nodes))?.annotations ?? null);
   }
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   return readLeaseHistory(leases.find((lease) => hasReservationKey(lease, bigip))?.stored.value);
 }
 
@@ -37,7 +41,7 @@ export function findLeaseIP(
   if (storesSubnetsInKubernetes(site))
     return findBigipNode(bigip, getKnownNodes(nodes))?.annotations[PUBLIC_IP] ?? null;
 
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   const lease = leases.find((candidate) => findBigipForLease(candidate, [bigip]));
   return lease ? formatLeasePublicIP(lease) : null;
 }
@@ -47,7 +51,7 @@ export function findLeaseValue(
   site: Site,
   { etcd, nodes }: ObservedState,
 ): LeaseValue | null {
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   const node = storesSubnetsInKubernetes(site) && findBigipNode(bigip, getKnownNodes(nodes));
   const value = node
     ? parseFlannelAnnotations(node)

@@ -4,7 +4,12 @@ import { createLeaseLookupByAddress } from '../../leases/pod-placement.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import type { PoolMember } from '../../model/bigip/objects.ts';
 import { parsePodSubnets } from '../../model/kube-node.ts';
-import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
+import {
+  getKnownEtcdLeases,
+  getKnownNodes,
+  getObservedDevice,
+  type ObservedState,
+} from '../../model/state.ts';
 import { isMarkedDown, isUntested } from '../../traffic/member-state.ts';
 import { getResolver } from '../../traffic/routing/resolver.ts';
 import { parseOwnerTag } from '../../traffic/site-objects.ts';
@@ -22,8 +27,7 @@ export function mayNeedAllEndpoints(
     .filter((device) => listMembersToIdentify(device).length > 0);
   if (devices.length === 0) return false;
 
-  const etcdLeases: readonly Lease[] =
-    observed.etcd.state === 'read' ? observed.etcd.value.keys.leases : [];
+  const etcdLeases: readonly Lease[] = getKnownEtcdLeases(observed.etcd);
   // Of two Nodes with the same subnet, the lookup finds the later one, which must be the Ready one.
   const nodes = getKnownNodes(observed.nodes).toSorted(
     (a, b) => Number(a.isReady) - Number(b.isReady),

@@ -15,7 +15,7 @@ import type { Change, Plan } from '../../model/change.ts';
 import type { Finding } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { getRuleTraits } from '../../model/rule-traits.ts';
-import type { ObservedState } from '../../model/state.ts';
+import { getKnownEtcdLeases, type ObservedState } from '../../model/state.ts';
 import type { BigIp } from '../../site/site.ts';
 import { routedBigips, type Site } from '../../site/site.ts';
 import type { IdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
@@ -103,7 +103,7 @@ function mayNeedWarning(change: Change): boolean {
 }
 
 function hasPodLeases({ etcd }: ObservedState, site: Site | null): boolean {
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   return filterPodLeases(leases, site ?? { bigips: [] }).length > 0;
 }
 

@@ -9,7 +9,12 @@ import type { DecodedSnapshot, StoredLease } from '../../flannel/snapshot.ts';
 import { filterNodeLeases } from '../../leases/bigip-lease.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import type { Risk } from '../../model/risk.ts';
-import { getKnownNodes, type ObservedState, type SupersededLease } from '../../model/state.ts';
+import {
+  getKnownEtcdLeases,
+  getKnownNodes,
+  type ObservedState,
+  type SupersededLease,
+} from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { createLeaseLookupByNode, type MatchedNode } from './match-nodes.ts';
 import { parseNodeMac } from './superseded-leases.ts';
@@ -35,7 +40,7 @@ export function listDoubtfulLeases(
 ): DoubtfulLease[] {
   const differing = matched.filter(({ node, lease }) => parseNodeMac(node) !== lease.mac);
   const keys = new Set(differing.map(({ lease }) => lease.key));
-  const allLeases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const allLeases = getKnownEtcdLeases(etcd);
   const leases = allLeases.filter(({ object }) => keys.has(object));
   const leaseByKey = new Map(leases.map((lease) => [lease.object, lease]));
   const formerAddresses = watchHistory?.leaseEvents?.formerAddresses;

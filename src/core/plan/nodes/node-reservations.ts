@@ -12,7 +12,7 @@ import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { omitCustomSlices } from '../../model/pod.ts';
 import { mapReading } from '../../model/reading.ts';
-import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { BigIp, Site } from '../../site/site.ts';
 import { ClusterView } from '../../traffic/cluster-view.ts';
 import { createLeaseLookupByNode, formatLeasePublicIP } from './match-nodes.ts';
@@ -41,7 +41,7 @@ export function findNodeReservations(
 
 /** Lists the leases in etcd that are known to be nodes': those with a TTL, and the reservations of the Nodes that were read. */
 export function listKnownNodeLeases({ etcd, nodes }: ObservedState, site?: Site | null): Lease[] {
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   const reservations = findNodeReservations(leases, getKnownNodes(nodes), site?.kubernetes.nodes);
   return [...filterNodeLeases(leases, site?.bigips ?? []), ...reservations.keys()];
 }

@@ -5,7 +5,7 @@ import { isMachineNode } from '../../leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
-import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';
 import { matchManagedNodesToLeases } from '../nodes/annotations.ts';
 
@@ -24,7 +24,7 @@ export function warnIfMacsDifferFromLeases(
   { etcd, nodes }: ObservedState,
 ): Plan {
   const knownNodes = getKnownNodes(nodes);
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   const { matched } = matchManagedNodesToLeases(knownNodes, leases, site);
   const matchedNames = new Set(matched.map(({ node }) => node.name));
   const changesByObject = new Map(plan.changes.map((change) => [change.object, change]));

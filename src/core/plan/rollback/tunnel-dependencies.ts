@@ -4,7 +4,7 @@ import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import type { RollbackRecord } from '../../model/backup.ts';
 import { type Change, isEtcdChange, isNodeDeletion, type Plan } from '../../model/change.ts';
-import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
 import { listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
 
@@ -41,7 +41,7 @@ function findOwnerOfUpdate(
   if (about !== null) return about;
 
   const bigips = site ? vxlanBigips(site) : [];
-  const leases = etcd.state === 'read' ? etcd.value.keys.leases : [];
+  const leases = getKnownEtcdLeases(etcd);
   const lease = leases.find((candidate) => candidate.object === object);
   const owner = lease
     ? findBigipForLease(lease, bigips)
