@@ -15,6 +15,7 @@ import { resolveSite } from '../leases/resolve-site.ts';
 import { checkNodeConflictsWithBigips } from '../leases/rules.ts';
 import { parseRouteDomain, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../model/bigip/device-state.ts';
+import { getTunnelAddress } from '../model/bigip/objects.ts';
 import type { Finding } from '../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
@@ -141,10 +142,11 @@ function applyCurrentTunnelSettings(
   site: Site,
   observed: ObservedState,
 ): TunnelBigIp | null {
-  const localAddress = device.tunnel?.localAddress ?? '';
-  const publicIP = parseAddress(stripRouteDomainAndMask(localAddress));
+  const { tunnel } = device;
+  if (!tunnel) return null;
+  const publicIP = parseAddress(getTunnelAddress(tunnel));
   if (publicIP === null) return null;
-  const names = { ...bigip.names, routeDomain: parseRouteDomain(localAddress) };
+  const names = { ...bigip.names, routeDomain: parseRouteDomain(tunnel.localAddress) };
   const current = { ...bigip, names, ipv4: { ...bigip.ipv4, publicIP } };
 
   const [tunnelSelfIp] = listTunnelSelfIps(device);

@@ -5,7 +5,7 @@ import { addressToString } from '../../util/net/address.ts';
 import { isReadableLease, leasePublicIPs } from '../flannel/lease.ts';
 import type { ReservationDocument } from '../leases/bigip-lease.ts';
 import { getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
-import { stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
+import { getTunnelAddress } from '../model/bigip/objects.ts';
 import type { Change, Plan, ReachabilityCount } from '../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../model/state.ts';
 import { listBigipPublicIPs, type Site } from '../site/site.ts';
@@ -45,9 +45,7 @@ function checkTunnelLease(bigipName: string, plan: Plan, site: Site, observed: O
   const declaredAddresses = site.bigips
     .filter(({ name }) => name === bigipName)
     .flatMap((bigip) => listBigipPublicIPs(bigip).map(addressToString));
-  const tunnelAddresses = tunnel?.localAddress
-    ? [stripRouteDomainAndMask(tunnel.localAddress)]
-    : declaredAddresses;
+  const tunnelAddresses = tunnel?.localAddress ? [getTunnelAddress(tunnel)] : declaredAddresses;
   const matchingLeases = (getObservedLeases(observed, site) ?? [])
     .filter(isReadableLease)
     .filter(({ value }) => !tunnelMac || value.vtepMAC === tunnelMac)

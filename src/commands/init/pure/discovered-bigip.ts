@@ -1,6 +1,7 @@
 import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import {
+  getTunnelAddress,
   type Named,
   type SelfIp,
   sortFloatingLast,
@@ -55,7 +56,7 @@ function toDiscoveredTunnel(
   );
   return {
     names: routeDomain === undefined ? names : { ...names, routeDomain: Number(routeDomain) },
-    publicIP: stripRouteDomainAndMask(tunnel.localAddress),
+    publicIP: getTunnelAddress(tunnel),
     selfIPs: ipv4SelfIps.map(({ address }) => stripRouteDomainAndMask(address)),
   };
 }

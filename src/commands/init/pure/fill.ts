@@ -2,6 +2,7 @@
 
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../core/model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import { MAC_FROM_DEVICE } from '../../../core/site/site.ts';
 import {
   applyTextEdits,
@@ -44,7 +45,7 @@ export function computeFieldUpdates(
   source: 'account' | 'listing',
 ): FieldUpdate[] {
   const deviceValues = {
-    publicIP: device.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress),
+    publicIP: device.tunnel && getTunnelAddress(device.tunnel),
     vtepMAC: device.mac,
     selfIP: chooseSelfIP(device, findStringValue(entry, 'subnet'), source),
   };

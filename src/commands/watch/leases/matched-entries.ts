@@ -5,8 +5,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { formatReservationKey, matchesReservation } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
 import type { AddressHistory } from '../../../core/leases/replaced-addresses.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import { hasAddress } from '../../../core/model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../core/site/site.ts';
 import { hasIdleTunnel } from '../../../core/traffic/routing/idle-tunnel.ts';
@@ -114,7 +114,7 @@ export class MatchedEntries {
 
     const { name, ipv4 } = bigip;
     const device = getObservedDevice(observed, name);
-    const tunnelAddress = device?.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress);
+    const tunnelAddress = device?.tunnel && getTunnelAddress(device.tunnel);
     const hasTunnelAddress = value.publicIPs.some((ip) => addressToString(ip) === tunnelAddress);
     const hasFollowedTunnel = hasTunnelAddress && tunnelAddress !== addressToString(ipv4.publicIP);
     const knownMac = device?.mac ?? ipv4.vtepMAC;

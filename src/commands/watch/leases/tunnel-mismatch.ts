@@ -1,8 +1,8 @@
 // Words the reasons why a BIG-IP's tunnel contradicts the site file. They are the same for a lease in etcd and for a Node.
 
 import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import type { ActiveCondition } from '../../../core/model/watch-status.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString } from '../../../util/net/address.ts';
@@ -26,7 +26,7 @@ export function findTunnelMismatch(
 ): Blocker | null {
   if (tunnel === null) return { objection: `${name} has no VXLAN tunnel.`, fix: RUN_APPLY_FIX };
 
-  const tunnelAddress = stripRouteDomainAndMask(tunnel.localAddress);
+  const tunnelAddress = getTunnelAddress(tunnel);
   const publicIP = addressToString(ipv4.publicIP);
   if (tunnelAddress !== publicIP) return describeMismatch(TUNNEL_ADDRESS, tunnelAddress, publicIP);
   if (mac === null || ipv4.vtepMAC === null || mac === ipv4.vtepMAC) return null;

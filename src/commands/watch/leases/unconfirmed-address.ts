@@ -6,7 +6,7 @@ import { findBigipForLease } from '../../../core/leases/bigip-lease.ts';
 import { getLeaseProviderName } from '../../../core/leases/leases.ts';
 import { readChangeHistory } from '../../../core/leases/replaced-addresses.ts';
 import { type Advice, advise } from '../../../core/model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import type { Change, Plan } from '../../../core/model/change.ts';
 import type { Risk } from '../../../core/model/risk.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
@@ -167,7 +167,7 @@ function findRedirection(
 
   const tunnel = device?.tunnel;
   const publicIP = addressToString(bigip.ipv4.publicIP);
-  const mayUseNat = tunnel && stripRouteDomainAndMask(tunnel.localAddress) !== publicIP;
+  const mayUseNat = tunnel && getTunnelAddress(tunnel) !== publicIP;
   const natNote = mayUseNat
     ? ` If ${publicIP} leads to the tunnel through NAT, add --only ${getLeaseProviderName(site)}.`
     : '';

@@ -4,8 +4,8 @@
 import { BACKEND_DATA, MANAGED_ANNOTATIONS, PUBLIC_IP } from '../../../core/flannel/annotations.ts';
 import { parseBackendData } from '../../../core/flannel/lease.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import type { NodeChange, Plan } from '../../../core/model/change.ts';
 import { type Finding, liveWarning } from '../../../core/model/finding.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
@@ -196,7 +196,7 @@ function warnIfNotTunnelAddress(
   device: DeviceState | null,
 ): Finding[] {
   const publicIP = after[PUBLIC_IP];
-  const tunnelAddress = device?.tunnel && stripRouteDomainAndMask(device.tunnel.localAddress);
+  const tunnelAddress = device?.tunnel && getTunnelAddress(device.tunnel);
   if (!publicIP || !tunnelAddress || publicIP === tunnelAddress) return [];
 
   const { objection } = describeMismatch(TUNNEL_ADDRESS, tunnelAddress, publicIP);

@@ -22,6 +22,11 @@ export interface Tunnel {
   readonly profile: string;
 }
 
+/** Returns a tunnel's local address without its route domain, as a lease or a site file has it. */
+export function getTunnelAddress({ localAddress }: Pick<Tunnel, 'localAddress'>): string {
+  return stripRouteDomainAndMask(localAddress);
+}
+
 /** A self IP (`net self`). */
 export interface SelfIp {
   /** The address with its prefix length, such as `10.244.100.10/16`. */

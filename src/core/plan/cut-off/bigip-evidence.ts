@@ -5,6 +5,7 @@ import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
 import { hasAddress } from '../../model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../model/bigip/objects.ts';
 import { type Change, filterDeviceChanges } from '../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { type BigIp, MAC_FROM_DEVICE } from '../../site/site.ts';
@@ -52,7 +53,7 @@ export function agreesWithBigip(
   const hasNewMac = after.mac === device.mac || deviceChanges.some(isTunnelCreation);
   const isMacConfirmed =
     hasNewMac && (after.mac === mac || findPlannedIdleTunnel(name, changes, observed) === null);
-  const hasTunnelAddress = after.publicIP === stripRouteDomainAndMask(tunnel.localAddress);
+  const hasTunnelAddress = after.publicIP === getTunnelAddress(tunnel);
   const isNewDestination = isMacConfirmed && (hasTunnelAddress || keepsTranslatedIP(loss, device));
   const leavesSubnet =
     !staysInSubnet && device.selfIps.some(({ address }) => isAddressInSubnet(address, subnet));

@@ -5,6 +5,7 @@ import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getAnnotatedMac, isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { getTunnelAddress } from '../../model/bigip/objects.ts';
 import { EMPTY_PLAN, type Plan } from '../../model/change.ts';
 import { liveError, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
@@ -28,7 +29,7 @@ export function guardNodeCorrection(
   const siteAddress = addressToString(ipv4.publicIP);
   const nodeAddress = node.annotations[PUBLIC_IP];
   const { tunnel, mac } = getObservedDevice(observed, name) ?? {};
-  const tunnelAddress = tunnel ? stripRouteDomainAndMask(tunnel.localAddress) : null;
+  const tunnelAddress = tunnel ? getTunnelAddress(tunnel) : null;
   const isConfirmedByTunnel =
     tunnelAddress === siteAddress && !mayReachTunnel(nodeAddress, name, observed);
 

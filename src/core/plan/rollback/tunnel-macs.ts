@@ -6,7 +6,7 @@ import { isOversizedLeaseVni } from '../../flannel/windows-vni.ts';
 import { buildBackendData } from '../../leases/bigip-lease.ts';
 import { REPLACED_FIELD } from '../../leases/replaced-addresses.ts';
 import type { RollbackRecord } from '../../model/backup.ts';
-import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
+import { getTunnelAddress } from '../../model/bigip/objects.ts';
 import {
   type Change,
   type EtcdChange,
@@ -171,7 +171,7 @@ function predictTunnelEndpoint(
   const localAddress = creation ? creation.after?.['localAddress'] : keptTunnel?.localAddress;
   const mac = creation ? MAC_FROM_DEVICE : device?.mac;
   if (!localAddress || !mac || findPlannedIdleTunnel(name, changes, observed)) return null;
-  return { name, publicIP: stripRouteDomainAndMask(String(localAddress)), mac };
+  return { name, publicIP: getTunnelAddress({ localAddress: String(localAddress) }), mac };
 }
 
 /** If the plan creates the tunnel, returns the properties that delay a change until the tunnel exists and its MAC is known. */

@@ -2,8 +2,8 @@
 // active unit receives the packets for that address. The tunnel of the other unit is idle, and its MAC says nothing about the lease.
 
 import { type Advice, ifSiteFile } from '../../model/advice.ts';
-import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../model/bigip/objects.ts';
 import { hasFloatingTunnel } from './floating-addresses.ts';
 
 const INACTIVE_STATES = ['standby', 'offline', 'forced-offline'];
@@ -24,7 +24,7 @@ export function hasIdleTunnel(device: TunnelState): boolean {
 export function describeIdleTunnel(name: string, device: TunnelState | null): IdleTunnel | null {
   if (!device?.tunnel || !hasIdleTunnel(device)) return null;
 
-  const address = stripRouteDomainAndMask(device.tunnel.localAddress);
+  const address = getTunnelAddress(device.tunnel);
   return {
     cause: `${name} is ${device.failoverState}, and its tunnel's address ${address} is a floating self IP. The active unit receives the packets for that address, and its tunnel may have another MAC.`,
     fix: ifSiteFile(

@@ -1,8 +1,8 @@
 import type { NetworkConfig } from '../../../core/flannel/network-config.ts';
 import { resolveRouteDomain } from '../../../core/leases/resolve-site.ts';
-import { stripRouteDomainAndMask } from '../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import { getObjectName } from '../../../core/model/bigip/full-paths.ts';
+import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
 import { CliError, EXIT } from '../../../core/model/errors.ts';
 import {
   buildDesiredDevice,
@@ -101,8 +101,7 @@ export async function readDeviceFromPastedOutput(
   const withSiteFileNames = await readListingWithKnownNames(listing, names);
   const { otherTunnels } = withSiteFileNames;
   const candidates = otherTunnels.filter(
-    ({ localAddress }) =>
-      otherTunnels.length === 1 || stripRouteDomainAndMask(localAddress) === publicIP,
+    (tunnel) => otherTunnels.length === 1 || getTunnelAddress(tunnel) === publicIP,
   );
   const soleOtherTunnel = candidates.length === 1 ? candidates[0] : undefined;
   const derivedNames =

@@ -10,7 +10,12 @@ import {
   stripRouteDomainAndMask,
 } from '../../../../core/model/bigip/addresses.ts';
 import { getObjectName } from '../../../../core/model/bigip/full-paths.ts';
-import { LOCAL_FOLDER, type Named, type Tunnel } from '../../../../core/model/bigip/objects.ts';
+import {
+  getTunnelAddress,
+  LOCAL_FOLDER,
+  type Named,
+  type Tunnel,
+} from '../../../../core/model/bigip/objects.ts';
 import { parseOwnerTag } from '../../../../core/traffic/site-objects.ts';
 import { addressToString, type Family, findByFamily } from '../../../../util/net/address.ts';
 import type { InitFacts } from '../../../init/pure/answers.ts';
@@ -59,7 +64,7 @@ function deriveTunnelModeValues(
     return address ? addressToString(address) : undefined;
   };
   const values = tunnel
-    ? { ...getTunnelObjectNames(tunnel), publicIP: stripRouteDomainAndMask(tunnel.localAddress) }
+    ? { ...getTunnelObjectNames(tunnel), publicIP: getTunnelAddress(tunnel) }
     : { publicIP: formatReservedIP(4) };
   // With leases in Kubernetes, use the name of the BIG-IP's placeholder Node, because that Node is looked up by the
   // BIG-IP's name.

@@ -3,17 +3,14 @@ import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { CCCL_FLANNEL_NAME_WARNING } from '../../../cis/advice.ts';
 import { advise, citeCommand, mapCommands } from '../../../model/advice.ts';
-import {
-  isAddressInSubnet,
-  parseRouteDomain,
-  stripRouteDomainAndMask,
-} from '../../../model/bigip/addresses.ts';
+import { isAddressInSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import {
   type DeviceState,
   listCisArpEntries,
   listTunnelSelfIps,
   scopeToRouteDomain,
 } from '../../../model/bigip/device-state.ts';
+import { getTunnelAddress } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
@@ -161,17 +158,15 @@ function planTunnelLeftoverRemoval(
   // Another cluster may use a tunnel with the same local address and key, so all self IPs must also be in this site's cluster
   // CIDR.
   const isSiteTunnel =
-    bigip.publicIPs
-      .map(addressToString)
-      .includes(stripRouteDomainAndMask(tunnel?.localAddress ?? '')) &&
-    tunnel?.key === config.vxlan.vni &&
+    tunnel !== null &&
+    bigip.publicIPs.map(addressToString).includes(getTunnelAddress(tunnel)) &&
+    tunnel.key === config.vxlan.vni &&
     listTunnelSelfIps(device).every(({ address }) => isAddressInSubnet(address, clusterCidr));
 
   // The CIS of another cluster may have ARP entries for the same addresses in another route domain.
-  const routeDomain =
-    isSiteTunnel && tunnel
-      ? parseRouteDomain(tunnel.localAddress)
-      : resolveDeviceNames(bigip).routeDomain;
+  const routeDomain = isSiteTunnel
+    ? parseRouteDomain(tunnel.localAddress)
+    : resolveDeviceNames(bigip).routeDomain;
   const arpEntries = [
     ...listCisArpEntries(scopeToRouteDomain(device, routeDomain)),
     ...device.arp.filter((entry) => isOwnedArpEntry(entry, site)),

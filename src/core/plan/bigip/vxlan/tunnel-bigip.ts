@@ -1,8 +1,7 @@
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
 import { advise, asSiteEdit, citeCommand } from '../../../model/advice.ts';
-import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import type { Named, StaticRoute } from '../../../model/bigip/objects.ts';
+import { getTunnelAddress, type Named, type StaticRoute } from '../../../model/bigip/objects.ts';
 import type { DeviceChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { hasPodRoutes, type Site, type TunnelBigIp } from '../../../site/site.ts';
@@ -141,7 +140,7 @@ function createTunnelMustBeRecreatedError(
   const currentAddress = device.tunnel?.localAddress ?? '';
   const differsOnlyInRouteDomain =
     currentAddress !== tunnel.localAddress &&
-    stripRouteDomainAndMask(currentAddress) === stripRouteDomainAndMask(tunnel.localAddress);
+    getTunnelAddress({ localAddress: currentAddress }) === getTunnelAddress(tunnel);
   const fix = differsOnlyInRouteDomain
     ? advise`If the existing tunnel is correct, keep its route domain. ${suggestRouteDomainEdit(bigip, currentAddress)} Otherwise, replace the tunnel. ${replaceAdvice}`
     : replaceAdvice;

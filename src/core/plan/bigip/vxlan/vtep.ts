@@ -12,6 +12,7 @@ import {
 } from '../../../model/bigip/device-state.ts';
 import {
   type FdbRecord,
+  getTunnelAddress,
   mergeFdbRecords,
   type SelfIp,
   sortFloatingFirst,
@@ -226,7 +227,7 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
 function checkLocalAddress({ bigip, tunnel }: DesiredDevice, device: DeviceState): Finding[] {
   if (device.selfIps.some(({ address }) => stripMask(address) === tunnel.localAddress)) return [];
 
-  const localAddress = stripRouteDomainAndMask(tunnel.localAddress);
+  const localAddress = getTunnelAddress(tunnel);
   const inOtherDomain = device.selfIps.find(
     ({ address }) => stripRouteDomainAndMask(address) === localAddress,
   );

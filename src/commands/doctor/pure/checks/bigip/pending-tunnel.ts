@@ -2,7 +2,7 @@
 // not show that today's lease or Node is wrong.
 
 import { getLeaseProviderName } from '../../../../../core/leases/leases.ts';
-import { stripRouteDomainAndMask } from '../../../../../core/model/bigip/addresses.ts';
+import { getTunnelAddress } from '../../../../../core/model/bigip/objects.ts';
 import type { Change } from '../../../../../core/model/change.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { planApply } from '../../../../../core/plan/apply.ts';
@@ -34,8 +34,7 @@ export function compareWithExistingTunnel(
   const declared = vxlanBigips(site).find((bigip) => bigip.name === name)?.ipv4;
   const { tunnel, mac } = getObservedDevice(observed, name) ?? {};
   if (!declared || !tunnel) return null;
-  if (stripRouteDomainAndMask(tunnel.localAddress) !== addressToString(declared.publicIP))
-    return null;
+  if (getTunnelAddress(tunnel) !== addressToString(declared.publicIP)) return null;
   if (declared.vtepMAC !== null && declared.vtepMAC !== mac) return null;
 
   const plan = planApply(site, observed, (provider) => provider === getLeaseProviderName(site));
