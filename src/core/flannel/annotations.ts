@@ -102,6 +102,22 @@ export function detectAnnotationWriter(
   return backendData === 'null' || /"VNI"\s*:/.test(backendData ?? '') ? 'flanneld' : 'unknown';
 }
 
+/** The annotations of a Node, or those before or after a change, in which null marks an absent annotation. */
+type Annotations = Readonly<Record<string, string | null>> | null | undefined;
+
+/** Returns the MAC that a current CIS finds in a Node's annotations, in lower case, or null. CIS does not check that the MAC is valid. */
+export function readMacAsCis(annotations: Annotations): string | null {
+  return parseVtepMacAsJson(annotations?.[BACKEND_DATA] ?? '')?.toLowerCase() ?? null;
+}
+
+/**
+ * Returns the MAC that flanneld finds in a Node's annotations, in lower case with colons, or null. Unlike CIS, flanneld ignores the case
+ * of the key, and rejects an invalid MAC.
+ */
+export function readMacAsFlanneld(annotations: Annotations): string | null {
+  return parseBackendData(annotations?.[BACKEND_DATA] ?? '').vtepMAC;
+}
+
 /**
  * Extracts the VTEP MAC from a `backend-data` annotation as CIS 1.14.1, 1.14.2, 2.2.2 and later do. Returns null if
  * there is none.

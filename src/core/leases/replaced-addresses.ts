@@ -4,13 +4,8 @@
 import { parseJsonObject } from '../../util/json-object.ts';
 import { addressToString, parseAddress } from '../../util/net/address.ts';
 import { parseMac } from '../../util/net/mac.ts';
-import { BACKEND_DATA, PUBLIC_IP, REPLACED_ANNOTATION } from '../flannel/annotations.ts';
-import {
-  isReadableLeaseValue,
-  parseBackendData,
-  parseLeaseDocument,
-  parseLeaseValue,
-} from '../flannel/lease.ts';
+import { PUBLIC_IP, REPLACED_ANNOTATION, readMacAsFlanneld } from '../flannel/annotations.ts';
+import { isReadableLeaseValue, parseLeaseDocument, parseLeaseValue } from '../flannel/lease.ts';
 import type { Change } from '../model/change.ts';
 
 /** The top-level field that holds the list in a lease in etcd. */
@@ -43,10 +38,9 @@ export function readLeaseHistory(text: string | null | undefined): AddressHistor
 export function readNodeHistory(
   annotations: Readonly<Record<string, string | null>> | null,
 ): AddressHistory {
-  const { vtepMAC } = parseBackendData(annotations?.[BACKEND_DATA] ?? '');
   const list = parseLeaseDocument(annotations?.[REPLACED_ANNOTATION] ?? '');
   return {
-    current: normalizeAddresses([annotations?.[PUBLIC_IP], vtepMAC]),
+    current: normalizeAddresses([annotations?.[PUBLIC_IP], readMacAsFlanneld(annotations)]),
     replaced: normalizeAddresses(list),
   };
 }

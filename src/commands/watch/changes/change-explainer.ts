@@ -1,12 +1,7 @@
 // A plan says what to write, but not why. `ChangeExplainer` follows the observed state, so that the log can tell a new node from a route
 // that another client has deleted. It serves only the log and the status page: no decision may depend on it.
 
-import {
-  BACKEND_DATA,
-  MANAGED_ANNOTATIONS,
-  PUBLIC_IP,
-  parseVtepMacAsJson,
-} from '../../../core/flannel/annotations.ts';
+import { MANAGED_ANNOTATIONS, PUBLIC_IP, readMacAsCis } from '../../../core/flannel/annotations.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import { formatReservationKey } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
@@ -185,13 +180,13 @@ export class ChangeExplainer {
   private explainAnnotations(change: NodeChange): UnnamedExplanation {
     const { object: name, before, after } = change;
     const node = this.#nodeHistory.current.get(name);
-    const mac = parseMacAnnotation({ ...node?.annotations, ...after });
+    const mac = readMacAsCis({ ...node?.annotations, ...after });
     const holders = this.holders.listCurrentHolders(mac ?? '');
     const holder = chooseHolder(holders, getText(after, PUBLIC_IP));
     const leaseEvent =
       holder &&
       (this.findEndOfAddress(getText(before, PUBLIC_IP), holder) ??
-        this.findEndOfAddress(parseMacAnnotation(before), holder) ??
+        this.findEndOfAddress(readMacAsCis(before), holder) ??
         findArrival(holder));
 
     const record = this.#nodeHistory.get(name);
@@ -254,10 +249,6 @@ function chooseHolder(holders: readonly SubnetHolder[], ip: string | null) {
 function getAddress(values: unknown, name: string): string | null {
   const address = getText(values, name);
   return address && stripRouteDomainAndMask(address);
-}
-
-function parseMacAnnotation(annotations: unknown): string | null {
-  return parseVtepMacAsJson(getText(annotations, BACKEND_DATA) ?? '')?.toLowerCase() ?? null;
 }
 
 function formatAnnotations({ annotations }: KubeNode): string {

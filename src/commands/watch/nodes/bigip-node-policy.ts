@@ -1,8 +1,12 @@
 // Decides what `watch` writes to a BIG-IP's Node. It never replaces an address that the tunnel confirms. Unlike a lease in etcd, a Node
 // that already differs from the tunnel follows the site file, because the BIG-IP may be behind NAT.
 
-import { BACKEND_DATA, MANAGED_ANNOTATIONS, PUBLIC_IP } from '../../../core/flannel/annotations.ts';
-import { parseBackendData } from '../../../core/flannel/lease.ts';
+import {
+  BACKEND_DATA,
+  MANAGED_ANNOTATIONS,
+  PUBLIC_IP,
+  readMacAsFlanneld,
+} from '../../../core/flannel/annotations.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
 import { getTunnelAddress } from '../../../core/model/bigip/objects.ts';
@@ -166,11 +170,13 @@ function fillInAnnotations(change: NodeChange, observed: ObservedState): Observe
 }
 
 function listReplacedAddresses({ before, after }: NodeChange): ReplacedAddress[] {
-  const parseMac = (annotations: NodeChange['after'] | null) =>
-    parseBackendData(annotations?.[BACKEND_DATA] ?? '').vtepMAC;
   const addresses = [
     { annotation: PUBLIC_IP, current: before?.[PUBLIC_IP], desired: after[PUBLIC_IP] },
-    { annotation: BACKEND_DATA, current: parseMac(before), desired: parseMac(after) },
+    {
+      annotation: BACKEND_DATA,
+      current: readMacAsFlanneld(before),
+      desired: readMacAsFlanneld(after),
+    },
   ];
   return addresses.flatMap(({ annotation, current, desired }) =>
     current && desired && current !== desired ? { annotation, current, desired } : [],

@@ -6,12 +6,7 @@ import { buildLocalMac, isAssignableMac } from '../../../util/net/mac.ts';
 import { oncePerObject } from '../../../util/once-per-object.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
-import {
-  BACKEND_DATA,
-  diffFlannelAnnotations,
-  PUBLIC_IP,
-  parseVtepMacAsJson,
-} from '../../flannel/annotations.ts';
+import { diffFlannelAnnotations, PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
 import {
   getLeaseVtepMac,
   isNodeLease,
@@ -307,7 +302,7 @@ export function createLeaseLookupByNode<L extends Lease>(
     }
 
     leasesByMac ??= groupBy(leases, (lease) => getLeaseVtepMac(lease) ?? '');
-    const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase();
+    const mac = readMacAsCis(annotations);
     const macMatches = (mac && leasesByMac.get(mac)) || [];
     // Cloned machines can share a MAC, so only a unique match counts.
     return macMatches.length === 1 ? macMatches : [];

@@ -1,8 +1,8 @@
 /** Decides whether the Node that `findMisaddressedNode` has matched may get the BIG-IP's public IP, and explains the mismatch. */
 
 import { addressToString } from '../../../util/net/address.ts';
-import { PUBLIC_IP } from '../../flannel/annotations.ts';
-import { getAnnotatedMac, isUnannotated } from '../../leases/misaddressed-node.ts';
+import { PUBLIC_IP, readMacAsFlanneld } from '../../flannel/annotations.ts';
+import { isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
 import { getTunnelAddress } from '../../model/bigip/objects.ts';
@@ -85,7 +85,7 @@ function mayReachTunnel(
 function describeMismatch(bigipName: string, node: KubeNode, tunnelMac: string | null): string {
   if (isUnannotated(node))
     return `The tunnel of ${bigipName} has its self IP in the subnet of Node ${node.name}, but that Node has no public IP or MAC in its annotations.`;
-  if (getAnnotatedMac(node) !== tunnelMac)
+  if (readMacAsFlanneld(node.annotations) !== tunnelMac)
     return `Node ${node.name} has the subnet of ${bigipName} and its self IP ${node.annotations[PUBLIC_IP]}, but not the MAC of its tunnel.`;
   return `Node ${node.name} has the tunnel MAC and the subnet of ${bigipName}, but its public-ip annotation is ${node.annotations[PUBLIC_IP] ?? 'missing'}.`;
 }

@@ -2,7 +2,7 @@
 // IP only if both the site file and the restored lease have it.
 
 import { addressToString } from '../../../util/net/address.ts';
-import { BACKEND_DATA, PUBLIC_IP, parseVtepMacAsJson } from '../../flannel/annotations.ts';
+import { PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import {
   type AddressHistory,
@@ -97,7 +97,7 @@ export function describeRestoredNode(node: KubeNode, { changes }: Plan): Restore
     place: 'nodes',
     object: node.name,
     publicIP: annotations[PUBLIC_IP] ?? null,
-    mac: parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '')?.toLowerCase(),
+    mac: readMacAsCis(annotations) ?? undefined,
     history: readNodeHistory(node.annotations),
   };
 }

@@ -4,11 +4,7 @@ import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { isUnavailable } from '../../../../core/cis/deployment.ts';
 import { getCisBehavior } from '../../../../core/cis/releases.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
-import {
-  BACKEND_DATA,
-  PUBLIC_IP,
-  parseVtepMacAsJson,
-} from '../../../../core/flannel/annotations.ts';
+import { PUBLIC_IP, readMacAsCis } from '../../../../core/flannel/annotations.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../core/model/advice.ts';
 import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
@@ -126,10 +122,9 @@ function mayAnnotationsBeRight(paths: readonly SubnetPath[], { cluster }: Traffi
   if (cluster.state.nodes.state !== 'read') return true;
 
   const annotatedRecords = new Set(
-    cluster.state.nodes.value.map(({ annotations }) => {
-      const mac = parseVtepMacAsJson(annotations[BACKEND_DATA] ?? '');
-      return `${mac?.toLowerCase()} ${annotations[PUBLIC_IP]}`;
-    }),
+    cluster.state.nodes.value.map(
+      ({ annotations }) => `${readMacAsCis(annotations)} ${annotations[PUBLIC_IP]}`,
+    ),
   );
   return paths.every(({ lease }) =>
     annotatedRecords.has(`${getLeaseVtepMac(lease)} ${formatLeasePublicIP(lease)}`),

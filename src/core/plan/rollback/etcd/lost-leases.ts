@@ -2,13 +2,8 @@
 // since, and a BIG-IP may have been replaced. A lease with the old values would send its packets to the wrong place.
 
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
-import { BACKEND_DATA, PUBLIC_IP } from '../../../flannel/annotations.ts';
-import {
-  getLeaseVtepMac,
-  isNodeLease,
-  isReadableLease,
-  parseBackendData,
-} from '../../../flannel/lease.ts';
+import { PUBLIC_IP, readMacAsFlanneld } from '../../../flannel/annotations.ts';
+import { getLeaseVtepMac, isNodeLease, isReadableLease } from '../../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
 import { findBigipForLease, listDeclaredAddresses } from '../../../leases/bigip-lease.ts';
 import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
@@ -138,7 +133,7 @@ function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease)
   const endpoints = new Set(
     nodes.flatMap(({ annotations }) => {
       const publicIP = annotations[PUBLIC_IP];
-      const { vtepMAC } = parseBackendData(annotations[BACKEND_DATA] ?? '');
+      const vtepMAC = readMacAsFlanneld(annotations);
       return publicIP && vtepMAC ? `${publicIP} ${vtepMAC}` : [];
     }),
   );
