@@ -1,6 +1,7 @@
 import { parseJsonObject } from '../../util/json-object.ts';
 import {
   type Address,
+  addressToString,
   type Family,
   findByFamily,
   parseIpv4,
@@ -69,6 +70,21 @@ export function isReadableLease<L extends Lease>(lease: L): lease is L & Readabl
 /** Returns the node addresses in a lease's `PublicIP` and `PublicIPv6` fields, or none if its value is invalid. */
 export function leasePublicIPs({ value }: Pick<Lease, 'value'>): readonly Address[] {
   return isReadableLeaseValue(value) ? value.publicIPs : [];
+}
+
+/** Lists the VTEP MACs of a lease, in both address families. A lease whose key or value is unreadable has none. */
+export function listLeaseMacs(lease: Lease): string[] {
+  return isReadableLease(lease) ? listMacs(lease.value) : [];
+}
+
+function listMacs({ vtepMAC, vtepMACv6 }: LeaseValue): string[] {
+  return [vtepMAC, vtepMACv6].filter((mac) => mac !== null);
+}
+
+/** Lists the public IPs and VTEP MACs in a lease's value, in both address families, or none if the value is invalid. */
+export function listLeaseAddresses({ value }: Pick<Lease, 'value'>): string[] {
+  if (!isReadableLeaseValue(value)) return [];
+  return [...value.publicIPs.map(addressToString), ...listMacs(value)];
 }
 
 /** Returns whether a lease belongs to a running node, as opposed to being a reservation. */

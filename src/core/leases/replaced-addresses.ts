@@ -5,7 +5,12 @@ import { parseJsonObject } from '../../util/json-object.ts';
 import { addressToString, parseAddress } from '../../util/net/address.ts';
 import { parseMac } from '../../util/net/mac.ts';
 import { PUBLIC_IP, REPLACED_ANNOTATION, readMacAsFlanneld } from '../flannel/annotations.ts';
-import { isReadableLeaseValue, parseLeaseDocument, parseLeaseValue } from '../flannel/lease.ts';
+import {
+  isReadableLeaseValue,
+  listLeaseAddresses,
+  parseLeaseDocument,
+  parseLeaseValue,
+} from '../flannel/lease.ts';
 import type { Change } from '../model/change.ts';
 
 /** The top-level field that holds the list in a lease in etcd. */
@@ -27,9 +32,8 @@ export function readLeaseHistory(text: string | null | undefined): AddressHistor
   const value = parseLeaseValue(text ?? '');
   if (!isReadableLeaseValue(value)) return NO_ADDRESSES;
 
-  const { publicIPs, vtepMAC, vtepMACv6 } = value;
   return {
-    current: normalizeAddresses([...publicIPs.map(addressToString), vtepMAC, vtepMACv6]),
+    current: listLeaseAddresses({ value }),
     replaced: normalizeAddresses(parseJsonObject(text ?? '')?.[REPLACED_FIELD]),
   };
 }

@@ -1,7 +1,7 @@
 // A BIG-IP that a run was to read, but could not, may not have the site file's address yet. Its working lease or Node therefore stays
 // as it is. A BIG-IP that `--only` excludes is the user's responsibility.
 
-import { isNodeLease } from '../flannel/lease.ts';
+import { isNodeLease, listLeaseMacs } from '../flannel/lease.ts';
 import { buildUnreadKey, type DecodedSnapshot, decodeSnapshot } from '../flannel/snapshot.ts';
 import { leasesOverlap } from '../leases/conflicts.ts';
 import { readChangeHistory } from '../leases/replaced-addresses.ts';
@@ -12,7 +12,7 @@ import type { ObservedState } from '../model/state.ts';
 import type { BigIp } from '../site/site.ts';
 import { type Site, vxlanBigips } from '../site/site.ts';
 import { isReservationOfDevice, listBigipsNeedingNewLease } from './etcd/former-leases.ts';
-import { isVniField, listLeaseMacs, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
+import { isVniField, TTL_REMOVED_FIELD } from './etcd/key-changes.ts';
 import { getDeletedPodCidr } from './nodes/bigip-nodes.ts';
 import type { ApplyOptions, ProviderFilter } from './options.ts';
 

@@ -3,7 +3,12 @@
 
 import { MOVE_SUBNET_IMPACT } from '../../../core/allocation/range-findings.ts';
 import { listLeaseDestinations } from '../../../core/flannel/destinations.ts';
-import { isNodeLease, isReadableLeaseValue, leasePublicIPs } from '../../../core/flannel/lease.ts';
+import {
+  isNodeLease,
+  isReadableLeaseValue,
+  leasePublicIPs,
+  listLeaseMacs,
+} from '../../../core/flannel/lease.ts';
 import type { AllocationRange } from '../../../core/flannel/network-config.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import {
@@ -16,7 +21,6 @@ import { type Advice, advise, citeCommand } from '../../../core/model/advice.ts'
 import type { Change } from '../../../core/model/change.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { Risk } from '../../../core/model/risk.ts';
-import { listLeaseMacs } from '../../../core/plan/etcd/key-changes.ts';
 import type { TunnelBigIp } from '../../../core/site/site.ts';
 import { addressToString, formatSubnet } from '../../../util/net/address.ts';
 import { NEW_SELF_IP_ADVICE, suggestWorkingSubnet } from './choose-subnet.ts';

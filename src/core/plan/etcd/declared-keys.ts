@@ -3,7 +3,7 @@
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { isNewlyInRange, overlapsAllocationRange } from '../../flannel/allocation.ts';
 import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
-import { isNodeLease, isReadableLeaseValue } from '../../flannel/lease.ts';
+import { isNodeLease, isReadableLeaseValue, listLeaseMacs } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import {
   buildUnreadKey,
@@ -59,7 +59,6 @@ import {
   buildLeaseChange,
   buildLeaseRemoval,
   isVniField,
-  listLeaseMacs,
   rewriteReservationsSharingMac,
   TTL_REMOVED_FIELD,
 } from './key-changes.ts';

@@ -9,8 +9,8 @@ import {
 } from '../../flannel/compare-config.ts';
 import {
   isNodeLease,
-  isReadableLease,
   isReadableLeaseValue,
+  listLeaseMacs,
   parseLeaseDocument,
 } from '../../flannel/lease.ts';
 import {
@@ -155,12 +155,6 @@ export function rewriteReservationsSharingMac(
     .filter((lease) => !isNodeLease(lease) && !deleted.includes(lease))
     .filter((lease) => listLeaseMacs(lease).some((mac) => deletedMacs.has(mac)))
     .map((lease) => ({ ...buildLeaseCopy(lease, lease, store, null), action: 'rewrite' }));
-}
-
-/** Lists a lease's IPv4 and IPv6 VTEP MACs. The list is empty if flannel cannot read the lease. */
-export function listLeaseMacs(lease: StoredLease): string[] {
-  if (!isReadableLease(lease)) return [];
-  return [lease.value.vtepMAC, lease.value.vtepMACv6].filter((mac) => mac !== null);
 }
 
 /** Builds the change that writes flannel's network config, or deletes it if `desired` is null. */

@@ -3,7 +3,7 @@
 
 import { addressToString } from '../../../util/net/address.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
-import { isNodeLease, leasePublicIPs } from '../../flannel/lease.ts';
+import { isNodeLease, leasePublicIPs, listLeaseMacs } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
 import {
   buildUnreadKey,
@@ -16,7 +16,6 @@ import { formatLeaseArgument } from '../../leases/rules.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
 import type { ObservedState, WriteResult } from '../../model/state.ts';
-import { listLeaseMacs } from './key-changes.ts';
 
 /** Reports the leases that conflict with what a run has written, and that its plan had not seen. */
 export function checkLateLeases(

@@ -2,6 +2,7 @@
 // device, which may be the very thing that has failed. Applying the old values needs only the old device.
 
 import { formatShellOption } from '../../../util/shell-quote.ts';
+import { listLeaseAddresses } from '../../flannel/lease.ts';
 import type { StoredLease } from '../../flannel/snapshot.ts';
 import { hasReservationKey } from '../../leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
@@ -12,7 +13,6 @@ import type { NodeChange } from '../../model/change.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { inferResourceKind } from './bigip/rollback.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
-import { listLeaseAddresses } from './etcd/lease-addresses.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
 import type { SelectedBackups } from './request.ts';
 

@@ -3,6 +3,7 @@
 
 import { addressToString } from '../../../util/net/address.ts';
 import { PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
+import { listLeaseMacs } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import {
   type AddressHistory,
@@ -18,7 +19,6 @@ import type { KubeNode } from '../../model/kube-node.ts';
 import { getKnownNodes, getObservedDevice, type ObservedState } from '../../model/state.ts';
 import { findBigipNode } from '../../site/allocated-subnet.ts';
 import type { TunnelBigIp } from '../../site/site.ts';
-import { listLeaseMacs } from '../etcd/key-changes.ts';
 import { formatLeasePublicIP } from '../nodes/match-nodes.ts';
 import { listWrittenTunnelAddresses } from './bigip/changed-tunnels.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';

@@ -3,7 +3,12 @@
 
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
 import { PUBLIC_IP, readMacAsFlanneld } from '../../../flannel/annotations.ts';
-import { getLeaseVtepMac, isNodeLease, isReadableLease } from '../../../flannel/lease.ts';
+import {
+  getLeaseVtepMac,
+  isNodeLease,
+  isReadableLease,
+  listLeaseAddresses,
+} from '../../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
 import { findBigipForLease, listDeclaredAddresses } from '../../../leases/bigip-lease.ts';
 import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
@@ -14,7 +19,6 @@ import type { KubeNode } from '../../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../../model/state.ts';
 import type { BigIp } from '../../../site/site.ts';
 import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
-import { listLeaseAddresses } from './lease-addresses.ts';
 
 /** What shows whether the leases in a backup are still correct. */
 export interface LeaseEvidence {

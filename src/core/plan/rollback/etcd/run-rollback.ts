@@ -9,7 +9,7 @@ import { truncatedList } from '../../../../util/wording.ts';
 import { isNewlyInRange, isReservationInRange } from '../../../flannel/allocation.ts';
 import { diffConfigDocuments, parseConfigDocument } from '../../../flannel/compare-config.ts';
 import { addDefaultPort, matchesApartFromAddedPort } from '../../../flannel/default-port.ts';
-import { isNodeLease } from '../../../flannel/lease.ts';
+import { isNodeLease, listLeaseMacs } from '../../../flannel/lease.ts';
 import type { NetworkConfig } from '../../../flannel/network-config.ts';
 import { copyRangeBounds } from '../../../flannel/range-text.ts';
 import {
@@ -30,7 +30,6 @@ import {
   buildLeaseRemoval,
   EMPTY_KEY_PLAN,
   type KeyPlan,
-  listLeaseMacs,
   planSkippingKey,
   rewriteReservationsSharingMac,
 } from '../../etcd/key-changes.ts';

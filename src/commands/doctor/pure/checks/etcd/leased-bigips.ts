@@ -2,6 +2,7 @@
 
 import { suggestRangeFix } from '../../../../../core/allocation/range-findings.ts';
 import type { RangeConflict } from '../../../../../core/allocation/verdict.ts';
+import { listLeaseMacs } from '../../../../../core/flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../../../core/flannel/snapshot.ts';
 import { formatReservationKey, hasBigipPublicIP } from '../../../../../core/leases/bigip-lease.ts';
 import { assessSiteRange } from '../../../../../core/leases/site-range.ts';
@@ -14,7 +15,6 @@ import {
   onOwnLine,
 } from '../../../../../core/model/advice.ts';
 import { getKnownNodes } from '../../../../../core/model/state.ts';
-import { listLeaseMacs } from '../../../../../core/plan/etcd/key-changes.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
 import { addressToString, compareSubnets, formatSubnet } from '../../../../../util/net/address.ts';
 import { assignReservationsToNodes } from '../../../../init/pure/existing/reservation-owners.ts';
