@@ -18,7 +18,7 @@ import {
 } from '../../etcd/key-changes.ts';
 import { checkFlanneldRestartNeeded } from '../../etcd/restart.ts';
 import { assessConfigRisks } from '../../etcd/risks.ts';
-import { type LeaseEvidence, selectLeasesToRestore } from './lost-leases.ts';
+import { type RestoreEvidence, selectLeasesToRestore } from './lost-leases.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
 export const NODE_LEASE_TTL_SECONDS = 86_400;
@@ -33,7 +33,7 @@ export function planEtcdRestore(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   includeNodes: boolean,
-  evidence: LeaseEvidence = {},
+  evidence: RestoreEvidence = {},
 ): Plan<EtcdChange> {
   const configPlan = planConfigRestore(backup, store);
   const selection = selectLeasesToRestore(backup, store, includeNodes, evidence);
@@ -115,7 +115,7 @@ function checkReservationsNotInBackup(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   configAfter: NetworkConfig | null,
-  { bigips = [] }: LeaseEvidence,
+  { bigips = [] }: RestoreEvidence,
 ): Finding[] {
   const backupKeys = new Set(backup.leases.map(({ stored }) => stored.key));
   const range = configAfter?.ipv4;

@@ -21,7 +21,7 @@ import type { BigIp } from '../../../site/site.ts';
 import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
 
 /** What shows whether the leases in a backup are still correct. */
-export interface LeaseEvidence {
+export interface RestoreEvidence {
   /** The BIG-IPs of the site file. */
   readonly bigips?: readonly BigIp[] | undefined;
   readonly nodes?: ObservedState['nodes'];
@@ -38,7 +38,7 @@ export function selectLeasesToRestore(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   includeNodes: boolean,
-  { bigips = [], nodes }: LeaseEvidence,
+  { bigips = [], nodes }: RestoreEvidence,
 ): LeaseSelection {
   const currentNames = new Set(store.leases.map(({ name }) => name));
   const missingLeases = backup.leases.filter(({ name }) => !currentNames.has(name));
@@ -81,7 +81,7 @@ export function listLostNodeLeases(backup: DecodedSnapshot, store: DecodedSnapsh
 function selectConfirmedNodeLeases(
   lostLeases: readonly StoredLease[],
   store: DecodedSnapshot,
-  nodes: LeaseEvidence['nodes'],
+  nodes: RestoreEvidence['nodes'],
 ): LeaseSelection {
   const knownNodes = nodes ? getKnownNodes(nodes) : [];
   const countsOnlyReadyNodes = nodes?.state === 'read' && !mayHaveLostKeys(store);
@@ -147,7 +147,7 @@ function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease)
 function reportUnconfirmedLeases(
   leases: readonly StoredLease[],
   store: DecodedSnapshot,
-  nodes: LeaseEvidence['nodes'],
+  nodes: RestoreEvidence['nodes'],
 ): Finding[] {
   if (leases.length === 0) return [];
 
@@ -161,7 +161,7 @@ function reportUnconfirmedLeases(
   return [liveWarning('node-lease-not-restored', undefined, message, fix)];
 }
 
-function explainMissingConfirmation(nodes: LeaseEvidence['nodes']): string {
+function explainMissingConfirmation(nodes: RestoreEvidence['nodes']): string {
   if (nodes?.state === 'read')
     return "The IP and MAC of such a lease are in no Node's annotations.";
   const hasFailed = nodes?.state === 'failed' || (nodes?.state === 'skipped' && nodes.hasFailed);
