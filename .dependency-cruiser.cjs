@@ -11,6 +11,7 @@ const LAYERS = {
     ['traffic'],
     ['ingress'],
     ['cis'],
+    ['cluster'],
     ['leases'],
     ['site'],
     ['allocation'],

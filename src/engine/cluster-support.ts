@@ -2,13 +2,14 @@
  * Detects clusters for which per-node routes are unnecessary or cannot work. The read of their Nodes is marked as failed, so that
  * no routes are planned and every command reports the same explanation as `init`.
  */
-import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
-import { addClusterWarning } from '../core/leases/cluster-verdict.ts';
-import type { CniEvidence } from '../core/leases/cni-evidence.ts';
+
+import { addClusterWarning } from '../core/cluster/cluster-verdict.ts';
+import type { CniEvidence } from '../core/cluster/cni-evidence.ts';
 import {
   findUnsupportedCluster,
   mayBeUnsupportedCluster,
-} from '../core/leases/unsupported-clusters.ts';
+} from '../core/cluster/unsupported-clusters.ts';
+import { filterNodeLeases } from '../core/leases/bigip-lease.ts';
 import { ignoreCliError } from '../core/model/errors.ts';
 import type { CniName } from '../core/model/kube-node.ts';
 import { listReadItems } from '../core/model/reading.ts';

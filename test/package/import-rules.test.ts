@@ -32,6 +32,7 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
     ['core/traffic/traffic.ts', 'core/plan/options.ts'],
     ['core/cis/flags.ts', 'core/traffic/cluster-view.ts'],
     ['core/leases/leases.ts', 'core/cis/log.ts'],
+    ['core/leases/conflicts.ts', 'core/cluster/clouds.ts'],
     ['core/site/site.ts', 'core/leases/rules.ts'],
     ['core/allocation/verdict.ts', 'core/site/read-site.ts'],
     ['core/cni/driver.ts', 'core/site/read-site.ts'],

@@ -3,7 +3,7 @@
 
 import { FALLBACK_CNI } from '../../core/cni/registry.ts';
 import { formatEtcdPrefix } from '../../core/flannel/snapshot.ts';
-import { suggestIntendedPrefix } from '../../core/leases/other-prefixes.ts';
+import { suggestIntendedPrefix } from '../../core/leases/etcd/other-prefixes.ts';
 import { replaceSubnetsWithPodIps } from '../../core/leases/pod-addresses.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
 import { listReadItems } from '../../core/model/reading.ts';

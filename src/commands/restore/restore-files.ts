@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
-import { RESTORE_EARLIER_BACKUP } from '../../core/leases/lost-keys.ts';
+import { RESTORE_EARLIER_BACKUP } from '../../core/leases/etcd/lost-keys.ts';
 import { advise, citeCommand, onOwnLine } from '../../core/model/advice.ts';
 import type { Backup, StoredBackup } from '../../core/model/backup.ts';
 import { CliError, EXIT, usageError } from '../../core/model/errors.ts';

@@ -1,7 +1,10 @@
 // `validate` loads this file, and with it etcd's code, only for `--live`.
 
-import { addRestoreAdviceForV2 } from '../../core/leases/lost-keys.ts';
-import { describeMissingConfig, suggestParentPrefix } from '../../core/leases/other-prefixes.ts';
+import { addRestoreAdviceForV2 } from '../../core/leases/etcd/lost-keys.ts';
+import {
+  describeMissingConfig,
+  suggestParentPrefix,
+} from '../../core/leases/etcd/other-prefixes.ts';
 import { advise, citeCommand } from '../../core/model/advice.ts';
 import { CliError, usageError } from '../../core/model/errors.ts';
 import type { EtcdRead } from '../../core/model/state.ts';

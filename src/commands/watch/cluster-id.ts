@@ -1,4 +1,4 @@
-import { checkClusterId } from '../../core/leases/cluster-id.ts';
+import { checkClusterId } from '../../core/cluster/cluster-id.ts';
 import { storesSubnetsInKubernetes } from '../../core/leases/leases.ts';
 import { getKubernetesProvider } from '../../engine/providers.ts';
 import { describeAsWarning } from './log.ts';

@@ -40,7 +40,7 @@ import {
   isBigipLease,
 } from './bigip-lease.ts';
 import { checkLeasesForConflicts } from './conflicts.ts';
-import { findNestedNetwork, mayBeNestedConfig } from './nested-network.ts';
+import { findNestedNetwork, mayBeNestedConfig } from './etcd/nested-network.ts';
 
 /** The fix for a node that has a BIG-IP's subnet, if the site's allocation range includes that subnet. */
 export const OTHER_SUBNET_FIX =

@@ -18,7 +18,7 @@ import { type Advice, advise, asSiteEdit, joinAdvice } from '../model/advice.ts'
 import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import { managesNetworkConfig, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
-import { RESTORE_UNMANAGED_CONFIG } from './lost-keys.ts';
+import { RESTORE_UNMANAGED_CONFIG } from './etcd/lost-keys.ts';
 import { assessSiteRange } from './site-range.ts';
 
 /** The fields of the network config that do not affect BIG-IPs. A separate check keeps BIG-IP subnets out of the allocation range. */

@@ -1,6 +1,6 @@
 import { once } from '../../util/once.ts';
+import { checkClusterId, findUnexpectedClusterId } from '../cluster/cluster-id.ts';
 import type { Lease } from '../flannel/lease.ts';
-import { checkClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import { areLeasesUnknown, getLeaseProviderName, getObservedLeases } from '../leases/leases.ts';
 import { checkUnconfirmedSubnets } from '../leases/unconfirmed-subnet.ts';
 import { advise } from '../model/advice.ts';

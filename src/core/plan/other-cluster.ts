@@ -1,9 +1,9 @@
 // While the cluster's ID differs from `clusterId`, every write to etcd or to Nodes needs confirmation. The site's own cluster also has
 // another ID after a restore, so `watch` still makes a few repairs. `bigip/cluster-id-risk.ts` assesses the writes to a BIG-IP.
 
+import { describeOtherClusterId, findUnexpectedClusterId } from '../cluster/cluster-id.ts';
 import { BACKEND_DATA, PUBLIC_IP } from '../flannel/annotations.ts';
 import { isNodeLease, isReadableLease } from '../flannel/lease.ts';
-import { describeOtherClusterId, findUnexpectedClusterId } from '../leases/cluster-id.ts';
 import type { Change, Plan } from '../model/change.ts';
 import type { Risk } from '../model/risk.ts';
 import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../model/state.ts';

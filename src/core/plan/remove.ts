@@ -1,6 +1,7 @@
 import { sameSubnet } from '../../util/net/address.ts';
 import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
 import { pluralize } from '../../util/wording.ts';
+import { checkClusterId } from '../cluster/cluster-id.ts';
 import { CNI_DRIVERS } from '../cni/registry.ts';
 import { isRejectedByFlannel } from '../flannel/exceeded-limits.ts';
 import { isNodeLease } from '../flannel/lease.ts';
@@ -8,9 +9,8 @@ import { parseLenientSubnet } from '../flannel/lenient-cidr.ts';
 import type { DecodedSnapshot, StoredLease } from '../flannel/snapshot.ts';
 import { describeKeyRemovalRisk } from '../flannel/unreadable-entry.ts';
 import { filterNodeLeases, findBigipForLease } from '../leases/bigip-lease.ts';
-import { checkClusterId } from '../leases/cluster-id.ts';
+import { findNestedNetwork } from '../leases/etcd/nested-network.ts';
 import { getObservedLeases, storesSubnetsInKubernetes } from '../leases/leases.ts';
-import { findNestedNetwork } from '../leases/nested-network.ts';
 import { resolveSite } from '../leases/resolve-site.ts';
 import { checkLeases, filterFindingsThatNeedRestart } from '../leases/rules.ts';
 import { type Advice, advise, citeCommand, onOwnLine } from '../model/advice.ts';

@@ -4,7 +4,10 @@ import {
   type StoredKey,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
-import { isEnclosingNetwork, listEnclosingPrefixes } from '../../core/leases/enclosing-network.ts';
+import {
+  isEnclosingNetwork,
+  listEnclosingPrefixes,
+} from '../../core/leases/etcd/enclosing-network.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';
 import { StoreError } from './errors.ts';
 

@@ -10,8 +10,8 @@ import {
   type Snapshot,
   type StoreApi,
 } from '../../core/flannel/snapshot.ts';
-import { RESTORE_EMPTY_ETCD } from '../../core/leases/lost-keys.ts';
-import { suggestParentPrefix, suggestPrefixes } from '../../core/leases/other-prefixes.ts';
+import { RESTORE_EMPTY_ETCD } from '../../core/leases/etcd/lost-keys.ts';
+import { suggestParentPrefix, suggestPrefixes } from '../../core/leases/etcd/other-prefixes.ts';
 import { advise, ifAvailable } from '../../core/model/advice.ts';
 import { CliError, EmptyEtcdError } from '../../core/model/errors.ts';
 import type { KeyStore } from '../../core/model/key-store.ts';

@@ -12,7 +12,10 @@ import {
   type StoredLease,
   subnetsFolder,
 } from '../../core/flannel/snapshot.ts';
-import { listNeighborPrefixes, needsEnclosingCheck } from '../../core/leases/enclosing-network.ts';
+import {
+  listNeighborPrefixes,
+  needsEnclosingCheck,
+} from '../../core/leases/etcd/enclosing-network.ts';
 import { type Advice, advise, SHOW_STATE_COMMAND } from '../../core/model/advice.ts';
 import type { Change, EtcdChange } from '../../core/model/change.ts';
 import { CliError, ignoreCliError } from '../../core/model/errors.ts';

@@ -1,6 +1,6 @@
 /** Reads the objects that show whether a cluster uses a network that flannel-bigip does not support, such as OpenShift SDN. */
-import type { CniEvidence } from '../../core/leases/cni-evidence.ts';
-import { mayUseOpenShiftSdn } from '../../core/leases/unsupported-clusters.ts';
+import type { CniEvidence } from '../../core/cluster/cni-evidence.ts';
+import { mayUseOpenShiftSdn } from '../../core/cluster/unsupported-clusters.ts';
 import {
   createFailedReading,
   createReading,

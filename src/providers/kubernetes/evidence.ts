@@ -1,6 +1,6 @@
+import { type CniEvidence, detectClusterCni } from '../../core/cluster/detect-cni.ts';
 import { findCommonCloudIpam } from '../../core/cni/cilium.ts';
 import { CNI_NAMES } from '../../core/cni/registry.ts';
-import { type CniEvidence, detectClusterCni } from '../../core/leases/detect-cni.ts';
 import { CliError } from '../../core/model/errors.ts';
 import type { CniName, KubeNode } from '../../core/model/kube-node.ts';
 import {

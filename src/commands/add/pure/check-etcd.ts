@@ -11,9 +11,12 @@ import { isVxlan, type NetworkConfig } from '../../../core/flannel/network-confi
 import { differsOnlyInRange } from '../../../core/flannel/other-settings.ts';
 import { copyRangeBounds } from '../../../core/flannel/range-text.ts';
 import { hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { addRestoreAdviceForV2 } from '../../../core/leases/lost-keys.ts';
-import { describeMissingConfig, suggestParentPrefix } from '../../../core/leases/other-prefixes.ts';
-import { checkNodesUseSameEtcdStore } from '../../../core/leases/other-store.ts';
+import { addRestoreAdviceForV2 } from '../../../core/leases/etcd/lost-keys.ts';
+import {
+  describeMissingConfig,
+  suggestParentPrefix,
+} from '../../../core/leases/etcd/other-prefixes.ts';
+import { checkNodesUseSameEtcdStore } from '../../../core/leases/etcd/other-store.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import type { EtcdRead, ObservedEtcd } from '../../../core/model/state.ts';

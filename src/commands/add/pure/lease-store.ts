@@ -8,8 +8,8 @@ import {
 } from '../../../core/flannel/annotations.ts';
 import { type Lease, leasePublicIPs } from '../../../core/flannel/lease.ts';
 import { filterNodeLeases, filterPodLeases } from '../../../core/leases/bigip-lease.ts';
+import { suggestOtherPrefixes } from '../../../core/leases/etcd/other-prefixes.ts';
 import { isMachineNode } from '../../../core/leases/from-nodes.ts';
-import { suggestOtherPrefixes } from '../../../core/leases/other-prefixes.ts';
 import {
   type Advice,
   advise,

@@ -2,8 +2,8 @@ import {
   detectAnnotationWriter,
   type KubeSubnetManager,
 } from '../../../core/flannel/annotations.ts';
-import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { suggestOtherPrefixes } from '../../../core/leases/other-prefixes.ts';
+import { RESTORE_EMPTY_ETCD } from '../../../core/leases/etcd/lost-keys.ts';
+import { suggestOtherPrefixes } from '../../../core/leases/etcd/other-prefixes.ts';
 import { type Advice, advise } from '../../../core/model/advice.ts';
 import { EMPTY_PLAN, type Plan } from '../../../core/model/change.ts';
 import type { CliError } from '../../../core/model/errors.ts';

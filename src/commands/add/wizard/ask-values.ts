@@ -1,5 +1,5 @@
 import { isBetweenNodes } from '../../../core/allocation/widen-range.ts';
-import { describeMissingConfig } from '../../../core/leases/other-prefixes.ts';
+import { describeMissingConfig } from '../../../core/leases/etcd/other-prefixes.ts';
 import { stripDefaultRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import { formatErrorWithFix } from '../../../core/model/errors.ts';
 import type { Finding } from '../../../core/model/finding.ts';

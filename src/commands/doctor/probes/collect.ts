@@ -1,7 +1,7 @@
 import path from 'node:path';
 import { effectiveVxlanPort } from '../../../core/flannel/compare-config.ts';
+import { isPrefixUnused } from '../../../core/leases/etcd/other-prefixes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
-import { isPrefixUnused } from '../../../core/leases/other-prefixes.ts';
 import { treatPodIpsAsNodeSubnets } from '../../../core/leases/pod-addresses.ts';
 import type { Advice } from '../../../core/model/advice.ts';
 import { usageError } from '../../../core/model/errors.ts';

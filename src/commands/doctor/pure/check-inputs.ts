@@ -4,7 +4,7 @@ import { isCisAbsent } from '../../../core/cis/known-deployments.ts';
 import { describeBackend } from '../../../core/flannel/default-backend.ts';
 import type { Lease } from '../../../core/flannel/lease.ts';
 import { isVxlan } from '../../../core/flannel/network-config.ts';
-import { findNestedNetwork } from '../../../core/leases/nested-network.ts';
+import { findNestedNetwork } from '../../../core/leases/etcd/nested-network.ts';
 import type { CisDeployment } from '../../../core/model/cis.ts';
 import type { CliError } from '../../../core/model/errors.ts';
 import { explainFailedReading } from '../../../core/model/reading.ts';

@@ -3,17 +3,17 @@
 // site.
 
 import path from 'node:path';
-import { CNI_DRIVERS } from '../../../core/cni/registry.ts';
-import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
-import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import {
   type CniEvidence,
   type DetectedCni,
   detectClusterCni,
   explainUnidentifiedCni,
-} from '../../../core/leases/detect-cni.ts';
-import { findUnsupportedCluster } from '../../../core/leases/unsupported-clusters.ts';
+} from '../../../core/cluster/detect-cni.ts';
+import { findUnsupportedCluster } from '../../../core/cluster/unsupported-clusters.ts';
+import { CNI_DRIVERS } from '../../../core/cni/registry.ts';
+import { detectAnnotationWriter } from '../../../core/flannel/annotations.ts';
+import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
+import { filterNodeLeases } from '../../../core/leases/bigip-lease.ts';
 import { type Advice, advise } from '../../../core/model/advice.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import type { KubeNode } from '../../../core/model/kube-node.ts';

@@ -1,5 +1,5 @@
 import { decodeSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { isPrefixUnused } from '../../../core/leases/other-prefixes.ts';
+import { isPrefixUnused } from '../../../core/leases/etcd/other-prefixes.ts';
 import type { NetworkConfigLocation } from '../../../core/model/state.ts';
 import {
   type OpenStore,

@@ -1,7 +1,7 @@
 import { describeConfigLimit } from '../../../core/flannel/exceeded-limits.ts';
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../core/flannel/snapshot.ts';
-import { RESTORE_EMPTY_ETCD } from '../../../core/leases/lost-keys.ts';
-import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/other-prefixes.ts';
+import { RESTORE_EMPTY_ETCD } from '../../../core/leases/etcd/lost-keys.ts';
+import { suggestParentPrefix, suggestPrefixes } from '../../../core/leases/etcd/other-prefixes.ts';
 import {
   type Advice,
   advise,

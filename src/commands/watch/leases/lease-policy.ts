@@ -1,4 +1,6 @@
 /** Decides whether `watch` restores the lease of a BIG-IP in etcd. */
+
+import { checkClusterId } from '../../../core/cluster/cluster-id.ts';
 import { isNodeLease, isReadableLeaseValue } from '../../../core/flannel/lease.ts';
 import {
   type DecodedSnapshot,
@@ -10,9 +12,11 @@ import {
   hasReservationKey,
   matchesReservation,
 } from '../../../core/leases/bigip-lease.ts';
-import { checkClusterId } from '../../../core/leases/cluster-id.ts';
+import {
+  RESTORE_LOST_KEYS,
+  RESTORE_UNMANAGED_CONFIG,
+} from '../../../core/leases/etcd/lost-keys.ts';
 import { getObservedLeases } from '../../../core/leases/leases.ts';
-import { RESTORE_LOST_KEYS, RESTORE_UNMANAGED_CONFIG } from '../../../core/leases/lost-keys.ts';
 import { findBigipSubnetHeldByNode, OTHER_SUBNET_FIX } from '../../../core/leases/rules.ts';
 import {
   describeMissingSelfIp,

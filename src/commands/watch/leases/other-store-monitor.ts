@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { checkStoresAgree } from '../../../core/leases/other-store.ts';
+import { checkStoresAgree } from '../../../core/leases/etcd/other-store.ts';
 import type { Finding } from '../../../core/model/finding.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { getRequiredProvider } from '../../../engine/providers.ts';

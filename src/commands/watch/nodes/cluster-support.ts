@@ -1,8 +1,8 @@
-import type { UnsupportedClusterVerdict } from '../../../core/leases/cluster-verdict.ts';
+import type { UnsupportedClusterVerdict } from '../../../core/cluster/cluster-verdict.ts';
 import {
   findUnsupportedCluster,
   hasEnoughPodIpsToIdentifyCni,
-} from '../../../core/leases/unsupported-clusters.ts';
+} from '../../../core/cluster/unsupported-clusters.ts';
 import { advise } from '../../../core/model/advice.ts';
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
 import { needsClusterSupportCheck, readClusterEvidence } from '../../../engine/cluster-support.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { findUnexpectedClusterId } from '../../../core/leases/cluster-id.ts';
+import { findUnexpectedClusterId } from '../../../core/cluster/cluster-id.ts';
 import { stripRouteDomain } from '../../../core/model/bigip/addresses.ts';
 import type { Plan } from '../../../core/model/change.ts';
 import { isBlocking } from '../../../core/model/finding.ts';

@@ -3,8 +3,8 @@
 
 import { groupBy } from '../../../util/group-by.ts';
 import { formatSubnet, parseAddress, sameAddress } from '../../../util/net/address.ts';
+import { describeOtherClusterId } from '../../cluster/cluster-id.ts';
 import type { Lease } from '../../flannel/lease.ts';
-import { describeOtherClusterId } from '../../leases/cluster-id.ts';
 import { listLeaseNodeIps } from '../../leases/node-addresses.ts';
 import { type Change, isNotConfigSave } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';

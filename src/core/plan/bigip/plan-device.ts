@@ -1,8 +1,8 @@
 import { CIS_START_WARNING } from '../../cis/advice.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
+import { findUnexpectedClusterId } from '../../cluster/cluster-id.ts';
 import type { Lease } from '../../flannel/lease.ts';
 import { filterPodLeases, isBigipLease } from '../../leases/bigip-lease.ts';
-import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { areLeasesUnknown } from '../../leases/leases.ts';
 import { advise, citeCommand } from '../../model/advice.ts';
 import type { DeviceState } from '../../model/bigip/device-state.ts';

@@ -4,7 +4,7 @@
 import { groupBy } from '../../../util/group-by.ts';
 import { type Family, formatSubnet } from '../../../util/net/address.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { describeOtherClusterId } from '../../leases/cluster-id.ts';
+import { describeOtherClusterId } from '../../cluster/cluster-id.ts';
 import { indexLeasesBySubnet, storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import {
   parseBigipSubnet,

@@ -7,9 +7,9 @@ import {
   decodeSnapshot,
   subnetsFolder,
 } from '../../flannel/snapshot.ts';
+import { findNestedNetwork } from '../../leases/etcd/nested-network.ts';
 import { isMachineNode, parseFlannelAnnotations } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
-import { findNestedNetwork } from '../../leases/nested-network.ts';
 import type { Change, EtcdChange, NodeChange } from '../../model/change.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';

@@ -23,9 +23,9 @@ import {
   matchesReservation,
 } from '../../leases/bigip-lease.ts';
 import { checkLeasesForConflicts } from '../../leases/conflicts.ts';
+import { findNestedNetwork } from '../../leases/etcd/nested-network.ts';
+import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/etcd/other-store.ts';
 import { checkFreeSubnetCount } from '../../leases/free-subnets.ts';
-import { findNestedNetwork } from '../../leases/nested-network.ts';
-import { checkNodesUseSameEtcdStore, checkStoresAgree } from '../../leases/other-store.ts';
 import {
   checkLeases,
   checkNodeConflictsWithBigips,

@@ -15,8 +15,8 @@ import {
 } from '../../flannel/snapshot.ts';
 import { type FlanneldRestartScope, RESTART_SCOPE_TEXT } from '../../flannel/unreadable-entry.ts';
 import { doAllNodesPublishVni, matchesPublishedVni } from '../../flannel/windows-vni.ts';
-import { RESTORE_BEFORE_RESTART } from '../../leases/lost-keys.ts';
-import { findNestedNetwork } from '../../leases/nested-network.ts';
+import { RESTORE_BEFORE_RESTART } from '../../leases/etcd/lost-keys.ts';
+import { findNestedNetwork } from '../../leases/etcd/nested-network.ts';
 import { checkLeases, describeLease } from '../../leases/rules.ts';
 import { type Advice, advise, nameCommand } from '../../model/advice.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';

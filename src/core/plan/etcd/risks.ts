@@ -1,5 +1,6 @@
 import { addressToString } from '../../../util/net/address.ts';
 import { pluralize, truncatedList } from '../../../util/wording.ts';
+import { findUnexpectedClusterId } from '../../cluster/cluster-id.ts';
 import { keepsSubnetOnRestart } from '../../flannel/allocation.ts';
 import { listTunnelChanges } from '../../flannel/compare-config.ts';
 import { describeBackend } from '../../flannel/default-backend.ts';
@@ -7,7 +8,6 @@ import { isNodeLease, isReadableLease, type Lease, leasePublicIPs } from '../../
 import { isVxlan, type NetworkConfig } from '../../flannel/network-config.ts';
 import { configKey, type DecodedSnapshot, type StoredLease } from '../../flannel/snapshot.ts';
 import { filterNodeLeases, hasBigipPublicIP } from '../../leases/bigip-lease.ts';
-import { findUnexpectedClusterId } from '../../leases/cluster-id.ts';
 import { findReservationInUnconfirmedSubnet } from '../../leases/unconfirmed-subnet.ts';
 import type { Change, EtcdChange } from '../../model/change.ts';
 import type { Risk } from '../../model/risk.ts';

@@ -1,7 +1,7 @@
 import { formatShellOption } from '../../../util/shell-quote.ts';
 import { formatPrefixArgument, hasFlannelKeys } from '../../flannel/snapshot.ts';
-import { adviseDeletingMisplacedKeys } from '../../leases/enclosing-network.ts';
-import { findNestedNetwork, type NestedNetwork } from '../../leases/nested-network.ts';
+import { adviseDeletingMisplacedKeys } from '../../leases/etcd/enclosing-network.ts';
+import { findNestedNetwork, type NestedNetwork } from '../../leases/etcd/nested-network.ts';
 import { advise, ifSiteFile, joinAdvice } from '../../model/advice.ts';
 import { EMPTY_PLAN, isEtcdChange, isNotConfigSave, type Plan } from '../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';

@@ -4,7 +4,7 @@ import { describeConfigLimit } from '../../flannel/exceeded-limits.ts';
 import { ipv4Subnet } from '../../flannel/lease.ts';
 import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
-import { CHECK_FLANNELD_STORE } from '../../leases/other-store.ts';
+import { CHECK_FLANNELD_STORE } from '../../leases/etcd/other-store.ts';
 import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice.ts';
 import { EMPTY_PLAN, type HostChange, type Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';

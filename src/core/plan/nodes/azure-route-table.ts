@@ -5,8 +5,8 @@
  * Sources: Microsoft Learn, "Virtual network traffic routing" and "Use kubenet networking with your own IP address
  * ranges in Azure Kubernetes Service (AKS)". This was not tested on Azure.
  */
-import { AKS_LABEL } from '../../leases/clouds.ts';
-import { doAllMachinesMatch } from '../../leases/cluster-facts.ts';
+import { AKS_LABEL } from '../../cluster/clouds.ts';
+import { doAllMachinesMatch } from '../../cluster/cluster-facts.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site } from '../../site/site.ts';

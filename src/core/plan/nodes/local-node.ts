@@ -1,10 +1,10 @@
 // Decides which lease belongs to this host, and how `node annotate` changes this host's Node.
 
 import { quoteShellWord } from '../../../util/shell-quote.ts';
+import { checkClusterId } from '../../cluster/cluster-id.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../flannel/lease.ts';
-import { checkClusterId } from '../../leases/cluster-id.ts';
-import { CHECK_FLANNELD_STORE } from '../../leases/other-store.ts';
+import { CHECK_FLANNELD_STORE } from '../../leases/etcd/other-store.ts';
 import type { Plan } from '../../model/change.ts';
 import { CliError } from '../../model/errors.ts';
 import { type Finding, liveError, liveWarning } from '../../model/finding.ts';

@@ -1,6 +1,6 @@
+import { AKS_LABEL } from '../../../../core/cluster/clouds.ts';
 import { MANAGED_ANNOTATIONS } from '../../../../core/flannel/annotations.ts';
 import { decodeSnapshot, type Snapshot } from '../../../../core/flannel/snapshot.ts';
-import { AKS_LABEL } from '../../../../core/leases/clouds.ts';
 import { isVirtualKubeletNode } from '../../../../core/leases/from-nodes.ts';
 import { explainUnreadPools } from '../../../../core/model/bigip/restricted-access.ts';
 import type { CisDeployment } from '../../../../core/model/cis.ts';

@@ -1,6 +1,6 @@
 /** Sums up what the traffic model shows about the clients of the BIG-IPs. */
 
-import { findUnexpectedClusterId } from '../../../../core/leases/cluster-id.ts';
+import { findUnexpectedClusterId } from '../../../../core/cluster/cluster-id.ts';
 import { findUnreadPart } from '../../../../core/model/bigip/device-state.ts';
 import { hasAnsweredMonitor } from '../../../../core/traffic/member-state.ts';
 import { isPathUnverified } from '../../../../core/traffic/paths/paths.ts';

@@ -1,11 +1,11 @@
 // Adapts the questions of `init` to runs that are driven by flags instead of prompts.
 
 import { describeConfigLimit } from '../../../../core/flannel/exceeded-limits.ts';
-import { findNestedNetwork } from '../../../../core/leases/nested-network.ts';
+import { findNestedNetwork } from '../../../../core/leases/etcd/nested-network.ts';
 import {
   type PrefixSearch,
   suggestIntendedPrefix,
-} from '../../../../core/leases/other-prefixes.ts';
+} from '../../../../core/leases/etcd/other-prefixes.ts';
 import { CliError } from '../../../../core/model/errors.ts';
 import type { Answers, InitFacts } from '../answers.ts';
 import type { Question } from './question.ts';

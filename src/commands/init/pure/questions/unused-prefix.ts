@@ -5,7 +5,7 @@ import { formatEtcdPrefix } from '../../../../core/flannel/snapshot.ts';
 import {
   type PrefixSearch,
   suggestIntendedPrefix,
-} from '../../../../core/leases/other-prefixes.ts';
+} from '../../../../core/leases/etcd/other-prefixes.ts';
 import type { InitFacts } from '../answers.ts';
 import type { Question } from './question.ts';
 

@@ -3,8 +3,8 @@ import { fitsNetwork, widenRangeToNodes } from '../../../../core/allocation/wide
 import { listMisfits, overlapsAllocationRange } from '../../../../core/flannel/allocation.ts';
 import { isNodeLease, type Lease } from '../../../../core/flannel/lease.ts';
 import { getRangeBoundKeys, listRanges } from '../../../../core/flannel/network-config.ts';
+import { CHECK_FLANNELD_STORE } from '../../../../core/leases/etcd/other-store.ts';
 import { checkFreeSubnets } from '../../../../core/leases/free-subnets.ts';
-import { CHECK_FLANNELD_STORE } from '../../../../core/leases/other-store.ts';
 import { type FileFinding, fileError, fileWarning } from '../../../../core/model/finding.ts';
 import { createConfigLocation } from '../../../../core/site/check-network.ts';
 import type { ValidConfig } from '../../../../core/validate/lint.ts';

@@ -1,6 +1,6 @@
 import { isNodeLease } from '../../../flannel/lease.ts';
 import { formatPrefixArgument } from '../../../flannel/snapshot.ts';
-import { adviseDeletingMisplacedKeys } from '../../../leases/enclosing-network.ts';
+import { adviseDeletingMisplacedKeys } from '../../../leases/etcd/enclosing-network.ts';
 import { advise, citeCommand, onOwnLine } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedEtcd } from '../../../model/state.ts';

@@ -11,7 +11,7 @@ import {
 } from '../../../flannel/lease.ts';
 import type { DecodedSnapshot, StoredLease } from '../../../flannel/snapshot.ts';
 import { findBigipForLease, listDeclaredAddresses } from '../../../leases/bigip-lease.ts';
-import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
+import { mayHaveLostKeys } from '../../../leases/etcd/lost-keys.ts';
 import { listNodeIps } from '../../../leases/node-addresses.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';

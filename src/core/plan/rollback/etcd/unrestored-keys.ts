@@ -2,7 +2,7 @@
 // works, such as the tunnel, and leaves etcd empty. It stays possible with confirmation, because the cluster may be gone on purpose.
 
 import type { DecodedSnapshot } from '../../../flannel/snapshot.ts';
-import { mayHaveLostKeys } from '../../../leases/lost-keys.ts';
+import { mayHaveLostKeys } from '../../../leases/etcd/lost-keys.ts';
 import { advise, citeCommand, onOwnLine } from '../../../model/advice.ts';
 import { type Backup, sortBackupsByAge } from '../../../model/backup.ts';
 import { isEtcdChange, type Plan } from '../../../model/change.ts';

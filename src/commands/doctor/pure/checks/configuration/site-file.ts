@@ -4,8 +4,8 @@ import {
   MOVE_SUBNET_ADVICE,
   MOVE_SUBNET_IMPACT,
 } from '../../../../../core/allocation/range-findings.ts';
+import { checkClusterId } from '../../../../../core/cluster/cluster-id.ts';
 import { evaluateNetworkConfig } from '../../../../../core/flannel/network-config.ts';
-import { checkClusterId } from '../../../../../core/leases/cluster-id.ts';
 import { adaptRangeFindingToLeases } from '../../../../../core/leases/site-range.ts';
 import { advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { FileFinding } from '../../../../../core/model/finding.ts';

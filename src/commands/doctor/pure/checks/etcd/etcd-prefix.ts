@@ -10,13 +10,13 @@ import {
 import {
   RESTORE_EMPTY_ETCD,
   RESTORE_UNMANAGED_CONFIG,
-} from '../../../../../core/leases/lost-keys.ts';
-import type { NestedNetwork } from '../../../../../core/leases/nested-network.ts';
+} from '../../../../../core/leases/etcd/lost-keys.ts';
+import type { NestedNetwork } from '../../../../../core/leases/etcd/nested-network.ts';
 import {
   type PrefixSearch,
   suggestIntendedPrefix,
   suggestParentPrefix,
-} from '../../../../../core/leases/other-prefixes.ts';
+} from '../../../../../core/leases/etcd/other-prefixes.ts';
 import { type Advice, advise, citeCommand } from '../../../../../core/model/advice.ts';
 import type { NetworkConfigLocation } from '../../../../../core/model/state.ts';
 import { managesNetworkConfig, vxlanBigips } from '../../../../../core/site/site.ts';

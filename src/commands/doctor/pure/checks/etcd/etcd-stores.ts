@@ -1,6 +1,6 @@
 import { type DecodedSnapshot, hasFlannelKeys } from '../../../../../core/flannel/snapshot.ts';
 import { filterNodeLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
-import { checkStoresAgree } from '../../../../../core/leases/other-store.ts';
+import { checkStoresAgree } from '../../../../../core/leases/etcd/other-store.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import { advise, citeCommand, ifSiteFile } from '../../../../../core/model/advice.ts';
 import type { Plan } from '../../../../../core/model/change.ts';

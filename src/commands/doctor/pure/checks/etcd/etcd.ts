@@ -11,8 +11,11 @@ import {
 } from '../../../../../core/flannel/snapshot.ts';
 import { RELEASES_THAT_DROP_ROUTES } from '../../../../../core/flannel/unreadable-entry.ts';
 import { filterPodLeases, findBigipForLease } from '../../../../../core/leases/bigip-lease.ts';
-import { RESTORE_LOST_KEYS } from '../../../../../core/leases/lost-keys.ts';
-import { findNestedNetwork, mayBeNestedConfig } from '../../../../../core/leases/nested-network.ts';
+import { RESTORE_LOST_KEYS } from '../../../../../core/leases/etcd/lost-keys.ts';
+import {
+  findNestedNetwork,
+  mayBeNestedConfig,
+} from '../../../../../core/leases/etcd/nested-network.ts';
 import { formatLeaseArgument } from '../../../../../core/leases/rules.ts';
 import {
   affectsBigips,

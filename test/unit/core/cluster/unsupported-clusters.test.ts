@@ -2,8 +2,8 @@ import { expect, it } from 'vitest';
 import {
   detectClusterCni,
   explainUnidentifiedCni,
-} from '../../../../src/core/leases/detect-cni.ts';
-import { findUnsupportedCluster } from '../../../../src/core/leases/unsupported-clusters.ts';
+} from '../../../../src/core/cluster/detect-cni.ts';
+import { findUnsupportedCluster } from '../../../../src/core/cluster/unsupported-clusters.ts';
 import { createReading, listReadItems } from '../../../../src/core/model/reading.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 import {

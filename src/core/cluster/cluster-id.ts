@@ -1,12 +1,12 @@
 // Two clusters can have the same pod subnets, pod IPs and ports. The site file's `clusterId` tells them apart. It identifies the system
 // that stores the leases: etcd by its cluster ID, and Kubernetes by the UID of the Service `default/kubernetes`.
 
+import { getLeaseProviderName, storesSubnetsInKubernetes } from '../leases/leases.ts';
 import { advise, renderAdvice } from '../model/advice.ts';
 import { type Finding, liveWarning } from '../model/finding.ts';
 import type { ObservedState } from '../model/state.ts';
 import type { Site } from '../site/site.ts';
 import { suggestClusterIdEdit } from '../site/snippets.ts';
-import { getLeaseProviderName, storesSubnetsInKubernetes } from './leases.ts';
 
 /** A restored etcd continues at the snapshot's revision, while flanneld waits for the revision after the last one that it saw. */
 const RESTART_AFTER_RESTORE =

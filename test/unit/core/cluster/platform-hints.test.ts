@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import {
   detectClusterCni,
   explainUnidentifiedCni,
-} from '../../../../src/core/leases/detect-cni.ts';
+} from '../../../../src/core/cluster/detect-cni.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 import { sliceOf } from '../../../support/kubernetes/slices.ts';
 import {

@@ -1,10 +1,10 @@
 /** Facts and helpers that are shared by the checks for unsupported clusters, such as those with Kube-OVN or the AWS VPC CNI. */
 
 import { truncatedList } from '../../util/wording.ts';
+import { isMachineNode, isVirtualKubeletNode } from '../leases/from-nodes.ts';
 import type { CniName, KubeNode } from '../model/kube-node.ts';
 import type { Pod } from '../model/pod.ts';
 import type { CniEvidence } from './cni-evidence.ts';
-import { isMachineNode, isVirtualKubeletNode } from './from-nodes.ts';
 
 /** The data that was read from a cluster, and what that data implies about its CNI plugin. */
 export interface ClusterFacts extends Omit<CniEvidence, 'pods'> {

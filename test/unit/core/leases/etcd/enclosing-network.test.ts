@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { needsEnclosingCheck } from '../../../../src/core/leases/enclosing-network.ts';
-import { buildSnapshot, node } from '../../snapshots.ts';
+import { needsEnclosingCheck } from '../../../../../src/core/leases/etcd/enclosing-network.ts';
+import { buildSnapshot, node } from '../../../snapshots.ts';
 
 it.each([
   ['a renewal', '/kube/subnets', { revision: '99', ttl: 86_400 }, false],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { detectClusterCni } from '../../../../src/core/leases/detect-cni.ts';
-import { findUnsupportedCluster } from '../../../../src/core/leases/unsupported-clusters.ts';
+import { detectClusterCni } from '../../../../src/core/cluster/detect-cni.ts';
+import { findUnsupportedCluster } from '../../../../src/core/cluster/unsupported-clusters.ts';
 import { parseNodeList } from '../../../../src/providers/kubernetes/parse-node-list.ts';
 import {
   ADJACENT_POD_IPS,

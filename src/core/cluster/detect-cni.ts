@@ -8,6 +8,12 @@
 import { pluralize } from '../../util/wording.ts';
 import { CNI_DRIVERS, CNI_NAMES, FALLBACK_CNI } from '../cni/registry.ts';
 import { detectAnnotationWriter } from '../flannel/annotations.ts';
+import {
+  classifyPodPlacement,
+  explainPodIpsNotAllocatedPerNode,
+  findExampleOfClusterWidePodIps,
+  hasEnoughPodSamples,
+} from '../leases/pod-placement.ts';
 import { type Advice, joinDistinctAdvice } from '../model/advice.ts';
 import { CliError } from '../model/errors.ts';
 import type { Finding } from '../model/finding.ts';
@@ -16,12 +22,6 @@ import type { Pod } from '../model/pod.ts';
 import { listReadItems } from '../model/reading.ts';
 import { addClusterWarning } from './cluster-verdict.ts';
 import type { CniEvidence, NodesByCni } from './cni-evidence.ts';
-import {
-  classifyPodPlacement,
-  explainPodIpsNotAllocatedPerNode,
-  findExampleOfClusterWidePodIps,
-  hasEnoughPodSamples,
-} from './pod-placement.ts';
 import { describePlatformDefaultCni, findUnsupportedCluster } from './unsupported-clusters.ts';
 
 export type { CniEvidence };

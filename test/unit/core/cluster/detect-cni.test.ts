@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { detectClusterCni } from '../../../../src/core/cluster/detect-cni.ts';
 import { buildFlannelAnnotations } from '../../../../src/core/flannel/annotations.ts';
-import { detectClusterCni } from '../../../../src/core/leases/detect-cni.ts';
 import { CliError } from '../../../../src/core/model/errors.ts';
 import type { CniName } from '../../../../src/core/model/kube-node.ts';
 import { createReading, NOT_REQUESTED } from '../../../../src/core/model/reading.ts';

@@ -2,9 +2,9 @@
 // network's flanneld reads every key there as a lease, and a key that it cannot parse, such as `config`, cuts its node off.
 
 import { dequal } from 'dequal';
-import { formatShellOption, quoteShellWord } from '../../util/shell-quote.ts';
-import { isNodeLease } from '../flannel/lease.ts';
-import { isSubnetKey } from '../flannel/lease-key.ts';
+import { formatShellOption, quoteShellWord } from '../../../util/shell-quote.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
+import { isSubnetKey } from '../../flannel/lease-key.ts';
 import {
   type DecodedSnapshot,
   decodeSnapshot,
@@ -12,8 +12,8 @@ import {
   type Snapshot,
   type StoredKey,
   subnetsFolder,
-} from '../flannel/snapshot.ts';
-import { type Advice, advise, citeCommand, onOwnLine } from '../model/advice.ts';
+} from '../../flannel/snapshot.ts';
+import { type Advice, advise, citeCommand, onOwnLine } from '../../model/advice.ts';
 
 /** Lists each prefix whose `subnets/` folder is this prefix or contains it, outermost first. */
 export function listEnclosingPrefixes(prefix: string): string[] {

@@ -1,10 +1,10 @@
 // flanneld's own prefix may end in /subnets, as /kube/subnets does. From the prefix /kube, that network's keys look like misplaced keys,
 // but they must not be deleted.
 
-import { formatShellOption } from '../../util/shell-quote.ts';
-import { isNodeLease, type Lease } from '../flannel/lease.ts';
-import { isSubnetKey } from '../flannel/lease-key.ts';
-import { configKey, type DecodedSnapshot } from '../flannel/snapshot.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { isNodeLease, type Lease } from '../../flannel/lease.ts';
+import { isSubnetKey } from '../../flannel/lease-key.ts';
+import { configKey, type DecodedSnapshot } from '../../flannel/snapshot.ts';
 
 export interface NestedNetwork {
   readonly prefix: string;

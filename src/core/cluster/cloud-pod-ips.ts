@@ -4,16 +4,16 @@
  */
 
 import { parseAddress } from '../../util/net/address.ts';
-import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
-import type { Pod } from '../model/pod.ts';
-import { AZURE_POD_NETWORK_LABEL, isEksNode } from './clouds.ts';
-import { type ClusterFacts, describeNodesByName, doAllMachinesMatch } from './cluster-facts.ts';
 import {
   classifyPodPlacement,
   describePodsOnDifferentNodes,
   findExampleOfClusterWidePodIps,
   hasEnoughPodSamples,
-} from './pod-placement.ts';
+} from '../leases/pod-placement.ts';
+import { type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
+import type { Pod } from '../model/pod.ts';
+import { AZURE_POD_NETWORK_LABEL, isEksNode } from './clouds.ts';
+import { type ClusterFacts, describeNodesByName, doAllMachinesMatch } from './cluster-facts.ts';
 import { describePodsInNodeNetwork } from './pods-in-node-network.ts';
 
 const AZURE_POD_SUBNET_LABEL = 'kubernetes.azure.com/podnetwork-subnet';

@@ -1,6 +1,6 @@
-import { isNodeLease } from '../flannel/lease.ts';
-import { type DecodedSnapshot, hasFlannelKeys, type Snapshot } from '../flannel/snapshot.ts';
-import { type Advice, advise, citeCommand, ifSiteFile } from '../model/advice.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
+import { type DecodedSnapshot, hasFlannelKeys, type Snapshot } from '../../flannel/snapshot.ts';
+import { type Advice, advise, citeCommand, ifSiteFile } from '../../model/advice.ts';
 
 // A restored etcd has a new ID, so `restore` needs --other-cluster. --include-nodes is omitted, because it can write a node's old MAC.
 const RESTORE_COMMAND = citeCommand('restore', 'BACKUP', '--other-cluster');

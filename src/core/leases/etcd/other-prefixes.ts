@@ -1,13 +1,13 @@
-import { formatShellOption } from '../../util/shell-quote.ts';
-import { isNodeLease } from '../flannel/lease.ts';
+import { formatShellOption } from '../../../util/shell-quote.ts';
+import { isNodeLease } from '../../flannel/lease.ts';
 import {
   configKey,
   type DecodedSnapshot,
   formatEtcdPrefix,
   formatPrefixArgument,
   hasFlannelKeys,
-} from '../flannel/snapshot.ts';
-import type { EtcdRead, NetworkConfigLocation, ObservedEtcd } from '../model/state.ts';
+} from '../../flannel/snapshot.ts';
+import type { EtcdRead, NetworkConfigLocation, ObservedEtcd } from '../../model/state.ts';
 
 /** Matches a key that flanneld can read as its network config. flanneld removes repeated slashes from its prefix. */
 const CONFIG_KEY_PATTERN = /^(?!.*\/\/)(.*)\/config$/s;

@@ -5,6 +5,12 @@
  * annotations or leftover objects do not count if the pod IPs show that a supported plugin allocates them.
  */
 import { CNI_DRIVERS } from '../cni/registry.ts';
+import {
+  classifyPodPlacement,
+  findExampleOfClusterWidePodIps,
+  hasEnoughPodSamples,
+  NODE_PORT_FIX,
+} from '../leases/pod-placement.ts';
 import { type CniName, type KubeNode, parsePodSubnets } from '../model/kube-node.ts';
 import type { Pod } from '../model/pod.ts';
 import { listReadItems } from '../model/reading.ts';
@@ -23,12 +29,6 @@ import {
   warnAboutCluster,
 } from './cluster-verdict.ts';
 import type { CniEvidence } from './cni-evidence.ts';
-import {
-  classifyPodPlacement,
-  findExampleOfClusterWidePodIps,
-  hasEnoughPodSamples,
-  NODE_PORT_FIX,
-} from './pod-placement.ts';
 
 interface UnsupportedClusterCheck extends UnsupportedClusterTexts {
   /** A quick test of the Nodes alone. If it returns false, no further evidence for this kind of cluster is requested or checked. */

@@ -1,14 +1,14 @@
 // flannel up to v0.17 uses etcd's v2 store, and later releases use the v3 store. flannel-bigip works on one of them. These rules notice
 // nodes that use the other one. Only a lease with a TTL shows such a node, because `etcdctl migrate` leaves copies without a TTL.
 
-import { addressToString } from '../../util/net/address.ts';
-import { truncatedList } from '../../util/wording.ts';
-import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../flannel/lease.ts';
-import type { DecodedSnapshot } from '../flannel/snapshot.ts';
-import { advise, asSiteEdit, citeCommand, ifSiteFile } from '../model/advice.ts';
-import { type Finding, liveWarning } from '../model/finding.ts';
-import { type Site, vxlanBigips } from '../site/site.ts';
-import { filterNodeLeases, isBigipLease } from './bigip-lease.ts';
+import { addressToString } from '../../../util/net/address.ts';
+import { truncatedList } from '../../../util/wording.ts';
+import { getLeaseVtepMac, type Lease, leasePublicIPs } from '../../flannel/lease.ts';
+import type { DecodedSnapshot } from '../../flannel/snapshot.ts';
+import { advise, asSiteEdit, citeCommand, ifSiteFile } from '../../model/advice.ts';
+import { type Finding, liveWarning } from '../../model/finding.ts';
+import { type Site, vxlanBigips } from '../../site/site.ts';
+import { filterNodeLeases, isBigipLease } from '../bigip-lease.ts';
 
 /** Warns if the network config would be created in one etcd store (v2 or v3) while nodes have leases only in the other. */
 export function checkNodesUseSameEtcdStore(
