@@ -32,7 +32,7 @@ import { planLeaseStores } from './leases.ts';
 import { checkAzureRouteTable } from './nodes/azure-route-table.ts';
 import { countNodesWithoutSubnet } from './nodes/node-count.ts';
 import { viewCluster } from './nodes/node-reservations.ts';
-import { checkOvnReturnPath } from './nodes/ovn-return-path.ts';
+import { checkOvnReturnPath } from './nodes/ovn/return-path.ts';
 import { type ApplyOptions, DEFAULT_APPLY_OPTIONS, type ProviderFilter } from './options.ts';
 
 /**

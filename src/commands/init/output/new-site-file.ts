@@ -7,8 +7,8 @@ import {
 } from '../../../core/model/advice.ts';
 import { checkPublicIpsNearNodes } from '../../../core/plan/bigip/routes/off-link-nodes.ts';
 import { checkAzureRouteTable } from '../../../core/plan/nodes/azure-route-table.ts';
-import { checkHybridOverlayNodes } from '../../../core/plan/nodes/hybrid-overlay.ts';
-import { checkOvnReturnPath } from '../../../core/plan/nodes/ovn-return-path.ts';
+import { checkHybridOverlayNodes } from '../../../core/plan/nodes/ovn/hybrid-overlay.ts';
+import { checkOvnReturnPath } from '../../../core/plan/nodes/ovn/return-path.ts';
 import { checkDocument } from '../../../core/validate/document.ts';
 import { formatFileFinding } from '../../../io/output/file-findings.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';

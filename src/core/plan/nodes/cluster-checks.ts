@@ -37,8 +37,8 @@ import type { ObservedState } from '../../model/state.ts';
 import { checkNodeAddresses } from '../../site/rules/node-address.ts';
 import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
 import { suggestCniEdit, suggestSiteEdit } from '../../site/snippets.ts';
-import { checkHybridOverlayNodes } from './hybrid-overlay.ts';
 import { checkNodesRunVxlan } from './node-backend.ts';
+import { checkHybridOverlayNodes } from './ovn/hybrid-overlay.ts';
 import { checkPodPlacement } from './pods.ts';
 import { checkUnusedSubnetAssignments } from './shared-subnet.ts';
 

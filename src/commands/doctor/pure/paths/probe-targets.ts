@@ -7,7 +7,7 @@ import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
 import type { Pod } from '../../../../core/model/pod.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
-import { listIsolatedPods } from '../../../../core/plan/nodes/isolated-namespaces.ts';
+import { listIsolatedPods } from '../../../../core/plan/nodes/ovn/isolated-namespaces.ts';
 import { scopeToSite } from '../../../../core/site/route-domain.ts';
 import { hasPodRoutes } from '../../../../core/site/site.ts';
 import {

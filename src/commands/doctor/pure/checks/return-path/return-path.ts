@@ -14,7 +14,7 @@ import { getObservedDevice } from '../../../../../core/model/state.ts';
 import {
   assessReturnPath,
   type ReturnPathFailure,
-} from '../../../../../core/plan/nodes/ovn-return-path.ts';
+} from '../../../../../core/plan/nodes/ovn/return-path.ts';
 import { isMarkedUp } from '../../../../../core/traffic/member-state.ts';
 import type { Pool } from '../../../../../core/traffic/pools/pools.ts';
 import { CHECKS } from '../../check.ts';

@@ -1,6 +1,6 @@
-import { quoteShellWord } from '../../../util/shell-quote.ts';
-import type { ExternalGateways } from '../../model/pod.ts';
-import type { Site } from '../../site/site.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import type { ExternalGateways } from '../../../model/pod.ts';
+import type { Site } from '../../../site/site.ts';
 
 /** The placeholder in suggested commands for a namespace that the user has to fill in. */
 export const NAMESPACE_PLACEHOLDER = 'NAMESPACE';

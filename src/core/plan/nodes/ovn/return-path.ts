@@ -6,41 +6,41 @@
  * exists anyway, for example through BGP.
  */
 
-import { groupBy } from '../../../util/group-by.ts';
-import { addressToString } from '../../../util/net/address.ts';
-import { quoteShellWord } from '../../../util/shell-quote.ts';
-import { truncatedList, withFullStop } from '../../../util/wording.ts';
-import { extractNamespace } from '../../cis/publication.ts';
-import { CNI_DRIVERS } from '../../cni/registry.ts';
-import { type Advice, advise, citeCommand, joinAdvice } from '../../model/advice.ts';
+import { groupBy } from '../../../../util/group-by.ts';
+import { addressToString } from '../../../../util/net/address.ts';
+import { quoteShellWord } from '../../../../util/shell-quote.ts';
+import { truncatedList, withFullStop } from '../../../../util/wording.ts';
+import { extractNamespace } from '../../../cis/publication.ts';
+import { CNI_DRIVERS } from '../../../cni/registry.ts';
+import { type Advice, advise, citeCommand, joinAdvice } from '../../../model/advice.ts';
 import {
   isAddressInSubnet,
   parseBigipSubnet,
   parseRouteDomain,
   stripRouteDomainAndMask,
-} from '../../model/bigip/addresses.ts';
-import type { DeviceState } from '../../model/bigip/device-state.ts';
+} from '../../../model/bigip/addresses.ts';
+import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import {
   DEFAULT_FLOATING_TRAFFIC_GROUP,
   isFloating,
   type PoolMember,
-} from '../../model/bigip/objects.ts';
-import type { Finding, Severity } from '../../model/finding.ts';
-import { type ExternalGateway, supportsExternalRoutePolicies } from '../../model/pod.ts';
-import { explainFailedReading, getReadValue, listReadItems } from '../../model/reading.ts';
+} from '../../../model/bigip/objects.ts';
+import type { Finding, Severity } from '../../../model/finding.ts';
+import { type ExternalGateway, supportsExternalRoutePolicies } from '../../../model/pod.ts';
+import { explainFailedReading, getReadValue, listReadItems } from '../../../model/reading.ts';
 import {
   getKnownNodes,
   getObservedDevice,
   isStateUnknown,
   type ObservedState,
-} from '../../model/state.ts';
-import { routedBigips, type Site } from '../../site/site.ts';
-import { isMarkedDown, isMarkedUp } from '../../traffic/member-state.ts';
-import { findSelfIpsMatchingPublicIPs } from '../../traffic/routing/connected-networks.ts';
-import { checkPublicIpsNearNodes } from '../bigip/routes/off-link-nodes.ts';
-import { suggestFloatingSelfIp } from '../bigip/vxlan/floating-self-ip.ts';
+} from '../../../model/state.ts';
+import { routedBigips, type Site } from '../../../site/site.ts';
+import { isMarkedDown, isMarkedUp } from '../../../traffic/member-state.ts';
+import { findSelfIpsMatchingPublicIPs } from '../../../traffic/routing/connected-networks.ts';
+import { checkPublicIpsNearNodes } from '../../bigip/routes/off-link-nodes.ts';
+import { suggestFloatingSelfIp } from '../../bigip/vxlan/floating-self-ip.ts';
+import { NAMESPACE_PLACEHOLDER, suggestExternalGateway } from './gateway-fix.ts';
 import { explainIsolatedNamespaces, listIsolatedNamespaces } from './isolated-namespaces.ts';
-import { NAMESPACE_PLACEHOLDER, suggestExternalGateway } from './ovn-gateway-fix.ts';
 
 /** A reason why replies from pods do not reach the BIG-IPs, with its fix. */
 export interface ReturnPathFailure {

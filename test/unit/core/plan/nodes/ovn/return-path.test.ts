@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { diagnose } from '../../../../../src/commands/doctor/pure/diagnose.ts';
-import { listCommands } from '../../../../../src/core/model/advice.ts';
-import type { DeviceState } from '../../../../../src/core/model/bigip/device-state.ts';
-import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../src/core/model/bigip/objects.ts';
-import type { ExternalGateway } from '../../../../../src/core/model/pod.ts';
-import { createFailedReading, createReading } from '../../../../../src/core/model/reading.ts';
-import type { ObservedState } from '../../../../../src/core/model/state.ts';
-import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
-import { planApply } from '../../../../../src/core/plan/apply.ts';
-import { planRemoval } from '../../../../../src/core/plan/remove.ts';
-import { kubeNode, NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
-import { buildSite } from '../../../snapshots.ts';
-import { UNCONFIGURED_DEVICE } from '../bigip/states.ts';
+import { diagnose } from '../../../../../../src/commands/doctor/pure/diagnose.ts';
+import { listCommands } from '../../../../../../src/core/model/advice.ts';
+import type { DeviceState } from '../../../../../../src/core/model/bigip/device-state.ts';
+import { DEFAULT_FLOATING_TRAFFIC_GROUP } from '../../../../../../src/core/model/bigip/objects.ts';
+import type { ExternalGateway } from '../../../../../../src/core/model/pod.ts';
+import { createFailedReading, createReading } from '../../../../../../src/core/model/reading.ts';
+import type { ObservedState } from '../../../../../../src/core/model/state.ts';
+import { NO_OPTIONAL_READINGS } from '../../../../../../src/core/model/state.ts';
+import { planApply } from '../../../../../../src/core/plan/apply.ts';
+import { planRemoval } from '../../../../../../src/core/plan/remove.ts';
+import { kubeNode, NOT_READ, read } from '../../../../commands/doctor/pure/observations.ts';
+import { buildSite } from '../../../../snapshots.ts';
+import { UNCONFIGURED_DEVICE } from '../../bigip/states.ts';
 
 const [SELF_IP, PEER_IP, FLOATING_IP] = ['10.1.10.245', '10.1.10.246', '10.1.10.240'];
 const bigips = [SELF_IP, PEER_IP].map((publicIP, n) => {

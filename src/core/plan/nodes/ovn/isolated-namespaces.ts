@@ -3,12 +3,12 @@
  * CIS puts that IP into pools. The pods accept only the kubelet's traffic there, so neither routes nor an external gateway help.
  */
 
-import { truncatedList } from '../../../util/wording.ts';
-import { extractNamespace } from '../../cis/publication.ts';
-import { NODE_PORT_FIX } from '../../leases/pod-placement.ts';
-import type { Pod } from '../../model/pod.ts';
-import { getReadValue, listReadItems } from '../../model/reading.ts';
-import type { ObservedState } from '../../model/state.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { extractNamespace } from '../../../cis/publication.ts';
+import { NODE_PORT_FIX } from '../../../leases/pod-placement.ts';
+import type { Pod } from '../../../model/pod.ts';
+import { getReadValue, listReadItems } from '../../../model/reading.ts';
+import type { ObservedState } from '../../../model/state.ts';
 
 /** Lists the namespaces that have a primary user-defined network. Returns none if the Namespaces were not read. */
 export function listIsolatedNamespaces({ waysOut }: ObservedState): readonly string[] {

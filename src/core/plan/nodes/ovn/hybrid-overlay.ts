@@ -1,11 +1,11 @@
-import { truncatedList } from '../../../util/wording.ts';
-import { CNI_DRIVERS } from '../../cni/registry.ts';
-import { filterManagedNodes } from '../../leases/from-nodes.ts';
-import { advise } from '../../model/advice.ts';
-import { type Finding, liveWarning } from '../../model/finding.ts';
-import type { ObservedState } from '../../model/state.ts';
-import type { Site } from '../../site/site.ts';
-import { suggestSiteEdit } from '../../site/snippets.ts';
+import { truncatedList } from '../../../../util/wording.ts';
+import { CNI_DRIVERS } from '../../../cni/registry.ts';
+import { filterManagedNodes } from '../../../leases/from-nodes.ts';
+import { advise } from '../../../model/advice.ts';
+import { type Finding, liveWarning } from '../../../model/finding.ts';
+import type { ObservedState } from '../../../model/state.ts';
+import type { Site } from '../../../site/site.ts';
+import { suggestSiteEdit } from '../../../site/snippets.ts';
 
 /**
  * Warns about Windows nodes on OVN-Kubernetes' hybrid overlay, whose pods get no routes. A Node that has neither a kubelet nor
