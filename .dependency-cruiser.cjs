@@ -4,7 +4,7 @@
 const LAYERS = {
   src: [['cli'], ['commands'], ['engine'], ['providers'], ['io'], ['core'], ['util']],
   'src/providers': [['bigip', 'etcd', 'kubernetes', 'host'], ['tls']],
-  'src/io': [['command-line'], ['output', 'files']],
+  'src/io': [['command-line'], ['output', 'files'], ['process']],
   'src/core': [
     ['validate'],
     ['plan'],

@@ -1,11 +1,11 @@
 import { main } from './cli/main.ts';
 import { EXIT, fileAccessError } from './core/model/errors.ts';
-import { closeTrackedSockets, trackAnnouncedSockets } from './io/files/client-sockets.ts';
-import { tolerateClosedTerminal } from './io/files/closed-terminal.ts';
-import { isHangUpIgnored } from './io/files/ignored-signals.ts';
-import { optimizeForLowMemory } from './io/files/runtime.ts';
-import { openStandardStream } from './io/files/standard-stream.ts';
 import { clearProgress } from './io/output/terminal/progress.ts';
+import { closeTrackedSockets, trackAnnouncedSockets } from './io/process/client-sockets.ts';
+import { tolerateClosedTerminal } from './io/process/closed-terminal.ts';
+import { isHangUpIgnored } from './io/process/ignored-signals.ts';
+import { optimizeForLowMemory } from './io/process/runtime.ts';
+import { openStandardStream } from './io/process/standard-stream.ts';
 import { systemClock } from './system-clock.ts';
 
 // Tests import `main` from the bundle to run commands inside the test process.

@@ -6,8 +6,8 @@ import {
   type OptionTable,
 } from '../io/command-line/define-command.ts';
 import { GLOBAL_OPTIONS, sortOptionsByGroup } from '../io/command-line/options.ts';
-import { JS_RUNTIME_VERSION } from '../io/files/runtime.ts';
 import type { Runtime } from '../io/output/runtime.ts';
+import { JS_RUNTIME_VERSION } from '../io/process/runtime.ts';
 import { PROGRAM, START_PAGE_URL, VERSION } from '../util/project.ts';
 
 declare module 'yargs' {

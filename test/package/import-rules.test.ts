@@ -27,6 +27,7 @@ const FORBIDDEN_IMPORTS: Record<string, [from: string, to: string][]> = {
     ['io/command-line/options.ts', 'providers/etcd/store.ts'],
     ['io/output/runtime.ts', 'io/files/backup.ts'],
     ['io/files/text-file.ts', 'io/output/next-step.ts'],
+    ['io/process/runtime.ts', 'io/files/home-folder.ts'],
     ['core/validate/lint.ts', 'io/files/backup.ts'],
     ['core/plan/apply.ts', 'core/validate/document.ts'],
     ['core/traffic/traffic.ts', 'core/plan/options.ts'],

@@ -21,7 +21,7 @@ async function runCommand(signalName: string | null): Promise<Socket> {
   // A real subscription would outlive the test, and close the sockets of all later tests in this process.
   vi.doMock('node:diagnostics_channel', () => ({ subscribe: vi.fn() }));
   vi.resetModules();
-  const { trackSocket } = await import('../../src/io/files/client-sockets.ts');
+  const { trackSocket } = await import('../../src/io/process/client-sockets.ts');
   const socket = new Socket();
   const main = async (_: string[], runtime: Runtime) => {
     trackSocket(socket);

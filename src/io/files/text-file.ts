@@ -10,7 +10,7 @@ import type { Readable } from 'node:stream';
 import { getBOMEncoding, legacyHookDecode, TextDecoder } from '@exodus/bytes/encoding-lite.js';
 import { CliError, EXIT } from '../../core/model/errors.ts';
 import { MAX_CONFIG_MIB } from '../../util/syntax/ast.ts';
-import { BUN_VERSION } from './runtime.ts';
+import { BUN_VERSION } from '../process/runtime.ts';
 
 /** Describes the kind of file that a caller expects, and how to read it. */
 interface FileExpectations {

@@ -7,13 +7,13 @@ import {
 } from '../../../core/model/advice.ts';
 import { CliError } from '../../../core/model/errors.ts';
 import { resolveUserPath } from '../../../io/files/home-folder.ts';
-import { JS_RUNTIME_VERSION } from '../../../io/files/runtime.ts';
 import { readFileText } from '../../../io/files/text-file.ts';
 import { formatJson } from '../../../io/output/formats/json-yaml.ts';
 import { printNextStep } from '../../../io/output/next-step.ts';
 import type { Runtime } from '../../../io/output/runtime.ts';
 import { detectStyle } from '../../../io/output/terminal/style.ts';
 import { writeWrapped } from '../../../io/output/terminal/write-wrapped.ts';
+import { JS_RUNTIME_VERSION } from '../../../io/process/runtime.ts';
 import { readHostVersions } from '../../../providers/host/versions.ts';
 import { VERSION } from '../../../util/project.ts';
 import { redactSecrets, redactText } from '../../../util/redact.ts';

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import { expect, it, vi } from 'vitest';
-import { closeTrackedSockets, trackSocket } from '../../../../src/io/files/client-sockets.ts';
+import { closeTrackedSockets, trackSocket } from '../../../../src/io/process/client-sockets.ts';
 
 it('forgets a closed socket, so that watch does not retain every socket that it has opened', () => {
   const [closed, open, latest] = [new Socket(), new Socket(), new Socket()];

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { optimizeForLowMemory } from '../../../../src/io/files/runtime.ts';
+import { optimizeForLowMemory } from '../../../../src/io/process/runtime.ts';
 
 describe('optimizeForLowMemory', () => {
   const { execArgv } = process;
