@@ -7,9 +7,10 @@ import {
   NOT_REQUESTED,
   type Reading,
 } from '../../core/model/reading.ts';
-import { type KubernetesClient, NODES_PATH, parseKubeNode } from './client.ts';
+import type { KubernetesClient } from './client.ts';
 import { KubeApiError } from './errors.ts';
 import { buildCniEvidence } from './evidence.ts';
+import { NODES_PATH, parseKubeNode } from './nodes.ts';
 
 const HOST_SUBNETS_PATH = '/apis/network.openshift.io/v1/hostsubnets';
 

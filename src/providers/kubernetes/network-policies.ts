@@ -4,8 +4,9 @@ import type { V1NetworkPolicy } from '@kubernetes/client-node';
 import type { IngressPolicies } from '../../core/model/pod.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import { groupBy } from '../../util/group-by.ts';
+import type { Page } from './api.ts';
 import { restrictToNamespace } from './api-paths.ts';
-import type { KubernetesClient, Page } from './client.ts';
+import type { KubernetesClient } from './client.ts';
 
 const NETWORK_POLICIES_PATH = '/apis/networking.k8s.io/v1/networkpolicies';
 const MAX_POLICIES_PER_NAMESPACE = 500;

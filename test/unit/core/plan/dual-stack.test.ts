@@ -6,7 +6,7 @@ import type { ObservedState } from '../../../../src/core/model/state.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../src/core/model/state.ts';
 import { planApply } from '../../../../src/core/plan/apply.ts';
 import { decideWrites } from '../../../../src/core/plan/gate/gate.ts';
-import { parseKubeNode } from '../../../../src/providers/kubernetes/client.ts';
+import { parseKubeNode } from '../../../../src/providers/kubernetes/nodes.ts';
 import { leaseNode } from '../../../support/kubernetes/nodes.ts';
 import { diagnoseSite, NOT_READ, read } from '../../commands/doctor/pure/observations.ts';
 import { buildEtcdOnlyState, buildSite, buildSnapshot, NETWORK, node } from '../../snapshots.ts';

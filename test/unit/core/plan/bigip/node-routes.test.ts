@@ -5,7 +5,7 @@ import { renderFindingFix } from '../../../../../src/core/model/finding.ts';
 import type { KubeNode } from '../../../../../src/core/model/kube-node.ts';
 import { NO_OPTIONAL_READINGS } from '../../../../../src/core/model/state.ts';
 import { checkPublicIpsNearNodes } from '../../../../../src/core/plan/bigip/routes/off-link-nodes.ts';
-import { parseKubeNode } from '../../../../../src/providers/kubernetes/client.ts';
+import { parseKubeNode } from '../../../../../src/providers/kubernetes/nodes.ts';
 import { leaseNode, nodeObject } from '../../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../../support/sites.ts';
 import { read } from '../../../commands/doctor/pure/observations.ts';

@@ -14,7 +14,7 @@ import {
   buildPlanFromSteps,
 } from '../../../../../src/core/plan/bigip/plan-device.ts';
 import { buildDeleteSteps } from '../../../../../src/core/plan/bigip/step.ts';
-import { parseKubeNode } from '../../../../../src/providers/kubernetes/client.ts';
+import { parseKubeNode } from '../../../../../src/providers/kubernetes/nodes.ts';
 import { leaseNode } from '../../../../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../../../../support/sites.ts';
 import { NOT_READ, read } from '../../../commands/doctor/pure/observations.ts';
