@@ -205,7 +205,8 @@ export class PublicationMatcher {
     if (service !== null) return poolServices.has(service);
     if (resource.serviceSelector === undefined) return false;
 
-    return [...poolServices]
+    return poolServices
+      .values()
       .filter((name) => extractNamespace(name) === extractNamespace(resource.name))
       .map((name) => this.cluster.getServiceDirectory().get(name))
       .some((candidate) => !candidate || listSelectedServices(resource, [candidate]).length > 0);

@@ -87,7 +87,8 @@ export function flagAmbiguousReservation(
 /** Returns an error message if the user has selected a reservation as a BIG-IP, and Nodes that were read later show that it is a node's. */
 export function validateSelectedReservations(answers: Answers, facts: InitFacts): string | null {
   const importable = listImportableReservations(buildSiteDraft(answers, facts), facts);
-  const nodeSubnet = [...answers]
+  const nodeSubnet = answers
+    .entries()
     .filter(([id, selection]) => /^bigips\.\d+$/.test(id) && /^[\d.]+\/\d+$/.test(selection))
     .map(([, subnet]) => subnet)
     .find((subnet) => !importable.some((reservation) => reservation.subnet === subnet));
