@@ -6,13 +6,13 @@ import {
   PUBLIC_IP,
   parseVtepMacAsJson,
   parseVtepMacByQuotes,
-  readMacAsCis,
+  readMacLikeCis,
 } from '../flannel/annotations.ts';
 import type { KubeNode } from '../model/kube-node.ts';
 
 /** CIS needs a MAC in `backend-data`, and any value in `public-ip` (`vxlanMgr.go`). */
 export const isAnnotatedForCis = oncePerObject(({ annotations }: KubeNode): boolean => {
-  return Boolean(readMacAsCis(annotations)) && annotations[PUBLIC_IP] !== undefined;
+  return Boolean(readMacLikeCis(annotations)) && annotations[PUBLIC_IP] !== undefined;
 });
 
 /** Returns whether a release that splits `backend-data` at its quotes would take another value for the Node's MAC. */

@@ -106,7 +106,7 @@ export function detectAnnotationWriter(
 type Annotations = Readonly<Record<string, string | null>> | null | undefined;
 
 /** Returns the MAC that a current CIS finds in a Node's annotations, in lower case, or null. CIS does not check that the MAC is valid. */
-export function readMacAsCis(annotations: Annotations): string | null {
+export function readMacLikeCis(annotations: Annotations): string | null {
   return parseVtepMacAsJson(annotations?.[BACKEND_DATA] ?? '')?.toLowerCase() ?? null;
 }
 
@@ -114,7 +114,7 @@ export function readMacAsCis(annotations: Annotations): string | null {
  * Returns the MAC that flanneld finds in a Node's annotations, in lower case with colons, or null. Unlike CIS, flanneld ignores the case
  * of the key, and rejects an invalid MAC.
  */
-export function readMacAsFlanneld(annotations: Annotations): string | null {
+export function readMacLikeFlanneld(annotations: Annotations): string | null {
   return parseBackendData(annotations?.[BACKEND_DATA] ?? '').vtepMAC;
 }
 

@@ -3,7 +3,7 @@
 // evidence is weaker than `findBigipNode`'s, so `guardNodeCorrection` decides whether such a Node may be changed.
 
 import { containsAddress, sameSubnet } from '../../util/net/address.ts';
-import { PUBLIC_IP, readMacAsFlanneld } from '../flannel/annotations.ts';
+import { PUBLIC_IP, readMacLikeFlanneld } from '../flannel/annotations.ts';
 import { isAddressInSubnet, stripRouteDomainAndMask } from '../model/bigip/addresses.ts';
 import { listTunnelSelfIps } from '../model/bigip/device-state.ts';
 import { isFloating } from '../model/bigip/objects.ts';
@@ -53,14 +53,14 @@ export function findMisaddressedNode(
       ({ address }) => stripRouteDomainAndMask(address) === annotations[PUBLIC_IP],
     );
   return (
-    candidates.find((node) => mac !== null && readMacAsFlanneld(node.annotations) === mac) ??
+    candidates.find((node) => mac !== null && readMacLikeFlanneld(node.annotations) === mac) ??
     candidates.find((node) => (isUnannotated(node) || hasDeviceAddress(node)) && isSoleUser(node))
   );
 }
 
 /** Returns whether a Node has neither a public IP nor a VTEP MAC, so that flanneld sends it no traffic. */
 export function isUnannotated(node: KubeNode): boolean {
-  return !node.annotations[PUBLIC_IP] && readMacAsFlanneld(node.annotations) === null;
+  return !node.annotations[PUBLIC_IP] && readMacLikeFlanneld(node.annotations) === null;
 }
 
 /** Returns whether a BIG-IP's tunnel has a self IP in a Node's subnet. A floating one does not count, because the HA peer has it too. */

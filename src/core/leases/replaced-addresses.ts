@@ -4,7 +4,7 @@
 import { parseJsonObject } from '../../util/json-object.ts';
 import { addressToString, parseAddress } from '../../util/net/address.ts';
 import { parseMac } from '../../util/net/mac.ts';
-import { PUBLIC_IP, REPLACED_ANNOTATION, readMacAsFlanneld } from '../flannel/annotations.ts';
+import { PUBLIC_IP, REPLACED_ANNOTATION, readMacLikeFlanneld } from '../flannel/annotations.ts';
 import {
   isReadableLeaseValue,
   listLeaseAddresses,
@@ -44,7 +44,7 @@ export function readNodeHistory(
 ): AddressHistory {
   const list = parseLeaseDocument(annotations?.[REPLACED_ANNOTATION] ?? '');
   return {
-    current: normalizeAddresses([annotations?.[PUBLIC_IP], readMacAsFlanneld(annotations)]),
+    current: normalizeAddresses([annotations?.[PUBLIC_IP], readMacLikeFlanneld(annotations)]),
     replaced: normalizeAddresses(list),
   };
 }

@@ -1,7 +1,11 @@
 // A plan says what to write, but not why. `ChangeExplainer` follows the observed state, so that the log can tell a new node from a route
 // that another client has deleted. It serves only the log and the status page: no decision may depend on it.
 
-import { MANAGED_ANNOTATIONS, PUBLIC_IP, readMacAsCis } from '../../../core/flannel/annotations.ts';
+import {
+  MANAGED_ANNOTATIONS,
+  PUBLIC_IP,
+  readMacLikeCis,
+} from '../../../core/flannel/annotations.ts';
 import type { StoredLease } from '../../../core/flannel/snapshot.ts';
 import { formatReservationKey } from '../../../core/leases/bigip-lease.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
@@ -180,13 +184,13 @@ export class ChangeExplainer {
   private explainAnnotations(change: NodeChange): UnnamedExplanation {
     const { object: name, before, after } = change;
     const node = this.#nodeHistory.current.get(name);
-    const mac = readMacAsCis({ ...node?.annotations, ...after });
+    const mac = readMacLikeCis({ ...node?.annotations, ...after });
     const holders = this.holders.listCurrentHolders(mac ?? '');
     const holder = chooseHolder(holders, getText(after, PUBLIC_IP));
     const leaseEvent =
       holder &&
       (this.findEndOfAddress(getText(before, PUBLIC_IP), holder) ??
-        this.findEndOfAddress(readMacAsCis(before), holder) ??
+        this.findEndOfAddress(readMacLikeCis(before), holder) ??
         findArrival(holder));
 
     const record = this.#nodeHistory.get(name);

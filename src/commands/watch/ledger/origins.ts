@@ -2,7 +2,7 @@
 // another cluster. An event cannot, because it continues the state that the same source served before.
 
 import { isDeepStrictEqual } from 'node:util';
-import { readMacAsCis } from '../../../core/flannel/annotations.ts';
+import { readMacLikeCis } from '../../../core/flannel/annotations.ts';
 import { getLeaseVtepMac, type Lease } from '../../../core/flannel/lease.ts';
 import { buildLeasesFromNodes } from '../../../core/leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../../core/leases/leases.ts';
@@ -216,7 +216,7 @@ export function indexAddressesBySubnet(
 
 /** Lists a Node's IP addresses, and the MAC of its VXLAN device if it has one. */
 function listAddressesAndMac(node: KubeNode): string[] {
-  const mac = readMacAsCis(node.annotations);
+  const mac = readMacLikeCis(node.annotations);
   return [...listNodeIps(node, { includesAnnotations: true }), ...(mac ? [mac] : [])];
 }
 

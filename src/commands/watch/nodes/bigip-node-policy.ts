@@ -5,7 +5,7 @@ import {
   BACKEND_DATA,
   MANAGED_ANNOTATIONS,
   PUBLIC_IP,
-  readMacAsFlanneld,
+  readMacLikeFlanneld,
 } from '../../../core/flannel/annotations.ts';
 import { advise, citeCommand } from '../../../core/model/advice.ts';
 import type { DeviceState } from '../../../core/model/bigip/device-state.ts';
@@ -174,8 +174,8 @@ function listReplacedAddresses({ before, after }: NodeChange): ReplacedAddress[]
     { annotation: PUBLIC_IP, current: before?.[PUBLIC_IP], desired: after[PUBLIC_IP] },
     {
       annotation: BACKEND_DATA,
-      current: readMacAsFlanneld(before),
-      desired: readMacAsFlanneld(after),
+      current: readMacLikeFlanneld(before),
+      desired: readMacLikeFlanneld(after),
     },
   ];
   return addresses.flatMap(({ annotation, current, desired }) =>

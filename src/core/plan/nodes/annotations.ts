@@ -270,7 +270,7 @@ export function buildNodeChange(
   };
 }
 
-/** Returns whether a change replaces the VTEP MAC in a Node's annotations. */
+/** Returns whether a change replaces the VTEP MAC in a Node's annotations. A MAC that differs only in case counts too. */
 export function replacesNodeMac(change: Change): boolean {
   if (change.kind !== 'node') return false;
   const [oldMac, newMac] = [change.before, change.after].map((annotations) =>
@@ -279,6 +279,7 @@ export function replacesNodeMac(change: Change): boolean {
   return oldMac !== null && oldMac !== newMac;
 }
 
+/** A MAC that differs only in case counts as new. */
 function listReadyNodesWithNewMac(
   outdatedNodes: readonly { readonly node: KubeNode; readonly mac: string }[],
 ): string[] {

@@ -9,7 +9,7 @@ import {
   BACKEND_DATA,
   diffBigipNodeAnnotations,
   FLANNEL_ANNOTATION_PREFIX,
-  readMacAsFlanneld,
+  readMacLikeFlanneld,
 } from '../../flannel/annotations.ts';
 import { parseBackendData } from '../../flannel/lease.ts';
 import type { NetworkConfig } from '../../flannel/network-config.ts';
@@ -316,7 +316,7 @@ export function findOtherNodeWithMac(
   nodes: readonly { readonly name: string; readonly annotations: NodeChange['after'] }[],
 ): string | undefined {
   return nodes.find(
-    ({ name, annotations }) => name !== ownName && readMacAsFlanneld(annotations) === mac,
+    ({ name, annotations }) => name !== ownName && readMacLikeFlanneld(annotations) === mac,
   )?.name;
 }
 
@@ -331,5 +331,5 @@ function findTunnelMac(
   observed: ObservedState,
 ): string | null {
   const mac = getObservedDevice(observed, name)?.mac ?? ipv4.vtepMAC;
-  return mac ?? readMacAsFlanneld(node?.annotations);
+  return mac ?? readMacLikeFlanneld(node?.annotations);
 }

@@ -6,7 +6,7 @@ import { buildLocalMac, isAssignableMac } from '../../../util/net/mac.ts';
 import { oncePerObject } from '../../../util/once-per-object.ts';
 import { quoteShellWord } from '../../../util/shell-quote.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../cis/restart.ts';
-import { diffFlannelAnnotations, PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
+import { diffFlannelAnnotations, PUBLIC_IP, readMacLikeCis } from '../../flannel/annotations.ts';
 import {
   getLeaseVtepMac,
   isNodeLease,
@@ -302,7 +302,7 @@ export function createLeaseLookupByNode<L extends Lease>(
     }
 
     leasesByMac ??= groupBy(leases, (lease) => getLeaseVtepMac(lease) ?? '');
-    const mac = readMacAsCis(annotations);
+    const mac = readMacLikeCis(annotations);
     const macMatches = (mac && leasesByMac.get(mac)) || [];
     // Cloned machines can share a MAC, so only a unique match counts.
     return macMatches.length === 1 ? macMatches : [];

@@ -1,7 +1,7 @@
 /** Decides whether the Node that `findMisaddressedNode` has matched may get the BIG-IP's public IP, and explains the mismatch. */
 
 import { addressToString } from '../../../util/net/address.ts';
-import { PUBLIC_IP, readMacAsFlanneld } from '../../flannel/annotations.ts';
+import { PUBLIC_IP, readMacLikeFlanneld } from '../../flannel/annotations.ts';
 import { isUnannotated } from '../../leases/misaddressed-node.ts';
 import { advise, citeCommand, renderAdvice } from '../../model/advice.ts';
 import { stripRouteDomainAndMask } from '../../model/bigip/addresses.ts';
@@ -85,7 +85,7 @@ function mayReachTunnel(
 function describeMismatch(bigipName: string, node: KubeNode, tunnelMac: string | null): string {
   if (isUnannotated(node))
     return `The tunnel of ${bigipName} has its self IP in the subnet of Node ${node.name}, but that Node has no public IP or MAC in its annotations.`;
-  if (readMacAsFlanneld(node.annotations) !== tunnelMac)
+  if (readMacLikeFlanneld(node.annotations) !== tunnelMac)
     return `Node ${node.name} has the subnet of ${bigipName} and its self IP ${node.annotations[PUBLIC_IP]}, but not the MAC of its tunnel.`;
   return `Node ${node.name} has the tunnel MAC and the subnet of ${bigipName}, but its public-ip annotation is ${node.annotations[PUBLIC_IP] ?? 'missing'}.`;
 }

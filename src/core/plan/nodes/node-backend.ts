@@ -7,7 +7,7 @@ import { isMachineNode } from '../../leases/from-nodes.ts';
 import { storesSubnetsInKubernetes } from '../../leases/leases.ts';
 import { advise } from '../../model/advice.ts';
 import { type Finding, liveError } from '../../model/finding.ts';
-import { getKnownNodes, type ObservedState } from '../../model/state.ts';
+import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../model/state.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
 import { suggestStaticRoutesEdit } from '../../site/snippets.ts';
 
@@ -41,8 +41,7 @@ export function listRunningBackends(site: Site, { etcd, nodes }: ObservedState):
       .flatMap(({ annotations }) => annotations[BACKEND_TYPE] ?? []);
   }
 
-  if (etcd.state !== 'read') return [];
-  return filterNodeLeases(etcd.value.keys.leases, site.bigips)
+  return filterNodeLeases(getKnownEtcdLeases(etcd), site.bigips)
     .filter(isReadableLease)
     .flatMap(({ value }) => value.backendType ?? []);
 }

@@ -7,7 +7,7 @@
 
 import { oncePerObject } from '../../../util/once-per-object.ts';
 import { truncatedList } from '../../../util/wording.ts';
-import { readMacAsCis } from '../../flannel/annotations.ts';
+import { readMacLikeCis } from '../../flannel/annotations.ts';
 import { isReadableLeaseValue, type Lease } from '../../flannel/lease.ts';
 import { advise, citeNodeCommand, ifSiteFile } from '../../model/advice.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -16,9 +16,9 @@ import { getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { hasPodRoutes, type Site, vxlanBigips } from '../../site/site.ts';
 import { createLeaseLookupByNode, type MatchedNode } from './match-nodes.ts';
 
-/** Returns the MAC in a Node's annotations in lower case, or null if it has none. */
+/** Works like `readMacLikeCis`, but parses the annotation of each Node only once. */
 export const parseNodeMac = oncePerObject(({ annotations }: KubeNode): string | null =>
-  readMacAsCis(annotations),
+  readMacLikeCis(annotations),
 );
 
 /** Maps the key of each lease that the other store supersedes to the newer MAC. A lease that was written since the comparison is omitted. */

@@ -1,6 +1,6 @@
 import { truncatedList } from '../../../util/wording.ts';
 import { isAnnotatedForCis } from '../../cis/node-annotations.ts';
-import { BACKEND_DATA, PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
+import { BACKEND_DATA, PUBLIC_IP, readMacLikeCis } from '../../flannel/annotations.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import type { NodeChange, Plan } from '../../model/change.ts';
 import { type Finding, liveWarning } from '../../model/finding.ts';
@@ -58,7 +58,7 @@ export function warnIfMacsDifferFromLeases(
 
 function readEndpoint(annotations: NodeChange['after']): Endpoint {
   return {
-    mac: readMacAsCis(annotations) ?? undefined,
+    mac: readMacLikeCis(annotations) ?? undefined,
     publicIP: annotations[PUBLIC_IP] ?? undefined,
   };
 }

@@ -2,7 +2,7 @@
 // IP only if both the site file and the restored lease have it.
 
 import { addressToString } from '../../../util/net/address.ts';
-import { PUBLIC_IP, readMacAsCis } from '../../flannel/annotations.ts';
+import { PUBLIC_IP, readMacLikeCis } from '../../flannel/annotations.ts';
 import { listLeaseMacs } from '../../flannel/lease.ts';
 import { findBigipForLease } from '../../leases/bigip-lease.ts';
 import {
@@ -97,7 +97,7 @@ export function describeRestoredNode(node: KubeNode, { changes }: Plan): Restore
     place: 'nodes',
     object: node.name,
     publicIP: annotations[PUBLIC_IP] ?? null,
-    mac: readMacAsCis(annotations) ?? undefined,
+    mac: readMacLikeCis(annotations) ?? undefined,
     history: readNodeHistory(node.annotations),
   };
 }

@@ -4,7 +4,7 @@ import { CIS_START_WARNING } from '../../../../core/cis/advice.ts';
 import { isUnavailable } from '../../../../core/cis/deployment.ts';
 import { getCisBehavior } from '../../../../core/cis/releases.ts';
 import { describeRestartPrice, UNKNOWN_CIS } from '../../../../core/cis/restart.ts';
-import { PUBLIC_IP, readMacAsCis } from '../../../../core/flannel/annotations.ts';
+import { PUBLIC_IP, readMacLikeCis } from '../../../../core/flannel/annotations.ts';
 import { getLeaseVtepMac } from '../../../../core/flannel/lease.ts';
 import { citeCommand } from '../../../../core/model/advice.ts';
 import { isCisArpEntry } from '../../../../core/model/bigip/device-state.ts';
@@ -123,7 +123,7 @@ function mayAnnotationsBeRight(paths: readonly SubnetPath[], { cluster }: Traffi
 
   const annotatedRecords = new Set(
     cluster.state.nodes.value.map(
-      ({ annotations }) => `${readMacAsCis(annotations)} ${annotations[PUBLIC_IP]}`,
+      ({ annotations }) => `${readMacLikeCis(annotations)} ${annotations[PUBLIC_IP]}`,
     ),
   );
   return paths.every(({ lease }) =>

@@ -1,6 +1,6 @@
 import { listRecordedEntries, type RollbackRecord } from '../../../model/backup.ts';
-import { stripRouteDomainAndMask } from '../../../model/bigip/addresses.ts';
 import type { Attributes } from '../../../model/bigip/attributes.ts';
+import { getTunnelAddress } from '../../../model/bigip/objects.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
 import { inferResourceKind } from './rollback.ts';
 
@@ -30,5 +30,5 @@ export function listWrittenTunnelAddresses(
     .filter((entry) => inferResourceKind(entry) === 'tunnel')
     .map(({ after }) => (after as Attributes | null | undefined)?.['localAddress'])
     .filter((address) => typeof address === 'string')
-    .map(stripRouteDomainAndMask);
+    .map((localAddress) => getTunnelAddress({ localAddress }));
 }

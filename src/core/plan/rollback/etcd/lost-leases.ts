@@ -2,7 +2,7 @@
 // since, and a BIG-IP may have been replaced. A lease with the old values would send its packets to the wrong place.
 
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
-import { PUBLIC_IP, readMacAsFlanneld } from '../../../flannel/annotations.ts';
+import { PUBLIC_IP, readMacLikeFlanneld } from '../../../flannel/annotations.ts';
 import {
   getLeaseVtepMac,
   isNodeLease,
@@ -137,7 +137,7 @@ function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease)
   const endpoints = new Set(
     nodes.flatMap(({ annotations }) => {
       const publicIP = annotations[PUBLIC_IP];
-      const vtepMAC = readMacAsFlanneld(annotations);
+      const vtepMAC = readMacLikeFlanneld(annotations);
       return publicIP && vtepMAC ? `${publicIP} ${vtepMAC}` : [];
     }),
   );
