@@ -62,6 +62,8 @@ const { metafile, outputFiles } = await build({
   platform: 'node',
   target: 'node26',
   mainFields: ['module', 'main'],
+  // yargs and its libraries measure text with string-width, which is slow to load. The rest of the bundle uses fast-string-width.
+  alias: { 'string-width': 'fast-string-width' },
   // CommonJS libraries expect `require`, `__dirname` and `__filename`, which ES modules do not define.
   banner: {
     js: "import { createRequire as makeRequire } from 'node:module';\nconst require = makeRequire(import.meta.url);",

@@ -30,6 +30,13 @@ test.each(['src/start.ts', 'src/commands/list/command.ts'])(
   },
 );
 
+test('the bundle does not contain string-width, which is slow to load', () => {
+  const modules = Object.keys(inputs);
+
+  expect(modules).toContain('node_modules/fast-string-width/dist/index.js');
+  expect(modules.filter((file) => file.includes('node_modules/string-width/'))).toEqual([]);
+});
+
 test('only validate loads the shell parser', () => {
   const commands = Object.keys(inputs).filter((file) =>
     /^src\/commands\/[^/]+\/command\.ts$/.test(file),
