@@ -1,9 +1,8 @@
 import type { RequestOptions } from 'node:https';
-import type { Dispatcher } from 'undici';
+import { type Dispatcher, request } from 'undici';
 import type { HttpResponse, Transport } from '../../core/model/transport.ts';
 import { readBoundedReply } from '../../util/bounded-reply.ts';
 import { buildServerNameOptions, buildTlsOptions } from '../tls/client-options.ts';
-import { sendRequest } from '../tls/http-connection.ts';
 import type { LoadedKubeconfig } from './credentials/kubeconfig.ts';
 import { createKubeDispatcher } from './proxy.ts';
 
@@ -68,7 +67,7 @@ export class KubeTransport {
     await config.applyToHTTPSOptions(options);
     const credentialsGeneration = plugin?.generation ?? 0;
 
-    const send = this.transport?.sendHttpRequest ?? sendRequest;
+    const send = this.transport?.sendHttpRequest ?? request;
     const { statusCode, headers, body } = await send(`${server}${path}`, {
       method,
       dispatcher: this.getDispatcher(options),

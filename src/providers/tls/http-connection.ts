@@ -1,29 +1,8 @@
 // All requests through undici use HTTP/1.1. On etcd's port, HTTP/2 can lead to the gRPC server, and one stalled HTTP/2 connection would
 // hold up every request to its server.
 
-import { Agent, buildConnector, type Dispatcher, Pool, ProxyAgent, request } from 'undici';
+import { Agent, buildConnector, type Dispatcher, Pool, ProxyAgent } from 'undici';
 import { ProxyConnectionError, ProxyRefusalError } from '../../util/net/proxy-errors.ts';
-
-type RequestOptions = Parameters<typeof request>[1] & { readonly signal: AbortSignal };
-
-/**
- * Sends a request that fails as soon as its signal aborts. undici ignores the signal while it connects, so a server that drops packets
- * would delay the command. undici does not send an aborted request if it connects later.
- */
-export function sendRequest(
-  url: string,
-  options: RequestOptions,
-): Promise<Dispatcher.ResponseData<unknown>> {
-  const { signal } = options;
-  return new Promise((resolve, reject) => {
-    signal.throwIfAborted();
-    const abort = () => reject(signal.reason);
-    signal.addEventListener('abort', abort);
-    request(url, options)
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener('abort', abort));
-  });
-}
 
 export function createHttp1Connector(
   options: buildConnector.BuildOptions,

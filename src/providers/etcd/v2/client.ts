@@ -1,11 +1,10 @@
-import type { Agent, Dispatcher } from 'undici';
+import { type Agent, type Dispatcher, request } from 'undici';
 import { readBoundedReply } from '../../../util/bounded-reply.ts';
 import { ProxyError } from '../../../util/net/proxy-errors.ts';
 import {
   createHttp1Agent,
   createHttp1Connector,
   createProxyAgent,
-  sendRequest,
 } from '../../tls/http-connection.ts';
 import { type EtcdConnection, loadTlsOptions } from '../connection.ts';
 import { EndpointPool } from '../endpoints.ts';
@@ -101,7 +100,7 @@ export class V2Client {
   async waitForChange(key: string, signal: AbortSignal): Promise<boolean> {
     const endpoint = this.endpoints.preferred;
     const options = { dispatcher: this.selectDispatcher(endpoint), headers: this.#headers, signal };
-    return sendRequest(`${keyUrl(endpoint, key)}?wait=true&recursive=true`, options)
+    return request(`${keyUrl(endpoint, key)}?wait=true&recursive=true`, options)
       .then(
         async ({ body, statusCode }) =>
           statusCode === 200 && (await readBoundedReply(body, MAX_ETCD_REPLY_BYTES)) !== '',
@@ -119,7 +118,7 @@ export class V2Client {
       signal: AbortSignal.any([clock.timeoutSignal(timeout), ...(signal ? [signal] : [])]),
     };
     try {
-      const { body } = await sendRequest(`${endpoint}/version`, options);
+      const { body } = await request(`${endpoint}/version`, options);
       return ETCD_2_VERSION.test(await readBoundedReply(body, MAX_ETCD_REPLY_BYTES));
     } catch {
       return false;
@@ -140,7 +139,7 @@ export class V2Client {
   ): Promise<JsonReply | null> {
     const endpoint = this.endpoints.preferred;
     try {
-      const { statusCode, body } = await sendRequest(`${endpoint}${path}`, {
+      const { statusCode, body } = await request(`${endpoint}${path}`, {
         method: 'POST',
         dispatcher: this.selectDispatcher(endpoint),
         headers: { ...headers, 'content-type': 'application/json' },
@@ -174,7 +173,7 @@ export class V2Client {
     ]);
     try {
       const response = await Promise.race([
-        sendRequest(`${keyUrl(endpoint, key)}${query}`, {
+        request(`${keyUrl(endpoint, key)}${query}`, {
           method,
           dispatcher: this.selectDispatcher(endpoint),
           headers: {
@@ -209,7 +208,7 @@ export class V2Client {
   private async isPasswordAccepted(endpoint: string, signal: AbortSignal): Promise<boolean> {
     if (this.#readableKey === undefined || this.connection.credentials === null) return false;
     const options = { dispatcher: this.selectDispatcher(endpoint), headers: this.#headers, signal };
-    const { statusCode, body } = await sendRequest(keyUrl(endpoint, this.#readableKey), options);
+    const { statusCode, body } = await request(keyUrl(endpoint, this.#readableKey), options);
     await body.dump();
     return statusCode === 200 || statusCode === 404;
   }
@@ -231,7 +230,7 @@ export class V2Client {
   private async isLeaderless(endpoint: string, signal: AbortSignal): Promise<boolean> {
     const options = { dispatcher: this.selectDispatcher(endpoint), signal };
     try {
-      const { statusCode, body } = await sendRequest(`${endpoint}/v2/members/leader`, options);
+      const { statusCode, body } = await request(`${endpoint}/v2/members/leader`, options);
       await body.dump();
       return statusCode === 503;
     } catch {

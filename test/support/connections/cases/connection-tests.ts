@@ -14,6 +14,7 @@ import { defineDroppedPacketTests } from './dropped-packet-tests.ts';
 import { defineExitTests } from './exit-tests.ts';
 import { defineHttpProxyTests } from './http-proxy-tests.ts';
 import { defineProxyErrorTests } from './proxy-error-tests.ts';
+import { defineStalledHandshakeTests } from './stalled-handshake-tests.ts';
 import { defineStatusPageTests } from './status-page-tests.ts';
 import {
   CONNECTION_CASES,
@@ -45,6 +46,7 @@ export function defineConnectionTests(form: Form): void {
     defineExitTests(form, hosts);
   });
   defineDroppedPacketTests(form);
+  defineStalledHandshakeTests(form);
   defineHttpProxyTests(form);
   defineProxyErrorTests(form);
   defineStatusPageTests(form);
