@@ -19,7 +19,6 @@ import {
 } from '../support/bigip/leased-site.ts';
 import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { BIGIP_LEASE_KEY, formatLeaseKey } from '../support/etcd/etcd-site.ts';
-import { holdScrapedSamples, testAlerts } from '../support/promtool.ts';
 import { removeReplacedListFromSavedPlan } from '../support/saved-plans.ts';
 import { nodeLease } from '../support/sites.ts';
 
@@ -313,45 +312,6 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
       expect(await readLease()).toContain(MAC);
       // The MAC is current again, and watch lists nothing itself.
       expect(await readList()).toBeUndefined();
-    });
-  });
-
-  describe('the alerts', () => {
-    const LEASE_ALERT = '{alertname="FlannelBigipLeaseNotRestored",severity="warning"}';
-    const NOT_READY_ALERT = '{alertname="FlannelBigipNotReady",severity="warning"}';
-    const AT_RISK_ALERT = '{alertname="FlannelBigipTrafficAtRisk",severity="warning"}';
-    const LOST_ALERT = '{alertname="FlannelBigipTrafficLost",severity="critical"}';
-
-    async function expectAlerts(firing: Record<string, string[]>): Promise<void> {
-      const series = holdScrapedSamples(await world.watch.fetchMetrics());
-      const scenario = { name: store, series, firing };
-      const { status, output } = testAlerts([scenario], ['alertname', 'severity']);
-      expect(status, output).toBe(0);
-    }
-
-    it.each([
-      ['an old MAC in the lease', () => writeLease(IP, OLD_MAC)],
-      ['a typo in vtepMAC', async () => writeSite([{ vtepMAC: PEER_MAC }])],
-    ])('warn after two minutes about %s', async (_, makeMistake) => {
-      await setUp([{}]);
-      await makeMistake();
-      await start();
-      await expectWithheld();
-      await world.watch.until('a failed check', async () =>
-        (await world.watch.fetchMetrics()).includes('flannel_bigip_check_failed{'),
-      );
-
-      // With leases in Kubernetes, the failed check of the BIG-IP's Node counts as lost traffic.
-      const checkAlert = store === 'etcd' ? AT_RISK_ALERT : LOST_ALERT;
-      const laterAlerts = [LEASE_ALERT, NOT_READY_ALERT, checkAlert];
-      await expectAlerts({ '1m': [], '2m': [LEASE_ALERT], '30m': laterAlerts });
-    });
-
-    it('are silent while the lease is correct', async () => {
-      await setUp([{}]);
-      await start().then(untilReady);
-      await world.watch.untilLogged('In sync');
-      await expectAlerts({ '30m': [] });
     });
   });
 

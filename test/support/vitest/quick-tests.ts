@@ -24,4 +24,5 @@ export const QUICK_INTEGRATION_TESTS: readonly string[] = [
   'test/package/lazy-loading.test.ts',
   'test/package/pure-globals.test.ts',
   'test/released/json.test.ts',
+  'test/watch/lease-evidence.test.ts',
 ];
