@@ -3,8 +3,8 @@
 // Most times are ratios to a reference command that runs alternately with the measured one, so
 // that they do not depend on the speed of the machine.
 // With the name of a benchmark in `BENCHMARKS_BY_NAME` as its argument, only that benchmark runs.
-// None of them needs the executable. A second argument names another built checkout to measure.
-// `--node` is the path of the Node.js binary that runs this build and the baseline release:
+// Only `startup` and `etcd` need the executable. A second argument names another built checkout, whose npm build is measured.
+// `--node` is the path of the Node.js binary that runs this build and the earlier releases:
 //   node scripts/bench/bench.mjs node-changes --node /opt/node/bin/node
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,8 +13,9 @@ import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../lib/root.mjs';
 import { addCondaProgramsToPath } from '../test/conda-programs.mjs';
+import { CommandMeter, median } from './command-meter.ts';
 import { benchDoctor } from './doctor.mjs';
-import { buildEarlierRelease } from './earlier-release.mjs';
+import { buildEarlierExecutable, buildEarlierRelease } from './earlier-release.mjs';
 import { KEY_PREFIX, startEtcd, writeLeases } from './etcd.mjs';
 import { benchJoins, benchNodeChanges, SIMULTANEOUS_JOINS } from './joins.mjs';
 import { startKubernetes } from './kubernetes.mjs';
@@ -25,7 +26,6 @@ import { Report } from './report.mjs';
 import { benchRollback } from './rollback.mjs';
 import { benchWatch } from './watch.mjs';
 
-const DEFAULT_RUNS = 11;
 const SMALL_LEASE_COUNT = 250;
 const NODE_COUNT = 5_000;
 const LEASE_COUNT = 20_000;
@@ -40,8 +40,15 @@ const BASELINE_RELEASE = '0.14.1';
 const RELEASE_RATIO_LIMIT = { limit: 1.25, unit: 'x' };
 const IMAGE_RATIO_LIMIT = { image: RELEASE_RATIO_LIMIT };
 const LATENCY_LIMITS = { 'npm command': RELEASE_RATIO_LIMIT, image: RELEASE_RATIO_LIMIT };
-/** This leaves a margin below the limit of 256 MiB that the manifests set. */
+/** The limit that the manifests set for the container, in which users also run `doctor`. */
+const CONTAINER_MEGABYTES = 256;
+/** This leaves a margin below the container's limit. */
 const IMAGE_MEMORY_LIMIT = { image: { limit: 235, unit: 'MB' } };
+/** The reference for the startup time, for `list`, and for memory use that the manifests do not limit. */
+const RECENT_RELEASE = '0.18.0';
+const RECENT_RELEASE_LIMITS = { startup: 1, list: 1.1, memory: 1.05 };
+/** The ratios of short commands need this many runs to be stable. */
+const SHORT_COMMAND_RUNS = 31;
 /** The last release whose `validate` had no code for etcd. */
 const OFFLINE_VALIDATE_RELEASE = '0.14.4';
 const EXAMPLE_SITE_FILE = path.join(root, 'examples/site.yaml');
@@ -52,7 +59,6 @@ const { values: options, positionals } = parseArgs({
 });
 const [selectedBenchmark, checkout = root] = positionals;
 const nodeBinary = path.resolve(options.node ?? process.execPath);
-const EMPTY_NODE_PROGRAM = [nodeBinary, '-e', '0'];
 const executable = path.join(root, 'dist/flannel-bigip');
 const npmBuild = [nodeBinary, path.resolve(checkout, 'bin/flannel-bigip.js')];
 
@@ -61,62 +67,7 @@ const folder = mkdtempSync(path.join(tmpdir(), 'flannel-bigip-bench-'));
 process.env.TMPDIR = folder;
 
 const report = new Report(console.log);
-
-/** Runs a command once and returns its duration in milliseconds. */
-function timeCommand([command, ...args], expectedExitCodes = [0]) {
-  const startTime = performance.now();
-  const { status, stderr, error } = spawnSync(command, args, {
-    cwd: folder,
-    env: { ...process.env, ETCDCTL_API: '3' },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  if (!expectedExitCodes.includes(status)) {
-    throw error ?? new Error(`${command} ${args.join(' ')}: ${stderr}`);
-  }
-  return performance.now() - startTime;
-}
-
-const median = (numbers) => numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)];
-
-const formatCommand = ([program, ...args]) => [path.basename(program), ...args].join(' ');
-
-/** @param description follows the ratio, and says what the figure was divided by */
-function printRatio(title, ratio, description, limit) {
-  report.printResult(title, `${ratio.toFixed(2)} x ${description}`, {
-    figure: ratio,
-    limit,
-    unit: 'x',
-  });
-}
-
-function printMemory(title, megabytes, limit) {
-  report.printResult(title, `${megabytes.toFixed(0)} MB`, { figure: megabytes, limit, unit: 'MB' });
-}
-
-/** Prints the median duration of `command` as a multiple of the median duration of `reference`. */
-function printDurationRatio(
-  title,
-  command,
-  {
-    reference,
-    limit,
-    referenceName = formatCommand(reference),
-    runs = DEFAULT_RUNS,
-    // `diff` exits with status 2 when it finds changes.
-    exitCodes: expectedExitCodes = [0, 2],
-  },
-) {
-  const durations = [];
-  const referenceDurations = [];
-  for (let run = 0; run < runs; run++) {
-    durations.push(timeCommand(command, expectedExitCodes));
-    referenceDurations.push(timeCommand(reference, expectedExitCodes));
-  }
-
-  const duration = median(durations);
-  const description = `${referenceName} (${duration.toFixed(0)} ms)`;
-  printRatio(title, duration / median(referenceDurations), description, limit);
-}
+const meter = new CommandMeter(report, folder);
 
 /** Returns the milliseconds that `diff` takes to plan a route for each lease in etcd. */
 function timeRoutePlanning(endpoint) {
@@ -126,23 +77,8 @@ function timeRoutePlanning(endpoint) {
   const text = `apiVersion: flannel-bigip/v1\nkind: Site\nname: bench\nnetwork: ${network}\nbigips: [${bigip}]\n`;
   writeFileSync(site, text);
   const diff = [...npmBuild, 'diff', '--tmsh', '-f', site, '--endpoints', endpoint];
-  return median(Array.from({ length: 5 }, () => timeCommand([...diff, '--etcd-api', 'v3'], [2])));
-}
-
-/** Runs a Node.js program once and returns its peak memory use in megabytes. */
-function measurePeakMegabytes([command, ...args]) {
-  const exitHook =
-    'process.on("exit",()=>process.stderr.write("peak "+process.resourceUsage().maxRSS))';
-  const { stderr } = spawnSync(command, ['--import', `data:text/javascript,${exitHook}`, ...args], {
-    cwd: folder,
-    encoding: 'utf8',
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  return Number(/peak (\d+)/.exec(stderr)[1]) / 1024;
-}
-
-function printPeakMemory(title, command) {
-  printMemory(title, measurePeakMegabytes(command), 250);
+  const measure = () => meter.measureDuration([...diff, '--etcd-api', 'v3'], [2]);
+  return median(Array.from({ length: 5 }, measure));
 }
 
 async function printRollbackScaling() {
@@ -150,7 +86,12 @@ async function printRollbackScaling() {
   const baseline = await benchRollback(npmBuild, folder, fewRoutes);
   const duration = await benchRollback(npmBuild, folder, NODE_COUNT);
   const description = `that of ${fewRoutes} (${duration.toFixed(0)} ms)`;
-  printRatio(`npm build: restore, ${NODE_COUNT} routes`, duration / baseline, description, 15);
+  report.printRatio(
+    `npm build: restore, ${NODE_COUNT} routes`,
+    duration / baseline,
+    description,
+    15,
+  );
 }
 
 /** Prints the median time from a new Node to its route, in a large cluster as a multiple of that in a small one. */
@@ -177,23 +118,38 @@ async function printJoinLatency() {
       `${baseline.toFixed(0)} ms`,
     );
     printCost(small[scenario]);
-    printRatio(`watch, ${NODE_COUNT} Nodes: ${title}`, duration / baseline, description, 3);
+    report.printRatio(`watch, ${NODE_COUNT} Nodes: ${title}`, duration / baseline, description, 3);
     printCost(large[scenario]);
   }
 
   const { duration, writeDuration, megabytes } = large.simultaneous;
-  printRatio(
+  report.printRatio(
     `watch, ${NODE_COUNT} Nodes: ${SIMULTANEOUS_JOINS} joins at once`,
     duration / writeDuration,
     `their requests alone (${duration.toFixed(0)} ms)`,
     3,
   );
-  printMemory(`  peak memory, ${POOL_COUNT} pools`, megabytes, 256);
+  report.printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, {
+    figure: megabytes,
+    limit: CONTAINER_MEGABYTES,
+    unit: 'MB',
+  });
 }
 
 /** Returns the command line that runs an earlier release. */
 async function prepareRelease(version) {
   return [nodeBinary, await buildEarlierRelease(version, folder)];
+}
+
+/** Returns the comparison with the npm build of `RECENT_RELEASE`, which runs with the same arguments. */
+async function prepareRecentComparison(args, limit) {
+  const reference = [...(await prepareRelease(RECENT_RELEASE)), ...args];
+  return { reference, referenceName: `that of ${RECENT_RELEASE}`, limit };
+}
+
+async function printPeakMemory(title, args, exitCodes) {
+  const comparison = await prepareRecentComparison(args, RECENT_RELEASE_LIMITS.memory);
+  meter.printMemoryRatio(title, [...npmBuild, ...args], { ...comparison, exitCodes });
 }
 
 /** Adds the environment and the Node.js options of a build's image to the command line that starts the build. */
@@ -232,24 +188,39 @@ function printBesideRelease(title, results, getFigure, unit, limitsByBuild = {})
   }
 }
 
-async function printAnnotationLatency() {
-  const results = new Map();
-  for (const [name, commandLine] of await prepareComparedBuilds()) {
-    const etcd = await startEtcd(mkdtempSync(path.join(folder, 'annotations-')));
-    try {
-      await writeLeases(etcd.endpoint, 0, NODE_COUNT);
-      results.set(name, await benchWatch(commandLine, etcd.endpoint, folder, NODE_COUNT));
-    } finally {
-      etcd.stop();
-    }
+/** Calls `measure` with the endpoint of a new etcd server, and stops the server afterwards. */
+async function withEtcd(measure) {
+  const etcd = await startEtcd(mkdtempSync(path.join(folder, 'etcd-')));
+  try {
+    return await measure(etcd.endpoint);
+  } finally {
+    etcd.stop();
   }
+}
+
+async function printAnnotationLatency() {
+  const measure = (commandLine) =>
+    withEtcd(async (endpoint) => {
+      await writeLeases(endpoint, 0, NODE_COUNT);
+      return benchWatch(commandLine, endpoint, folder, NODE_COUNT);
+    });
+  const results = new Map();
+  for (const [name, commandLine] of await prepareComparedBuilds())
+    results.set(name, await measure(commandLine));
+  const recentResult = await measure(await prepareRelease(RECENT_RELEASE));
 
   const printField = (title, field, unit, limitsByBuild) =>
     printBesideRelease(title, results, (result) => result[field], unit, limitsByBuild);
   printField(`watch, ${NODE_COUNT} Nodes: lease to annotation`, 'median', 'ms', LATENCY_LIMITS);
   printField('  99th percentile', 'p99', 'ms');
   printField('  CPU time', 'cpuTime', 'ms');
-  printMemory('  memory', results.get('npm command').megabytes, 150);
+  const { megabytes } = results.get('npm command');
+  report.printRatio(
+    '  memory of the npm command',
+    megabytes / recentResult.megabytes,
+    `that of ${RECENT_RELEASE} (${megabytes.toFixed(0)} MB)`,
+    RECENT_RELEASE_LIMITS.memory,
+  );
   printField('  peak memory', 'peakMegabytes', 'MB', IMAGE_MEMORY_LIMIT);
 }
 
@@ -292,7 +263,7 @@ async function printDoctorScaling() {
   const ratio = median(many.durations) / median(few.durations);
   const description = `that of ${fewPools} (${formatRun(many)})`;
   report.printResult(`doctor --bigip, ${fewPools} pools`, formatRun(few));
-  printRatio(`doctor --bigip, ${POOL_COUNT} pools`, ratio, description, 10);
+  report.printRatio(`doctor --bigip, ${POOL_COUNT} pools`, ratio, description, 10);
 }
 
 async function printNodeListCost() {
@@ -301,7 +272,7 @@ async function printNodeListCost() {
   const { cpuTimes, baselineCpuTimes } = await benchNodeList(npmBuild, release, folder, size);
 
   const cpuTime = median(cpuTimes);
-  printRatio(
+  report.printRatio(
     `doctor --node-list, ${POOL_COUNT} pools`,
     cpuTime / median(baselineCpuTimes),
     `that of ${BASELINE_RELEASE} (${cpuTime.toFixed(0)} ms of CPU)`,
@@ -322,7 +293,7 @@ async function printPublicationCost() {
   const [cpuTime, releaseCpuTime] = [runs, releaseRuns].map((series) =>
     median(series.map((run) => run.cpuTime)),
   );
-  printRatio(
+  report.printRatio(
     `doctor --bigip, CPU time with ${POOL_COUNT} pools`,
     cpuTime / releaseCpuTime,
     `that of ${BASELINE_RELEASE} (${cpuTime.toFixed(0)} ms)`,
@@ -333,7 +304,7 @@ async function printPublicationCost() {
     [runs, baselineRuns].map((series) => median(series.map((run) => run[field])));
   const printTime = (title, field, limit) => {
     const [time, baseline] = getMedians(field);
-    printRatio(title, time / baseline, `that without (${time.toFixed(0)} ms)`, limit);
+    report.printRatio(title, time / baseline, `that without (${time.toFixed(0)} ms)`, limit);
   };
   const printAmount = (title, field, unit, getLimit) => {
     const [amount, baseline] = getMedians(field);
@@ -344,7 +315,7 @@ async function printPublicationCost() {
 
   printTime(`doctor --bigip, ${POOL_COUNT} publications`, 'duration', 1.3);
   printTime('  CPU time', 'cpuTime', 1.3);
-  printAmount('  peak memory', 'megabytes', 'MB', () => 256);
+  printAmount('  peak memory', 'megabytes', 'MB', () => CONTAINER_MEGABYTES);
   printAmount('  to the BIG-IP', 'bigipRequests', 'requests', (baseline) => baseline);
   printAmount(
     '  to Kubernetes',
@@ -369,30 +340,37 @@ async function printPollingLoad() {
   }
   for (const unit of ['requests', 'bytes']) {
     const ratio = shared.perMinute[unit] / dedicated.perMinute[unit];
-    printRatio(`watch, ${POOL_COUNT} pools: ${unit}`, ratio, `that of ${CLUSTER_POOL_COUNT} pools`);
+    report.printRatio(
+      `watch, ${POOL_COUNT} pools: ${unit}`,
+      ratio,
+      `that of ${CLUSTER_POOL_COUNT} pools`,
+    );
   }
 }
 
-function printStartupBenchmarks() {
-  printDurationRatio('executable: --version', [executable, '--version'], {
+async function printStartupBenchmarks() {
+  meter.printDurationRatio('executable: --version', [executable, '--version'], {
     reference: ['etcdctl', 'version'],
     limit: 3,
   });
-  printDurationRatio('executable: --help', [executable, '--help'], {
+  meter.printDurationRatio('executable: --help', [executable, '--help'], {
     reference: ['etcdctl', '--help'],
   });
-  printDurationRatio('executable: validate', [executable, 'validate', EXAMPLE_SITE_FILE], {
-    reference: EMPTY_NODE_PROGRAM,
-    limit: 1,
+
+  const validate = ['validate', EXAMPLE_SITE_FILE];
+  const limit = RECENT_RELEASE_LIMITS.startup;
+  meter.printDurationRatio('executable: validate', [executable, ...validate], {
+    reference: [await buildEarlierExecutable(RECENT_RELEASE, folder), ...validate],
+    referenceName: `that of ${RECENT_RELEASE}`,
+    limit,
+    runs: SHORT_COMMAND_RUNS,
   });
-  printDurationRatio('npm build: --help', [...npmBuild, '--help'], {
-    reference: EMPTY_NODE_PROGRAM,
-    limit: 4,
-  });
-  printDurationRatio('npm build: validate', [...npmBuild, 'validate', EXAMPLE_SITE_FILE], {
-    reference: EMPTY_NODE_PROGRAM,
-    limit: 3,
-  });
+  for (const args of [['--help'], validate]) {
+    meter.printDurationRatio(`npm build: ${args[0]}`, [...npmBuild, ...args], {
+      ...(await prepareRecentComparison(args, limit)),
+      runs: SHORT_COMMAND_RUNS,
+    });
+  }
 }
 
 /** Compares `list` on a cluster of typical size with etcdctl, which reads the same keys. */
@@ -403,8 +381,8 @@ function printSmallListBenchmarks(endpoint) {
     referenceName: 'etcdctl get --prefix',
   };
   const title = `list, ${SMALL_LEASE_COUNT} leases`;
-  printDurationRatio(`executable: ${title}`, [executable, ...list], etcdctl);
-  printDurationRatio(`npm build: ${title}`, [...npmBuild, ...list], etcdctl);
+  meter.printDurationRatio(`executable: ${title}`, [executable, ...list], etcdctl);
+  meter.printDurationRatio(`npm build: ${title}`, [...npmBuild, ...list], etcdctl);
 }
 
 async function printEtcdBenchmarks(endpoint) {
@@ -416,47 +394,43 @@ async function printEtcdBenchmarks(endpoint) {
   await writeLeases(endpoint, NODE_COUNT, LEASE_COUNT);
   const duration = timeRoutePlanning(endpoint);
   const description = `that of ${NODE_COUNT} (${duration.toFixed(0)} ms)`;
-  printRatio(`npm build: diff, ${LEASE_COUNT} subnets`, duration / baseline, description, 5);
+  report.printRatio(`npm build: diff, ${LEASE_COUNT} subnets`, duration / baseline, description, 5);
 
-  const list = [...npmBuild, 'list', '--etcd-api', 'v3', '--endpoints', endpoint];
-  printDurationRatio(`npm build: list, ${LEASE_COUNT} leases`, list, {
-    reference: EMPTY_NODE_PROGRAM,
-    limit: 16,
-  });
-  printPeakMemory(`npm build: list, ${LEASE_COUNT} leases: memory`, list);
+  const list = ['list', '--etcd-api', 'v3', '--endpoints', endpoint];
+  const title = `npm build: list, ${LEASE_COUNT} leases`;
+  const comparison = await prepareRecentComparison(list, RECENT_RELEASE_LIMITS.list);
+  meter.printDurationRatio(title, [...npmBuild, ...list], comparison);
+  await printPeakMemory(`${title}: memory`, list);
 }
 
 /** Prints what `--live` costs `validate`: without that flag against an earlier release, and with it against `list`. */
 async function printValidationCost() {
   const subnet = ['--bigip-subnet', '10.244.100.0/24'];
   const offline = ['validate', path.join(root, 'examples/net-conf.json'), ...subnet];
-  printDurationRatio('npm build: validate, network config', [...npmBuild, ...offline], {
+  meter.printDurationRatio('npm build: validate, network config', [...npmBuild, ...offline], {
     reference: [...(await prepareRelease(OFFLINE_VALIDATE_RELEASE)), ...offline],
     referenceName: `that of ${OFFLINE_VALIDATE_RELEASE}`,
     limit: 1.1,
-    runs: 31,
+    runs: SHORT_COMMAND_RUNS,
   });
 
-  const etcd = await startEtcd(mkdtempSync(path.join(folder, 'validate-')));
-  try {
-    await writeLeases(etcd.endpoint, 0, LEASE_COUNT);
+  await withEtcd(async (endpoint) => {
+    await writeLeases(endpoint, 0, LEASE_COUNT);
     // The range includes the BIG-IP's subnet and excludes half of the nodes, so each run has to find a new one.
     const config = { Network: '10.0.0.0/8', SubnetMin: '10.55.0.0', Backend: { Type: 'vxlan' } };
     writeFileSync(path.join(folder, 'net-conf.json'), JSON.stringify(config));
-    const connection = ['--etcd-api', 'v3', '--endpoints', etcd.endpoint];
-    const live = [...npmBuild, 'validate', '--live', 'net-conf.json', ...subnet, ...connection];
+    const connection = ['--etcd-api', 'v3', '--endpoints', endpoint];
+    const liveArgs = ['validate', '--live', 'net-conf.json', ...subnet, ...connection];
+    const live = [...npmBuild, ...liveArgs];
     const list = [...npmBuild, 'list', ...connection];
 
     const title = `npm build: validate --live, ${LEASE_COUNT} leases`;
     const comparison = { reference: list, referenceName: 'list', limit: 1.25, exitCodes: [0, 3] };
-    printDurationRatio(title, live, comparison);
-    printDurationRatio('  with --fix --dry-run', [...live, '--fix', '--dry-run'], comparison);
-    const megabytes = measurePeakMegabytes(live);
-    const description = `list (${megabytes.toFixed(0)} MB)`;
-    printRatio('  peak memory', megabytes / measurePeakMegabytes(list), description, 1.25);
-  } finally {
-    etcd.stop();
-  }
+    meter.printDurationRatio(title, live, comparison);
+    meter.printDurationRatio('  with --fix --dry-run', [...live, '--fix', '--dry-run'], comparison);
+    meter.printMemoryRatio('  peak memory', live, comparison);
+    await printPeakMemory('  peak memory', liveArgs, comparison.exitCodes);
+  });
 }
 
 /** Runs a benchmark that needs a real API server, unless kube-apiserver is not installed. */
@@ -477,28 +451,28 @@ async function printKubernetesBenchmarks(etcdEndpoint) {
   );
   try {
     const list = [...npmBuild, 'list', '-f', siteFiles.podCidr];
-    printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
+    meter.printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
       reference: ['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes'],
       referenceName: 'kubectl get nodes',
       limit: 2,
       runs: 5,
     });
     // Unlike kubectl's table, which the server renders, this transfers the same objects as `list`.
-    printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
+    meter.printDurationRatio(`npm build: list, ${NODE_COUNT} Nodes`, list, {
       reference: ['kubectl', '--kubeconfig', kubeconfig, 'get', 'nodes', '-o', 'json'],
       referenceName: 'kubectl get nodes -o json',
       runs: 3,
     });
 
-    const diff = [...npmBuild, 'diff', '--tmsh', '-f'];
+    const diff = ['diff', '--tmsh', '-f'];
     const diffWithPods = [...diff, siteFiles.withPodAccess];
-    printDurationRatio(`npm build: diff, ${POD_COUNT} pods`, diffWithPods, {
-      reference: [...diff, siteFiles.withoutPodAccess],
+    meter.printDurationRatio(`npm build: diff, ${POD_COUNT} pods`, [...npmBuild, ...diffWithPods], {
+      reference: [...npmBuild, ...diff, siteFiles.withoutPodAccess],
       referenceName: 'without pods',
       limit: 1.5,
       runs: 5,
     });
-    printPeakMemory(`npm build: diff, ${POD_COUNT} pods: memory`, diffWithPods);
+    await printPeakMemory(`npm build: diff, ${POD_COUNT} pods: memory`, diffWithPods);
   } finally {
     stop();
   }
@@ -513,15 +487,12 @@ async function printAllBenchmarks() {
   await runIfApiServerIsInstalled(printPublicationCost);
   await printNodeListCost();
   await printPollingLoad();
-  printStartupBenchmarks();
+  await printStartupBenchmarks();
   await printValidationCost();
-  const etcd = await startEtcd(folder);
-  try {
-    await printEtcdBenchmarks(etcd.endpoint);
-    await runIfApiServerIsInstalled(() => printKubernetesBenchmarks(etcd.endpoint));
-  } finally {
-    etcd.stop();
-  }
+  await withEtcd(async (endpoint) => {
+    await printEtcdBenchmarks(endpoint);
+    await runIfApiServerIsInstalled(() => printKubernetesBenchmarks(endpoint));
+  });
 }
 
 const BENCHMARKS_BY_NAME = new Map([
@@ -533,7 +504,10 @@ const BENCHMARKS_BY_NAME = new Map([
   ['publications', () => runIfApiServerIsInstalled(printPublicationCost)],
   ['node-list', printNodeListCost],
   ['polling', printPollingLoad],
+  ['startup', printStartupBenchmarks],
   ['validate', printValidationCost],
+  ['etcd', () => withEtcd(printEtcdBenchmarks)],
+  ['kubernetes', () => runIfApiServerIsInstalled(() => withEtcd(printKubernetesBenchmarks))],
 ]);
 
 try {

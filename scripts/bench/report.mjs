@@ -17,6 +17,12 @@ export class Report {
     this.#printLine(`${title.padEnd(40)}  ${measured.padEnd(44)}  ${comparison}`.trimEnd());
   }
 
+  /** @param description follows the ratio, and says what the figure was divided by */
+  printRatio(title, ratio, description, limit) {
+    const check = { figure: ratio, limit, unit: 'x' };
+    this.printResult(title, `${ratio.toFixed(2)} x ${description}`, check);
+  }
+
   /** Counts a benchmark that could not run as one miss, because its figures are missing. */
   printSkipped(reason) {
     this.#missCount += 1;
