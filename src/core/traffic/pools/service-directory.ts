@@ -1,3 +1,4 @@
+import { filterCompactly } from '../../../util/filter-compactly.ts';
 import { oncePerObject } from '../../../util/once-per-object.ts';
 import { listCisPoolNames, listPoolNameForms } from '../../cis/pool-names.ts';
 import { getObjectName } from '../../model/bigip/full-paths.ts';
@@ -19,6 +20,8 @@ export class ServiceDirectory {
   readonly #byNodePort: ServiceNamesByKey<number>;
   readonly #byLoadBalancerIP: ServiceNamesByKey<string>;
   readonly #endpoints: ServiceIndex | null;
+  /** The results of `listPortsNamedByPool`, which is called for each member of a pool. */
+  readonly #portsByPoolAndService = new Map<string, readonly KubeServicePort[]>();
 
   constructor(services: readonly KubeService[], endpoints: ServiceIndex | null) {
     this.#endpoints = endpoints;
@@ -46,10 +49,12 @@ export class ServiceDirectory {
   ): readonly KubeServicePort[] {
     const service = this.get(name);
     if (service === undefined || foundBy !== 'name') return service?.ports ?? [];
-    const forms = new Set(listPoolNameForms(getObjectName(poolPath)));
-    return service.ports.filter((port) =>
-      listCisPoolNames({ ...service, ports: [port] }).some((form) => forms.has(form)),
-    );
+    return this.#portsByPoolAndService.getOrInsertComputed(`${poolPath} ${name}`, () => {
+      const forms = new Set(listPoolNameForms(getObjectName(poolPath)));
+      return filterCompactly(service.ports, (port) =>
+        listCisPoolNames({ ...service, ports: [port] }).some((form) => forms.has(form)),
+      );
+    });
   }
 
   /** Lists the Services whose AS3 labels name a pool. */
