@@ -81,6 +81,11 @@ function timeRoutePlanning(endpoint) {
   return median(Array.from({ length: 5 }, measure));
 }
 
+function printContainerMemory(title, megabytes) {
+  const check = { figure: megabytes, limit: CONTAINER_MEGABYTES, unit: 'MB' };
+  report.printResult(title, `${megabytes.toFixed(0)} MB`, check);
+}
+
 async function printRollbackScaling() {
   const fewRoutes = NODE_COUNT / 10;
   const baseline = await benchRollback(npmBuild, folder, fewRoutes);
@@ -129,11 +134,7 @@ async function printJoinLatency() {
     `their requests alone (${duration.toFixed(0)} ms)`,
     3,
   );
-  report.printResult(`  peak memory, ${POOL_COUNT} pools`, `${megabytes.toFixed(0)} MB`, {
-    figure: megabytes,
-    limit: CONTAINER_MEGABYTES,
-    unit: 'MB',
-  });
+  printContainerMemory(`  peak memory, ${POOL_COUNT} pools`, megabytes);
 }
 
 /** Returns the command line that runs an earlier release. */
@@ -152,11 +153,18 @@ async function printPeakMemory(title, args, exitCodes) {
   meter.printMemoryRatio(title, [...npmBuild, ...args], { ...comparison, exitCodes });
 }
 
+/** Returns the Node.js options of a build's image, and its environment variables in the form `NAME=VALUE`. */
+function readImageSettings(script) {
+  const dockerfile = readFileSync(path.join(path.dirname(script), '../deploy/Dockerfile'), 'utf8');
+  return {
+    nodeOptions: JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)[1]).slice(1, -1),
+    variables: /^ENV (.*)$/m.exec(dockerfile)?.[1].split(' ') ?? [],
+  };
+}
+
 /** Adds the environment and the Node.js options of a build's image to the command line that starts the build. */
 function addImageSettings([node, script]) {
-  const dockerfile = readFileSync(path.join(path.dirname(script), '../deploy/Dockerfile'), 'utf8');
-  const nodeOptions = JSON.parse(/^ENTRYPOINT (.*)$/m.exec(dockerfile)[1]).slice(1, -1);
-  const variables = /^ENV (.*)$/m.exec(dockerfile)?.[1].split(' ') ?? [];
+  const { nodeOptions, variables } = readImageSettings(script);
   return ['env', ...variables, node, ...nodeOptions, script];
 }
 
@@ -283,10 +291,16 @@ async function printNodeListCost() {
 /** Prints what a publication for each pool adds to `doctor`. On a busy machine, only the CPU time is reliable. */
 async function printPublicationCost() {
   const size = { nodeCount: DOCTOR_NODE_COUNT, poolCount: POOL_COUNT };
-  const release = await prepareRelease(BASELINE_RELEASE);
-  const { runs, baselineRuns, releaseRuns } = await benchPublications(
-    npmBuild,
-    release,
+  // `kubectl exec` runs `doctor` with the image's environment, but without the options of its entrypoint.
+  const { variables } = readImageSettings(npmBuild[1]);
+  const builds = {
+    program: npmBuild,
+    release: await prepareRelease(BASELINE_RELEASE),
+    recentRelease: await prepareRelease(RECENT_RELEASE),
+    imageVariables: Object.fromEntries(variables.map((variable) => variable.split('='))),
+  };
+  const { runs, baselineRuns, imageRuns, releaseRuns, recentRuns } = await benchPublications(
+    builds,
     folder,
     size,
   );
@@ -315,7 +329,16 @@ async function printPublicationCost() {
 
   printTime(`doctor --bigip, ${POOL_COUNT} publications`, 'duration', 1.3);
   printTime('  CPU time', 'cpuTime', 1.3);
-  printAmount('  peak memory', 'megabytes', 'MB', () => CONTAINER_MEGABYTES);
+  const [megabytes, imageMegabytes, recentMegabytes] = [runs, imageRuns, recentRuns].map((series) =>
+    median(series.map((run) => run.megabytes)),
+  );
+  report.printRatio(
+    '  peak memory',
+    megabytes / recentMegabytes,
+    `that of ${RECENT_RELEASE} (${megabytes.toFixed(0)} MB)`,
+    RECENT_RELEASE_LIMITS.memory,
+  );
+  printContainerMemory('    in the image', imageMegabytes);
   printAmount('  to the BIG-IP', 'bigipRequests', 'requests', (baseline) => baseline);
   printAmount(
     '  to Kubernetes',

@@ -123,14 +123,20 @@ async function publishApplications(device, { kubernetes, etcd, nodeCount, poolCo
 }
 
 /** Runs `doctor` once, and checks that it found all pools and the expected number of publications. */
-async function measureDoctor([command, ...programArgs], device, site, { user, publicationCount }) {
+async function measureDoctor(
+  [command, ...programArgs],
+  device,
+  site,
+  { user, publicationCount, variables },
+) {
   const { folder, kubernetes, poolCount } = site;
   const args = [
     ...['--import', USAGE_REPORTER, ...programArgs],
     ...['doctor', '--bigip', `${device.url},ca=${device.ca}`],
     ...['--kubeconfig', kubernetes.cluster.kubeconfig(user), '-o', 'json'],
   ];
-  const options = { cwd: folder, env: createEnvironment(folder, device), maxBuffer: 2 ** 28 };
+  const env = { ...createEnvironment(folder, device), ...variables };
+  const options = { cwd: folder, env, maxBuffer: 2 ** 28 };
   const earlierRequests = device.requests.length;
   const startTime = performance.now();
   const { stdout, stderr } = await promisify(execFile)(command, args, options);
@@ -148,12 +154,17 @@ async function measureDoctor([command, ...programArgs], device, site, { user, pu
   return { duration, cpuTime, megabytes, bigipRequests, apiRequests: requests - bigipRequests };
 }
 
-/** @returns the measurements of runs with and without publications, and of an earlier release. The three alternate. Times are in milliseconds. */
-export function benchPublications(program, release, parentFolder, size) {
+/**
+ * @param builds the command lines of this build (`program`) and of two earlier releases, and the environment variables of the image
+ * @returns the measurements of runs with and without publications, in the image's environment, and of the releases. They all alternate.
+ *   Times are in milliseconds.
+ */
+export function benchPublications(builds, parentFolder, size) {
+  const { program, release, recentRelease, imageVariables } = builds;
   return withCluster(parentFolder, size, async (site) => {
     const device = await startDevice({ ...size, poolCount: 0 }, true);
-    const measure = (user, publicationCount, measured = program) =>
-      measureDoctor(measured, device, site, { user, publicationCount });
+    const measure = (user, publicationCount, measured = program, variables = {}) =>
+      measureDoctor(measured, device, site, { user, publicationCount, variables });
     try {
       const apiGroups = ['', 'apps', 'discovery.k8s.io', 'crd.projectcalico.org'];
       await site.kubernetes.cluster.allow(BASELINE_USER, [
@@ -163,13 +174,17 @@ export function benchPublications(program, release, parentFolder, size) {
 
       const runs = [];
       const baselineRuns = [];
+      const imageRuns = [];
       const releaseRuns = [];
+      const recentRuns = [];
       while (runs.length < RUNS) {
         baselineRuns.push(await measure(BASELINE_USER, 0));
         runs.push(await measure('admin', size.poolCount));
+        imageRuns.push(await measure('admin', size.poolCount, program, imageVariables));
         releaseRuns.push(await measure('admin', size.poolCount, release));
+        recentRuns.push(await measure('admin', size.poolCount, recentRelease));
       }
-      return { runs, baselineRuns, releaseRuns };
+      return { runs, baselineRuns, imageRuns, releaseRuns, recentRuns };
     } finally {
       await device.stop();
     }
