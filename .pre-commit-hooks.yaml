@@ -1,13 +1,18 @@
 - id: flannel-bigip
   name: flannel-bigip validate
   description: Validates flannel-bigip site files.
-  entry: flannel-bigip validate
+  # If pre-commit uses the system's Node.js, it prefers the command `nodejs`, which is often the distribution's old release. Without the
+  # first folder of PATH, which pre-commit has added, the hook runs with the user's `node`.
+  entry: &validate >-
+    sh -c 'program=$(command -v flannel-bigip);
+    case $NODE_VIRTUAL_ENV in *-system) PATH=${PATH#*:};; esac;
+    exec "$program" validate "$@"' flannel-bigip
   language: node
   files: (^|/)flannel-bigip\.(ya?ml|json)$
 
 - id: flannel-network-config
   name: flannel network config
   description: Validates flannel network configs, both as JSON files and as ConfigMaps in kube-flannel manifests.
-  entry: flannel-bigip validate
+  entry: *validate
   language: node
   files: (^|/)(net-conf\.json|kube-flannel[^/]*\.ya?ml)$
