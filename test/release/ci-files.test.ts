@@ -223,13 +223,13 @@ describe('.pre-commit-hooks.yaml', () => {
     const folder = temporaryFolder({ 'flannel-bigip.yaml': INVALID_SITE });
     const env = { ...cleanEnvironment(), npm_config_offline: 'true' };
     execFileSync('npm', ['install', '--global', '--prefix', folder, '--silent', tarball], { env });
-    const [program = '', ...args] = entry.split(' ');
 
-    const { status, stdout } = spawnSync(
-      path.join(folder, 'bin', program),
-      [...args, 'flannel-bigip.yaml'],
-      { cwd: folder, env, encoding: 'utf8' },
-    );
+    // Like pre-commit, the shell splits the entry into words.
+    const { status, stdout } = spawnSync('sh', ['-c', `${entry} flannel-bigip.yaml`], {
+      cwd: folder,
+      env: { ...env, PATH: `${folder}/bin:${process.env['PATH']}` },
+      encoding: 'utf8',
+    });
 
     expect({ language, status }).toEqual({ language: 'node', status: 3 });
     expect(stdout).toContain('flannel-bigip.yaml:7:14: error:');
