@@ -1,8 +1,8 @@
 - id: flannel-bigip
   name: flannel-bigip validate
   description: Validates flannel-bigip site files.
-  # If pre-commit uses the system's Node.js, it prefers the command `nodejs`, which is often the distribution's old release. Without the
-  # first folder of PATH, which pre-commit has added, the hook runs with the user's `node`.
+  # If pre-commit uses the system's Node.js, it puts a wrapper for the command `nodejs` into the first folder of PATH. `nodejs` is often
+  # the distribution's old release. The entry removes that folder from PATH, so that the hook runs with the user's `node`.
   entry: &validate >-
     sh -c 'program=$(command -v flannel-bigip);
     case $NODE_VIRTUAL_ENV in *-system) PATH=${PATH#*:};; esac;
