@@ -15,5 +15,5 @@ RUN ln -s /app/bin/flannel-bigip.js /usr/local/bin/flannel-bigip
 # With these settings, glibc returns freed memory to the system sooner, which keeps `watch` under its memory limit.
 ENV MALLOC_ARENA_MAX=1 MALLOC_MMAP_THRESHOLD_=131072
 USER 65532:65532
-# With a small young generation, `watch` chooses faster garbage collection. See docs/reference/performance.md.
+# This option keeps V8's young generation small, and works only on the command line of `node`. `watch` then chooses faster garbage collection.
 ENTRYPOINT ["node", "--max-semi-space-size=4", "/app/bin/flannel-bigip.js"]
