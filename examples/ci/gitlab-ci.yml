@@ -4,7 +4,7 @@
 flannel-validate:
   image: node:26
   script:
-    - npm install --global --allow-git=all git+https://git.example.com/your-org/flannel-bigip.git#v0.18.0
+    - npm install --global --allow-git=all git+https://git.example.com/your-org/flannel-bigip.git#v0.19.0
     - flannel-bigip validate 'sites/**/*.yaml' -o junit > flannel-junit.xml
   artifacts:
     when: always
@@ -16,7 +16,7 @@ flannel-drift:
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   script:
-    - npm install --global --allow-git=all git+https://git.example.com/your-org/flannel-bigip.git#v0.18.0
+    - npm install --global --allow-git=all git+https://git.example.com/your-org/flannel-bigip.git#v0.19.0
     # A read-only etcd user is sufficient. Omit --only to also compare the BIG-IPs and Nodes.
     - flannel-bigip diff -f sites/site-a.yaml --only etcd
   # Exit code 2 means drift. Exit code 1 means that etcd could not be read.

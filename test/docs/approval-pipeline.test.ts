@@ -1,4 +1,4 @@
-/** Runs the jobs of "A pipeline with approval" in docs/guides/ci-and-rollback.md in a shell, against a file store. */
+/** Runs the jobs of "A pipeline with approval" in docs/guides/ci.md in a shell, against a file store. */
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { expect, it } from 'vitest';
@@ -11,7 +11,7 @@ const VXLAN = { Type: 'vxlan' };
 const DEFINE_COMMAND = `flannel-bigip() { '${process.execPath}' '${path.resolve('bin/flannel-bigip.js')}' "$@"; }`;
 
 function readPipeline() {
-  const [text = ''] = readPage('docs/guides/ci-and-rollback.md')
+  const [text = ''] = readPage('docs/guides/ci.md')
     .filter(({ title }) => title === 'A pipeline with approval')
     .flatMap(({ blocks }) => blocks)
     .flatMap((block) => (block.kind === 'fence' && block.info === 'yaml' ? block.text : []));

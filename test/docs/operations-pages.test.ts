@@ -1,4 +1,4 @@
-/** Follows docs/guides/watch.md and docs/guides/ci-and-rollback.md against a fake API server and a simulator. */
+/** Follows watch.md, ci.md and rollback.md in docs/guides against a fake API server and a simulator. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
@@ -50,7 +50,7 @@ it('the monitoring command serves the status page and metrics, and changes nothi
 
 it('the validation command reports a BIG-IP subnet that flannel can allocate', async () => {
   const setup = new ExistingSetup([]);
-  const [validate = []] = listCommands('ci-and-rollback', 'Validate');
+  const [validate = []] = listCommands('ci', 'Validate');
   mkdirSync(path.join(setup.folder, 'etcd'));
   const validateRange = (SubnetMax: string) => {
     const config = { Network: '10.244.0.0/16', SubnetMax, Backend: { Type: 'vxlan' } };
@@ -67,9 +67,9 @@ it('the validation command reports a BIG-IP subnet that flannel can allocate', a
 it('a saved plan is applied, passes the check of the verdict, and is rolled back', async () => {
   const { bigip, setup } = await createSite();
   const [[save = [], apply = []], [doctor = []], [restore = []]] = [
-    listCommands('ci-and-rollback', 'Saved plans'),
-    listCommands('ci-and-rollback', 'Check a deployment'),
-    listCommands('ci-and-rollback', 'Rollback'),
+    listCommands('ci', 'Saved plans'),
+    listCommands('ci', 'Check a deployment'),
+    listCommands('rollback', 'Roll back your own run'),
   ];
 
   expect(await setup.run(save)).toEndWith(2);

@@ -1,4 +1,4 @@
-/** Follows "Roll back a colleague's run" in docs/guides/ci-and-rollback.md against a real etcd. Two home folders stand for the hosts. */
+/** Follows "Roll back a colleague's run" in docs/guides/rollback.md against a real etcd. Two home folders stand for the hosts. */
 import { cpSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
@@ -19,7 +19,7 @@ const etcd = useEtcd();
 const client = createEtcdTestClient(etcd, 'v3');
 
 function readShellBlocks(): string {
-  return readPage('docs/guides/ci-and-rollback.md')
+  return readPage('docs/guides/rollback.md')
     .filter(({ title }) => title === "Roll back a colleague's run")
     .flatMap(({ blocks }) => blocks)
     .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? block.text : []))
@@ -42,13 +42,16 @@ it("rolls back a colleague's run with copied backups, and keeps the colleague fr
   await client.fill(clusterKeys());
   const [, runId = ''] = extractRollbackArgs(await runInHome(aliceHome, ADD));
   const keysWithBigip = await client.all();
-  const [list = [], preview = [], restore = []] = callsIn(script.replaceAll('9f3c21ab', runId));
+  const [list = [], show = [], preview = [], restore = []] = callsIn(
+    script.replaceAll('9f3c21ab', runId),
+  );
   expect(await runInHome(ownHome, ['restore', runId])).toEndWith(3, {
     stderr: ['is neither a file nor a run with a backup'],
   });
 
   cpSync(aliceBackups, copiedBackups, { recursive: true });
   expect(await runInHome(ownHome, list)).toEndWith(0, { stdout: [runId] });
+  expect(await runInHome(ownHome, show)).toEndWith(0, { stdout: ['10.1.10.245'] });
   expect(await runInHome(ownHome, preview)).toEndWith(0, { stdout: ['1 to remove'] });
   expect(await client.all()).toEqual(keysWithBigip);
   expect(await runInHome(ownHome, [...restore, '--yes'])).toEndWith(0, {

@@ -88,7 +88,7 @@ describe.each([
     const { cwd, validate } = createFile('net-conf.json', WIDE_CONFIG);
     expect(await validate('--fix')).toEndWith(0, { stdout: ['no lease for', 'not in etcd yet'] });
 
-    const guide = readFileSync('docs/guides/ci-and-rollback.md', 'utf8').replaceAll('\\\n', '');
+    const guide = readFileSync('docs/guides/ci.md', 'utf8').replaceAll('\\\n', '');
     const [add = ''] = /(?<=flannel-bigip )add .*/.exec(guide) ?? [];
     const env = { ETCDCTL_ENDPOINTS: etcd.endpoints.join() };
     expect(await runBuiltCli([...add.split(/ +/), '--yes'], { cwd, env })).toEndWith(0);

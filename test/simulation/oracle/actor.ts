@@ -17,7 +17,7 @@ const MAX_RETRY_PAUSE_MS = 2_000;
  */
 const CHECKS_BEFORE_WRITE = 3;
 
-/** docs/reference/safety.md: `watch` stops waiting for a unit that keeps it waiting for this long. */
+/** docs/guides/ha-pairs.md: `watch` stops waiting for a unit that keeps it waiting for this long. */
 const PEER_PATIENCE_MS = 8_000;
 
 const LAST_PATH_OF_A_READ = '/mgmt/shared/declarative-onboarding/info';

@@ -114,7 +114,7 @@ function isPlanRejected(
 }
 
 /**
- * Exception for `watch` (docs/reference/safety.md): the active unit does not wait for a change that the standby unit has reason to withhold.
+ * Exception for `watch` (docs/guides/ha-pairs.md): the active unit does not wait for a change that the standby unit has reason to withhold.
  * It does wait with a deletion, and with an update while the standby unit reaches a member on the old path.
  */
 function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): boolean {
@@ -173,7 +173,7 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
 }
 
 /**
- * Allowance (docs/reference/safety.md): only `apply --prune` changes a route that bypasses the tunnel. If the standby unit has such a route
+ * Allowance (docs/guides/ha-pairs.md): only `apply --prune` changes a route that bypasses the tunnel. If the standby unit has such a route
  * where the active unit has a stale route through the tunnel, the standby unit has no such deletion to make. The same holds for
  * the FDB record of that route, which is unused on the standby unit, and is deleted there apart from pruning.
  */
@@ -192,8 +192,8 @@ function isLeftoverOnStandby(
 }
 
 /**
- * Allowance (docs/reference/safety.md): a stale route stays while members behind it are up. If someone has edited the route on the active unit
- * only, its members are down there, and the standby unit has no such deletion to make.
+ * Allowance (docs/guides/ha-pairs.md): a stale route stays while members behind it are up. If someone has edited the route on the active
+ * unit only, its members are down there, and the standby unit has no such deletion to make.
  */
 function isKeptForMembers({ entries, monitors }: Unit, { before, after }: EntryWrite): boolean {
   if (before?.kind !== 'route' || after !== undefined) return false;
