@@ -141,6 +141,13 @@ it.each([
   expect((await createScript([set(OTHER_KEY), line], HEALTHY.config).validate(FLAGS)).code).toBe(0);
 });
 
+it.each([
+  `printf '\\nput ${OTHER_KEY} %s\\n\\n\\n' "$CONFIG" | etcdctl txn`,
+  `curl http://127.0.0.1:2379/v3/kv/put -d "{\\"key\\":\\"${btoa(OTHER_KEY)}\\",\\"value\\":\\"$(base64 -w0 config.json)\\"}"`,
+])('a script is compared if its write to another prefix is not recognized: %j', async (line) => {
+  expect((await createScript([WRITE_FILE, line], HEALTHY.config).validate(FLAGS)).code).toBe(0);
+});
+
 it('a script is compared if its unparsed end may write another config', async () => {
   const lines = [set(OTHER_KEY), ')', set('/coreos.com/network/config')];
   expect((await createScript(lines, HEALTHY.config).validate(FLAGS)).code).toBe(0);

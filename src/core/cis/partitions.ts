@@ -19,7 +19,10 @@ export function listPartitionNames(partition: string): string[] {
   return [partition, `${partition}_AS3`];
 }
 
-/** Returns whether the `--bigip-url` of CIS names a BIG-IP or its HA peer, to which ConfigSync copies the pools. */
+/**
+ * Returns whether the `--bigip-url` of CIS names a BIG-IP or its HA peer, to which ConfigSync copies the pools. The addresses that the
+ * device reports count too, because flannel-bigip may reach it under another address, as through an SSH tunnel.
+ */
 export function doesCisTarget(
   { bigipHost }: CisDeployment,
   { management }: BigIp,

@@ -1,5 +1,5 @@
 // Collects what is known about a pool member: whether the path to its address works, and whether its port responds. The table lists
-// what each observation proves.
+// what each observation proves. docs/development/evidence.md has all rules, including those of other files.
 //
 //   A monitor that connects is up     The path works, and the port answers.
 //   A ping or an ICMP monitor passes  The path works. A monitor of another port proves the same.

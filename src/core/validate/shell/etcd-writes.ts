@@ -84,7 +84,10 @@ function replaceKeyIfUncertain(key: string, words: readonly ShellWord[]): string
   return mayChange ? '$UNKNOWN' : key;
 }
 
-/** Lists the texts that may be the key of a write. */
+/**
+ * Lists the texts that may be the key of a write. It misses a key that is piped into `etcdctl txn`, and the base64 key of a request to
+ * `/v3/kv/put`. The manual therefore tells users to pass `--prefix`.
+ */
 function listWrittenKeys(words: readonly string[]): readonly string[] {
   const line = words.join(' ');
   const isHttpWrite = /etcd|curl|http/i.test(line) && / value[=@]/.test(line);

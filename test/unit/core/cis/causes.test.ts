@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { CauseFinder, preventsPublication } from '../../../../src/core/cis/causes.ts';
+import { listPublications } from '../../../../src/core/cis/publications.ts';
 import {
   buildCis,
   buildCluster,
@@ -136,4 +138,32 @@ test('finds no conflict with a resource that is unwatched, or meant for another 
   expect(findCauses(...objects)).toEqual(['not-watched']);
   expect(findCauses(...objects, buildSecondCis('b'))).toEqual([]);
   expect(findCauses(...objects, buildSecondCis('a'))).toEqual(['conflict']);
+});
+
+test.each([
+  ['a missing label', [buildVirtualServer({}, { labels: {} })], true],
+  ['a missing address', [buildVirtualServer({ virtualServerAddress: undefined })], true],
+  [
+    'two addresses for one host',
+    [
+      buildVirtualServer(),
+      buildVirtualServer({ virtualServerAddress: '198.51.100.99' }, { name: 'second' }),
+    ],
+    true,
+  ],
+  [
+    'a missing Service, which leaves an empty pool',
+    [buildVirtualServer({ pools: [{ ...WEB_POOL, service: 'gone' }] })],
+    false,
+  ],
+])('says whether %s certainly prevents publication', (_, resources, isCertain) => {
+  const cluster = buildCluster([CIS, WEB_SERVICE, ...resources]);
+  const publications = listPublications(cluster);
+  const finder = new CauseFinder(cluster, publications);
+
+  const results = publications.flatMap((publication) => {
+    const cause = finder.findWithoutBigip(publication);
+    return cause ? [preventsPublication(cause, publication)] : [];
+  });
+  expect(new Set(results)).toEqual(new Set([isCertain]));
 });
