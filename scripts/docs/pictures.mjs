@@ -24,8 +24,12 @@ const OTHER_PICTURES = ['network.svg', 'status-page.png'];
 const DISPLAYED_FOLDER = '/home/operator';
 const TEMP_FOLDER_PREFIX = '/tmp/fb-';
 
+/** The command of "Add the lease with one command" in docs/guides/flannel-etcd.md, without the Nodes. */
+const ADD_COMMAND =
+  'add 10.244.100.0/24 --public-ip 10.1.10.245 --vtep-mac 00:0c:29:2e:db:2e --yes';
+
 /** Runs a Node.js script in a pseudo-terminal, and returns its output with the colours. */
-function runScriptInTerminal(folder, script, args = '') {
+function runScriptInTerminal(folder, script, args = '', env = {}) {
   const line = `stty cols ${COLUMNS}; exec "${process.execPath}" "${script}" ${args}`;
   const { stdout, status, error } = spawnSync('script', ['-qefc', line, '/dev/null'], {
     cwd: folder,
@@ -37,6 +41,7 @@ function runScriptInTerminal(folder, script, args = '') {
       TERM: 'xterm-256color',
       LC_ALL: 'C.UTF-8',
       XDG_STATE_HOME: folder,
+      ...env,
     },
   });
   // Status 2 (findings or changes) and 3 (invalid input) are results that a picture may show.
@@ -45,15 +50,23 @@ function runScriptInTerminal(folder, script, args = '') {
 }
 
 /** Runs a flannel-bigip command. Returns a prompt line followed by the output. */
-function runInTerminal(folder, command) {
-  const output = runScriptInTerminal(folder, program, command).replaceAll(folder, DISPLAYED_FOLDER);
-  return `\u001b[1m$ flannel-bigip ${command}\u001b[0m\n${output}`;
+function runInTerminal(folder, command, env) {
+  const output = runScriptInTerminal(folder, program, command, env);
+  return `\u001b[1m$ flannel-bigip ${command}\u001b[0m\n${output.replaceAll(folder, DISPLAYED_FOLDER)}`;
 }
 
-function captureCommands(folder, ...commands) {
+function captureCommands(folder, commands, env) {
   const title = commands.map((command) => `flannel-bigip ${command}`).join(', ');
-  const transcript = commands.map((command) => runInTerminal(folder, command)).join('\n');
+  const transcript = commands.map((command) => runInTerminal(folder, command, env)).join('\n');
   return renderTerminalSvg(transcript, title);
+}
+
+/** Renders `list` as the reader of the guide sees it: after `add`, and without a site file that would name the BIG-IP. */
+function captureListAfterAdd(folder) {
+  const env = { ETCDCTL_ENDPOINTS: 'file:store.json' };
+  rmSync(path.join(folder, 'flannel-bigip.yaml'));
+  runInTerminal(folder, ADD_COMMAND, env);
+  return captureCommands(folder, ['list', 'list -o map'], env);
 }
 
 /** Runs the demo, and renders the report in which `doctor` finds the broken route. */
@@ -81,11 +94,10 @@ function capturePictures() {
   try {
     cpSync(path.join(root, 'examples/quick-start'), folder, { recursive: true });
 
-    const validate = captureCommands(folder, 'validate');
+    const validate = captureCommands(folder, ['validate']);
     runInTerminal(folder, 'validate --fix');
-    const diff = captureCommands(folder, 'diff');
-    runInTerminal(folder, 'apply --yes');
-    const list = captureCommands(folder, 'list', 'list -o map');
+    const diff = captureCommands(folder, ['diff']);
+    const list = captureListAfterAdd(folder);
 
     const svgByName = { validate, diff, list, doctor: captureDemo(folder) };
     return Object.entries(svgByName).map(([name, svg]) => [`docs/pictures/${name}.svg`, svg]);

@@ -14,6 +14,9 @@ import { readPage } from './markdown.ts';
 
 const FLANNEL_GUIDE = 'docs/guides/flannel-etcd.md';
 const SITE_FILE_GUIDE = 'docs/guides/flannel-site-file.md';
+const NODES_GUIDE = 'docs/guides/nodes.md';
+const CHANGE_GUIDE = 'docs/guides/change-a-bigip.md';
+const GUIDES = [FLANNEL_GUIDE, SITE_FILE_GUIDE, NODES_GUIDE, CHANGE_GUIDE];
 const NODE_SUBNETS = ['10.244.23.0/24', '10.244.57.0/24'];
 const PROMPTING_COMMANDS = ['add', 'init', 'apply', 'remove', 'restore'];
 
@@ -53,9 +56,7 @@ async function createEtcdCluster() {
     hasBigipLease: () => readFileSync(store, 'utf8').includes('10.1.10.245'),
     listGuideCommands: (...titles: string[]) =>
       titles
-        .flatMap((title) =>
-          [FLANNEL_GUIDE, SITE_FILE_GUIDE].flatMap((page) => listCommands(page, title)),
-        )
+        .flatMap((title) => GUIDES.flatMap((page) => listCommands(page, title)))
         .map((args) => replaceInArgs(args, '/etc/kubernetes/admin.conf', api.kubeconfig('admin'))),
   };
 }
@@ -108,7 +109,7 @@ describe(FLANNEL_GUIDE, () => {
   it('links to a recipe that corrects a network config, or checks a kept range', async () => {
     const { cwd, env, listGuideCommands } = await createEtcdCluster();
     const writeDefaultRange = () => writeFileSync(path.join(cwd, 'net-conf.json'), WIDE_CONFIG);
-    const listRecipe = (title: string) => listCommands('docs/guides/ci-and-rollback.md', title);
+    const listRecipe = (title: string) => listCommands('docs/guides/ci.md', title);
 
     writeDefaultRange();
     const recipe = listRecipe('A network config in Git');
@@ -131,7 +132,7 @@ describe(FLANNEL_GUIDE, () => {
     const { cwd, env, listGuideCommands } = await createEtcdCluster();
     const commands = listGuideCommands(
       'Nodes on both sides of the subnet',
-      "The BIG-IP's MAC or address has changed",
+      'Without a site file',
       'A dead node still has a lease',
     );
 
@@ -165,7 +166,7 @@ describe(FLANNEL_GUIDE, () => {
     const { cwd, env, listGuideCommands } = await createEtcdCluster();
     const commands = listGuideCommands(
       'Nodes on both sides of the subnet',
-      'Moving the BIG-IP to another subnet',
+      'Move to another subnet',
       "A node's MAC has changed",
       'Finding a fault',
     );
@@ -241,6 +242,61 @@ describe(FLANNEL_GUIDE, () => {
   });
 });
 
+describe(NODES_GUIDE, () => {
+  it('annotates a Node that has joined', async () => {
+    const { cwd, env, listGuideCommands } = await createEtcdCluster();
+    const [check = []] = listGuideCommands('Finding a fault');
+    const annotate = listGuideCommands('The new Node needs annotations for CIS');
+    await runCommands(listGuideCommands('Nodes on both sides of the subnet'), cwd, env);
+
+    expect(await runCommands([check, ...annotate, check], cwd, env)).toEqual([
+      'doctor 2',
+      'apply 0',
+      'doctor 0',
+    ]);
+  });
+
+  it.each([
+    ['static routes', 'mode=static-routes', [], ['net/route']],
+    [
+      'a tunnel without CIS',
+      'mode=vxlan',
+      ['--without-cis'],
+      ['net/route', 'net/arp', 'net/fdb/tunnel/~Common~fl-tunnel/records'],
+    ],
+  ])(
+    "with %s, deletes a retired node's objects once its lease and its pool members are gone",
+    async (_, mode, initFlags, collections) => {
+      const device = await startDevice();
+      const { cwd, env: etcdEnv, listGuideCommands } = await createEtcdCluster();
+      const env = { ...etcdEnv, BIGIP_USERNAME: device.user, BIGIP_PASSWORD: device.password };
+      const init = ['init', '--name', 'prod', '--endpoints', env.ETCDCTL_ENDPOINTS, ...initFlags];
+      const bigip = ['--bigip', `${device.url},ca=${device.ca},${mode}`];
+      const countObjects = () => new Set(collections.map((name) => device.list(name).length));
+      const setMemberState = (state: string) => {
+        const members = [{ name: '10.244.57.2:80', address: '10.244.57.2', state }];
+        device.put('ltm/pool', { name: 'web', members });
+      };
+      const [removeLease = []] = listGuideCommands('A dead node still has a lease');
+      await runCommands([[...init, ...bigip], ['apply']], cwd, env);
+
+      setMemberState('down');
+      expect(await runCommands([['apply']], cwd, env)).toEqual(['apply 0']);
+      expect(countObjects()).toEqual(new Set([2]));
+
+      const localRemove = replaceInArgs(removeLease, '/coreos.com/network', 'prod');
+      expect(await runCommands([localRemove], cwd, env)).toEqual(['remove 0']);
+      setMemberState('up');
+      await runCommands([['apply']], cwd, env);
+      expect(countObjects()).toEqual(new Set([2]));
+
+      setMemberState('down');
+      expect(await runCommands([['apply']], cwd, env)).toEqual(['apply 0']);
+      expect(countObjects()).toEqual(new Set([1]));
+    },
+  );
+});
+
 it('the backup commands in docs/guides/etcd-maintenance.md run in order', async () => {
   const { cwd, env } = await createEtcdCluster();
   const commands = listCommands('docs/guides/etcd-maintenance.md', 'Backup and restore');
@@ -257,9 +313,10 @@ it('the commands in docs/guides/kubernetes-leases.md create and remove a tunnel'
     BIGIP_USERNAME: device.user,
     BIGIP_PASSWORD: device.password,
   };
-  const [init = [], ...laterCommands] = ['Add a BIG-IP', 'Remove a BIG-IP'].flatMap((title) =>
-    listCommands('docs/guides/kubernetes-leases.md', title),
-  );
+  const [init = [], ...laterCommands] = [
+    ...listCommands('docs/guides/kubernetes-leases.md', 'Add a BIG-IP'),
+    ...listCommands(CHANGE_GUIDE, 'Remove it with a site file'),
+  ];
   // The fake API server has no ConfigMap and allocates no subnets, so the test supplies both values.
   const bigip = `${device.url},ca=${device.ca},subnet=10.244.100.0/24`;
   const localInit = replaceInArgs(init, 'https://10.1.1.245', bigip);

@@ -10,20 +10,21 @@ import { sliceOf } from '../support/kubernetes/slices.ts';
 import { callsIn } from './command-lines.ts';
 import { linksOf, readPage } from './markdown.ts';
 
+const GUIDE = 'docs/guides/static-routes.md';
+
 const device = useBigipSimulators();
 
-/** Returns the code blocks of one language in a section of the page. */
-function codeBlocksIn(title: string, language: string): string[] {
-  const section = readPage('docs/guides/static-routes.md').find(
-    (candidate) => candidate.title === title,
-  );
+/** Returns the code blocks of one language in a section of a page. */
+function codeBlocksIn(title: string, language: string, page = GUIDE): string[] {
+  const section = readPage(page).find((candidate) => candidate.title === title);
   return (section?.blocks ?? []).flatMap((block) =>
     block.kind === 'fence' && block.info === language ? [block.text] : [],
   );
 }
 
 /** Returns the arguments of each flannel-bigip command in a section. */
-const commandsIn = (title: string) => codeBlocksIn(title, 'sh').flatMap(callsIn);
+const commandsIn = (title: string, page = GUIDE) =>
+  codeBlocksIn(title, 'sh', page).flatMap(callsIn);
 
 /** Returns the lines of the output that a section shows, without their indentation. */
 const outputLinesIn = (title: string) =>
@@ -107,7 +108,7 @@ it.each([
   }
   expect(unit.list('net/route').map(({ network, gw }) => `${network} ${gw}`)).toEqual(routes);
 
-  const [remove = []] = commandsIn('Remove a BIG-IP');
+  const [remove = []] = commandsIn('Remove static routes', 'docs/guides/change-a-bigip.md');
   const address = routes[0]?.replace(/0\/.*/, '2');
   unit.put('ltm/pool', { name: 'web', members: [{ name: `${address}:80`, address, state: 'up' }] });
   expect(await runBuiltCli([...remove, '--yes'], { cwd, env })).toEndWith(1);

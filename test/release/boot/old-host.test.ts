@@ -26,10 +26,12 @@ async function startPod(site: BootSite, node: Guest): Promise<void> {
     ip -n bigip neigh replace 10.244.151.2 dev tunnel lladdr ${await node.readMac()} nud permanent`);
 }
 
-/** Returns the commands of a section of the guide, adapted to this site, whose BIG-IP has no REST API. */
+/** Returns the commands of a section of the guides, adapted to this site, whose BIG-IP has no REST API. */
 function readGuideCommands(heading: string): string[] {
-  const guide = readFileSync('docs/guides/flannel-etcd.md', 'utf8');
-  const [section = ''] = guide.slice(guide.indexOf(`# ${heading}\n`)).split(/\n#+ /);
+  const guides = ['docs/guides/flannel-etcd.md', 'docs/guides/nodes.md']
+    .map((page) => readFileSync(page, 'utf8'))
+    .join('\n');
+  const [section = ''] = guides.slice(guides.indexOf(`# ${heading}\n`)).split(/\n#+ /);
   const commands = section.match(/(?<=^|`)flannel-bigip [^`\n]+/gm) ?? [];
   return commands
     .filter((command) => !command.includes('--bigip '))
