@@ -30,7 +30,7 @@ function runRecipe(script: string) {
 
 describe.each(['v2', 'v3'] as const)('the recipe for the UDP port in the %s store', (api) => {
   const client = createEtcdTestClient(etcd, api);
-  const v3Recipe = readRecipe('docs/reference/vxlan.md', 'Changing the UDP port');
+  const v3Recipe = readRecipe('docs/guides/change-a-bigip.md', 'Change the UDP port');
   const v2Recipe = v3Recipe
     .replace('API=3', 'API=2')
     .replace('--print-value-only', '')

@@ -17,9 +17,22 @@ it('the Chinese quick start uses only commands of the English guides', () => {
     'docs/guides/flannel-etcd.md',
     'docs/guides/flannel-site-file.md',
     'docs/guides/diagnose.md',
-    'docs/guides/ci-and-rollback.md',
+    'docs/guides/ci.md',
+    'docs/guides/nodes.md',
+    'docs/guides/change-a-bigip.md',
   ].flatMap(listCommands);
   const chineseCommands = listCommands('docs/zh/quick-start.md');
   expect(chineseCommands).toEqual(expect.arrayContaining(['validate --fix', 'apply', 'doctor']));
   expect(chineseCommands.filter((command) => !englishCommands.includes(command))).toEqual([]);
+});
+
+it('the Chinese quick start creates the tunnel with the tmsh commands of the English guide', () => {
+  const readTmshCommands = (page: string, title: string) =>
+    readPage(page)
+      .find((section) => section.title === title)
+      ?.blocks.find(({ kind }) => kind === 'fence')?.text;
+
+  const englishCommands = readTmshCommands('docs/guides/flannel-etcd.md', 'Create the tunnel');
+  expect(englishCommands).toContain('create net tunnels tunnel');
+  expect(readTmshCommands('docs/zh/quick-start.md', '创建隧道')).toBe(englishCommands);
 });

@@ -170,7 +170,7 @@ export class EtcdLab extends LabBase {
 
   /**
    * Switches the site to another mode. The migration to static routes follows
-   * docs/reference/vxlan.md.
+   * docs/guides/tunnel-to-routes.md.
    */
   async switchToMode(mode: EtcdMode): Promise<void> {
     if (mode === 'without-cis') {
