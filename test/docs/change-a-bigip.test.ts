@@ -1,4 +1,4 @@
-/** Runs the commands of "Replace a BIG-IP" as the guide prints them. */
+/** Runs the commands of "Change a BIG-IP" as the guide prints them. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -18,19 +18,24 @@ const OLD_IP = '10.1.10.245';
 const NEW_IP = '10.1.10.247';
 const PREPARE = 'Prepare the new device';
 const MOVE = 'Move the lease';
+const UPGRADE = 'Upgrade a BIG-IP';
+const RESTORE = 'Restore a UCS archive';
 
 function listCommands(title: string): string[][] {
-  return readPage('docs/guides/flannel-site-file.md')
+  return readPage('docs/guides/change-a-bigip.md')
     .filter((section) => section.title === title)
     .flatMap(({ blocks }) => blocks)
     .flatMap((block) => (block.kind === 'fence' && block.info === 'sh' ? callsIn(block.text) : []))
     .map((args) => args.map((word) => (word === 'SITE' ? 'site-a' : word)));
 }
 
-/** Runs the commands of a section, and returns their exit codes. */
+/** Runs the commands of a section, accepts their prompts, and returns their exit codes. */
 async function runSection(site: BigIpSite, title: string): Promise<(number | null)[]> {
   const codes = [];
-  for (const args of listCommands(title)) codes.push((await site.run(args)).code);
+  for (const args of listCommands(title)) {
+    const isUnanswered = args[0] === 'apply' && !args.includes('--confirm');
+    codes.push((await site.run(isUnanswered ? [...args, '--yes'] : args)).code);
+  }
   return codes;
 }
 
@@ -39,6 +44,18 @@ async function startUnit(address: string, mac: string): Promise<BigIpSimulator> 
   for (const { name } of device.list('net/self')) device.drop(`net/self/~Common~${name}`);
   device.put('net/self', { name: 'internal', address: `${address}/24`, vlan: '/Common/internal' });
   return device;
+}
+
+/** Starts a device with the tunnel and the self IPs of another one, but with a new MAC. */
+async function restoreWithNewMac(oldDevice: BigIpSimulator): Promise<BigIpSimulator> {
+  const newDevice = await startUnit(OLD_IP, NEW_MAC);
+  for (const collection of ['net/tunnels/vxlan', 'net/tunnels/tunnel', 'net/self']) {
+    const isMissing = ({ name }: Record<string, unknown>) =>
+      newDevice.list(collection).every((object) => object['name'] !== name);
+    for (const object of oldDevice.list(collection).filter(isMissing))
+      newDevice.put(collection, object);
+  }
+  return newDevice;
 }
 
 function describeEntry(publicIP: string, { url, fingerprint }: BigIpSimulator) {
@@ -108,20 +125,42 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
     expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
   });
 
-  it('moves the lease to a tunnel that was restored with another MAC', async () => {
-    const { site, declare, readDestination, oldDevice } = await setUp();
-    const newDevice = await startUnit(OLD_IP, NEW_MAC);
-    for (const collection of ['net/tunnels/vxlan', 'net/tunnels/tunnel', 'net/self']) {
-      const isMissing = ({ name }: Record<string, unknown>) =>
-        newDevice.list(collection).every((object) => object['name'] !== name);
-      for (const object of oldDevice.list(collection).filter(isMissing))
-        newDevice.put(collection, object);
-    }
-    declare(describeEntry(OLD_IP, newDevice));
+  it('finds nothing to do after a reboot that keeps the MAC', async () => {
+    const { site, oldDevice } = await setUp();
+    oldDevice.reboot();
 
-    expect(await runSection(site, MOVE)).toEqual([2, 0]);
-    expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
-    expect(listWriteRequests(newDevice)).toEqual([]);
+    expect(await runSection(site, UPGRADE)).toEqual([0, 0]);
+  });
+
+  it.each(['device', OLD_MAC])(
+    'notices a restored tunnel with another MAC, and updates the lease (vtepMAC: %s)',
+    async (vtepMAC) => {
+      const { site, declare, readDestination, oldDevice } = await setUp();
+      const newDevice = await restoreWithNewMac(oldDevice);
+      declare({ ...describeEntry(OLD_IP, newDevice), vtepMAC });
+      expect(await runSection(site, UPGRADE)).toEqual([2, 2]);
+
+      if (vtepMAC === OLD_MAC) declare({ ...describeEntry(OLD_IP, newDevice), vtepMAC: NEW_MAC });
+      expect(await runSection(site, 'A new MAC in a site file')).toEqual([0, 0]);
+      expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
+      expect(listWriteRequests(newDevice)).toEqual([]);
+    },
+  );
+
+  it('cannot notice another MAC without an account, so list shows the MAC to compare', async () => {
+    const { site, declare, oldDevice } = await setUp();
+    declare({ ...describeEntry(OLD_IP, oldDevice), vtepMAC: OLD_MAC, management: undefined });
+
+    expect(await site.run(['diff'])).toEndWith(0);
+    expect(await site.run(['list'])).toEndWith(0, { stdout: [OLD_MAC] });
+  });
+
+  it('creates the tunnel again after the restore of an archive that lacks it', async () => {
+    const { site, declare, readDestination } = await setUp();
+    declare(describeEntry(OLD_IP, await startUnit(OLD_IP, OLD_MAC)));
+
+    expect(await runSection(site, RESTORE)).toEqual([2, 0, 0]);
+    expect(readDestination()).toEqual([OLD_IP, OLD_MAC]);
   });
 
   it('moves the lease without an account', async () => {
@@ -146,5 +185,69 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
     expect(await runSection(site, MOVE)).toEqual([2, 0]);
     expect(readDestination()).toEqual([NEW_IP, NEW_MAC]);
     expect(listWriteRequests(peer)).toEqual(earlierWrites);
+  });
+});
+
+it('moves a BIG-IP to another subnet with a site file', async () => {
+  const device = await startUnit(OLD_IP, OLD_MAC);
+  const { site, declare } = await createSite('etcd', device);
+  declare(describeEntry(OLD_IP, device));
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  declare({ ...describeEntry(OLD_IP, device), subnet: '10.244.200.0/24', selfIP: '10.244.200.10' });
+
+  expect(await runSection(site, 'Move it with a site file')).toEqual([2, 0]);
+  expect(readBigipLeaseValue(site)).toBeUndefined();
+  expect(device.list('net/self').map(({ address }) => address)).toContain('10.244.200.10/16');
+  expect(await site.run(['diff'])).toEndWith(0);
+});
+
+describe('with static routes', () => {
+  const listRoutes = (device: BigIpSimulator) =>
+    device
+      .list('net/route')
+      .map(({ network, gw }) => `${network} ${gw}`)
+      .toSorted();
+  const describeRoutesEntry = (publicIP: string, { url, fingerprint }: BigIpSimulator) => ({
+    name: 'bigip-1',
+    mode: 'static-routes',
+    publicIP,
+    management: { url, fingerprint },
+  });
+
+  async function setUp() {
+    const device = await startUnit(OLD_IP, OLD_MAC);
+    const context = await createSite('Kubernetes', device);
+    context.declare(describeRoutesEntry(OLD_IP, device));
+    expect(await context.site.run(['apply', '--yes'])).toEndWith(0);
+    const routes = listRoutes(device);
+    expect(routes).toHaveLength(2);
+    return { ...context, device, routes };
+  }
+
+  it('finds nothing to do after a reboot', async () => {
+    const { site, device } = await setUp();
+    device.reboot();
+
+    expect(await runSection(site, UPGRADE)).toEqual([0, 0]);
+  });
+
+  it('updates the routes of an old archive', async () => {
+    const { site, device, routes } = await setUp();
+    const [missingRoute, outdatedRoute] = device.list('net/route');
+    device.drop(`net/route/~Common~${missingRoute?.['name']}`);
+    device.put('net/route', { ...outdatedRoute, gw: '10.1.10.99' });
+
+    expect(await runSection(site, RESTORE)).toEqual([2, 0, 0]);
+    expect(listRoutes(device)).toEqual(routes);
+  });
+
+  it('gives a new device the routes, and leaves those of the old one', async () => {
+    const { site, declare, device, routes } = await setUp();
+    const newDevice = await startUnit(NEW_IP, NEW_MAC);
+    declare(describeRoutesEntry(NEW_IP, newDevice));
+
+    expect(await runSection(site, 'Replace it with static routes')).toEqual([0, 0]);
+    expect(listRoutes(newDevice)).toEqual(routes);
+    expect(listRoutes(device)).toEqual(routes);
   });
 });
