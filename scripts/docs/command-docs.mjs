@@ -1,9 +1,11 @@
-// Generates docs/reference/commands.md from the command definitions. With `--check` it writes nothing, and
-// fails if the file is outdated.
+// Generates docs/reference/commands.md from the command definitions, followed by the sections in command-notes.md. With `--check` it
+// writes nothing, and fails if the file is outdated.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { formatOptionSignature, loadCommandTable } from './command-table.mjs';
 
 const outputFile = new URL('../../docs/reference/commands.md', import.meta.url);
+// The links in this file are relative to the generated page.
+const notes = readFileSync(new URL('command-notes.md', import.meta.url), 'utf8');
 const { commands, globalOptions, commonOptions, optionGroups } = await loadCommandTable();
 
 const toAnchor = (title) => title.toLowerCase().replaceAll(' ', '-');
@@ -28,9 +30,12 @@ function renderOptions(options) {
   ]);
 }
 
-/** Compares descriptions too, because one flag can have different meanings in different commands. */
-const includesOption = (options, { flag, describe }) =>
-  options.some((option) => option.flag === flag && option.describe === describe);
+/** Compares values and descriptions too, because one flag can have different choices or meanings in different commands. */
+const includesOption = (options, { flag, valueName, describe }) =>
+  options.some(
+    (option) =>
+      option.flag === flag && option.valueName === valueName && option.describe === describe,
+  );
 
 const sharedOptions = [...commonOptions, ...optionGroups.flatMap(([, options]) => options)];
 
@@ -77,20 +82,24 @@ function renderCommandSection(command) {
 const renderSharedSection = ([title, options]) => [`## ${title}`, '', ...renderOptions(options)];
 
 const markdown = [
-  '<!-- Generated from src/commands by `npm run docs`. Do not edit. -->',
+  '<!-- Generated from src/commands, and from command-notes.md in scripts/docs, by `npm run docs`. Do not edit. -->',
   '',
   '# Commands',
   '',
   commands.map(renderCommandLink).join(', '),
   '',
-  'Options that many commands share are listed once, at the end: the [common options](#common-options), and those for connecting to',
-  '[Kubernetes](#kubernetes-options), [BIG-IPs](#big-ip-options) and [etcd](#etcd-options). `flannel-bigip COMMAND --help --show-hidden` shows',
-  'which of them a command accepts. The reference lists the [keys of `--bigip`](options.md#the-bigip-option).',
+  'Options that many commands share are listed once, after the commands: the [common options](#common-options), and those for',
+  'connecting to [Kubernetes](#kubernetes-options), [BIG-IPs](#big-ip-options) and [etcd](#etcd-options).',
+  '`flannel-bigip COMMAND --help --show-hidden` shows which of them a command accepts.',
+  '',
+  'The last sections explain the [values of options](#values), [switches](#switches), the [keys of `--bigip`](#the-bigip-option), the',
+  '[targets of `--only`](#targets), and [the prompts of `init`](#the-prompts-of-init).',
   '',
   ...commands.flatMap(renderCommandSection),
   ...renderSharedSection(['Common options', commonOptions]),
   ...renderSharedSection(['Global options', globalOptions]),
   ...optionGroups.flatMap(renderSharedSection),
+  notes,
 ].join('\n');
 
 if (!process.argv.includes('--check')) {

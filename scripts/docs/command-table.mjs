@@ -8,11 +8,22 @@ const YARGS_OPTIONS = {
   version: { type: 'boolean', describe: 'Show the version' },
 };
 
-/** Converts option definitions, keyed by flag, to a list. Options without a description are left out. */
-function listOptions(definitions, environmentVariablesByFlag = {}) {
+/** Converts definitions, keyed by flag or argument name, to a list. Those without a description are left out. */
+function listDefinitions(definitions) {
   return Object.entries(definitions)
     .filter(([, { describe }]) => describe !== undefined)
-    .map(([flag, option]) => ({ flag, env: environmentVariablesByFlag[flag] ?? [], ...option }));
+    .map(([flag, definition]) => ({ flag, ...definition }));
+}
+
+/** Lists options, and moves the name of each option's value from the start of `describe` to `valueName`. */
+function listOptions(definitions, environmentVariablesByFlag = {}) {
+  return listDefinitions(definitions).map((option) => {
+    const env = environmentVariablesByFlag[option.flag] ?? [];
+    if (option.type === 'boolean') return { ...option, env };
+
+    const [, valueName, describe = option.describe] = /^(\S+): (.*)/.exec(option.describe) ?? [];
+    return { ...option, env, valueName, describe };
+  });
 }
 
 /**
@@ -29,7 +40,7 @@ function flattenCommands(commands, definitions, parentWords = []) {
     const subcommands = flattenCommands(command.subcommands, definitions, name.split(' '));
     if (command.run === defaultRun) return subcommands;
 
-    const positionals = listOptions(command.arguments);
+    const positionals = listDefinitions(command.arguments);
     const options = listOptions(definitions.sortOptionsByGroup(command.options));
     return [{ ...command, arguments: positionals, options, name, usage }, ...subcommands];
   });
@@ -67,15 +78,12 @@ export async function loadCommandTable() {
   };
 }
 
-/**
- * Formats an option for the manual, such as `-f, --file`. It appends the allowed values, as in
- * `--from v2|v3`, unless the option's description lists them.
- */
-export function formatOptionSignature({ flag, alias, choices = [], describe }) {
-  const describesChoices = choices.every((choice) => describe.includes(choice));
+/** Formats an option for the manual, such as `-f, --file FILE`, `--from v2|v3` or `--adopt[=NAME]`. */
+export function formatOptionSignature({ flag, alias, valueName = '' }) {
   const shortAlias = alias?.length === 1 ? `-${alias}, ` : '';
   const longAlias = alias?.length > 1 ? `, --${alias}` : '';
-  return `${shortAlias}--${flag}${longAlias}${describesChoices ? '' : ` ${choices.join('|')}`}`;
+  const separator = valueName === '' || valueName.startsWith('[=') ? '' : ' ';
+  return `${shortAlias}--${flag}${longAlias}${separator}${valueName}`;
 }
 
 export const EXIT_CODES = [

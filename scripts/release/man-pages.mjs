@@ -73,10 +73,9 @@ const renderDefinition = (term, definition) => ['.TP', term, escapeRoff(definiti
 const pageName = (commandName) => [PROGRAM, ...commandName.split(' ')].join('-');
 
 function renderOptions(options) {
-  return options.flatMap((option) => {
-    const variables = option.env.length > 0 ? ` [${option.env.join(', ')}]` : '';
-    return renderDefinition(bold(formatOptionSignature(option)), `${option.describe}${variables}`);
-  });
+  return options.flatMap((option) =>
+    renderDefinition(bold(formatOptionSignature(option)), option.describe),
+  );
 }
 
 function renderExamples(examples) {

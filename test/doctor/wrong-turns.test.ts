@@ -26,5 +26,7 @@ it("--cacert beside --bigip leads to the BIG-IP's own setting", async () => {
 
 it('the help of --node-list points to the export that has the resources of CIS', async () => {
   const { stdout } = await runCliFast(['doctor', '--help']);
-  expect(stdout).toMatch(/docs\/reference\/permissions\.md, which include the resources of CIS/);
+  expect(stdout.replace(/\s+/g, ' ')).toMatch(
+    /docs\/reference\/permissions\.md, which include the resources of CIS/,
+  );
 });

@@ -34,14 +34,14 @@ export const addCommand = defineCommand({
     ...WRITE_OPTIONS,
     confirm: {
       ...WRITE_OPTIONS.confirm,
-      describe: 'Confirm a disruptive change. The value must be the etcd prefix',
+      describe: 'PREFIX: Confirm a disruptive change with the etcd prefix',
     },
     ...defineOutputOption('table', 'json'),
     ...ETCD_OPTIONS,
     ...KUBERNETES_OPTIONS,
     kubeconfig: {
       ...KUBERNETES_OPTIONS.kubeconfig,
-      describe: 'Kubeconfig file of the cluster whose Nodes to annotate for CIS',
+      describe: 'FILE: Kubeconfig file of the cluster whose Nodes to annotate for CIS',
     },
   },
   examples: [

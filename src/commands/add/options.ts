@@ -12,34 +12,42 @@ export const LEASE_OPTIONS = {
   'public-ip': {
     type: 'string',
     alias: 'bigip-public-ip',
-    describe: "Local address of the BIG-IP's tunnel",
+    describe: "IP: Local address of the BIG-IP's tunnel",
   },
   'vtep-mac': {
     type: 'string',
     alias: 'bigip-vtep-mac',
-    describe: "MAC address of the BIG-IP's tunnel",
+    describe: "MAC: MAC address of the BIG-IP's tunnel",
   },
   'bigip-self-ip': {
     type: 'string',
-    describe: 'Self IP on the tunnel, if it has one. It selects the subnet',
+    describe: 'IP: Self IP on the tunnel, if it has one. It selects the subnet',
   },
   network: {
     type: 'string',
-    describe: 'Cluster CIDR, e.g. 10.244.0.0/16, if etcd has no network config yet',
+    describe: 'CIDR: Cluster CIDR, e.g. 10.244.0.0/16, if etcd has no network config yet',
   },
   'network-config': {
     type: 'string',
-    describe: "JSON file with flannel's network config. An existing config gets only its range",
+    describe:
+      "FILE: JSON file with flannel's network config. An existing config gets only its range",
   },
-  'subnet-min': { type: 'string', describe: 'First subnet that flannel allocates to nodes' },
-  'subnet-max': { type: 'string', describe: 'Last subnet that flannel allocates to nodes' },
+  'subnet-min': {
+    type: 'string',
+    describe: 'SUBNET: First subnet that flannel allocates to nodes',
+  },
+  'subnet-max': { type: 'string', describe: 'SUBNET: Last subnet that flannel allocates to nodes' },
   'keep-range': {
     type: 'boolean',
     describe:
       "Keep the allocation range, even if it includes the subnet. With --network-config, keep and write the file's range",
   },
-  'bigip-subnet': { ...ADVANCED, type: 'string', describe: 'The same as the subnet argument' },
-  'bigip-name': { ...ADVANCED, type: 'string', describe: 'Name of the BIG-IP in the plan' },
+  'bigip-subnet': {
+    ...ADVANCED,
+    type: 'string',
+    describe: 'CIDR: The same as the subnet argument',
+  },
+  'bigip-name': { ...ADVANCED, type: 'string', describe: 'NAME: Name of the BIG-IP in the plan' },
 } as const;
 
 export type LeaseFlags = ParsedFlags<typeof LEASE_OPTIONS & typeof KUBERNETES_OPTIONS> & {

@@ -49,7 +49,7 @@ const OPTIONS = {
   adopt: {
     ...ADOPT_OPTION_TYPE,
     describe:
-      "Take ownership of manually created pod routes. With --adopt=NAME, take ownership of objects created under the site's former name NAME",
+      "[=NAME]: Take ownership of manually created pod routes. With --adopt=NAME, take ownership of objects created under the site's former name NAME",
   },
   rewrite: {
     ...ADVANCED,
@@ -57,11 +57,7 @@ const OPTIONS = {
     describe:
       'Write the leases again even if unchanged, to notify any flanneld that missed an earlier update',
   },
-  replace: {
-    ...ADVANCED,
-    type: 'boolean',
-    describe: 'Recreate a tunnel that cannot be changed in place',
-  },
+  replace: { type: 'boolean', describe: 'Recreate a tunnel that cannot be changed in place' },
   'disable-configsync': {
     ...ADVANCED,
     type: 'boolean',
@@ -75,7 +71,7 @@ const OPTIONS = {
   },
   plan: {
     type: 'string',
-    describe: 'Apply a plan file from diff --save. Without a terminal, it needs no --yes',
+    describe: 'FILE: Apply a plan file from diff --save. Without a terminal, it needs no --yes',
   },
   ...defineOutputOption('table', 'json'),
   ...CONNECTION_OPTIONS,

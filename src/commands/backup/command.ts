@@ -48,12 +48,12 @@ const backupPruneCommand = defineCommand({
     keep: {
       type: 'string',
       describe:
-        'Keep the backups of this many recent runs of watch, and of as many runs of other commands',
+        'NUMBER: Keep the backups of this many recent runs of watch, and of as many runs of other commands',
     },
     'older-than': {
       type: 'string',
       describe:
-        'Delete only backups older than this age, such as 30d. Units: s, m (minutes), h, d (default), w',
+        'DURATION: Delete only backups older than this age, such as 30d. Units: s, m (minutes), h, d (default), w',
     },
     ...DRY_RUN_OPTION,
     ...BACKUP_DIR_OPTION,

@@ -32,7 +32,7 @@ const SITE_OPTIONS = {
   prune: { type: 'boolean', describe: 'Also show what apply --prune would delete' },
   adopt: {
     ...ADOPT_OPTION_TYPE,
-    describe: 'Also show what apply --adopt or apply --adopt=NAME would take ownership of',
+    describe: '[=NAME]: Also show what apply --adopt or apply --adopt=NAME would take ownership of',
   },
   'disable-configsync': {
     type: 'boolean',
@@ -44,7 +44,7 @@ const SITE_OPTIONS = {
   },
   save: {
     type: 'string',
-    describe: 'Save the plan to this file, for apply --plan',
+    describe: 'FILE: Save the plan to this file, for apply --plan',
   },
   ...NODE_LIST_OPTION,
   ...BIGIP_OPTIONS,

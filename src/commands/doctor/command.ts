@@ -20,11 +20,11 @@ export const doctorCommand = defineCommand({
     ...NAMESPACE_OPTION,
     wait: {
       type: 'string',
-      describe: 'Retry until no check fails, for at most this long, e.g. 2m',
+      describe: 'DURATION: Retry until no check fails, for at most this long, e.g. 2m',
     },
     from: {
       type: 'string',
-      describe: 'Check a support bundle from doctor bundle instead of the live state',
+      describe: 'FILE: Check a support bundle from doctor bundle instead of the live state',
       conflicts: ['wait', 'bigip'],
     },
     ...defineOutputOption('text', 'json', 'junit', 'html'),

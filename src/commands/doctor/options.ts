@@ -13,7 +13,7 @@ export const BIGIP_OPTION = {
     requiresArg: true,
     conflicts: 'file',
     describe:
-      'Check this BIG-IP without a site file: its management URL, plus KEY=VALUE settings as in init (repeat for an HA pair)',
+      'URL: Check this BIG-IP without a site file: its management URL, plus KEY=VALUE settings as in init (repeat for an HA pair)',
   },
 } as const;
 
@@ -23,7 +23,7 @@ export const DOCTOR_CONNECTION_OPTIONS = {
   'node-list': {
     ...CONNECTION_OPTIONS['node-list'],
     describe:
-      'Export to use without cluster access. Create it with the commands in docs/reference/permissions.md, which include the resources of CIS',
+      'FILE: Export to use without cluster access. Create it with the commands in docs/reference/permissions.md, which include the resources of CIS',
   },
 } as const;
 
@@ -33,7 +33,7 @@ export const NAMESPACE_OPTION = {
     alias: 'n',
     group: 'Kubernetes:',
     conflicts: ['bigip', 'from'],
-    describe: 'Read only this namespace, in a run without a BIG-IP (default: all namespaces)',
+    describe: 'NAME: Read only this namespace, in a run without a BIG-IP (default: all namespaces)',
   },
 } as const;
 
@@ -43,7 +43,7 @@ export const IGNORE_OPTION = {
     array: true,
     requiresArg: true,
     describe:
-      'Do not count the problems of this pool, or of this resource as KIND/NAMESPACE/NAME (repeatable)',
+      'NAME: Do not count the problems of this pool, or of this resource as KIND/NAMESPACE/NAME (repeatable)',
   },
 } as const;
 
@@ -54,19 +54,19 @@ export const DIAGNOSIS_OPTIONS = {
     type: 'string',
     coerce: joinCommaList,
     describe:
-      'Check only these targets (comma-separated): nodes, bigip, etcd, host, cis, BIG-IP names, or check ids',
+      'TARGETS: Check only these targets (comma-separated): nodes, bigip, etcd, host, cis, BIG-IP names, or check ids',
   },
   'cis-version': {
     ...ADVANCED,
     type: 'string',
     describe:
-      'Version of Container Ingress Services (CIS), which determines how it reads Node annotations (default: from the site file)',
+      'VERSION: Version of Container Ingress Services (CIS), which determines how it reads Node annotations (default: from the site file)',
   },
   'subnet-file': {
     ...ADVANCED,
     type: 'string',
     describe:
-      "Path of flanneld's --subnet-file (default: from the running flanneld, or /run/flannel/subnet.env)",
+      "FILE: Path of flanneld's --subnet-file (default: from the running flanneld, or /run/flannel/subnet.env)",
   },
   ...DOCTOR_CONNECTION_OPTIONS,
 } as const;

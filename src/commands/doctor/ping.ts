@@ -40,7 +40,7 @@ export const doctorPingCommand = defineCommand({
     ...BIGIP_OPTION,
     count: {
       type: 'string',
-      describe: 'Number of packets of each size to send from this node (default 3)',
+      describe: 'NUMBER: How many packets of each size to send from this node (default 3)',
     },
     ...defineOutputOption('text', 'json'),
     ...CONNECTION_OPTIONS,

@@ -43,13 +43,13 @@ export const doctorTraceCommand = defineCommand({
     ...BIGIP_OPTION,
     from: {
       type: 'string',
-      describe: 'Trace in a support bundle from doctor bundle instead of the live state',
+      describe: 'FILE: Trace in a support bundle from doctor bundle instead of the live state',
       conflicts: 'bigip',
     },
     address: {
       type: 'string',
       requiresArg: true,
-      describe: "The IP address of the virtual server for a URL or host, as in curl's --resolve",
+      describe: "IP: Address of the virtual server for a URL or host, as in curl's --resolve",
     },
     probe: {
       type: 'boolean',

@@ -15,11 +15,11 @@ import { fillSiteFile } from './wizard/fill.ts';
 const OPTIONS = {
   file: {
     ...SITE_FILE_OPTION.file,
-    describe: 'Site file to update (default ./flannel-bigip.yaml)',
+    describe: 'FILE: Site file to update (default ./flannel-bigip.yaml)',
   },
   'tmsh-output': {
     type: 'string',
-    describe: 'File with tmsh output, or - for standard input, to use without BIG-IP access',
+    describe: 'FILE: Saved tmsh output, or - for standard input, to use without BIG-IP access',
   },
   ...YES_OPTION,
   ...defineOutputOption('table', 'json'),

@@ -6,6 +6,7 @@ import { loadOptionalSite } from '../../engine/connect/site-file.ts';
 import { defineCommand, type ParsedFlags } from '../../io/command-line/define-command.ts';
 import {
   defineOutputOption,
+  describeWithEtcdVariables,
   ETCD_OPTIONS,
   SITE_FILE_OPTION,
   WRITE_OPTIONS,
@@ -24,18 +25,20 @@ const { 'etcd-api': _, ...MIGRATION_ETCD_OPTIONS } = ETCD_OPTIONS;
 
 const OPTIONS = {
   ...SITE_FILE_OPTION,
-  from: { ...storeOption, describe: 'etcd store that flannel uses now: v2 or v3' },
-  to: { ...storeOption, describe: 'etcd store that flannel will use: v3 or v2' },
+  from: { ...storeOption, describe: 'v2|v3: etcd store that flannel uses now' },
+  to: { ...storeOption, describe: 'v2|v3: etcd store that flannel will use' },
   cutover: { type: 'boolean', describe: 'Show the steps to upgrade flanneld, node by node' },
   retire: {
     ...storeOption,
-    describe:
-      "Delete flannel's keys from this store (v2 or v3) after all nodes have stopped using it",
+    describe: "v2|v3: Delete flannel's keys from this store after all nodes have stopped using it",
   },
   ...WRITE_OPTIONS,
   ...defineOutputOption('table', 'json'),
   ...MIGRATION_ETCD_OPTIONS,
-  endpoints: { ...ETCD_OPTIONS.endpoints, describe: 'Comma-separated client URLs' },
+  endpoints: {
+    ...ETCD_OPTIONS.endpoints,
+    describe: describeWithEtcdVariables('endpoints', 'URLS: Comma-separated client URLs'),
+  },
 } as const;
 
 type MigrateFlags = ParsedFlags<typeof OPTIONS>;

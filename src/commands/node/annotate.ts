@@ -30,11 +30,11 @@ export const nodeAnnotateCommand = defineCommand({
       type: 'string',
       array: true,
       describe:
-        "Node to annotate, repeatable (default: NODE_NAME, the name in the kubelet's certificate, or the host name)",
+        "NAME: Node to annotate, repeatable (default: NODE_NAME, the name in the kubelet's certificate, or the host name)",
     },
     wait: {
       type: 'string',
-      describe: 'How long to wait for flanneld to create its VXLAN device and lease',
+      describe: 'DURATION: How long to wait for flanneld to create its VXLAN device and lease',
     },
     ...YES_OPTION,
     ...DRY_RUN_OPTION,
@@ -44,7 +44,7 @@ export const nodeAnnotateCommand = defineCommand({
     ...KUBERNETES_OPTIONS,
     kubeconfig: {
       ...KUBERNETES_OPTIONS.kubeconfig,
-      describe: `Kubeconfig file (default ${KUBELET_KUBECONFIG})`,
+      describe: `FILE: Kubeconfig file (default ${KUBELET_KUBECONFIG})`,
     },
   },
   examples: [

@@ -21,7 +21,7 @@ import { prepareNetworkReaders } from './pin-network.ts';
 export const STATE_DIR_OPTION = {
   'state-dir': {
     type: 'string',
-    describe: `Directory in which the MAC address is saved (default ${DEFAULT_STATE_FOLDER})`,
+    describe: `DIR: Directory in which the MAC address is saved (default ${DEFAULT_STATE_FOLDER})`,
     default: DEFAULT_STATE_FOLDER,
   },
 } as const;
@@ -30,24 +30,24 @@ const PIN_OPTIONS = {
   mac: {
     type: 'string',
     describe:
-      "MAC address to use (default: the saved address, then that of flannel's VXLAN device, then that in the node's lease)",
+      "MAC: MAC address to use (default: the saved address, then that of flannel's VXLAN device, then that in the node's lease)",
   },
   vni: {
     type: 'string',
     describe:
-      "VNI of flannel's VXLAN device (default: the VNI in etcd, then the saved VNI, then that of the only flannel device, then 1)",
+      "NUMBER: VNI of flannel's VXLAN device (default: the VNI in etcd, then the saved VNI, then that of the only flannel device, then 1)",
   },
   interface: {
     type: 'string',
-    describe: 'Underlay interface, used if the VXLAN device does not exist yet',
+    describe: 'NAME: Underlay interface, used if the VXLAN device does not exist yet',
   },
   local: {
     type: 'string',
-    describe: 'Underlay IP of this node, used if the VXLAN device does not exist yet',
+    describe: 'IP: Underlay IP of this node, used if the VXLAN device does not exist yet',
   },
   wait: {
     type: 'string',
-    describe: 'How long to wait for the underlay interface and its address (default 30s)',
+    describe: 'DURATION: How long to wait for the underlay interface and its address (default 30s)',
     default: '30s',
   },
   force: {

@@ -9,7 +9,12 @@ import type { SystemdUnitSettings } from '../../core/plan/host/systemd-units.ts'
 import { parseUnitName } from '../../core/plan/host/unit-syntax.ts';
 import type { EtcdFlags } from '../../engine/connect/etcd-connection.ts';
 import type { ParsedFlags } from '../../io/command-line/define-command.ts';
-import { ETCD_ENVIRONMENT_VARIABLES, ETCD_OPTIONS } from '../../io/command-line/options.ts';
+import {
+  assignHelpGroup,
+  ETCD_DESCRIPTIONS,
+  ETCD_ENVIRONMENT_VARIABLES,
+  ETCD_OPTIONS,
+} from '../../io/command-line/options.ts';
 import { findLocalFlanneld, readLocalFlanneld } from '../../io/files/flanneld-environment.ts';
 import { SYSTEMD_UNIT_FOLDERS } from '../../io/files/service-units.ts';
 import type { Runtime } from '../../io/output/runtime.ts';
@@ -20,48 +25,51 @@ import { findKubeletKubeconfig } from './files/kubelet-unit.ts';
 import { type ObservedBootOrder, readBootOrder } from './jobs/boot-units.ts';
 import { STATE_DIR_OPTION } from './pin-mac.ts';
 
-/**
- * The options that configure the systemd units. The units do not inherit the shell's environment,
- * so the etcd environment variables are ignored.
- */
+/** The units do not inherit the shell's environment, so the etcd environment variables are ignored, and help does not name them. */
+const UNIT_ETCD_OPTIONS = {
+  endpoints: { ...ETCD_OPTIONS.endpoints, describe: 'URLS: Comma-separated client URLs' },
+  cacert: { ...ETCD_OPTIONS.cacert, describe: ETCD_DESCRIPTIONS.cacert },
+  cert: { ...ETCD_OPTIONS.cert, describe: ETCD_DESCRIPTIONS.cert },
+  key: { ...ETCD_OPTIONS.key, describe: ETCD_DESCRIPTIONS.key },
+  user: { ...ETCD_OPTIONS.user, describe: ETCD_DESCRIPTIONS.user },
+  'password-file': {
+    ...ETCD_OPTIONS['password-file'],
+    describe: 'FILE: File that contains the password',
+  },
+  prefix: { ...ETCD_OPTIONS.prefix, describe: ETCD_DESCRIPTIONS.prefix },
+  'etcd-api': ETCD_OPTIONS['etcd-api'],
+} as const;
+
+/** The options that configure the systemd units. */
 export const SYSTEMD_UNIT_OPTIONS = {
   'no-pin': { type: 'boolean', describe: 'Omit the unit that preserves the MAC address' },
   'no-annotate': { type: 'boolean', describe: 'Omit the units that annotate the Node' },
   'flanneld-unit': {
     type: 'string',
-    describe: "Name of flanneld's systemd unit (default flanneld.service)",
+    describe: "UNIT: Name of flanneld's systemd unit (default flanneld.service)",
     default: DEFAULT_FLANNELD_UNIT,
   },
   'kubelet-unit': {
     type: 'string',
-    describe: "Name of the kubelet's systemd unit (default kubelet.service)",
+    describe: "UNIT: Name of the kubelet's systemd unit (default kubelet.service)",
     default: 'kubelet.service',
   },
   kubeconfig: {
     type: 'string',
-    describe: `Kubeconfig file of the kubelet (default: from the kubelet's unit, or ${KUBELET_KUBECONFIG})`,
+    describe: `FILE: Kubeconfig file of the kubelet (default: from the kubelet's unit, or ${KUBELET_KUBECONFIG})`,
   },
   executable: {
     type: 'string',
-    describe: 'Path of the flannel-bigip executable that the units run (default: the current one)',
+    describe:
+      'FILE: Path of the flannel-bigip executable that the units run (default: the current one)',
   },
   ...STATE_DIR_OPTION,
   'flanneld-env': {
     type: 'string',
     describe:
-      "Environment file, unit file or start script of flanneld, which supplies defaults for the etcd options (default: flanneld's unit, /etc/sysconfig/flanneld or /etc/default/flanneld)",
+      "FILE: Environment file, unit file or start script of flanneld, which supplies defaults for the etcd options (default: flanneld's unit, /etc/sysconfig/flanneld or /etc/default/flanneld)",
   },
-  endpoints: { ...ETCD_OPTIONS.endpoints, describe: 'Comma-separated client URLs' },
-  cacert: ETCD_OPTIONS.cacert,
-  cert: ETCD_OPTIONS.cert,
-  key: ETCD_OPTIONS.key,
-  user: ETCD_OPTIONS.user,
-  'password-file': {
-    ...ETCD_OPTIONS['password-file'],
-    describe: 'File that contains the password',
-  },
-  prefix: ETCD_OPTIONS.prefix,
-  'etcd-api': ETCD_OPTIONS['etcd-api'],
+  ...assignHelpGroup(UNIT_ETCD_OPTIONS, "etcd (the defaults come from flanneld's settings):"),
 } as const;
 
 /** The settings of the systemd units, plus what `node service install` needs to test those settings before installing. */

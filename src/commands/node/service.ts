@@ -29,7 +29,7 @@ import { tryUnits } from './service-trial.ts';
 const UNIT_DIR_OPTION = {
   'unit-dir': {
     type: 'string',
-    describe: 'Directory for the unit files (default /etc/systemd/system)',
+    describe: 'DIR: Directory for the unit files (default /etc/systemd/system)',
     default: '/etc/systemd/system',
   },
 } as const;

@@ -57,21 +57,21 @@ export const validateCommand = defineCommand({
     'bigip-subnet': {
       type: 'string',
       array: true,
-      describe: 'BIG-IP subnet that network configs must not allocate to nodes (repeatable)',
+      describe: 'CIDR: BIG-IP subnet that network configs must not allocate to nodes (repeatable)',
     },
     flannel: {
       type: 'string',
-      describe: 'Validate against this flannel release only, e.g. 0.20',
+      describe: 'VERSION: Validate against this flannel release only, e.g. 0.20',
     },
     ignore: {
       type: 'string',
       array: true,
-      describe: 'Id of a rule to ignore in network configs (repeatable)',
+      describe: 'RULE: Id of a rule to ignore in network configs (repeatable)',
     },
     verbose: { type: 'boolean', describe: 'List every file that was validated or skipped' },
     'stdin-filename': {
       type: 'string',
-      describe: 'File name to show in reports for standard input',
+      describe: 'NAME: File name to show in reports for standard input',
     },
     ...defineOutputOption('text', 'json', 'sarif', 'junit', 'github'),
     ...assignHelpGroup(ETCD_OPTIONS, 'etcd, with --live (can also be set in the environment):'),

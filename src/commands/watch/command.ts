@@ -28,12 +28,13 @@ const SERVICE_CONNECTION_OPTIONS = {
   ...CONNECTION_OPTIONS,
   'password-file': {
     ...CONNECTION_OPTIONS['password-file'],
-    describe: 'File that contains the password (default: ETCDCTL_PASSWORD)',
+    describe:
+      'FILE: File that contains the password (default: ETCDCTL_PASSWORD or FLANNELD_ETCD_PASSWORD)',
   },
   'bigip-password-file': {
     ...CONNECTION_OPTIONS['bigip-password-file'],
     describe:
-      'File that contains the password for BIGIP_USERNAME (default: BIGIP_PASSWORD or BIGIP_PASSWORD_FILE)',
+      'FILE: File that contains the password for BIGIP_USERNAME (default: BIGIP_PASSWORD or BIGIP_PASSWORD_FILE)',
   },
   // Without a description, help omits the flag. It is still parsed, so that `run` can explain why it is rejected.
   'node-list': { type: 'string' },
@@ -43,21 +44,22 @@ export const watchCommand = defineCommand({
   usage: 'watch',
   describe: COMMAND_DESCRIPTIONS.watch,
   options: {
-    file: { ...SITE_FILE_OPTION.file, describe: 'Site file (default ./flannel-bigip.yaml)' },
+    file: { ...SITE_FILE_OPTION.file, describe: 'FILE: Site file (default ./flannel-bigip.yaml)' },
     ...defineOnlyOption('Reconcile'),
     listen: {
       type: 'string',
-      describe: 'HOST:PORT on which to serve the status page, /healthz, /readyz and /metrics',
+      describe:
+        'ADDRESS: HOST:PORT on which to serve the status page, /healthz, /readyz and /metrics',
     },
     'log-format': {
       type: 'string',
       choices: ['text', 'json'],
       default: 'text',
-      describe: 'Format of the log on standard error: text or json (default text)',
+      describe: 'text|json: Format of the log on standard error (default text)',
     },
     interval: {
       type: 'string',
-      describe: `How often to poll the BIG-IPs and their pools, at least 5s (default ${DEFAULT_INTERVAL})`,
+      describe: `DURATION: How often to poll the BIG-IPs and their pools, at least 5s (default ${DEFAULT_INTERVAL})`,
     },
     'dry-run': {
       type: 'boolean',
@@ -65,12 +67,12 @@ export const watchCommand = defineCommand({
     },
     pause: {
       type: 'string',
-      describe: 'Pause all changes while this file exists',
+      describe: 'FILE: Pause all changes while this file exists',
     },
     'prune-after': {
       type: 'string',
       describe:
-        'Delete the routes and tunnel entries of a subnet that no node has used for this long, such as 10m (default: never). Units: s (default), m, h, d, w',
+        'DURATION: Delete the routes and tunnel entries of a subnet that no node has used for this long, such as 10m (default: never). Units: s (default), m, h, d, w',
     },
     'backup-dir': WRITE_OPTIONS['backup-dir'],
     ...SERVICE_CONNECTION_OPTIONS,

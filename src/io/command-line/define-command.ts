@@ -3,7 +3,12 @@ import type { FlagOverrides } from '../../core/model/advice.ts';
 import { type ExitCode, usageError } from '../../core/model/errors.ts';
 import type { Runtime } from '../output/runtime.ts';
 
-/** yargs option definitions, keyed by the long flag name. */
+/**
+ * yargs option definitions, keyed by the long flag name.
+ *
+ * yargs shows no placeholder for a value. The description of an option that takes one therefore starts with the value's name or its
+ * choices, as in `FILE: Site file` or `v2|v3: etcd store`. An optional value is written as `[=NAME]: `.
+ */
 export type OptionTable = Readonly<Record<string, Options>>;
 
 type CamelCase<S> = S extends `${infer A}-${infer B}` ? `${A}${Capitalize<CamelCase<B>>}` : S;

@@ -43,7 +43,7 @@ export const SITE_FILE_OPTION = {
   file: {
     type: 'string',
     alias: 'f',
-    describe: 'Site file, or - for standard input (default ./flannel-bigip.yaml)',
+    describe: 'FILE: Site file, or - for standard input (default ./flannel-bigip.yaml)',
   },
 } as const satisfies OptionTable;
 
@@ -58,34 +58,46 @@ export const ETCD_ENVIRONMENT_VARIABLES = {
   'etcd-api': [],
 } as const;
 
+/** The descriptions of the etcd options that have environment variables, without those variables. */
+export const ETCD_DESCRIPTIONS = {
+  endpoints: 'URLS: Comma-separated client URLs, or file:PATH',
+  cacert: 'FILE: CA certificate in PEM format',
+  cert: 'FILE: Client certificate in PEM format',
+  key: 'FILE: Private key of the client certificate in PEM format',
+  user: 'NAME: User name, without the password',
+  prefix: "PREFIX: Key prefix, as in flanneld's --etcd-prefix (default /coreos.com/network)",
+} as const;
+
+/** Returns the description of an etcd option, followed by the names of its environment variables. */
+export function describeWithEtcdVariables(
+  flag: keyof typeof ETCD_DESCRIPTIONS,
+  description: string = ETCD_DESCRIPTIONS[flag],
+): string {
+  return `${description} [env: ${ETCD_ENVIRONMENT_VARIABLES[flag].join(', ')}]`;
+}
+
 /** The etcd connection options. The aliases are the flag names of etcdctl v2. */
 export const ETCD_OPTIONS = {
   endpoints: {
     ...etcdOption,
     coerce: joinCommaList,
-    describe: 'Comma-separated client URLs, or file:PATH',
+    describe: describeWithEtcdVariables('endpoints'),
   },
-  cacert: { ...etcdOption, alias: 'ca-file', describe: 'CA certificate (PEM file)' },
-  cert: { ...etcdOption, alias: 'cert-file', describe: 'Client certificate (PEM file)' },
-  key: {
-    ...etcdOption,
-    alias: 'key-file',
-    describe: 'Private key of the client certificate (PEM file)',
-  },
-  user: { ...etcdOption, ...ADVANCED, describe: 'User name, without the password' },
+  cacert: { ...etcdOption, alias: 'ca-file', describe: describeWithEtcdVariables('cacert') },
+  cert: { ...etcdOption, alias: 'cert-file', describe: describeWithEtcdVariables('cert') },
+  key: { ...etcdOption, alias: 'key-file', describe: describeWithEtcdVariables('key') },
+  user: { ...etcdOption, ...ADVANCED, describe: describeWithEtcdVariables('user') },
   'password-file': {
     ...etcdOption,
     ...ADVANCED,
-    describe: 'File that contains the password (default: ETCDCTL_PASSWORD or a prompt)',
+    describe:
+      'FILE: File that contains the password (default: ETCDCTL_PASSWORD, FLANNELD_ETCD_PASSWORD or a prompt)',
   },
-  prefix: {
-    ...etcdOption,
-    describe: "Key prefix, as in flanneld's --etcd-prefix (default /coreos.com/network)",
-  },
+  prefix: { ...etcdOption, describe: describeWithEtcdVariables('prefix') },
   'etcd-api': {
     ...etcdOption,
     choices: ['auto', 'v2', 'v3'],
-    describe: 'etcd API that flannel uses: v2, v3, or auto to detect it (default auto)',
+    describe: 'auto|v2|v3: etcd API that flannel uses (default auto, which detects it)',
   },
   'use-env-proxy': {
     ...etcdOption,
@@ -96,12 +108,12 @@ export const ETCD_OPTIONS = {
   settle: {
     ...etcdOption,
     ...ADVANCED,
-    describe: 'Delay between lease writes to etcd v3 (default 500ms)',
+    describe: 'DURATION: Delay between lease writes to etcd v3 (default 500ms)',
   },
   timeout: {
     ...ADVANCED,
     type: 'string',
-    describe: 'How long to wait for a server, e.g. 500ms, 3s or 2m (default 10s)',
+    describe: 'DURATION: How long to wait for a server, e.g. 500ms, 3s or 2m (default 10s)',
   },
 } as const satisfies OptionTable;
 
@@ -109,16 +121,16 @@ export const KUBERNETES_OPTIONS = {
   kubeconfig: {
     ...kubernetesOption,
     describe:
-      'Kubeconfig file (default: kubernetes.kubeconfig in the site file). If only kubernetes.context is set there, the default of kubectl is used',
+      'FILE: Kubeconfig file (default: kubernetes.kubeconfig in the site file). If only kubernetes.context is set there, the default of kubectl is used',
   },
-  context: { ...kubernetesOption, describe: 'Kubeconfig context to use' },
+  context: { ...kubernetesOption, describe: 'NAME: Kubeconfig context to use' },
 } as const satisfies OptionTable;
 
 export const NODE_LIST_OPTION = {
   'node-list': {
     ...kubernetesOption,
     describe:
-      'File with the output of `kubectl get nodes,endpointslices -A -o json`, to use without cluster access',
+      'FILE: Output of `kubectl get nodes,endpointslices -A -o json`, to use without cluster access',
   },
 } as const satisfies OptionTable;
 
@@ -128,7 +140,7 @@ export const BIGIP_OPTIONS = {
     type: 'string',
     group: 'BIG-IP:',
     describe:
-      'File that contains the password for BIGIP_USERNAME (default: BIGIP_PASSWORD, BIGIP_PASSWORD_FILE or a prompt)',
+      'FILE: File that contains the password for BIGIP_USERNAME (default: BIGIP_PASSWORD, BIGIP_PASSWORD_FILE or a prompt)',
   },
   insecure: {
     ...ADVANCED,
@@ -156,7 +168,7 @@ export function defineOnlyOption(action: string) {
     only: {
       type: 'string',
       coerce: joinCommaList,
-      describe: `${action} only these targets (comma-separated): nodes, bigip, etcd, or BIG-IP names`,
+      describe: `TARGETS: ${action} only these targets (comma-separated): nodes, bigip, etcd, or BIG-IP names`,
     },
   } as const satisfies OptionTable;
 }
@@ -183,13 +195,13 @@ export const WRITE_OPTIONS = {
   confirm: {
     type: 'string',
     describe:
-      'Confirm a disruptive change with the site name, or with the etcd prefix if there is no site file',
+      'SITE: Confirm a disruptive change with the site name, or with the etcd prefix if there is no site file',
   },
   ...DRY_RUN_OPTION,
   'backup-dir': {
     ...ADVANCED,
     type: 'string',
-    describe: 'Directory for backups (default $XDG_STATE_HOME/flannel-bigip/backups)',
+    describe: 'DIR: Directory for backups (default $XDG_STATE_HOME/flannel-bigip/backups)',
   },
 } as const satisfies OptionTable;
 
@@ -208,7 +220,7 @@ export function defineOutputOption<const F extends readonly string[]>(...formats
       alias: 'o',
       choices: formats,
       default: formats[0] as F[number],
-      describe: `Output format: ${formats.join(', ')} (default ${formats[0]})`,
+      describe: `${formats.join('|')}: Output format (default ${formats[0]})`,
     },
   } as const;
 }

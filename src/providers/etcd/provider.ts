@@ -224,6 +224,7 @@ export class EtcdProvider implements Provider<ObservedEtcd> {
   async readTtlsInBothStores<Pair extends LeasePair>(
     selectPairs: (otherKeys: DecodedSnapshot) => readonly Pair[],
   ) {
+    // A gRPC proxy hides the v2 store, whose lease may supersede the one in v3. Finding that lease is worth the wait for a silent member.
     const other = await openOtherStore(this.#connection, this.store.api, { searchesForV2: true });
     if (other === null) return null;
 

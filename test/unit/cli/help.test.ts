@@ -22,13 +22,14 @@ it.each(['apply --help', 'apply -h', 'help apply', 'apply help'])(
     expect(help).toContain('--prune');
     expect(help).toContain('--adopt=NAME');
     expect(help).toContain('--show-hidden');
-    expect(help).not.toContain('--replace');
+    expect(help).toContain('--replace');
+    expect(help).not.toContain('--rewrite');
   },
 );
 
 it('--show-hidden lists advanced options', async () => {
   const help = await printedBy('apply --help --show-hidden');
-  expect(help).toContain('--replace');
+  expect(help).toContain('--rewrite');
 });
 
 it('rejects help for an unknown command', async () => {
@@ -71,7 +72,7 @@ it.each([
   ['doctor', 'Check'],
   ['remove', 'Remove'],
 ])('%s describes --only with the verb %s', async (command, verb) => {
-  expect(/^ +--only +(\w+)/m.exec(await printedBy(`${command} --help`))?.[1]).toBe(verb);
+  expect(/^ +--only +TARGETS: (\w+)/m.exec(await printedBy(`${command} --help`))?.[1]).toBe(verb);
 });
 
 it.each([
