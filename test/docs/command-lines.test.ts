@@ -75,7 +75,7 @@ interface Line {
 }
 
 /** Without the page that is made from the table, and what earlier versions had. */
-const PAGES = pages().filter(
+const PAGES = [...pages(), 'scripts/docs/command-notes.md'].filter(
   (page) => page !== 'docs/reference/commands.md' && page !== 'CHANGELOG.md',
 );
 
