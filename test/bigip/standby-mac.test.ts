@@ -12,6 +12,7 @@ import {
   WITHHELD,
   WRITE,
 } from '../support/bigip/leased-site.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { BIGIP_LEASE_KEY } from '../support/etcd/etcd-site.ts';
 import { nodeLease } from '../support/sites.ts';
 
@@ -98,7 +99,8 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     writeSite([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
 
     const result = await world.site.run(['init', 'fill', '--yes']);
-    expect(result).toEndWith(1, { stderr: ['bigip-1 is standby'] });
+    expect(result).toEndWith(1, { stderr: ['bigip-1 is standby', 'at the active unit'] });
+    expect(result.stderr).not.toContain('set vtepMAC');
     expect(await world.site.run(['diff'])).toEndWith(0);
   });
 
@@ -141,6 +143,18 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     const result = await world.site.run(['apply', '--replace', '--yes']);
     expect(result).toEndWith(64);
     expect(result.stdout).toMatch(WAY_ON);
+  });
+
+  it('keeps the lease if a rollback cannot move the tunnel back to the floating address', async () => {
+    await setUpUnit(FLOATING, 'standby');
+    writeSite([{ ...manage(world.device), publicIP: '10.1.10.243' }]);
+    const move = await world.site.run(['apply', '--replace', '--confirm', 'prod']);
+    const addressesAfterMove = await readAddresses();
+    expect(addressesAfterMove).toContain('10.1.10.243');
+    world.device.fail({ method: 'DELETE', path: 'net/self', answer: 'role' });
+
+    expect(await world.site.run([...extractRollbackArgs(move), '--confirm', 'prod'])).toEndWith(1);
+    expect(await readAddresses()).toEqual(addressesAfterMove);
   });
 
   it('creates a tunnel and keeps the lease if the site file has the MAC', async () => {

@@ -207,7 +207,7 @@ function checkMacWasRead(device: DeviceState, { name, node }: BigipEntry): CliEr
   const idleTunnel = describeIdleTunnel(name, device);
   if (idleTunnel === null || findStringValue(node, 'vtepMAC') === MAC_FROM_DEVICE) return null;
   return new CliError(`The tunnel's MAC was not read. ${idleTunnel.cause}`, {
-    fix: idleTunnel.fix,
+    fix: `Point management.url of ${name} at the active unit, and run the command again.`,
   });
 }
 

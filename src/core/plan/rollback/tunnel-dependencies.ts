@@ -28,7 +28,12 @@ export function addTunnelDependencies(
     const needs = changedBigips.filter((name) => owner === undefined || name === owner);
     return { ...change, needs };
   });
-  return { ...plan, changes };
+
+  // Changes are written in order, and a change is skipped only if what it needs has already failed.
+  const isWaitingNodeChange = (change: Change) =>
+    changesBigipNode(change) && Boolean(change.needs?.length);
+  const earlierChanges = changes.filter((change) => !isWaitingNodeChange(change));
+  return { ...plan, changes: [...earlierChanges, ...changes.filter(isWaitingNodeChange)] };
 }
 
 /** Returns the name of the BIG-IP whose lease or Node a change updates, or undefined if that is unknown. */
