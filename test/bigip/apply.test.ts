@@ -262,8 +262,7 @@ Plan: 0 to add, 3 to change, 0 to remove.
       localAddress: '10.1.10.245',
     });
     const { stderr } = await applyBigipsOnly(new BigIpSite([bigip]));
-    const [, names = ''] =
-      /To reuse the existing tunnel, set (.*) under management/.exec(stderr) ?? [];
+    const [, names = ''] = /to reuse that tunnel, set (.*) under management/.exec(stderr) ?? [];
     expect({ names, writesOf: listWriteRequests(bigip) }).toEqual({
       names: 'tunnel: flannel_vxlan, profile: vx',
       writesOf: [],

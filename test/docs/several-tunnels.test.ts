@@ -97,7 +97,32 @@ it('another UDP port does not allow a second tunnel with the same VNI and addres
   const earlierWrites = listWriteRequests(bigip);
 
   expect(await second.run(['apply', '--yes'])).toEndWith(1, {
-    stderr: /The tunnel \/Common\/fl-tunnel already uses key 1/,
+    stderr: /The tunnel \/Common\/fl-tunnel already uses key 1.*If another cluster uses/s,
   });
   expect(listWriteRequests(bigip)).toEqual(earlierWrites);
+});
+
+it.each([
+  ['the same VNI', SAME_VNI],
+  ['another VNI', {}],
+])(
+  "does not advise deleting the first cluster's self IP if a second site with %s names the same tunnel",
+  async (_, replacements) => {
+    const { second } = await startClusters({ ...replacements, ', partition: tunnel-b': '' });
+
+    const { stdout, stderr } = await second.run(['diff']);
+
+    expect(stdout + stderr).toMatch(/may belong to another cluster.*set management\.tunnel/s);
+    expect(stdout + stderr).not.toMatch(/delete net self|Delete the self IP first/);
+  },
+);
+
+it("still prints the deletion of an additional self IP in the cluster's own network", async () => {
+  const { bigip, first } = await startClusters();
+  bigip.put('net/self', { name: 'old', address: '10.244.101.10/24', vlan: '/Common/fl-tunnel' });
+
+  const { stdout } = await first.run(['diff']);
+
+  expect(stdout).toContain('tmsh delete net self old');
+  expect(stdout).not.toContain('another cluster');
 });

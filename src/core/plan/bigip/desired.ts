@@ -23,6 +23,8 @@ export interface DesiredDevice {
   readonly selfIp: Named<SelfIp> | null;
   /** The subnet that the netmask of an existing self IP must cover. Null with CIS, which needs the whole network of `selfIp`. */
   readonly requiredSubnet: Subnet | null;
+  /** flannel's IPv4 network. Null if it has none. */
+  readonly network: Subnet | null;
 }
 
 /** Builds the full path of an object in the BIG-IP's configured partition, such as `/Common/NAME`. */
@@ -48,6 +50,7 @@ export function buildDesiredDevice(bigip: TunnelBigIp, config: NetworkConfig): D
     bigip,
     names,
     requiredSubnet: bigip.cis ? null : ipv4.subnet,
+    network: config.ipv4?.network ?? null,
     profile: { path: profilePath, port: effectiveVxlanPort(config), flooding: 'none' },
     tunnel: {
       path: tunnelPath,

@@ -29,7 +29,7 @@ export function findPossibleTranslation(
   if (device.tunnel === null || hasAddress(device, leaseIP)) return null;
 
   const natEdit = asSiteEdit(
-    `If ${name} is behind NAT, remove its management key from the site file, and set publicIP to ${leaseIP} and vtepMAC to ${device.mac ?? 'the MAC in the lease'}.`,
+    `If ${name} is behind NAT, remove its management key from the site file, and set publicIP to ${leaseIP} and vtepMAC to ${device.mac ?? 'the MAC in the lease'}. NAT works only with CIS.`,
   );
   if (unreadPools && unreadPools.state !== 'not-requested') {
     const cause = `${name} does not have the IP ${leaseIP}, which may work through NAT. Only its pools show that, and they could not be read.`;

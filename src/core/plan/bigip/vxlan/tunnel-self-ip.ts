@@ -2,10 +2,12 @@
 // new self IP gets `none`, and an existing one keeps what its administrator chose.
 
 import {
+  formatSubnet,
   parseAddress,
   type Subnet,
   subnetContains,
   subnetRange,
+  subnetsOverlap,
 } from '../../../../util/net/address.ts';
 import { advise, asSiteEdit, ifSiteFile } from '../../../model/advice.ts';
 import {
@@ -99,7 +101,7 @@ export function checkSelfIps(
     ...undeclaredSelfIps.map((selfIp) =>
       selfIp === workingSelfIp && !isRecreated
         ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
-        : reportUndeclaredSelfIp(selfIp, bigip, device, isRecreated),
+        : reportUndeclaredSelfIp(selfIp, desiredDevice, device, isRecreated),
     ),
   ];
 }
@@ -165,11 +167,23 @@ function reportDifferentSelfIp(
 
 function reportUndeclaredSelfIp(
   selfIp: Named<SelfIp>,
-  { entry }: DesiredDevice['bigip'],
+  { bigip: { entry }, network }: DesiredDevice,
   { selfIps }: DeviceState,
   isTunnelRecreated: boolean,
 ): Finding {
   const fact = `The tunnel has the self IP ${selfIp.path} (${selfIp.address})`;
+  const selfIpNetwork = parseBigipSubnet(selfIp.address);
+  if (network && selfIpNetwork?.family === 4 && !subnetsOverlap(selfIpNetwork, network)) {
+    // A second site with the default names finds the first site's tunnel, whose traffic depends on this self IP.
+    const message = `${fact}, which is outside flannel's network ${formatSubnet(network)}. The tunnel may belong to another cluster.`;
+    const siteEdit = asSiteEdit(
+      'If another cluster uses the tunnel, set management.tunnel to a new name in the site file. ',
+    );
+    const fix = advise`${ifSiteFile(siteEdit)}Delete the self IP only if no cluster uses it. ${SELF_IP_DELETION_IMPACT}`;
+    const createFinding = isTunnelRecreated ? liveError : liveWarning;
+    return createFinding('self-ip-undeclared', selfIp.path, message, fix);
+  }
+
   const isDeclared = stripRouteDomainAndMask(selfIp.address) === entry.selfIP;
   const message = `${fact}, which is ${isDeclared ? "outside the BIG-IP's subnet" : 'not in the site file'}.`;
   const successor = findAutomapSuccessor(selfIp, selfIps);

@@ -214,7 +214,7 @@ function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: Device
   const fix = namesForReuse
     ? asSiteEdit(
         addReservedNameAdvice(
-          `To reuse the existing tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`,
+          `If another cluster uses the existing tunnel, set publicIP to another self IP. Otherwise, to reuse that tunnel, set ${formatNameOverrides(namesForReuse, names)} under management in the site file. To create a new tunnel instead, ${removalAdvice}`,
           namesForReuse.tunnel,
         ),
       )
