@@ -16,6 +16,9 @@ const startDevice = useBigipSimulators();
 const [OLD_MAC = '', NEW_MAC = '', PEER_MAC = ''] = TUNNEL_MACS;
 const OLD_IP = '10.1.10.245';
 const NEW_IP = '10.1.10.247';
+/** No CIS runs in these tests, so `doctor` finds the tunnel's entries only if `apply` writes them. */
+const WITHOUT_CIS = { cis: false };
+const PING = 'POST util/ping';
 const PREPARE = 'Prepare the new device';
 const MOVE = 'Move the lease';
 const UPGRADE = 'Upgrade a BIG-IP';
@@ -49,7 +52,14 @@ async function startUnit(address: string, mac: string): Promise<BigIpSimulator> 
 /** Starts a device with the tunnel and the self IPs of another one, but with a new MAC. */
 async function restoreWithNewMac(oldDevice: BigIpSimulator): Promise<BigIpSimulator> {
   const newDevice = await startUnit(OLD_IP, NEW_MAC);
-  for (const collection of ['net/tunnels/vxlan', 'net/tunnels/tunnel', 'net/self']) {
+  for (const collection of [
+    'net/tunnels/vxlan',
+    'net/tunnels/tunnel',
+    'net/self',
+    'net/fdb/tunnel/~Common~fl-tunnel/records',
+    'net/arp',
+    'net/route',
+  ]) {
     const isMissing = ({ name }: Record<string, unknown>) =>
       newDevice.list(collection).every((object) => object['name'] !== name);
     for (const object of oldDevice.list(collection).filter(isMissing))
@@ -95,10 +105,10 @@ network: { Network: 10.244.0.0/16, Backend: { Type: vxlan } }`;
 }
 
 describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
-  async function setUp() {
+  async function setUp(settings = {}) {
     const oldDevice = await startUnit(OLD_IP, OLD_MAC);
     const context = await createSite(store, oldDevice);
-    context.declare(describeEntry(OLD_IP, oldDevice));
+    context.declare({ ...describeEntry(OLD_IP, oldDevice), ...settings });
     expect(await context.site.run(['apply', '--yes'])).toEndWith(0);
     return { ...context, oldDevice };
   }
@@ -126,7 +136,7 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
   });
 
   it('finds nothing to do after a reboot that keeps the MAC', async () => {
-    const { site, oldDevice } = await setUp();
+    const { site, oldDevice } = await setUp(WITHOUT_CIS);
     oldDevice.reboot();
 
     expect(await runSection(site, UPGRADE)).toEqual([0, 0]);
@@ -135,15 +145,16 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
   it.each(['device', OLD_MAC])(
     'notices a restored tunnel with another MAC, and updates the lease (vtepMAC: %s)',
     async (vtepMAC) => {
-      const { site, declare, readDestination, oldDevice } = await setUp();
+      const { site, declare, readDestination, oldDevice } = await setUp(WITHOUT_CIS);
       const newDevice = await restoreWithNewMac(oldDevice);
-      declare({ ...describeEntry(OLD_IP, newDevice), vtepMAC });
+      const entry = { ...describeEntry(OLD_IP, newDevice), ...WITHOUT_CIS };
+      declare({ ...entry, vtepMAC });
       expect(await runSection(site, UPGRADE)).toEqual([2, 2]);
 
-      if (vtepMAC === OLD_MAC) declare({ ...describeEntry(OLD_IP, newDevice), vtepMAC: NEW_MAC });
+      if (vtepMAC === OLD_MAC) declare({ ...entry, vtepMAC: NEW_MAC });
       expect(await runSection(site, 'A new MAC in a site file')).toEqual([0, 0]);
       expect(readDestination()).toEqual([OLD_IP, NEW_MAC]);
-      expect(listWriteRequests(newDevice)).toEqual([]);
+      expect(listWriteRequests(newDevice).filter((write) => write !== PING)).toEqual([]);
     },
   );
 
@@ -156,8 +167,8 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
   });
 
   it('creates the tunnel again after the restore of an archive that lacks it', async () => {
-    const { site, declare, readDestination } = await setUp();
-    declare(describeEntry(OLD_IP, await startUnit(OLD_IP, OLD_MAC)));
+    const { site, declare, readDestination } = await setUp(WITHOUT_CIS);
+    declare({ ...describeEntry(OLD_IP, await startUnit(OLD_IP, OLD_MAC)), ...WITHOUT_CIS });
 
     expect(await runSection(site, RESTORE)).toEqual([2, 0, 0]);
     expect(readDestination()).toEqual([OLD_IP, OLD_MAC]);
@@ -194,10 +205,16 @@ it('moves a BIG-IP to another subnet with a site file', async () => {
   declare(describeEntry(OLD_IP, device));
   expect(await site.run(['apply', '--yes'])).toEndWith(0);
   declare({ ...describeEntry(OLD_IP, device), subnet: '10.244.200.0/24', selfIP: '10.244.200.10' });
+  const [addLease = [], pruneLease = []] = listCommands('Move it with a site file');
 
-  expect(await runSection(site, 'Move it with a site file')).toEqual([2, 0]);
-  expect(readBigipLeaseValue(site)).toBeUndefined();
-  expect(device.list('net/self').map(({ address }) => address)).toContain('10.244.200.10/16');
+  expect(await site.run([...addLease, '--yes'])).toEndWith(0, {
+    stdout: ['tmsh delete net self 10.244.100.10'],
+  });
+  device.drop('net/self/~Common~10.244.100.10');
+  expect(await site.run([...pruneLease, '--yes'])).toEndWith(0);
+
+  expect(readBigipLeaseValue(site, '10.244.100.0')).toBeNull();
+  expect(readBigipLeaseValue(site, '10.244.200.0')).toContain(OLD_MAC);
   expect(await site.run(['diff'])).toEndWith(0);
 });
 
@@ -231,20 +248,30 @@ describe('with static routes', () => {
     expect(await runSection(site, UPGRADE)).toEqual([0, 0]);
   });
 
-  it('updates the routes of an old archive', async () => {
+  it('adds the route that an archive lacks', async () => {
     const { site, device, routes } = await setUp();
-    const [missingRoute, outdatedRoute] = device.list('net/route');
-    device.drop(`net/route/~Common~${missingRoute?.['name']}`);
-    device.put('net/route', { ...outdatedRoute, gw: '10.1.10.99' });
+    const [newerRoute] = device.list('net/route');
+    device.drop(`net/route/~Common~${newerRoute?.['name']}`);
 
     expect(await runSection(site, RESTORE)).toEqual([2, 0, 0]);
+    expect(listRoutes(device)).toEqual(routes);
+  });
+
+  it('needs confirmation if all nodes have changed since the archive was saved', async () => {
+    const { site, device, routes } = await setUp();
+    for (const [index, route] of device.list('net/route').entries())
+      device.put('net/route', { ...route, gw: `10.1.10.${90 + index}` });
+
+    expect(await runSection(site, RESTORE)).toEqual([2, 64, 2]);
+    expect(await site.run(['apply', '--confirm', 'site-a'])).toEndWith(0);
     expect(listRoutes(device)).toEqual(routes);
   });
 
   it('gives a new device the routes, and leaves those of the old one', async () => {
     const { site, declare, device, routes } = await setUp();
     const newDevice = await startUnit(NEW_IP, NEW_MAC);
-    declare(describeRoutesEntry(NEW_IP, newDevice));
+    const newEntry = { ...describeRoutesEntry(NEW_IP, newDevice), name: 'bigip-2' };
+    declare(describeRoutesEntry(OLD_IP, device), newEntry);
 
     expect(await runSection(site, 'Replace it with static routes')).toEqual([0, 0]);
     expect(listRoutes(newDevice)).toEqual(routes);

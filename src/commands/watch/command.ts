@@ -48,8 +48,7 @@ export const watchCommand = defineCommand({
     ...defineOnlyOption('Reconcile'),
     listen: {
       type: 'string',
-      describe:
-        'ADDRESS: HOST:PORT on which to serve the status page, /healthz, /readyz and /metrics',
+      describe: 'ADDRESS: Serve the status page, /healthz, /readyz and /metrics at this HOST:PORT',
     },
     'log-format': {
       type: 'string',
