@@ -1,11 +1,14 @@
 /** Follows watch.md, ci.md and rollback.md in docs/guides against a fake API server and a simulator. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { expect, it } from 'vitest';
-import { listWriteRequests } from '../support/bigip/site.ts';
+import { expect, it, onTestFinished } from 'vitest';
+import { PUBLIC_IP } from '../../src/core/flannel/annotations.ts';
+import { BigIpSite, listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { ExistingSetup, PODS, putPool, serveCluster } from '../support/existing-setup.ts';
+import { startApiServer } from '../support/kubernetes/api-server.ts';
+import { nodeObject } from '../support/kubernetes/nodes.ts';
 import { waitUntil } from '../support/wait.ts';
 import { callsIn } from './command-lines.ts';
 import { readPage } from './markdown.ts';
@@ -46,6 +49,24 @@ it('the monitoring command serves the status page and metrics, and changes nothi
   await watch.stop();
 
   expect(listWriteRequests(bigip)).toEqual([]);
+});
+
+it('the drop-in for a service without BIG-IP credentials still annotates the Nodes', async () => {
+  const dropIn = readPage('docs/guides/watch.md')
+    .flatMap(({ blocks }) => blocks)
+    .find((block) => block.kind === 'fence' && block.info === 'ini');
+  const [, targets = ''] = /--only (\S+)/.exec(dropIn?.text ?? '') ?? [];
+  const api = await startApiServer([nodeObject(151), nodeObject(152)]);
+  onTestFinished(() => api.stop());
+  const site = new BigIpSite([await startBigip()]);
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+
+  const args = ['watch', '--only', targets, '--kubeconfig', api.kubeconfig('admin')];
+  startWatch(args, { cwd: site.folder, env: { XDG_STATE_HOME: site.folder } });
+
+  const readPublicIP = () => api.store.get('node-151').metadata.annotations?.[PUBLIC_IP];
+  await waitUntil('the annotation', () => readPublicIP() !== undefined);
+  expect(readPublicIP()).toBe('10.1.10.151');
 });
 
 it('the validation command reports a BIG-IP subnet that flannel can allocate', async () => {
