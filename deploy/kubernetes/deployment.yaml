@@ -34,7 +34,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: watch
-          image: registry.example.com/flannel-bigip:0.18.0 # built with deploy/Dockerfile
+          image: registry.example.com/flannel-bigip:0.19.0 # built with deploy/Dockerfile
           args:
             - watch
             - --file=/etc/flannel-bigip/site/site.yaml
