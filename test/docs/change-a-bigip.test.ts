@@ -273,7 +273,7 @@ describe('with static routes', () => {
     const newEntry = { ...describeRoutesEntry(NEW_IP, newDevice), name: 'bigip-2' };
     declare(describeRoutesEntry(OLD_IP, device), newEntry);
 
-    expect(await runSection(site, 'Replace it with static routes')).toEqual([0, 0]);
+    expect(await runSection(site, 'A BIG-IP with static routes')).toEqual([0, 0]);
     expect(listRoutes(newDevice)).toEqual(routes);
     expect(listRoutes(device)).toEqual(routes);
   });
