@@ -23,6 +23,7 @@ const EXEMPTIONS = {
   'Remove selfIP from the site file': 'edits a file',
   '...If nothing uses ..., delete the existing self IP':
     'on another VLAN, whose traffic the model does not see',
+  '...Delete the self IP only if no cluster uses it': 'a self IP of another cluster, or of none',
   'Delete the self IP first, because it will not be recreated':
     'only with --replace, which interrupts everything',
   'First give the virtual servers a SNAT pool': 'only with --replace, which interrupts everything',

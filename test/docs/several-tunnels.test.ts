@@ -112,7 +112,7 @@ it.each([
 
     const { stdout, stderr } = await second.run(['diff']);
 
-    expect(stdout + stderr).toMatch(/may belong to another cluster.*set management\.tunnel/s);
+    expect(stdout + stderr).toMatch(/Another cluster may use the tunnel.*set management\.tunnel/s);
     expect(stdout + stderr).not.toMatch(/delete net self|Delete the self IP first/);
   },
 );
@@ -124,5 +124,5 @@ it("still prints the deletion of an additional self IP in the cluster's own netw
   const { stdout } = await first.run(['diff']);
 
   expect(stdout).toContain('tmsh delete net self old');
-  expect(stdout).not.toContain('another cluster');
+  expect(stdout).not.toContain('Another cluster');
 });

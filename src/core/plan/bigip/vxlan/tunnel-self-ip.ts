@@ -175,9 +175,9 @@ function reportUndeclaredSelfIp(
   const selfIpNetwork = parseBigipSubnet(selfIp.address);
   if (network && selfIpNetwork?.family === 4 && !subnetsOverlap(selfIpNetwork, network)) {
     // A second site with the default names finds the first site's tunnel, whose traffic depends on this self IP.
-    const message = `${fact}, which is outside flannel's network ${formatSubnet(network)}. The tunnel may belong to another cluster.`;
+    const message = `${fact}, which is outside flannel's network ${formatSubnet(network)}. Another cluster may use the tunnel.`;
     const siteEdit = asSiteEdit(
-      'If another cluster uses the tunnel, set management.tunnel to a new name in the site file. ',
+      'Each cluster needs its own tunnel, so set management.tunnel to a new name in the site file of the cluster that came later. ',
     );
     const fix = advise`${ifSiteFile(siteEdit)}Delete the self IP only if no cluster uses it. ${SELF_IP_DELETION_IMPACT}`;
     const createFinding = isTunnelRecreated ? liveError : liveWarning;
