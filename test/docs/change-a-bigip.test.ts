@@ -6,6 +6,7 @@ import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, listWriteRequests, TUNNEL_MACS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { readBigipLeaseValue } from '../support/bigip/vxlan-site.ts';
+import { extractRollbackArgs } from '../support/cli/rollback-command.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { siteFileHeader } from '../support/sites.ts';
@@ -172,6 +173,28 @@ describe.each(['etcd', 'Kubernetes'] as const)('with leases in %s', (store) => {
 
     expect(await runSection(site, RESTORE)).toEqual([2, 0, 0]);
     expect(readDestination()).toEqual([OLD_IP, OLD_MAC]);
+  });
+
+  it('changes the address, and returns to the old one, with an account that cannot read the MAC', async () => {
+    const device = await startDevice({ macs: TUNNEL_MACS, macDelay: 0, role: 'resource-admin' });
+    device.put('net/self', { name: 'second', address: `${NEW_IP}/24`, vlan: '/Common/internal' });
+    const { site, declare, readDestination } = await createSite(store, device);
+    const apply = (publicIP: string, vtepMAC: string, ...flags: string[]) => {
+      declare({ ...describeEntry(publicIP, device), vtepMAC });
+      return site.run(['apply', ...flags, '--confirm', 'site-a']);
+    };
+    await apply(OLD_IP, OLD_MAC, '--only', 'bigip');
+    expect(await apply(OLD_IP, OLD_MAC)).toEndWith(0);
+
+    const tunnelRun = await apply(NEW_IP, OLD_MAC, '--only', 'bigip', '--replace');
+    const leaseRun = await apply(NEW_IP, NEW_MAC);
+    expect(readDestination()).toEqual([NEW_IP, NEW_MAC]);
+
+    const runIds = [leaseRun, tunnelRun].map((run) => extractRollbackArgs(run)[1] ?? '');
+    expect(await site.run(['restore', ...runIds, '--confirm', 'site-a'])).toEndWith(1);
+    const restoredMac = device.macOf('/Common/fl-tunnel') ?? '';
+    expect(await apply(OLD_IP, restoredMac)).toEndWith(0);
+    expect(readDestination()).toEqual([OLD_IP, restoredMac]);
   });
 
   it('moves the lease without an account', async () => {
