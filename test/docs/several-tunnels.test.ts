@@ -108,7 +108,9 @@ it.each([
 ])(
   "does not advise deleting the first cluster's self IP if a second site with %s names the same tunnel",
   async (_, replacements) => {
-    const { second } = await startClusters({ ...replacements, ', partition: tunnel-b': '' });
+    const { bigip, second } = await startClusters({ ...replacements, ', partition: tunnel-b': '' });
+    const firstPod = { ipAddress: '10.244.23.7', macAddress: '5a:7d:2e:91:0c:44' };
+    bigip.put('net/arp', { name: 'k8s-10.244.23.7', ...firstPod });
 
     const { stdout, stderr } = await second.run(['diff']);
 

@@ -11,6 +11,7 @@ import {
 } from '../../../../util/net/address.ts';
 import { advise, asSiteEdit, ifSiteFile } from '../../../model/advice.ts';
 import {
+  isInSelfIpNetwork,
   parseBigipSubnet,
   stripMask,
   stripRouteDomainAndMask,
@@ -168,21 +169,13 @@ function reportDifferentSelfIp(
 function reportUndeclaredSelfIp(
   selfIp: Named<SelfIp>,
   { bigip: { entry }, network }: DesiredDevice,
-  { selfIps }: DeviceState,
+  { selfIps, arp }: DeviceState,
   isTunnelRecreated: boolean,
 ): Finding {
   const fact = `The tunnel has the self IP ${selfIp.path} (${selfIp.address})`;
   const selfIpNetwork = parseBigipSubnet(selfIp.address);
-  if (network && selfIpNetwork?.family === 4 && !subnetsOverlap(selfIpNetwork, network)) {
-    // A second site with the default names finds the first site's tunnel, whose traffic depends on this self IP.
-    const message = `${fact}, which is outside flannel's network ${formatSubnet(network)}. Another cluster may use the tunnel.`;
-    const siteEdit = asSiteEdit(
-      'Each cluster needs its own tunnel, so set management.tunnel to a new name in the site file of the cluster that came later. ',
-    );
-    const fix = advise`${ifSiteFile(siteEdit)}Delete the self IP only if no cluster uses it. ${SELF_IP_DELETION_IMPACT}`;
-    const createFinding = isTunnelRecreated ? liveError : liveWarning;
-    return createFinding('self-ip-undeclared', selfIp.path, message, fix);
-  }
+  if (network && selfIpNetwork?.family === 4 && !subnetsOverlap(selfIpNetwork, network))
+    return reportSelfIpOfOtherNetwork(selfIp, network, arp, isTunnelRecreated);
 
   const isDeclared = stripRouteDomainAndMask(selfIp.address) === entry.selfIP;
   const message = `${fact}, which is ${isDeclared ? "outside the BIG-IP's subnet" : 'not in the site file'}.`;
@@ -206,6 +199,36 @@ function reportUndeclaredSelfIp(
   return {
     ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),
     byHand: toManualSteps(steps),
+  };
+}
+
+/** Such a self IP is left from this cluster's former network, or a second site with the default names has found the first site's tunnel. */
+function reportSelfIpOfOtherNetwork(
+  selfIp: Named<SelfIp>,
+  network: Subnet,
+  arpEntries: DeviceState['arp'],
+  isTunnelRecreated: boolean,
+): Finding {
+  const message = `The tunnel has the self IP ${selfIp.path} (${selfIp.address}), which is outside flannel's network ${formatSubnet(network)}. Another cluster may use the tunnel.`;
+  const siteEdit = ifSiteFile(
+    asSiteEdit(
+      'If so, set management.tunnel to a new name in the site file of the cluster that came later. ',
+    ),
+  );
+  // A cluster whose pods are reachable through the tunnel has ARP entries in the network of its self IP.
+  const mayBeInUse = arpEntries.some(({ ipAddress }) =>
+    isInSelfIpNetwork(ipAddress, selfIp.address),
+  );
+  if (isTunnelRecreated || mayBeInUse) {
+    const fix = advise`${siteEdit}Delete the self IP only if no cluster uses it. ${SELF_IP_DELETION_IMPACT}`;
+    const createFinding = isTunnelRecreated ? liveError : liveWarning;
+    return createFinding('self-ip-undeclared', selfIp.path, message, fix);
+  }
+
+  const fix = advise`${siteEdit}${SELF_IP_DELETION_IMPACT} If no cluster uses the self IP, run these commands on the BIG-IP:`;
+  return {
+    ...liveWarning('self-ip-undeclared', selfIp.path, message, fix),
+    byHand: toManualSteps(buildDeleteSteps('self-ip', [selfIp])),
   };
 }
 
