@@ -34,7 +34,7 @@ export interface Finding {
   readonly leavesOut?: boolean;
   /** True if pods stay unreachable after the plan because of this error. It blocks no change, but the run fails. */
   readonly isOutage?: boolean;
-  /** True if the lease that the plan changes is probably right, and the site file wrong. No other advice then recommends `apply`. */
+  /** True if the lease or tunnel that the plan affects is probably right, and the site file wrong. No other advice then recommends `apply`. */
   readonly blamesSiteFile?: boolean;
   /** The provider's name: `etcd`, `nodes`, `host` or the name of a BIG-IP. */
   readonly place?: string;
@@ -142,7 +142,7 @@ export function compareFindings(a: FileFinding, b: FileFinding): number {
 /** Returns whether a finding blocks all writes to its provider. */
 export function isBlocking({ rule, severity, leavesOut, isOutage }: Finding): boolean {
   if (severity !== 'error' || leavesOut || isOutage) return false;
-  return getRuleTraits(rule).blocks === 'provider';
+  return ['run', 'provider'].includes(getRuleTraits(rule).blocks);
 }
 
 /** Returns whether a finding made the planner omit a change, so that the live state will still differ from the site file afterwards. */

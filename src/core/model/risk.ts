@@ -71,12 +71,14 @@ export interface Risk {
   readonly suspicion?: Suspicion;
 }
 
-/** The reason to distrust leases that contradict many of a BIG-IP's routes. */
+/** The reason to distrust leases that contradict many of a BIG-IP's routes, or the entries of a tunnel. */
 export interface Suspicion {
   readonly reason: /** The pools or the EndpointSlices have not been read. */
     | 'not-read'
     /** Pool members are up or unmonitored behind the routes that the leases contradict. */
     | 'members-in-use'
+    /** Pool members are up or unmonitored behind a tunnel that leads to none of the nodes. */
+    | 'tunnel-in-use'
     /** The cluster lists pods, but none of them is a pool member. */
     | 'other-pods'
     /** A pool in use has members behind the routes that the leases contradict, but none of the cluster's pods. */
@@ -87,7 +89,7 @@ export interface Suspicion {
     | 'other-cluster-id'
     /** No route matches a Node, and no pool member is down for lack of a path. */
     | 'nothing-to-repair';
-  /** The pool members that are in use behind the routes that the leases contradict. */
+  /** The pool members that are in use behind the routes or entries that the leases contradict. */
   readonly members: readonly PoolMember[];
   /** The full paths of the pools for `pools-without-pods`. */
   readonly pools?: readonly string[];

@@ -7,8 +7,8 @@ export type RuleId =
   (typeof FILE_RULES)[number] | (typeof LIVE_RULES)[number] | (typeof DEVICE_RULES)[number];
 
 interface RuleTraits {
-  /** What an error prevents: all writes to its provider, one change, or nothing, because writing cannot make the problem worse. */
-  readonly blocks: 'provider' | 'one-change' | 'nothing';
+  /** What an error prevents: all writes of a command, those to its provider, one change, or nothing, because writing cannot make the problem worse. */
+  readonly blocks: 'run' | 'provider' | 'one-change' | 'nothing';
   /** Groups the rules that commands treat alike. */
   readonly topic:
     | 'other'
@@ -188,7 +188,8 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'vxlan-port-assumed': ORDINARY,
   'tunnel-interrupted': { ...ORDINARY, isRepeatedInPrompt: true },
   'tunnel-twin': ORDINARY,
-  'self-ip-elsewhere': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },
+  // The fix changes the BIG-IP's addresses, so no lease may be written with the current ones.
+  'self-ip-elsewhere': { ...TUNNEL_DRIFT, blocks: 'run', bigipCheck: 'bigip-self-ip' },
   'self-ip-undeclared': { ...TUNNEL_DRIFT, bigipCheck: 'bigip-self-ip' },
   'self-ip-has-arp-entries': { ...SIDE_EFFECT, isRepeatedInPrompt: true },
   'local-address-no-self-ip': { ...NON_BLOCKING, bigipCheck: 'bigip-self-ip' },

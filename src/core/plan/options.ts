@@ -5,6 +5,7 @@ import type { Pod } from '../model/pod.ts';
 import type { ObservedBigip } from '../model/state.ts';
 import type { BigIp, Site } from '../site/site.ts';
 import type { ClusterView } from '../traffic/cluster-view.ts';
+import type { ForeignTunnel } from '../traffic/foreign-tunnels.ts';
 
 /** Returns whether `--only` selects a provider: `etcd`, `nodes`, `host` or the name of a BIG-IP. */
 export type ProviderFilter = (providerName: string) => boolean;
@@ -97,6 +98,7 @@ export interface DevicePlanInput<B extends BigIp = BigIp> extends ApplyOptions, 
 export interface DevicePlanTask<B extends BigIp = BigIp> extends DevicePlanInput<B> {
   /** Whether the plan keeps (`stays`) or deletes (`goes`) the objects of the BIG-IP's previous mode. */
   readonly leftovers: 'stays' | 'goes';
+  readonly foreignTunnels: readonly ForeignTunnel[];
 }
 
 /** The options that no flag has changed. */

@@ -28,12 +28,14 @@ import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { Risk, RiskId } from '../model/risk.ts';
 import { getKnownEtcdLeases, type ObservedState } from '../model/state.ts';
 import { type BigIp, hasPodRoutes, type Site } from '../site/site.ts';
+import { omitOtherForeignTunnels } from '../traffic/foreign-tunnels.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import { buildDesiredDevice } from './bigip/desired.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from './bigip/plan-device.ts';
 import { planRoutesRemoval, planVtepRemoval } from './bigip/removal-plan.ts';
 import { requireKnownPools } from './bigip/restricted-access.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
+import { findForeignTunnelsForPlan } from './bigip/vxlan/foreign-tunnel-risks.ts';
 import { buildLeaseRemoval, rewriteReservationsSharingMac } from './etcd/key-changes.ts';
 import { assessForeignLeaseRisks } from './etcd/risks.ts';
 import { getConfirmationValue } from './gate/approval.ts';
@@ -140,9 +142,11 @@ function planDeviceRemoval(
   if (input === null) return null;
 
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(input, observed);
+  // The pods that another cluster reaches through its own tunnel do not depend on the site's objects.
+  const ownDevice = omitOtherForeignTunnels(device, findForeignTunnelsForPlan(input));
   const removal =
     bigip.mode === 'vxlan'
-      ? planVtepRemoval(buildDesiredDevice(bigip, site.network.config), device, site, force)
+      ? planVtepRemoval(buildDesiredDevice(bigip, site.network.config), ownDevice, site, force)
       : planRoutesRemoval(device, site, leases !== null);
   const foreignRouteWarnings = hasPodRoutes(bigip)
     ? reportForeignPodRoutes(bigip, device, site)

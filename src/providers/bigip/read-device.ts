@@ -131,6 +131,7 @@ export async function readDevice(
     otherTunnels,
     selfIps,
     arp: arpEntries.filter(({ path }) => path.startsWith(partitionPrefix)),
+    ...(foreignArpEntries.length > 0 ? { arpInOtherPartitions: foreignArpEntries } : {}),
     addressesInUse: [
       ...(withTunnelSettings ? await addresses.listAll() : []),
       ...foreignArpEntries.map(({ ipAddress }) => ipAddress),

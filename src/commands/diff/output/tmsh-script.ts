@@ -3,6 +3,7 @@ import {
   type Change,
   EMPTY_PLAN,
   filterDeviceChanges,
+  isDeviceChange,
   isInSync,
   type Plan,
 } from '../../../core/model/change.ts';
@@ -13,6 +14,7 @@ import type { ObservedState } from '../../../core/model/state.ts';
 import { formatNameOverrides } from '../../../core/plan/bigip/desired.ts';
 import { renderTmshCommands } from '../../../core/plan/bigip/tmsh.ts';
 import { citePipedTmshDiffs } from '../../../core/plan/bigip/tmsh-list-command.ts';
+import { isAboutForeignTunnel } from '../../../core/plan/bigip/vxlan/foreign-tunnel-risks.ts';
 import { resolveDeviceNames } from '../../../core/site/route-domain.ts';
 import type { BigIp, DeviceNames, Site } from '../../../core/site/site.ts';
 import { addReservedNameAdvice } from '../../../core/site/snippets.ts';
@@ -26,6 +28,9 @@ import { formatShellOption } from '../../../util/shell-quote.ts';
 const APPLY_TO_CLUSTER = { ...citeCommand('apply'), overrides: { nodeList: undefined } };
 
 const APPLY_FIRST = advise`Some commands are omitted, because they need the podCIDR that Kubernetes has yet to allocate to this BIG-IP's Node. Run ${APPLY_TO_CLUSTER} first, which creates the Node in the cluster. Then print the commands again, with the current Nodes.`;
+
+const FOREIGN_TUNNEL_NOTE =
+  "The commands are omitted, because they would delete objects of another cluster's tunnel.";
 
 /**
  * Prints a plan as tmsh commands that the user can paste into each BIG-IP. Findings, risks and
@@ -58,6 +63,11 @@ export function writeTmshScript(
   const bigipLines = bigipResults.flatMap(([name, result]) => {
     if (result.state !== 'read') return [`# Failed to read ${name}.`];
     const bigipPlan = extractProviderPlan(plan, name);
+    if (deletesForeignTunnelObjects(bigipPlan)) {
+      const notes = bigipPlan.findings.map(formatFindingWithFix);
+      return toComments([`${name}, ${result.at}`, ...notes, FOREIGN_TUNNEL_NOTE]);
+    }
+
     const readyChanges = bigipPlan.changes.filter(({ awaitsSubnet }) => !awaitsSubnet);
     const { make: commands, undo: rollbackCommands } = renderTmshCommands(
       readyChanges,
@@ -99,6 +109,12 @@ function extractProviderPlan({ changes, findings }: Plan, providerName: string) 
     changes: filterDeviceChanges(changes, providerName),
     findings: findings.filter(({ place }) => place === providerName),
   };
+}
+
+function deletesForeignTunnelObjects({ changes, findings }: Plan): boolean {
+  const deletesTunnelObject = (change: Change) =>
+    change.action === 'delete' && !isDeviceChange(change, 'route');
+  return findings.some(isAboutForeignTunnel) && changes.some(deletesTunnelObject);
 }
 
 function explainTemporaryRoutes(changes: readonly Change[]): string[] {

@@ -8,6 +8,7 @@ import {
 } from '../../../core/model/state.ts';
 import { CONDITION_KEYS } from '../../../core/model/watch-status.ts';
 import { groupHaUnits } from '../../../core/plan/bigip/ha-pair.ts';
+import { isAboutForeignTunnel } from '../../../core/plan/bigip/vxlan/foreign-tunnel-risks.ts';
 import type { WriteDecision } from '../../../core/plan/gate/gate.ts';
 import type { BigipPoller } from '../bigip-poller.ts';
 import { recordRoutes } from '../ledger/routing.ts';
@@ -100,7 +101,10 @@ export class RoutedUnit {
     const { name: place } = this;
     if (getObservedDevice(this.session.observed, place) === null) return [];
     const matchesNoRoute = findings.some(
-      (finding) => finding.rule === 'other-cluster' && finding.place === place,
+      (finding) =>
+        finding.rule === 'other-cluster' &&
+        finding.place === place &&
+        !isAboutForeignTunnel(finding),
     );
     this.#hasRival =
       matchesNoRoute && (this.#hasRival || this.#restores.listRepeatedlyRestored().length > 0);

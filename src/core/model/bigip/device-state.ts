@@ -92,6 +92,8 @@ export interface DeviceState extends PoolListing {
   readonly fdb: readonly FdbRecord[];
   /** The static ARP entries in the tunnel's partition. */
   readonly arp: readonly Named<ArpEntry>[];
+  /** The static ARP entries in all other partitions. Absent if there are none, and in support bundles up to 0.19. */
+  readonly arpInOtherPartitions?: readonly Named<ArpEntry>[];
   /** SNAT addresses, virtual addresses, and the addresses of ARP entries in other partitions. They may be incomplete unless a tunnel exists or is planned. */
   readonly addressesInUse: readonly string[];
   readonly routes: readonly Named<StaticRoute>[];

@@ -42,6 +42,14 @@ import { assessUnknownPaths } from './unknown-path-risks.ts';
 import { assessRisksOfUnreadState } from './unknown-risks.ts';
 import { orderArpEntriesAroundSelfIps } from './vxlan/arp-entry-order.ts';
 import { reportDeadTunnel } from './vxlan/dead-tunnel.ts';
+import {
+  findConflictsWithPlan,
+  findConflictsWithSiteFile,
+  findForeignTunnelsForPlan,
+  omitAdviceOnForeignTunnel,
+  reportTunnelConflict,
+  type TunnelConflict,
+} from './vxlan/foreign-tunnel-risks.ts';
 import { assessMemberPaths } from './vxlan/member-path-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
 
@@ -76,10 +84,15 @@ export function planBigip(givenInput: DevicePlanInput, observed: ObservedState):
   const evidence = input.isFromTmsh
     ? undefined
     : new SourceEvidence(observedInput, observed, reachabilityNow);
-  const addRisks = (simulation: Simulation) =>
-    buildPlanWithRisks(input, traffic, simulation, evidence);
+  const foreignTunnels = findForeignTunnelsForPlan(input);
+  const siteConflicts = findConflictsWithSiteFile(input, foreignTunnels);
+  const addRisks = (simulation: Simulation) => {
+    const planConflicts = findConflictsWithPlan(input, foreignTunnels, simulation.deviceAfter);
+    const conflicts = siteConflicts.length > 0 ? siteConflicts : planConflicts;
+    return buildPlanWithRisks(input, traffic, simulation, conflicts, evidence);
+  };
   const simulate = (leftovers: DevicePlanTask['leftovers']) =>
-    planAndSimulate({ ...input, leftovers }, observed, traffic, nameCollisions);
+    planAndSimulate({ ...input, leftovers, foreignTunnels }, observed, traffic, nameCollisions);
 
   const keeping = simulate('stays');
   const leftoverWarning = keeping.findings.find(({ rule }) => rule === 'other-mode-left');
@@ -189,7 +202,8 @@ export function buildPlanFromSteps(
     deviceAfter,
     reachabilityAfter: traffic.trace('anyone', deviceAfter),
   };
-  return buildPlanWithRisks(input, traffic, simulation, evidence);
+  const conflicts = findConflictsWithPlan(input, findForeignTunnelsForPlan(input), deviceAfter);
+  return buildPlanWithRisks(input, traffic, simulation, conflicts, evidence);
 }
 
 function labelFindingsWithBigip(bigip: BigIp, findings: readonly Finding[]): Finding[] {
@@ -210,6 +224,7 @@ function buildPlanWithRisks(
   input: DevicePlanInput,
   traffic: Traffic,
   { changes, findings, deviceAfter: after, reachabilityAfter }: Simulation,
+  conflicts: readonly TunnelConflict[],
   evidence?: SourceEvidence,
 ): Plan {
   const { bigip, site, leases, device: before } = input;
@@ -229,7 +244,9 @@ function buildPlanWithRisks(
   const moves = before === after ? [] : listRouteMoves(before, after);
   const context = { bigip, site, nodes, wereLeasesRead: leases !== null, findings, evidence };
   const impact = { ...context, lost, coveredSubnets, before, after, moves };
+  const conflictReports = conflicts.map((conflict) => reportTunnelConflict(conflict, input));
   const risks = [
+    ...conflictReports.map(({ risk }) => risk),
     // In a wrong cluster, the site's routes seem to belong to another site of the same name. `input` omits such routes, and the
     // evidence keeps them.
     ...assessOtherClusterId(evidence?.input ?? input, changes),
@@ -241,19 +258,27 @@ function buildPlanWithRisks(
     ...assessFirstRoutes(input, moves),
     ...assessRisksOfUnreadState(input, changes, moves),
   ];
-  const findingsWithAdvice = addTmshCommandsToFixes(findings, {
-    before,
-    // A blocking error means that nothing is written, so the device stays as it is.
-    after: findings.some(isBlocking) ? before : after,
-    knowsNodes: nodes.length > 0,
-    findLost: (from, to) =>
-      findLostReachability(traffic.trace('anyone', from), traffic.trace('anyone', to)),
-  });
+  const findingsWithAdvice = addTmshCommandsToFixes(
+    omitAdviceOnForeignTunnel(findings, conflicts),
+    {
+      before,
+      // A blocking error means that nothing is written, so the device stays as it is.
+      after: findings.some(isBlocking) ? before : after,
+      knowsNodes: nodes.length > 0,
+      findLost: (from, to) =>
+        findLostReachability(traffic.trace('anyone', from), traffic.trace('anyone', to)),
+    },
+  );
 
   return {
     ...EMPTY_PLAN,
     changes,
-    findings: [...findingsWithAdvice, ...takeovers.findings, ...checkUnreadParts(input, changes)],
+    findings: [
+      ...conflictReports.map(({ finding }) => finding),
+      ...findingsWithAdvice,
+      ...takeovers.findings,
+      ...checkUnreadParts(input, changes),
+    ],
     risks,
     reach: leases && input.countsReachableNodes ? [countNodes()] : [],
   };

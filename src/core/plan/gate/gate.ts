@@ -5,6 +5,7 @@ import type { Change, Plan } from '../../model/change.ts';
 import { isBlocking } from '../../model/finding.ts';
 import type { Risk } from '../../model/risk.ts';
 import { RISK_TRAITS } from '../../model/risk-traits.ts';
+import { getRuleTraits } from '../../model/rule-traits.ts';
 import { listFailedProviders, type ObservedState } from '../../model/state.ts';
 import { isMarkedUp } from '../../traffic/member-state.ts';
 import { findEnclosingNetwork } from '../../traffic/route-subnets.ts';
@@ -66,13 +67,17 @@ export function decideWrites(
   const blockingErrors = allowedPlan.findings
     .filter(isBlocking)
     .filter((error) => approval.level !== 'unattended' || !isErrorToleratedByWatch(error));
+  // `watch` keeps repairing the other providers.
+  const isRunBlocked =
+    approval.level !== 'unattended' &&
+    blockingErrors.some(({ rule }) => getRuleTraits(rule).blocks === 'run');
   const blockedProviders = new Set([
     ...blockingErrors.map(({ place = '' }) => place),
     ...listFailedProviders(observed),
     ...[...observed.bigips.keys()].filter((name) => mayHaveUnreadStandby(name, observed)),
     ...readOnlyProviders,
   ]);
-  const isBlocked = (providerName: string) => blockedProviders.has(providerName);
+  const isBlocked = (providerName: string) => isRunBlocked || blockedProviders.has(providerName);
   const plan = { ...allowedPlan, changes: orderWrites(allowedPlan.changes, observed, isBlocked) };
 
   const requested =

@@ -20,6 +20,7 @@ import { getKnownNodes } from '../../model/state.ts';
 import { resolveDeviceNames } from '../../site/route-domain.ts';
 import type { BigIp } from '../../site/site.ts';
 import type { ClusterView } from '../cluster-view.ts';
+import { findForeignTunnels } from '../foreign-tunnels.ts';
 import { hasPassedDirectMonitor, isMarkedUp } from '../member-state.ts';
 import type { MonitorIndex } from '../monitor-strength.ts';
 import { isDefaultEntry } from '../routing/forwarding-table.ts';
@@ -134,6 +135,7 @@ export class PoolOwnershipRules {
     }
 
     if (cluster.isNodeAddress(ip)) return 'node';
+    if (this.#getMembersUpInOtherCluster().has(member)) return 'foreign';
     if (cluster.isEndpoint(ip)) return 'pod';
     if (cluster.getServiceDirectory().isLoadBalancerIP(ip)) return 'load-balancer';
     if (this.isRespondingElsewhere(member)) return 'foreign';
@@ -288,6 +290,15 @@ export class PoolOwnershipRules {
     const network = entry.kind === 'route' ? entry.object.network : entry.object.address;
     return (parseBigipSubnet(network)?.length ?? 0) <= clusterCidr.length;
   }
+
+  /** A member that replies through a foreign tunnel is another cluster's pod, even if this cluster has a pod with the same address. */
+  readonly #getMembersUpInOtherCluster = once(() => {
+    const users = findForeignTunnels(this.device, this.cluster, true).flatMap(
+      (tunnel) => tunnel.users,
+    );
+    const members = users.flatMap(({ member, entry }) => (entry && member) ?? []);
+    return new Set(members.filter((member) => this.hasPassedDirectMonitor(member)));
+  });
 
   readonly #getNodeNetworks = once(() => {
     const { leases, state } = this.cluster;

@@ -164,7 +164,12 @@ export class PacketTracer {
     if (tunnel === null || interfacePath !== tunnel.path) {
       return buildUnreachableTrace(NO_ROUTE, viaObjects);
     }
-    return { ...this.tracePodsViaArpEntries(lease, subnet, viaObjects), usesTunnel: true };
+
+    const trace = this.tracePodsViaArpEntries(lease, subnet, viaObjects);
+    // With static routes, a tunnel that does not know the node is a former one or another cluster's. The node needs a route instead.
+    if (this.bigip.mode === 'static-routes' && trace.missing?.reason === 'no-record')
+      return buildUnreachableTrace(NO_ROUTE, viaObjects);
+    return { ...trace, usesTunnel: true };
   }
 
   private tracePodsViaArpEntries(

@@ -144,6 +144,13 @@ export class Resolver {
     return this.#arpEntryByAddress.get(toArpKey(address)) ?? null;
   }
 
+  /** Returns the VLAN or tunnel on which an address in BIG-IP notation is directly connected, or undefined if there is none. */
+  findInterface(address: string): string | undefined {
+    const parsed = parseAddress(stripRouteDomainAndMask(address));
+    const link = parsed && this.getTable(parseRouteDomain(address)).findLink(parsed);
+    return link ? getInterfacePath(link) : undefined;
+  }
+
   /** Returns null if a pod's ARP entry exists, and has the VTEP MAC of the pod's node. */
   findPodEntryFault(pod: string, routeDomain: number, nodeMac: string): PodEntryFault | null {
     const entryMac = this.findArpEntry(appendRouteDomain(pod, routeDomain))?.macAddress ?? null;

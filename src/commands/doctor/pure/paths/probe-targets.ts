@@ -1,6 +1,7 @@
 import { isNodeLease, type Lease, leasePublicIPs } from '../../../../core/flannel/lease.ts';
 import {
   parseBigipSubnet,
+  parseRouteDomain,
   stripRouteDomainAndMask,
 } from '../../../../core/model/bigip/addresses.ts';
 import type { DeviceState } from '../../../../core/model/bigip/device-state.ts';
@@ -8,8 +9,9 @@ import type { Pod } from '../../../../core/model/pod.ts';
 import { listReadItems } from '../../../../core/model/reading.ts';
 import type { ObservedState } from '../../../../core/model/state.ts';
 import { listIsolatedPods } from '../../../../core/plan/nodes/ovn/isolated-namespaces.ts';
-import { scopeToSite } from '../../../../core/site/route-domain.ts';
+import { getRouteDomain, scopeToSite } from '../../../../core/site/route-domain.ts';
 import { hasPodRoutes } from '../../../../core/site/site.ts';
+import { findForeignTunnels } from '../../../../core/traffic/foreign-tunnels.ts';
 import {
   isMarkedDown,
   isSelectable,
@@ -68,9 +70,17 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
   const family = paths.some(({ subnet }) => subnet.family === 4) ? 4 : 6;
   const arpIPs = new Set(device.arp.map(({ ipAddress }) => stripRouteDomainAndMask(ipAddress)));
   const isolatedIPs = new Set(listIsolatedPods(observed).map(({ ip }) => ip));
+  // Another cluster's pod would reply, even if this cluster has a pod with the same address.
+  const otherClusterIPs = new Set(
+    findForeignTunnels(traffic.device, cluster, true)
+      .flatMap(({ users }) => users)
+      .filter(({ address }) => parseRouteDomain(address) === getRouteDomain(site, bigip.name))
+      .map(({ address }) => stripRouteDomainAndMask(address)),
+  );
   const canPing = (ip: string) =>
     parseAddress(ip)?.family === family &&
     !isolatedIPs.has(ip) &&
+    !otherClusterIPs.has(ip) &&
     cluster.mayPodReply(ip) &&
     (hasPodRoutes(bigip) || arpIPs.has(ip));
 

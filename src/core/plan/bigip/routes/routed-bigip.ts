@@ -69,8 +69,10 @@ export function planRoutedBigip(
     device.tunnel === null
       ? routesPlan.steps
       : omitRouteStepsUsingGateways(routesPlan.steps, shadowedGateways);
+  const hasOwnLeftovers =
+    leftoverSteps.length > 0 && !touchesUsedForeignTunnel(leftoverSteps, task);
   const leftoverFindings = [
-    ...(leftoverSteps.length > 0 ? [createTunnelLeftoversWarning(leftoverSteps)] : []),
+    ...(hasOwnLeftovers ? [createTunnelLeftoversWarning(leftoverSteps)] : []),
     ...shadowingEntries.map(createArpEntryForNodeIpError),
   ];
   return { steps, findings: [...findings, ...leftoverFindings], isWaitingForPeer };
@@ -178,6 +180,19 @@ function planTunnelLeftoverRemoval(
     ...(isSiteTunnel ? planTunnelTeardown(device) : []),
     ...(isSiteTunnel && profile && !isProfileShared ? buildDeleteSteps('profile', [profile]) : []),
   ];
+}
+
+/** Another cluster's tunnel can look like the site's former one. No warning may then advise `--prune`. */
+function touchesUsedForeignTunnel(
+  steps: readonly DeviceStep[],
+  { foreignTunnels }: DevicePlanTask,
+): boolean {
+  const stepPaths = new Set(steps.map(({ path }) => path));
+  return foreignTunnels.some(
+    ({ path, users }) =>
+      users.length > 0 &&
+      (stepPaths.has(path) || users.some(({ entry }) => entry && stepPaths.has(entry.path))),
+  );
 }
 
 function createTunnelLeftoversWarning(removalSteps: readonly DeviceStep[]): Finding {

@@ -30,6 +30,7 @@ import type { FdbRecord } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site, TunnelBigIp } from '../../../site/site.ts';
+import { omitOtherForeignTunnels } from '../../../traffic/foreign-tunnels.ts';
 import {
   buildOwnedObjectName,
   formatOwnerTag,
@@ -57,7 +58,14 @@ import {
 
 type TunnelTask = Pick<
   DevicePlanTask<TunnelBigIp>,
-  'bigip' | 'site' | 'device' | 'leases' | 'leftovers' | 'canMoveRoutes' | 'adopt'
+  | 'bigip'
+  | 'site'
+  | 'device'
+  | 'leases'
+  | 'leftovers'
+  | 'canMoveRoutes'
+  | 'adopt'
+  | 'foreignTunnels'
 >;
 
 /** The steps for FDB records, ARP entries or routes. Upserts run before deletions, so that traffic always has a path. */
@@ -100,7 +108,13 @@ export function planTunnelEntries(
   const knowsAllNodes = vteps.length === nodes.length;
   const cisErrors = cis
     ? []
-    : checkForCisFdbAndArpEntries(device, tunnel.path, vteps, site, knowsAllNodes);
+    : checkForCisFdbAndArpEntries(
+        omitOtherForeignTunnels(device, task.foreignTunnels),
+        tunnel.path,
+        vteps,
+        site,
+        knowsAllNodes,
+      );
   const isFdbLeftToCis = cis || cisErrors.length > 0;
   const { arpEntries, routes, findings, nextHopByNetwork } = planNextHopsAndRoutes(
     { ...task, bigip: { ...bigip, cis: isFdbLeftToCis } },

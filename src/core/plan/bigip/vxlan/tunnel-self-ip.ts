@@ -13,16 +13,10 @@ import { advise, asSiteEdit, ifSiteFile } from '../../../model/advice.ts';
 import {
   isInSelfIpNetwork,
   parseBigipSubnet,
-  stripMask,
   stripRouteDomainAndMask,
 } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
-import {
-  type Named,
-  type SelfIp,
-  sortFloatingFirst,
-  type Tunnel,
-} from '../../../model/bigip/objects.ts';
+import { type Named, type SelfIp, sortFloatingFirst } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { suggestSelfIpEdit } from '../../../site/snippets.ts';
 import { findAutomapSuccessor } from '../../../traffic/routing/floating-addresses.ts';
@@ -70,7 +64,7 @@ export function planSelfIp(
   return planAttributeUpdate('self-ip', current, desired, managedFields);
 }
 
-/** Reports a missing `selfIP`, a declared self IP that exists elsewhere, and self IPs on the tunnel that are not in the site file. */
+/** Reports a missing `selfIP`, and self IPs on the tunnel that are not in the site file. */
 export function checkSelfIps(
   desiredDevice: DesiredDevice,
   device: DeviceState,
@@ -81,42 +75,20 @@ export function checkSelfIps(
     isRecreated && replace && checkSelfIpSurvivesReplacement(desiredDevice, device);
   if (lostSelfIpError) return [lostSelfIpError];
 
-  const { bigip, selfIp: desired, tunnel } = desiredDevice;
+  const { bigip, selfIp: desired } = desiredDevice;
   const declaredSelfIp = desired ? findSelfIpOnTunnel(desired, device) : undefined;
   // Until the declared self IP exists, traffic depends on this one, so no fix may suggest deleting it.
   const workingSelfIp = declaredSelfIp ?? findUsableTunnelSelfIp(device, bigip.ipv4.subnet);
   if (desired === null) return [reportMissingSelfIpKey(desiredDevice, workingSelfIp, isRecreated)];
 
-  const conflict = device.selfIps.find(
-    ({ vlan, path, address }) =>
-      vlan !== tunnel.path &&
-      (path === desired.path || stripMask(address) === stripMask(desired.address)),
-  );
   const undeclaredSelfIps = sortFloatingFirst(listTunnelSelfIps(device)).filter(
     (selfIp) => selfIp !== declaredSelfIp && !(isRecreated && selfIp.path === desired.path),
   );
-  return [
-    ...(conflict
-      ? [createSelfIpConflictError(conflict, stripRouteDomainAndMask(desired.address), tunnel)]
-      : []),
-    ...undeclaredSelfIps.map((selfIp) =>
-      selfIp === workingSelfIp && !isRecreated
-        ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
-        : reportUndeclaredSelfIp(selfIp, desiredDevice, device, isRecreated),
-    ),
-  ];
-}
-
-function createSelfIpConflictError(
-  conflict: Named<SelfIp>,
-  desiredAddress: string,
-  tunnel: Named<Tunnel>,
-): Finding {
-  const message = `The self IP ${desiredAddress} cannot be created on ${tunnel.path}, because ${conflict.path} (${conflict.address}) already exists on ${conflict.vlan}.`;
-  const siteEdit = asSiteEdit('Choose a different selfIP in the site file, or free the address. ');
-  const fix = advise`${ifSiteFile(siteEdit)}If nothing uses ${conflict.vlan}, delete the existing self IP. ${SELF_IP_DELETION_IMPACT}`;
-  // A self IP belongs to exactly one VLAN or tunnel (F5's reference for `net self`).
-  return liveError('self-ip-elsewhere', conflict.path, message, fix);
+  return undeclaredSelfIps.map((selfIp) =>
+    selfIp === workingSelfIp && !isRecreated
+      ? reportDifferentSelfIp(desiredDevice, desired, selfIp)
+      : reportUndeclaredSelfIp(selfIp, desiredDevice, device, isRecreated),
+  );
 }
 
 /** Reports an error if `--replace` would leave the new tunnel without a self IP, although the current tunnel has one. */

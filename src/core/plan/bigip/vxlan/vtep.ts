@@ -41,6 +41,7 @@ import {
   planAddingTunnelToRouteDomain,
   planRemovingTunnelFromRouteDomain,
 } from './route-domain.ts';
+import { checkSelfIpConflicts } from './self-ip-conflicts.ts';
 import { checkSelfIps, planSelfIp } from './tunnel-self-ip.ts';
 
 /** The steps that give a BIG-IP its VXLAN profile, its tunnel and the tunnel's self IP. */
@@ -80,6 +81,7 @@ export function planVtep(
     ...(isRecreated ? listTunnelSelfIps(device) : []),
     ...(options.lostSelfIps ?? []),
   ];
+  const selfIpSteps = planSelfIp(desired, afterTeardown, deletedSelfIps);
 
   const steps = [
     ...planDisablingTunnelSync(device, options),
@@ -87,13 +89,14 @@ export function planVtep(
     ...planProfile(desired, device),
     ...(afterTeardown.tunnel === null ? [buildCreateStep('tunnel', desired.tunnel)] : []),
     ...planAddingTunnelToRouteDomain(afterTeardown, desired.tunnel.path, desired.names.routeDomain),
-    ...planSelfIp(desired, afterTeardown, deletedSelfIps),
+    ...selfIpSteps,
     ...planFdbReplacement(desired.tunnel.path, afterTeardown.fdb, records),
   ];
   const findings = [
     ...(options.disableConfigsync ? [] : checkTunnelSyncIsDisabled(device, isRecreated)),
     ...checkSharedProfile(desired, device, steps),
     ...checkConflictingTunnel(desired, device),
+    ...checkSelfIpConflicts(desired, device, selfIpSteps),
     ...checkSelfIps(desired, device, isRecreated, options.replace ?? false),
     ...checkLocalAddress(desired, device),
   ];

@@ -48,6 +48,7 @@ const plan = (state: DeviceState, nodes: Macs, bigip = BIGIP, overrides = {}) =>
       device: state,
       leases: null,
       leftovers: 'stays',
+      foreignTunnels: [],
       canMoveRoutes: true,
       ...overrides,
     },

@@ -9,6 +9,7 @@ import type { Plan } from '../../../../../core/model/change.ts';
 import type { Finding } from '../../../../../core/model/finding.ts';
 import { listSiteEdits } from '../../../../../core/model/risk.ts';
 import { listObjectsDeletedByOnboarding } from '../../../../../core/plan/bigip/routes/onboarding.ts';
+import { isAboutForeignTunnel } from '../../../../../core/plan/bigip/vxlan/foreign-tunnel-risks.ts';
 import { checkAzureRouteTable } from '../../../../../core/plan/nodes/azure-route-table.ts';
 import { checkNodesRunVxlan } from '../../../../../core/plan/nodes/node-backend.ts';
 import { isUnallocatedSubnet } from '../../../../../core/site/allocated-subnet.ts';
@@ -23,8 +24,14 @@ import { listTunnelRoutes } from '../../../../../core/traffic/site-objects.ts';
 import { subnetContains } from '../../../../../util/net/address.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
-import type { Report } from '../../findings.ts';
-import { BREAKS_ALL_PATHS, failureOf, MAY_BREAK_ALL_PATHS, packetLossOn } from '../../findings.ts';
+import type { Cause, Report } from '../../findings.ts';
+import {
+  BREAKS_ALL_PATHS,
+  BREAKS_LATER,
+  failureOf,
+  MAY_BREAK_ALL_PATHS,
+  packetLossOn,
+} from '../../findings.ts';
 import { suggestApply } from '../../fixes/remediation.ts';
 import { listNodeFacingVlans } from '../../node-facing-vlans.ts';
 import { analyzePaths, type PathAnalysis } from '../../paths/path-analysis.ts';
@@ -78,6 +85,22 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
   const { device, plan, isTunnelVerified } = analysis;
   const { tunnel } = device;
   reportUncheckedFailover(analysis.traffic, context);
+  const skipOtherChecks = (causedBy: readonly Cause[]) =>
+    report.skip(checkIds.slice(1), {
+      message: `Requires a working tunnel on ${name}`,
+      subjects: [name],
+      causedBy: [failureOf(['bigip-tunnel'], name), ...causedBy],
+    });
+  const foreignTunnel = findBlockingForeignTunnel(analysis);
+  if (foreignTunnel) {
+    const error = { ...foreignTunnel, severity: 'error' } as const;
+    // Members without a monitor may be the other cluster's, so only this cluster's next pods are certain to be unreachable.
+    const impact = [...MAY_BREAK_ALL_PATHS, ...BREAKS_LATER];
+    report.planFinding('bigip-tunnel', error, { subjects: [name], impact });
+    skipOtherChecks([]);
+    return;
+  }
+
   const needsReplacement =
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
@@ -89,15 +112,7 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
         impact: MAY_BREAK_ALL_PATHS,
       });
     else reportMissingTunnel(name, bigipPlan, report);
-    const causedBy = [
-      failureOf(['bigip-tunnel'], name),
-      ...(backendError ? [packetLossOn(name)] : []),
-    ];
-    report.skip(checkIds.slice(1), {
-      message: `Requires a working tunnel on ${name}`,
-      subjects: [name],
-      causedBy,
-    });
+    skipOtherChecks(backendError ? [packetLossOn(name)] : []);
     return;
   }
 
@@ -218,6 +233,19 @@ function describeFdbRecordOwner({ owner, doesCisWriteFdbAndArp }: PathAnalysis):
       ? 'flannel-bigip maintains the records'
       : 'The records are maintained manually';
   return 'CIS maintains the records';
+}
+
+/** Finds the warning about another cluster's tunnel, unless the site has a working tunnel of its own. Every other fix could harm that cluster. */
+function findBlockingForeignTunnel({
+  device,
+  plan,
+  isTunnelVerified,
+}: PathAnalysis): Finding | undefined {
+  const { tunnel } = device;
+  // An overlap concerns only the nodes that it names.
+  const concernsWholeTunnel = ({ object, nodes }: Finding) =>
+    tunnel === null || object === tunnel.path || (nodes === undefined && !isTunnelVerified);
+  return plan.findings.filter(isAboutForeignTunnel).find(concernsWholeTunnel);
 }
 
 function reportMissingTunnel(name: string, plan: Plan, report: Report): void {
@@ -361,7 +389,9 @@ function isAboutWrongCluster({ rule, severity }: Finding): boolean {
  * first error and no changes. The changes would be based on the wrong Nodes.
  */
 function discardChangesIfWrongCluster(plan: Plan): Plan {
-  const wrongCluster = plan.findings.find(({ rule }) => rule === 'other-cluster');
+  const wrongCluster = plan.findings.find(
+    (finding) => finding.rule === 'other-cluster' && !isAboutForeignTunnel(finding),
+  );
   if (wrongCluster === undefined) return plan;
 
   const otherFindings = plan.findings.filter((finding) => finding !== wrongCluster);

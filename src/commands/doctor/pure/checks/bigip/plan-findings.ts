@@ -4,6 +4,7 @@ import type { DeviceState } from '../../../../../core/model/bigip/device-state.t
 import { isCisRoute } from '../../../../../core/model/bigip/objects.ts';
 import { type Finding, isBlocking } from '../../../../../core/model/finding.ts';
 import { getRuleTraits } from '../../../../../core/model/rule-traits.ts';
+import { isAboutForeignTunnel } from '../../../../../core/plan/bigip/vxlan/foreign-tunnel-risks.ts';
 import type { SubnetPath } from '../../../../../core/traffic/paths/paths.ts';
 import { findCniTunnel } from '../../../../../core/traffic/paths/untested-paths.ts';
 import { hasIdleTunnel } from '../../../../../core/traffic/routing/idle-tunnel.ts';
@@ -56,18 +57,40 @@ export function reportPlanFindings(
     return { ...finding, impact: [{ what: 'missing-paths', nodes: listPathNodes(lostPaths) }] };
   };
 
+  // A ping proves no path to these nodes, because the other cluster's hosts may have sent the reply.
+  const evaluateOverlap = (finding: Finding): EvaluatedFinding | null => {
+    const overlappingNodes = new Set(finding.nodes);
+    const candidates = context.isSiteDerived ? analysis.missingPaths : paths;
+    const lostPaths = candidates.filter(({ lease }) => overlappingNodes.has(lease.name));
+    if (lostPaths.length === 0) return context.isSiteDerived ? null : finding;
+
+    for (const path of lostPaths) explainedPaths.add(path);
+    const nodes = listPathNodes(lostPaths);
+    const impact: Impact = [
+      { what: 'missing-paths', nodes },
+      { what: 'later', nodes },
+    ];
+    return { ...finding, severity: 'error', impact };
+  };
+
+  const evaluate = (finding: Finding): EvaluatedFinding | null => {
+    if (isAboutForeignTunnel(finding)) return evaluateOverlap(finding);
+
+    const { rule } = finding;
+    const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
+    const isRouteObstacle = getRuleTraits(rule).topic === 'route-obstacle' || isWrongPublicIP;
+    return isRouteObstacle && paths.length > 0
+      ? evaluateRouteFinding(finding)
+      : evaluateNonRouteFinding(finding, analysis, context);
+  };
+
   const findings =
     bigip.mode === 'vxlan' ? omitFailoverFindings(plan.findings, device, context) : plan.findings;
   for (const finding of mergeCisTakeoverWarnings(findings, device)) {
-    const { rule } = finding;
-    const { topic, bigipCheck } = getRuleTraits(rule);
-    const isWrongPublicIP = rule === 'local-address-no-self-ip' && bigip.mode === 'static-routes';
-    const isAboutRoutes = (topic === 'route-obstacle' || isWrongPublicIP) && paths.length > 0;
-    const evaluated = isAboutRoutes
-      ? evaluateRouteFinding(finding)
-      : evaluateNonRouteFinding(finding, analysis, context);
+    const evaluated = evaluate(finding);
     if (evaluated === null) continue;
 
+    const { bigipCheck } = getRuleTraits(finding.rule);
     const overrides = { subjects: [bigip.name], impact: evaluated.impact ?? MAY_BREAK_ALL_PATHS };
     context.report.planFinding(bigipCheck ?? defaultId, evaluated, overrides);
   }
