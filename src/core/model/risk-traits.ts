@@ -49,8 +49,8 @@ export const RISK_TRAITS: Readonly<Record<RiskId, RiskTraits>> = {
   // The pods behind a redirection have probably moved, so their members should go down soon. Another path may work for months.
   'members-redirected': { ...LIVE_TRAFFIC, poll: 'members', holdsPeer: 'always' },
   'route-in-use': { ...LIVE_TRAFFIC, holdsPeer: 'always' },
-  'wider-route-in-use': { ...OTHER_PATH, poll: 'members-slowly', holdsPeer: 'always' },
-  // Members that one unit reaches through a routing protocol do not show that the peer's static route is right.
+  // Members that one unit reaches through a wider route or a routing protocol do not show that the peer's own route is right.
+  'wider-route-in-use': { ...OTHER_PATH, poll: 'members-slowly' },
   'dynamic-route-overridden': { ...OTHER_PATH, poll: 'members-slowly' },
   'unknown-path-in-use': { ...OTHER_PATH, poll: 'members-slowly', whileUnreadable: 'retained' },
   // Members without a monitor do not show that a path works, and have no state to poll.

@@ -152,7 +152,11 @@ function isWithheldOnStandby(world: World, standby: Unit, write: EntryWrite): bo
     const isDifferent =
       world.cluster.subnets.some(lagsBehind) ||
       listSiteRoutes(unit.entries).some(isManualOnStandby);
-    return isDifferent && !pods.some((pod) => hasSteadyState(pod, 'up'));
+    // A member that the standby unit reaches through a wider route says nothing about the old path.
+    const podsOnOldPath = subnets
+      .filter((subnet) => findEntry(standby.entries, 'route', subnet))
+      .flatMap(listPodAddresses);
+    return isDifferent && !podsOnOldPath.some((pod) => hasSteadyState(pod, 'up'));
   }
 
   const mayBeInUse = (pod: string) => {

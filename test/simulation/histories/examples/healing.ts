@@ -1,5 +1,5 @@
 import type { History, NodeChange } from '../history.ts';
-import { apply, editRoute, history, nodeJoins, watch } from './shorthand.ts';
+import { apply, editRoute, history, nodeChangesAddress, nodeJoins, watch } from './shorthand.ts';
 
 const monitored = { members: 'monitored' } as const;
 const unmonitored = { members: 'unmonitored' } as const;
@@ -87,6 +87,19 @@ export const HEALING_EXAMPLES: Readonly<Record<string, History>> = {
     [12, watchIsEvicted],
     [25, watch],
     [90, nodeIsReplaced(3)],
+  ),
+  'a wider route on one unit does not keep watch from repairing the route of its peer': history(
+    { ...monitored, units: 'pair', nodeCount: 1, widerRoute: 'working', hasClusterId: true },
+    [1, watch],
+    [1, nodeJoins],
+    ['exit', { type: 'power-cut-swaps-addresses', seconds: 8 }],
+    [1, editRoute(0, 'deleted')],
+  ),
+  'watch repairs the active unit while the standby unit reaches the pods through a router': history(
+    { ...monitored, units: 'pair', widerRoute: 'working' },
+    [1, editRoute(0, 'deleted', 1)],
+    [1, watch],
+    [20, nodeChangesAddress(0)],
   ),
   'watch does not wait after two nodes have swapped addresses in a power cut': history(
     monitored,

@@ -180,6 +180,31 @@ describe('an HA pair', () => {
     expect(decide(buildPair('up'), UNATTENDED).writes).toEqual([ADDED, ADDED]);
   });
 
+  it.each([
+    ['down', ['create 10.244.21.0-25', 'create 10.244.21.128-25'], []],
+    ['up', [], ['members-redirected 10.244.21.0/25,10.244.21.128/25']],
+  ] as const)(
+    "follows the active unit's own monitor (%s) if the standby unit reaches the pods through a router",
+    (monitored, repairs, withheldOnActiveUnit) => {
+      const [active, standby] = buildPair('up') as [DeviceState, DeviceState];
+      const widerRoute = {
+        path: '/Common/pods',
+        network: '10.244.0.0/16',
+        gateway: '10.1.10.1',
+        description: null,
+      };
+      const devices = [
+        { ...active, members: buildDevice(monitored).members },
+        { ...standby, routes: standby.routes.with(0, widerRoute) },
+      ];
+
+      expect(decide(devices, UNATTENDED)).toMatchObject({
+        writes: [...repairs, ADDED, ADDED],
+        withheld: [...withheldOnActiveUnit, 'wider-route-in-use 10.244.21.0/24'],
+      });
+    },
+  );
+
   it("repairs the active unit although the standby unit's pools are unreadable", () => {
     const risk = { id: 'pools-unknown', place: 'bigip-2', objects: ['10.244.21.0/24'] } as const;
     const extraRisks = [{ ...risk, message: '' }];
