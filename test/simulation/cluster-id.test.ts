@@ -84,6 +84,19 @@ describe.each(['etcd', 'kubernetes'] as const)('with leases in %s', (leases) => 
     });
   });
 
+  test('a node that joins does not excuse the routes of a few replaced nodes', async () => {
+    const events = history(
+      { leases, hasClusterId: true, members: 'monitored', nodeCount: 5 },
+      [1, watch],
+      [1, newId],
+      [1, replaceNodes(2)],
+      [1, nodeJoins],
+    );
+
+    const outcome = await runHistory(events);
+    expect(outcome, outcome.trace.join('\n')).toMatchObject({ violation: null, exemptions: [] });
+  });
+
   test('a rebuilt cluster gets its routes only after the site file accepts the ID', async () => {
     const acceptsId = { type: 'site-file-accepts-id' } as const;
     const events = history(

@@ -9,7 +9,7 @@ import type { Unit } from '../world/unit.ts';
 import type { World } from '../world/world.ts';
 import type { Actor } from './actor.ts';
 import { findLease, listSiteRoutes } from './drift.ts';
-import { RELIST_DELAY_MS } from './windows.ts';
+import { getEntriesAt, RELIST_DELAY_MS } from './windows.ts';
 
 /** One of the site's routes, and the address of the machine to which it leads. */
 interface Path {
@@ -53,8 +53,19 @@ export function hasNewIdAndNewNodes(
   const movedPaths = paths.filter(
     (path) => findLease(view.records ?? [], path.subnet) && !isShownBy(witnessedViews, path),
   );
-  const knownPaths = paths.filter((path) => isShownBy(witnessedViews, path));
+  // The route of a node that has joined since the move was written from the same leases, and so does not confirm them.
+  const earlierPaths = listPaths(getEntriesAt(unit, findMoveTime(world, movedPaths)));
+  const earlierSubnets = new Set(earlierPaths.map((path) => path.subnet));
+  const knownPaths = paths.filter(
+    (path) => earlierSubnets.has(path.subnet) && isShownBy(witnessedViews, path),
+  );
   return movedPaths.length > knownPaths.length;
+}
+
+/** Returns when the store stopped showing the first of these paths, or the current time if it never showed them together. */
+function findMoveTime({ leaseSource: { views }, now }: World, paths: readonly Path[]): number {
+  const index = views.findLastIndex((view) => paths.every((path) => isShownBy([view], path)));
+  return index < 0 ? now : (views[index + 1]?.since ?? now);
 }
 
 function listPaths(entries: Entries): Path[] {

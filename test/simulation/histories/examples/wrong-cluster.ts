@@ -154,6 +154,13 @@ export const WRONG_CLUSTER_EXAMPLES: Readonly<Record<string, History>> = {
     [1, newId],
     [20, watch],
   ),
+  'the route of a node that joins later does not confirm a cluster with a new ID': history(
+    { ...withId, nodeCount: 5 },
+    [1, watch],
+    [1, newId],
+    [1, replaceNodes(3)],
+    [1, nodeJoins],
+  ),
   'Ready Nodes with another ID do not swap most routes': history(
     withId,
     [1, watch],
