@@ -1,8 +1,9 @@
-/** Tests how `apply` learns of BGP under `net routing bgp` before a site's first static routes. */
+/** Tests how `apply` and `restore` learn of BGP under `net routing bgp` before a site's first static routes. */
 import { describe, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
 import { BigIpSite, listWriteRequests } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { extractRollbackArgs, listBackupFilesOfRun } from '../support/cli/rollback-command.ts';
 import { useWatch } from '../support/cli/watch.ts';
 import { setMemberState } from '../support/kubernetes/watched-site.ts';
 import { siteFileHeader } from '../support/sites.ts';
@@ -35,6 +36,15 @@ async function createSite() {
   putInstance(device);
   setMemberState(device, 23, 'unchecked');
   return { device, site: openSite(device) };
+}
+
+/** Applies and removes the site's routes, and returns the arguments of each form of `restore` that would put them back. */
+async function removeRoutes(device: BigIpSimulator, site: BigIpSite) {
+  device.put('ltm/pool', { name: 'pool-23', members: [] });
+  expect(await site.run(['apply', ...CONFIRM])).toEndWith(0);
+  const runArgs = extractRollbackArgs(await site.run(['remove', 'bigip-1', ...CONFIRM]));
+  setMemberState(device, 23, 'unchecked');
+  return { RUN: runArgs, FILE: ['restore', ...listBackupFilesOfRun(site.folder, runArgs)] };
 }
 
 const countBgpRequests = ({ requests }: BigIpSimulator) =>
@@ -75,16 +85,24 @@ describe('the first routes need confirmation', () => {
   it('if restore puts them back after remove, and the route domain lists BGP', async () => {
     const { device, site } = await createSite();
     device.put('net/route-domain', { name: '0', id: 0, routingProtocol: ['BGP'] });
-    device.put('ltm/pool', { name: 'pool-23', members: [] });
-    expect(await site.run(['apply', ...CONFIRM])).toEndWith(0);
-    const removal = await site.run(['remove', 'bigip-1', ...CONFIRM, '-o', 'json']);
-    expect(removal).toEndWith(0);
-
-    setMemberState(device, 23, 'unchecked');
-    const restore = ['restore', JSON.parse(removal.stdout).run];
+    const { RUN: restore } = await removeRoutes(device, site);
     expect(await site.run([...restore, '--yes'])).toEndWith(64, { stderr: [RISK] });
     expect(await site.run([...restore, ...CONFIRM])).toEndWith(0);
   });
+
+  it.each(['RUN', 'FILE'] as const)(
+    'if restore %s puts them back, and only an instance shows BGP',
+    async (form) => {
+      const { device, site } = await createSite();
+      const restore = (await removeRoutes(device, site))[form];
+      const earlierWrites = listWriteRequests(device);
+
+      expect(await site.run([...restore, '--yes'])).toEndWith(64, { stderr: [RISK] });
+      expect(listWriteRequests(device)).toEqual(earlierWrites);
+      expect(await site.run([...restore, ...CONFIRM])).toEndWith(0);
+      expect(device.list('net/route')).toHaveLength(3);
+    },
+  );
 
   it('in a saved plan, and diff names the risk', async () => {
     const { site } = await createSite();
@@ -125,6 +143,21 @@ describe('the first routes need no confirmation', () => {
       expect(countBgpRequests(device)).toBe(1);
     },
   );
+
+  it.each<[string, (device: BigIpSimulator) => void]>([
+    [
+      'the account may not read the instances',
+      (device) => device.fail({ path: 'net/routing/bgp', answer: 'role', times: 99 }),
+    ],
+    ['BGP runs in another route domain', (device) => putInstance(device, '/Common/7')],
+    ['the pods are down', (device) => setMemberState(device, 23, 'down')],
+  ])('if restore puts them back, and %s', async (_, prepare) => {
+    const { device, site } = await createSite();
+    const { RUN: restore } = await removeRoutes(device, site);
+    prepare(device);
+    expect(await site.run([...restore, '--yes'])).toEndWith(0);
+    expect(device.list('net/route')).toHaveLength(3);
+  });
 });
 
 describe('BGP is not requested', () => {

@@ -115,6 +115,7 @@ async function openRestoreProviders(
     const access = await openSiteProviders(flags, loaded, isSelected, runtime, {
       ...overrides,
       mayRestoreTunnel: true,
+      looksForBgp: true,
       onMissingAccess: 'warn',
       ...(hasCreatedConfig && { comparesStores: true }),
     });

@@ -39,7 +39,7 @@ export interface BigipReadOptions {
   readonly isMacOptional?: boolean;
   /** Set by `restore`, whose backups may contain a tunnel even if the BIG-IP now uses static routes. */
   readonly mayRestoreTunnel?: boolean;
-  /** Set by `apply` and `diff`, whose plans ask for confirmation before a site's first static routes override BGP. */
+  /** Set by `apply`, `diff` and `restore`, whose plans ask for confirmation before a site's first static routes override BGP. */
   readonly looksForBgp?: true;
   /**
    * By default, a run skips a target for which it has no credentials or kubeconfig, does its other work, and fails. With `warn`, the run

@@ -50,7 +50,7 @@ export interface BigipAccess {
   readonly needsMac: boolean;
   /** Set to false for static routes, to skip the settings that only a tunnel needs. */
   readonly needsTunnel?: boolean;
-  /** The site whose static routes `apply` or `diff` plans. If it is set, a read also looks for BGP that the first routes may override. */
+  /** The site whose static routes the command plans. If it is set, a read also looks for BGP that the first routes may override. */
   readonly routedSite?: Pick<Site, 'name'> | undefined;
   /** The file that records that the BIG-IP has unsaved changes. Null if no such file is used. */
   readonly unsavedStateFile: string | null;
