@@ -16,6 +16,7 @@ import type { SubnetPath } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { explainMisreadAnnotations } from '../causes/misread-annotations.ts';
 import { explainOutsideEndpoints } from '../causes/outside-endpoint.ts';
+import { explainSkippedNodes } from '../causes/skipped-nodes.ts';
 import type { CheckId } from '../check.ts';
 import type { CheckContext, CheckContextWithLeases } from '../check-context.ts';
 import type { CheckDetails } from '../findings.ts';
@@ -70,8 +71,13 @@ export function suggestCisFix(
     return { advice: isNewTunnel ? advise`${advice}\n${alternative}` : advice };
   }
 
-  const { remediation, advice } = suggestCisRepair(id, lostPaths, traffic, context);
-  return { remediation, advice: joinAdvice([advice || [], alternative || []].flat(), '\n') };
+  const skipped = id === 'bigip-fdb' ? explainSkippedNodes(lostPaths, traffic, context) : null;
+  if (skipped?.otherPaths.length === 0) return { advice: skipped.advice };
+
+  const repairablePaths = skipped?.otherPaths ?? lostPaths;
+  const { remediation, advice } = suggestCisRepair(id, repairablePaths, traffic, context);
+  const lines = [advice || [], alternative || [], skipped?.advice ?? []].flat();
+  return { remediation, advice: joinAdvice(lines, '\n') };
 }
 
 /** A restart can interrupt all traffic, so it comes last. */

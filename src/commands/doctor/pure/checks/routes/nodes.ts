@@ -22,8 +22,12 @@ import {
 } from '../../../../../core/plan/nodes/match-nodes.ts';
 import { adviseOnKubernetesLeases } from '../../../../../core/plan/nodes/subnet-manager.ts';
 import { vxlanBigips } from '../../../../../core/site/site.ts';
-import { quoteShellWord } from '../../../../../util/shell-quote.ts';
 import { truncatedList } from '../../../../../util/wording.ts';
+import {
+  describeTaintedNodes,
+  describeUnreadyNodes,
+  selectSkippedNodes,
+} from '../../causes/skipped-nodes.ts';
 import type { CheckContext } from '../../check-context.ts';
 import type { CheckDetails, Report } from '../../findings.ts';
 import { BREAKS_NOTHING, failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
@@ -285,50 +289,17 @@ function reportMacsFromFlanneld(
   });
 }
 
-/** Returns whether Kubernetes itself sets the taint while a Node is down, and removes it when the Node recovers. */
-function isNodeConditionTaint(key: string): boolean {
-  return /^node\.kubernetes\.io\//.test(key);
-}
-
 /** Reports tainted and unready Nodes, for which some CIS releases write no FDB record. */
 function checkNodesIgnoredByCis(
   nodes: readonly KubeNode[],
   { cisVersion, report }: CheckContext,
 ): void {
-  const cisBehavior = getCisBehavior(cisVersion);
-  const mayIgnoreTainted = cisBehavior?.ignoresTaintedNodes !== false;
-  const mayIgnoreUnready = cisBehavior?.ignoresUnreadyNodes !== false;
-
-  const taintedNodes = nodes.filter(({ noExecute }) => !noExecute.every(isNodeConditionTaint));
-  if (taintedNodes.length > 0 && mayIgnoreTainted) {
-    const names = taintedNodes.map(({ name }) => name);
-    const [untaintArguments] = taintedNodes.flatMap(({ name, noExecute }) =>
-      noExecute
-        .filter((key) => !isNodeConditionTaint(key))
-        .map((key) => `${quoteShellWord(name)} ${quoteShellWord(key)}:NoExecute-`),
-    );
-    report.problem('nodes-cis', {
-      impact: cisBehavior ? MAY_BREAK_ALL_PATHS : BREAKS_NOTHING,
-      message: `CIS 1.9.1 to 2.14.0 creates no FDB record for a Node with a NoExecute taint. Affected Nodes: ${truncatedList(names)}.`,
-      subjects: names,
-      advice: `Upgrade to CIS 2.15.0 or later. Alternatively, if any pod may run on the Node, remove the taint:\n  kubectl taint node ${untaintArguments}`,
-    });
+  const { taintedNodes, unreadyNodes } = selectSkippedNodes(nodes, [cisVersion]);
+  if (taintedNodes.length > 0) {
+    const impact = getCisBehavior(cisVersion) ? MAY_BREAK_ALL_PATHS : BREAKS_NOTHING;
+    report.problem('nodes-cis', { ...describeTaintedNodes(taintedNodes), impact });
   }
-
-  const unreadyNames = nodes
-    .filter(
-      ({ isReady, noExecute }) =>
-        (isReady === false && mayIgnoreUnready) ||
-        (noExecute.some(isNodeConditionTaint) && mayIgnoreTainted),
-    )
-    .map(({ name }) => name);
-  if (unreadyNames.length > 0) {
-    // If a pool still needs one of these Nodes, the check of the FDB records fails.
-    report.warn('nodes-cis', {
-      message: `CIS creates no FDB record for a Node that is not Ready. Affected Nodes: ${truncatedList(unreadyNames)}.`,
-      subjects: unreadyNames,
-      advice: `Run \`kubectl describe node ${quoteShellWord(unreadyNames[0] ?? '')}\` to see why the Node is not Ready.`,
-    });
-  }
+  // If a pool still needs one of these Nodes, the check of the FDB records fails.
+  if (unreadyNodes.length > 0) report.warn('nodes-cis', describeUnreadyNodes(unreadyNodes));
   report.pass('nodes-cis', 'No Node is ignored by CIS');
 }
