@@ -76,6 +76,18 @@ it.each(SELECTIONS)(
   },
 );
 
+it("says to restart flanneld before a Node gets the MAC of a lease that may be a snapshot's", async () => {
+  const outdatedLease = { value: nodeLease('10.1.10.152', '5a:00:00:00:00:01'), expires: true };
+  const { check } = await startCluster({ ...HEALTHY_KEYS, [leaseKey(57)]: outdatedLease });
+
+  const { code, screen } = await check('etcd,nodes');
+
+  expect(code).toBe(2);
+  expect(screen).toContain('flannel-bigip apply --only nodes');
+  expect(screen).toMatch(/If etcd was restored.*restart flanneld on every node first/);
+  expect(screen).not.toContain('No traffic is interrupted');
+});
+
 it.each(SELECTIONS)('fails --only %s if no BIG-IP has a lease', async (only) => {
   const { check } = await startCluster(clusterKeys(CONFIG_VALUE));
 

@@ -27,6 +27,7 @@ import { escapeUnprintable } from '../../../../util/printable.ts';
 import { quoteShellWord } from '../../../../util/shell-quote.ts';
 import type { FixCommand, FlanneldAction, Observations, Remediation } from '../check.ts';
 import type { CheckDetails } from '../findings.ts';
+import { warnOfUncheckedMacChanges } from './replaced-macs.ts';
 
 export function createNonDisruptiveFix(...commands: readonly FixCommand[]): Remediation {
   return { commands, interrupts: 'nothing' };
@@ -121,8 +122,13 @@ function describeCutOffs(plan: Plan, decision: WriteDecision, observations: Obse
     observations.findings.some(({ rule }) => rule === 'range-includes-bigip');
   const nodeLeases = writesConfig ? listKnownNodeLeases(observed, site) : [];
   const exclusion = warnOfExcludedNodes(nodeLeases, site.network.config);
-  const impacts = [...warnings.map(({ message }) => message), ...addedAddresses, exclusion];
-  return impacts.join(' ').trim() || 'nothing';
+  const impacts = [
+    ...warnings.map(({ message }) => message),
+    ...addedAddresses,
+    exclusion,
+    warnOfUncheckedMacChanges(decision.changes, observations),
+  ];
+  return impacts.filter(Boolean).join(' ').trim() || 'nothing';
 }
 
 /** Names the nodes that the site's config excludes, or returns an empty string. Without a site file, that is the config in etcd. */
