@@ -23,6 +23,7 @@ import {
   selectProbeTargets,
 } from '../pure/paths/probe-targets.ts';
 import { selectSampledPools } from '../pure/paths/sampled-pools.ts';
+import { markHiddenPools } from '../pure/restricted-access.ts';
 import { modelSiteTraffic, type SiteTraffic } from '../pure/site-traffic.ts';
 import { listTargetPools, type TraceQuery } from '../pure/trace/target.ts';
 import { sampleClusterMembers } from './sample-members.ts';
@@ -65,7 +66,7 @@ export async function pingPodsFromBigips(
   const { observed } = observations;
   const site = resolveSite(observations.site, observed);
   const trafficByBigip = modelSiteTraffic(
-    { ...observations, site },
+    markHiddenPools({ ...observations, site, requestedPodIPs }),
     getLeasesForReachability(observed, site),
   );
   const tracedPools = trace

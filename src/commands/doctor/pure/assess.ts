@@ -16,10 +16,10 @@ import { filterSelectedChecks } from './check-selection.ts';
 import { BREAKS_NOTHING, type CheckFinding, type Problem } from './findings.ts';
 import type { FixRenderer } from './fixes/render-fix.ts';
 import {
-  affectsOnlyNodesInMaintenance,
   arePoolsKnown,
   collectBrokenNodes,
   createObstructionFinder,
+  explainWhyNodesAreUnused,
   explainWhyPathIsUnused,
   type ImpactContext,
 } from './impact.ts';
@@ -95,7 +95,7 @@ function breaksSomething(finding: CheckFinding): finding is Problem {
   return finding.kind === 'problem' && finding.impact.length > 0;
 }
 
-/** A problem breaks nothing if no pool uses the path, or if its nodes are in maintenance. A check whose input was not read cannot pass. */
+/** A problem breaks nothing if no pool uses the path, or if no client needs its nodes. A check whose input was not read cannot pass. */
 function weighAgainstTraffic(finding: CheckFinding, input: AssessmentInput): CheckFinding {
   const { id, subjects } = finding;
   const unusedBecause = explainWhyPathIsUnused(finding, input);
@@ -119,9 +119,7 @@ function weighAgainstTraffic(finding: CheckFinding, input: AssessmentInput): Che
 
   if (finding.impact.length === 0) return finding;
 
-  const maintenanceNote = 'the affected nodes are NotReady and have no ready pool member';
-  const reason =
-    unusedBecause ?? (affectsOnlyNodesInMaintenance(finding, input) ? maintenanceNote : null);
+  const reason = unusedBecause ?? explainWhyNodesAreUnused(finding, input);
   if (reason === null) return finding;
   return {
     ...finding,

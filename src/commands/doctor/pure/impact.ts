@@ -2,17 +2,24 @@
 
 import { getRuleTraits } from '../../../core/model/rule-traits.ts';
 import type { ObservedState } from '../../../core/model/state.ts';
+import type { Site } from '../../../core/site/site.ts';
 import type { ObstructionFinder } from '../../../core/traffic/applications.ts';
 import { formatMemberKey } from '../../../core/traffic/member-state.ts';
-import { isInMaintenance } from '../../../core/traffic/paths/paths.ts';
+import {
+  isInMaintenance,
+  isPathNeeded,
+  type NodePaths,
+} from '../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../core/traffic/traffic.ts';
 import { concernsBigip } from './causes/causes.ts';
 import { getCheckTraits } from './check.ts';
-import type { CheckContext } from './check-context.ts';
 import type { Breakage, CheckFinding, Impact, Problem } from './findings.ts';
 import { reachesEveryNode } from './paths/pod-paths.ts';
 
-export interface ImpactContext extends Pick<CheckContext, 'site' | 'observed' | 'trafficByBigip'> {
+export interface ImpactContext {
+  readonly site: Site;
+  readonly observed: ObservedState;
+  readonly trafficByBigip: ReadonlyMap<string, Traffic>;
   /** The lease name of the node on which `doctor` runs. */
   readonly localNode: string | undefined;
 }
@@ -48,23 +55,31 @@ function bypassesTunnel(traffic: Traffic): boolean {
   );
 }
 
-/** Returns whether a problem affects only nodes that are NotReady and have no ready member. */
-export function affectsOnlyNodesInMaintenance(
+/** Says why no client needs the nodes that a problem affects, as a clause that follows "because". Returns null if a client may need one. */
+export function explainWhyNodesAreUnused(
   { impact }: Problem,
   { trafficByBigip }: ImpactContext,
-): boolean {
+): string | null {
   const models = [...trafficByBigip.values()];
-  const isIdle = (name: string) =>
-    models.every(({ nodes, cluster }) => {
-      const node = nodes.get(name);
-      return node ? isInMaintenance(node) : cluster.isNodeReady(name) === false;
-    });
-  const namesOnlyIdleNodes = (breakage: Breakage) =>
-    'nodes' in breakage &&
-    typeof breakage.nodes === 'object' &&
-    breakage.nodes.length > 0 &&
-    breakage.nodes.every(isIdle);
-  return models.length > 0 && impact.every(namesOnlyIdleNodes);
+  const affectsOnly = (isUnused: (node: NodePaths) => boolean) => {
+    const isUnusedEverywhere = (name: string) =>
+      models.every(({ nodes, cluster }) => {
+        const node = nodes.get(name);
+        return node ? isUnused(node) : cluster.isNodeReady(name) === false;
+      });
+    const namesOnlyUnusedNodes = (breakage: Breakage) =>
+      'nodes' in breakage &&
+      typeof breakage.nodes === 'object' &&
+      breakage.nodes.length > 0 &&
+      breakage.nodes.every(isUnusedEverywhere);
+    return models.length > 0 && impact.every(namesOnlyUnusedNodes);
+  };
+
+  if (affectsOnly(isInMaintenance))
+    return 'the affected nodes are NotReady and have no ready pool member';
+  return affectsOnly((node) => !isPathNeeded(node))
+    ? 'the affected subnets have no Ready Node and no ready pool member'
+    : null;
 }
 
 /** Collects the nodes whose paths an impact breaks in one of the given ways. Null stands for every node. */

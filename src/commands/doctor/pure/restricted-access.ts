@@ -28,7 +28,9 @@ const DEPENDENT_CHECKS: Readonly<Record<OptionalPart, readonly CheckId[]>> = {
 };
 
 /** Marks the pools of each BIG-IP as unread if its account cannot see the partition of CIS. */
-export function markHiddenPools(observations: Observations): Observations {
+export function markHiddenPools<
+  Input extends Pick<Observations, 'site' | 'observed' | 'cisDeployments'>,
+>(observations: Input): Input {
   const { site, observed, cisDeployments } = observations;
   const cluster = {
     ...(cisDeployments.state === 'read' && { cisDeployments: cisDeployments.value }),

@@ -19,6 +19,8 @@ import type { Member } from '../../../core/traffic/pools/pools.ts';
 import { Traffic } from '../../../core/traffic/traffic.ts';
 import type { Observations } from './check.ts';
 import { breaksPathsTo, type Impact } from './findings.ts';
+import { listLeasesWithoutReadyNode, selectIdleLeaseNames } from './idle-leases.ts';
+import { arePoolsKnown } from './impact.ts';
 import { listDeclaredPublications } from './publications/results.ts';
 
 /** The traffic model of each BIG-IP that was read, by BIG-IP name. */
@@ -27,7 +29,12 @@ export type SiteTraffic = ReadonlyMap<string, Traffic>;
 interface TrafficInput
   extends Pick<
     Observations,
-    'cisDeployments' | 'cisResources' | 'ignoredNames' | 'poolMemories' | 'trafficBeforePings'
+    | 'cisDeployments'
+    | 'cisResources'
+    | 'ignoredNames'
+    | 'poolMemories'
+    | 'requestedPodIPs'
+    | 'trafficBeforePings'
   > {
   readonly site: Site;
   readonly observed: ObservedState;
@@ -39,12 +46,20 @@ export function modelSiteTraffic(
   leases: readonly Lease[] | null,
   areRoutesIrrelevant = false,
 ): SiteTraffic {
-  const { site, observed, cisDeployments, cisResources, ignoredNames } = input;
+  const {
+    site,
+    observed,
+    cisDeployments,
+    cisResources,
+    ignoredNames,
+    requestedPodIPs = [],
+  } = input;
   const deployments =
     cisDeployments.state === 'read' ? { cisDeployments: cisDeployments.value } : {};
   const currentLeases = applyNewerMacs(leases ?? [], observed, site);
   const cluster = new ClusterView(site, currentLeases, { ...deployments, ...observed });
   const publications = listDeclaredPublications({ observed, cisDeployments, cisResources });
+  const leasesWithoutReadyNode = listLeasesWithoutReadyNode(cluster);
   return new Map(
     site.bigips.flatMap((bigip) => {
       const device = getObservedDevice(observed, bigip.name);
@@ -55,6 +70,13 @@ export function modelSiteTraffic(
         publications,
         ignoredNames,
         areRoutesIrrelevant,
+        idleLeaseNames: arePoolsKnown(bigip.name, observed)
+          ? selectIdleLeaseNames(
+              leasesWithoutReadyNode,
+              { bigip, device, cluster },
+              requestedPodIPs,
+            )
+          : undefined,
         peerRouteFamilies: listPeerRouteFamilies(device, cluster, observed),
         hasWrongTunnelSettings: hasWrongTunnelSettings(bigip, device, site),
       };

@@ -41,8 +41,13 @@ export interface Destination extends PathStatus {
   readonly members: readonly Member[];
 }
 
+interface PodDestination extends Destination {
+  /** True if the node's lease is one of `TrafficOptions.idleLeaseNames`. */
+  readonly isIdleLease: boolean;
+}
+
 /** The path to one pod subnet. */
-export interface SubnetPath extends Destination, Reachability {
+export interface SubnetPath extends PodDestination, Reachability {
   /** True if replies have come back from the subnet, if only from flannel's interface. Its members may be down nevertheless. */
   readonly carriesPackets: boolean;
   /** The reason to doubt the members that are up. Null if the configuration explains how they are reached. */
@@ -55,7 +60,7 @@ export interface SubnetPath extends Destination, Reachability {
 }
 
 /** The paths to all pods of one node. */
-export interface NodePaths extends Destination {
+export interface NodePaths extends PodDestination {
   /** The list is empty for a node without a pod subnet. */
   readonly paths: readonly SubnetPath[];
   /** The reason to doubt all members that are up on the node. */
@@ -67,6 +72,8 @@ export interface TrafficOptions extends PoolMemory {
   readonly publications?: readonly Publication[];
   /** The values of `doctor --ignore`. */
   readonly ignoredNames?: readonly string[] | undefined;
+  /** The leases in etcd that have no Ready Node and no pool member. Only the diagnosis passes them, so they never end a risk of the gate. */
+  readonly idleLeaseNames?: ReadonlySet<string> | undefined;
   /** The pings that the BIG-IP has sent. Only `doctor` sends any. */
   readonly pings?: BigipPingResults | undefined;
   /** True if the tunnel's settings do not match flannel's, so that the nodes drop its packets. */
@@ -97,6 +104,11 @@ export function isInMaintenance({ isNodeReady, members }: Destination): boolean 
       ? !isMarkedDown(member)
       : member.endpoint !== 'not-ready' && member.endpoint !== 'stale');
   return isNodeReady === false && !members.some(isReadyPod);
+}
+
+/** Returns whether clients may need the path to a node's pods. They do not if the node is in maintenance, or if its lease is idle. */
+export function isPathNeeded(destination: PodDestination): boolean {
+  return !destination.isIdleLease && !isInMaintenance(destination);
 }
 
 /** Returns whether the configuration has no path to a subnet, and no evidence shows another one. */
@@ -190,6 +202,7 @@ export function evaluateSubnetPaths(
     mayBeLearned:
       isPathMissing(row) && !hasSpecificRoute(row) && learnedFamilies.has(row.subnet.family),
     isNodeReady: cluster.isNodeReady(row.lease.name),
+    isIdleLease: input.options.idleLeaseNames?.has(row.lease.name) ?? false,
     maintainer: findMaintainer(row, isPathMissing(row)),
     ...row,
     ...decidePathStatus(findPassage([row], input.options), row.evidence, doesAnyPodRespond),
@@ -237,6 +250,7 @@ export function evaluateNodePaths(
       row.node,
       {
         isNodeReady: cluster.isNodeReady(row.node),
+        isIdleLease: options.idleLeaseNames?.has(row.node) ?? false,
         ...row,
         ...decidePathStatus(findPassage(row.paths, options), row.evidence, doesAnyPodRespond),
       },

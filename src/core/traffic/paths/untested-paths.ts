@@ -68,12 +68,15 @@ export function findCniTunnel(
   return tunnel && paths.every((path) => findInterface(path) === tunnel.path) ? tunnel.path : null;
 }
 
-/** Lists the nodes, except NotReady ones, that have a pod subnet to which nothing takes the BIG-IP's packets. */
+/** Lists the nodes, except NotReady ones and idle leases, that have a pod subnet to which nothing takes the BIG-IP's packets. */
 export function listNodesWithoutPath(traffic: Traffic): string[] {
   const findUntestedCarrier = createUntestedCarrierLookup(traffic);
   const missingPaths = traffic.paths.filter(
     (path) =>
-      path.cause === 'no-path' && path.isNodeReady !== false && findUntestedCarrier(path) === null,
+      path.cause === 'no-path' &&
+      path.isNodeReady !== false &&
+      !path.isIdleLease &&
+      findUntestedCarrier(path) === null,
   );
   return [...new Set(missingPaths.map(({ node }) => node))];
 }

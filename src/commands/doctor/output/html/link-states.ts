@@ -6,6 +6,7 @@ import type { LinkEvidence, LinkState, TopologyBigip } from '../../pure/report/t
 export const STATES_WORST_FIRST: readonly LinkState[] = [
   'down',
   'not-ready',
+  'idle',
   'unknown',
   'routed',
   'verified',
@@ -17,6 +18,7 @@ export const STATE_SYMBOLS: Readonly<Record<TopologyBigip['state'], string>> = {
   degraded: '!',
   routed: '→',
   'not-ready': '–',
+  idle: '–',
   unknown: '?',
 };
 
@@ -26,6 +28,7 @@ export const STATE_LABELS: Readonly<Record<LinkState, string>> = {
   down: 'unreachable',
   routed: 'routed',
   'not-ready': 'NotReady',
+  idle: 'no Ready Node',
   unknown: 'unknown',
 };
 
@@ -34,6 +37,7 @@ export const STATE_LEGEND: Readonly<Record<LinkState, string>> = {
   down: 'Unreachable',
   routed: 'Routed, not verified',
   'not-ready': 'NotReady, needs no path',
+  idle: 'No Ready Node, needs no path',
   unknown: 'Unknown',
 };
 
@@ -52,6 +56,7 @@ export const EVIDENCE_LABELS: Readonly<Record<LinkEvidence, string>> = {
   'no-return-path': 'The return path is missing',
   'host-failure': 'A check on this node failed',
   maintenance: 'Has no ready pool member',
+  'idle-lease': 'Has no pool member',
   untested: 'No health monitor has verified the path',
   'node-port-down': 'Node ports are down, which is normal with externalTrafficPolicy: Local',
   'node-port-silent': 'No node port answers on this node',

@@ -43,10 +43,10 @@ pre { padding: .5rem .8rem; margin: .4rem 0; white-space: pre-wrap; }
 .drawing { border: 1px solid var(--line); border-radius: .5rem; padding: .8rem; background: var(--panel); }
 .drawing p, .drawing ul { margin: 0; padding: 0; list-style: none; }
 .verified { --state: var(--pass); --state-ground: var(--pass-ground); } .down { --state: var(--fail); --state-ground: var(--fail-ground); }
-.routed { --state: var(--text); --state-ground: var(--ground); } .unknown, .not-ready { --state: var(--skip); --state-ground: var(--skip-ground); }
+.routed { --state: var(--text); --state-ground: var(--ground); } .unknown, .not-ready, .idle { --state: var(--skip); --state-ground: var(--skip-ground); }
 .degraded { --state: var(--warn); --state-ground: var(--warn-ground); }
 .box { border: 1.5px solid var(--state); border-radius: .4rem; padding: .3rem .6rem; background: var(--state-ground); font-size: .87rem; line-height: 1.35; }
-.box.down, .box.degraded { border-width: 3px; } .box.routed { border-style: dashed; } .box.unknown, .box.not-ready { border-style: dotted; }
+.box.down, .box.degraded { border-width: 3px; } .box.routed { border-style: dashed; } .box.unknown, .box.not-ready, .box.idle { border-style: dotted; }
 .box .name, .box .details { display: flex; flex-wrap: wrap; gap: 0 1em; }
 .box .name { font-size: 1rem; font-weight: 700; justify-content: space-between; } .box b { color: var(--state); }
 /* The lines end at the middle of each box: all rows of a column are equally high. */
@@ -55,7 +55,7 @@ pre { padding: .5rem .8rem; margin: .4rem 0; white-space: pre-wrap; }
 .site svg { width: 100%; height: 0; min-height: 100%; }
 line { stroke: var(--state); stroke-width: 2; vector-effect: non-scaling-stroke; }
 line.down { stroke-width: 5; } line.routed { stroke-dasharray: 8 5; } line.unknown { stroke-dasharray: 2 5; }
-line.not-ready { stroke-width: 1; stroke-dasharray: 1 7; }
+line.not-ready, line.idle { stroke-width: 1; stroke-dasharray: 1 7; }
 .map { display: grid; grid-template-columns: repeat(64, 1fr); gap: 2px; margin: .6em 0; } .map i { aspect-ratio: 1; }
 .map i, .legend i { border-radius: 2px; print-color-adjust: exact; -webkit-print-color-adjust: exact; }
 .legend { display: flex; flex-wrap: wrap; gap: 0 1.4em; color: var(--quiet); font-size: .87rem; }

@@ -8,8 +8,8 @@ import { simulateChanges } from '../../../../core/plan/bigip/simulate.ts';
 import { resolveDeviceNames } from '../../../../core/site/route-domain.ts';
 import type { PathMaintainer } from '../../../../core/traffic/paths/path-maintainer.ts';
 import {
-  isInMaintenance,
   isPathMissing,
+  isPathNeeded,
   type SubnetPath,
 } from '../../../../core/traffic/paths/paths.ts';
 import { PacketTracer } from '../../../../core/traffic/routing/packet-tracer.ts';
@@ -27,7 +27,7 @@ export interface PathAnalysis extends Pick<Traffic, 'bigip' | 'device' | 'paths'
   /** The changes that `apply` would make on this BIG-IP, with its errors and warnings. */
   readonly plan: Plan;
   readonly owner: PathMaintainer;
-  /** The paths that lose packets, except those to nodes in maintenance. */
+  /** The paths that lose packets, except those to nodes in maintenance and to idle leases. */
   readonly missingPaths: readonly SubnetPath[];
   /** The missing paths that `apply` would restore. */
   readonly restoredByApply: ReadonlySet<SubnetPath>;
@@ -40,7 +40,7 @@ export interface PathAnalysis extends Pick<Traffic, 'bigip' | 'device' | 'paths'
 export function analyzePaths(traffic: Traffic, plan: Plan, context: CheckContext): PathAnalysis {
   const { bigip, device, paths } = traffic;
   const candidates = paths.filter(
-    (path) => isPathMissing(path) && !isInMaintenance(traffic.nodes.get(path.node) ?? path),
+    (path) => isPathMissing(path) && isPathNeeded(traffic.nodes.get(path.node) ?? path),
   );
   const restoredByApply = selectPathsRestoredByPlan(candidates, traffic, plan);
   const deployments = listReadItems(context.cisDeployments);

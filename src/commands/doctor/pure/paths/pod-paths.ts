@@ -2,8 +2,8 @@
 
 import { isNodeLease, isReadableLease } from '../../../../core/flannel/lease.ts';
 import {
-  isInMaintenance,
   isPathMissing,
+  isPathNeeded,
   type SubnetPath,
 } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
@@ -17,7 +17,7 @@ export function isPathToRunningNode({ lease }: Pick<SubnetPath, 'lease'>): boole
 }
 
 export function reachesEveryNode({ paths }: Pick<Traffic, 'paths'>): boolean {
-  const nodePaths = paths.filter((path) => isPathToRunningNode(path) && !isInMaintenance(path));
+  const nodePaths = paths.filter((path) => isPathToRunningNode(path) && isPathNeeded(path));
   return nodePaths.length > 0 && !nodePaths.some(isPathMissing);
 }
 

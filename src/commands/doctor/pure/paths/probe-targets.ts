@@ -19,7 +19,7 @@ import {
   mayCarryTraffic,
 } from '../../../../core/traffic/member-state.ts';
 import { type Evidence, findFlannelInterfaces } from '../../../../core/traffic/paths/evidence.ts';
-import { isInMaintenance } from '../../../../core/traffic/paths/paths.ts';
+import { isPathNeeded } from '../../../../core/traffic/paths/paths.ts';
 import type { Member } from '../../../../core/traffic/pools/pools.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
@@ -116,7 +116,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
 
   // In VXLAN mode, the gateway of a route is a placeholder address that does not reply to pings.
   const findGateway = createGatewayLookup(bigip.mode === 'static-routes' ? device.routes : []);
-  const neededNodes = [...traffic.nodes.values()].filter((node) => !isInMaintenance(node));
+  const neededNodes = [...traffic.nodes.values()].filter(isPathNeeded);
   return neededNodes.flatMap(({ node, paths: nodePaths, members, evidence, doubt }) => {
     const lease = nodePaths[0]?.lease;
     if (lease === undefined) return [];

@@ -30,13 +30,17 @@ export type LinkEvidence =
   | 'node-silent'
   | 'host-failure'
   | 'maintenance'
+  | 'idle-lease'
   | 'node-port-up'
   | 'node-port-down'
   | 'node-port-silent'
   | 'node-port-untested';
 
-/** `not-ready`: the node is NotReady and has no ready pool member, so it needs no path. */
-export type LinkState = PathState | 'not-ready';
+/**
+ * Two states need no path. `not-ready`: the node is NotReady and has no ready pool member. `idle`: the lease has no Ready Node and no pool
+ * member.
+ */
+export type LinkState = PathState | 'not-ready' | 'idle';
 
 export interface Link {
   readonly state: LinkState;
@@ -45,6 +49,7 @@ export interface Link {
 
 const UNTRACED_LINK: Link = { state: 'unknown', evidence: 'untraced' };
 const MAINTENANCE_LINK: Link = { state: 'not-ready', evidence: 'maintenance' };
+const IDLE_LINK: Link = { state: 'idle', evidence: 'idle-lease' };
 
 export interface Topology {
   readonly nodes: readonly TopologyNode[];
@@ -131,7 +136,7 @@ export function buildTopology(diagnosis: Diagnosis): Topology {
 
 /** Returns `down` if any link is down, and otherwise the state of the link with the best evidence. */
 export function combineLinks(links: readonly Link[]): LinkState {
-  const precedence: readonly LinkState[] = ['down', 'verified', 'routed', 'not-ready'];
+  const precedence: readonly LinkState[] = ['down', 'verified', 'routed', 'not-ready', 'idle'];
   return precedence.find((state) => links.some((link) => link.state === state)) ?? 'unknown';
 }
 
@@ -154,7 +159,7 @@ function assessBigip(
   links: readonly Link[],
   applications: readonly Application[],
 ): Omit<TopologyBigip, 'bigip'> {
-  const neededLinks = links.filter(({ state }) => state !== 'not-ready');
+  const neededLinks = links.filter(({ state }) => state !== 'not-ready' && state !== 'idle');
   const bestState = combineLinks(neededLinks.filter(({ state }) => state !== 'down'));
   const isEveryLinkDown =
     neededLinks.length > 0 && neededLinks.every(({ state }) => state === 'down');
@@ -249,6 +254,7 @@ function createPodLinkFinder(
   return (lease) => {
     const status = traffic?.nodes.get(lease.name);
     if (status && status.state !== 'verified' && isInMaintenance(status)) return MAINTENANCE_LINK;
+    if (status?.isIdleLease && status.state !== 'verified') return IDLE_LINK;
     const link = status && !mayBeReachedIndirectly(status) ? convertToLink(status) : UNTRACED_LINK;
     const isSilent = link.evidence === 'no-reply' && status?.evidence.unansweredPing === 'silent';
     if (link.state === 'down' && !isSilent) return link;

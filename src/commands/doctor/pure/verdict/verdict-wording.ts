@@ -3,7 +3,7 @@
 import type { Application, PoolProblem } from '../../../../core/traffic/applications.ts';
 import { isMarkedUp } from '../../../../core/traffic/member-state.ts';
 import type { MonitorKind } from '../../../../core/traffic/monitor-strength.ts';
-import { type Destination, isInMaintenance } from '../../../../core/traffic/paths/paths.ts';
+import { type Destination, isPathNeeded } from '../../../../core/traffic/paths/paths.ts';
 import type { Traffic } from '../../../../core/traffic/traffic.ts';
 import { groupBy } from '../../../../util/group-by.ts';
 import { pluralize, truncatedList } from '../../../../util/wording.ts';
@@ -254,7 +254,7 @@ function describeCoverage(
   const verifiedNodes = new Set(units.flatMap(listVerifiedNodes));
   const untestedNodes = units
     .flatMap(({ needsPodPaths, nodes }) => (needsPodPaths ? [...nodes.values()] : []))
-    .filter((node) => node.state !== 'verified' && node.paths.length > 0 && !isInMaintenance(node))
+    .filter((node) => node.state !== 'verified' && node.paths.length > 0 && isPathNeeded(node))
     .map(({ node }) => node);
 
   const scope = [

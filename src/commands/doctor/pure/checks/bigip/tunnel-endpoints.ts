@@ -2,7 +2,7 @@ import { isAddressInSubnet, parseBigipSubnet } from '../../../../../core/model/b
 import { scopeToRouteDomain } from '../../../../../core/model/bigip/device-state.ts';
 import { resolveDeviceNames } from '../../../../../core/site/route-domain.ts';
 import type { AddressPath } from '../../../../../core/traffic/paths/address-paths.ts';
-import { isInMaintenance, type NodePaths } from '../../../../../core/traffic/paths/paths.ts';
+import { isPathNeeded, type NodePaths } from '../../../../../core/traffic/paths/paths.ts';
 import { isDefaultEntry } from '../../../../../core/traffic/routing/forwarding-table.ts';
 import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
@@ -17,7 +17,7 @@ export function checkTunnelEndpoints(traffic: Traffic, report: Report): void {
   const { name } = traffic.bigip;
   const isCutOff = ({ node, isTunnelEndpoint, cause, egress }: AddressPath) => {
     const nodePaths = traffic.nodes.get(node);
-    if (!isTunnelEndpoint || !nodePaths || isInMaintenance(nodePaths)) return false;
+    if (!isTunnelEndpoint || !nodePaths || !isPathNeeded(nodePaths)) return false;
     if (nodePaths.paths.some(({ carriesPackets, usesTunnel }) => carriesPackets || !usesTunnel))
       return false;
     const isOnlyDefaultRoute = egress !== null && isDefaultEntry(egress.entry);

@@ -6,6 +6,7 @@ import { getObservedDevice } from '../../../../../core/model/state.ts';
 import { describeAssumedPort } from '../../../../../core/plan/bigip/vxlan/assumed-port.ts';
 import type { HostNode } from '../../../../../core/plan/host/host-node.ts';
 import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import type { Traffic } from '../../../../../core/traffic/traffic.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
 import { explainLocalSelfIp } from '../../causes/local-self-ip.ts';
 import {
@@ -83,12 +84,11 @@ interface Destination {
 
 /** Evaluates the pings that the local node sent to BIG-IPs and pods. Call it after the checks whose failure could explain packet loss. */
 export function checkHostPings(node: HostNode, context: CheckContextWithLeases): void {
-  const { site, observed, trafficByBigip, report } = context;
+  const { site, report } = context;
   const { host } = node;
   const bigips = vxlanBigips(site);
-  const assumedPortNote = describeAssumedPort(site, observed);
   for (const bigip of bigips) {
-    const { name, ipv4 } = bigip;
+    const { ipv4 } = bigip;
     const observedTrace = host.traces?.find(
       ({ to }) => ipv4.selfIP !== null && to === addressToString(ipv4.selfIP),
     );
@@ -96,26 +96,7 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
     if (localSelfIp !== null) {
       report.problem('packets', { ...localSelfIp, impact: MAY_BREAK_LOCAL_NODE });
     } else if (observedTrace !== undefined) {
-      const monitorsLocalPods =
-        trafficByBigip.get(name)?.hasPodUpOn(node.lease?.name ?? '') ?? false;
-      const trace = locateForwardingLoss(observedTrace, node, monitorsLocalPods);
-      const device = getObservedDevice(observed, name);
-      const sourceAddressCause = isSilenceUnexplained(trace, name, node)
-        ? explainPingsFromDevice(bigip, trace, node, monitorsLocalPods, context)
-        : null;
-      const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, context);
-      const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
-      const destination = {
-        name,
-        monitorsLocalPods,
-        assumedPortNote,
-        silenceCauses,
-        sourceAddressCause,
-        bypassNote,
-        lossCause: selectPingLossCause(name, [], context),
-        oldRouteCauses: listOldRouteCauses(trace, node, context),
-      };
-      reportPingResult(trace, destination, node, report);
+      checkBigipPings(bigip, observedTrace, node, context);
     } else {
       skipUnpingedBigip(bigip, report);
     }
@@ -127,6 +108,53 @@ export function checkHostPings(node: HostNode, context: CheckContextWithLeases):
   const hasSentPackets = host.traces?.some(({ pings }) => pings.some(({ sent }) => sent > 0));
   if (hasSentPackets)
     report.pass('linux-rp-filter', 'Reverse path filtering dropped no test packets');
+}
+
+function checkBigipPings(
+  bigip: TunnelBigIp,
+  observedTrace: PacketTrace,
+  node: HostNode,
+  context: CheckContextWithLeases,
+): void {
+  const { site, observed, trafficByBigip, report } = context;
+  const { name, ipv4 } = bigip;
+  const traffic = trafficByBigip.get(name);
+  if (isSilenceExpected(observedTrace, node, traffic)) {
+    const message = `This host has no Ready Node, and ${name} has no path for the replies to its pings. To test the tunnel, run this command on a node`;
+    report.skip(PING_CHECK_IDS, { message, subjects: [name] });
+    return;
+  }
+
+  const monitorsLocalPods = traffic?.hasPodUpOn(node.lease?.name ?? '') ?? false;
+  const trace = locateForwardingLoss(observedTrace, node, monitorsLocalPods);
+  const device = getObservedDevice(observed, name);
+  const sourceAddressCause = isSilenceUnexplained(trace, name, node)
+    ? explainPingsFromDevice(bigip, trace, node, monitorsLocalPods, context)
+    : null;
+  const silenceCauses = listBigipSilenceCauses(bigip, device, trace, node, context);
+  const bypassNote = describeTunnelBypass(trace, addressToString(ipv4.publicIP), node);
+  const destination = {
+    name,
+    monitorsLocalPods,
+    assumedPortNote: describeAssumedPort(site, observed),
+    silenceCauses,
+    sourceAddressCause,
+    bypassNote,
+    lossCause: selectPingLossCause(name, [], context),
+    oldRouteCauses: listOldRouteCauses(trace, node, context),
+  };
+  reportPingResult(trace, destination, node, report);
+}
+
+/** CIS writes no FDB record for a host that runs flanneld without a Node, such as a bastion. */
+function isSilenceExpected(
+  { pings }: PacketTrace,
+  { lease }: HostNode,
+  traffic: Traffic | undefined,
+): boolean {
+  const localPaths = traffic?.nodes.get(lease?.name ?? '');
+  const lacksPath = localPaths?.isIdleLease === true && localPaths.cause === 'no-path';
+  return lacksPath && pings.every(({ received }) => received === 0);
 }
 
 function listOldRouteCauses(

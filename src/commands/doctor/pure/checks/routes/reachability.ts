@@ -120,6 +120,7 @@ export function checkNodeReachability(
   }
   reportArpEntriesOfRequestedPods(traffic, context);
   reportNodesInMaintenance(traffic, report);
+  reportIdleLeases(traffic, report);
   reportReachablePodsWithoutFdbOrArp(analysis, context);
   reportRoutesThroughOtherNode(analysis, context);
 }
@@ -153,6 +154,15 @@ function reportNodesInMaintenance({ bigip, nodes }: Traffic, report: Report): vo
   const names = [...nodes.values()].filter(isInMaintenance).map(({ node }) => node);
   if (names.length === 0) return;
   const message = `${bigip.name} needs no path to ${truncatedList(names)}, which ${names.length === 1 ? 'is NotReady and has' : 'are NotReady and have'} no ready pool member`;
+  report.skip('bigip-routes', { message, subjects: [bigip.name], isAside: true });
+}
+
+function reportIdleLeases({ bigip, nodes }: Traffic, report: Report): void {
+  const names = [...nodes.values()]
+    .filter((node) => node.isIdleLease && !isInMaintenance(node))
+    .map(({ node }) => node);
+  if (names.length === 0) return;
+  const message = `${bigip.name} needs no path to ${truncatedList(names)}, which ${names.length === 1 ? 'has' : 'have'} no Ready Node and no pool member`;
   report.skip('bigip-routes', { message, subjects: [bigip.name], isAside: true });
 }
 

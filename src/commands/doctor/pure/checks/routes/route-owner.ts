@@ -6,8 +6,8 @@ import { listReadItems } from '../../../../../core/model/reading.ts';
 import { formatRouteWithNextHop } from '../../../../../core/plan/bigip/path-wording.ts';
 import { isMarkedUp } from '../../../../../core/traffic/member-state.ts';
 import {
-  isInMaintenance,
   isPathMissing,
+  isPathNeeded,
   isPathUnverified,
   type SubnetPath,
 } from '../../../../../core/traffic/paths/paths.ts';
@@ -32,7 +32,7 @@ export function reportRouteOwner(analysis: PathAnalysis, context: CheckContext):
 
   const subjects = [name];
   const hasSubnetWithoutRoute = analysis.traffic.paths.some(
-    (path) => isPathUnverified(path) || (isInMaintenance(path) && isPathMissing(path)),
+    (path) => isPathUnverified(path) || (!isPathNeeded(path) && isPathMissing(path)),
   );
   const subnets = hasSubnetWithoutRoute ? 'every other pod subnet' : 'every pod subnet';
   const summary = `${name}: ${subnets} has a route. ${describePathOwner(owner, analysis.traffic)}`;
