@@ -165,7 +165,9 @@ describe('doctor --only host without a site file', () => {
   });
 
   it('names the flags to pass if flanneld is not installed', async () => {
-    expect(await checkHost()).toEndWith(3, { stderr: ['--endpoints or --file'] });
+    expect(await checkHost()).toEndWith(3, {
+      stderr: ['--endpoints or --file', 'copy the site file to this host', '--kubeconfig'],
+    });
   });
 
   it('still requires a site file for other checks', async () => {

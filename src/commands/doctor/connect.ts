@@ -129,7 +129,7 @@ export async function openHostProbeContext(
         exit: EXIT.invalid,
         fix:
           suggestServiceSiteFile() ??
-          'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead.',
+          'Pass --endpoints or --file. For TLS, add --cacert, --cert and --key. On a node that has the unit, run the command as root instead. If flannel stores its leases in Kubernetes, copy the site file to this host, and pass --kubeconfig.',
       },
     );
   }
