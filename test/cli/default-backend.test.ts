@@ -1,5 +1,7 @@
 // A network config without Backend means udp or vxlan, depending on flannel's release, which flannel-bigip does not know.
 
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runCliFast } from '../support/cli/built-cli.ts';
 import { temporaryFolder } from '../support/cli/process.ts';
@@ -50,8 +52,10 @@ bigips: [${JSON.stringify(bigip)}]
       'subnets/10.244.61.0-24': lease,
     }),
   });
+  const readStore = () => readFileSync(path.join(cwd, 'store.json'), 'utf8');
+  const storeBefore = readStore();
   const { code, stdout, stderr } = await runCliFast(command.split(' '), { cwd });
-  return { code, output: stdout + stderr };
+  return { code, output: stdout + stderr, hasWritten: readStore() !== storeBefore };
 }
 
 describe.each([
@@ -158,4 +162,39 @@ it.each([
   const { code, output } = await run('diff --only etcd', { etcd, file });
   expect(output).toContain('No changes');
   expect(code).toBe(0);
+});
+
+describe.each([
+  ['adds', WITHOUT_BACKEND, UDP, `from the default (${BOTH_DEFAULTS}) to udp`],
+  ['removes', UDP, WITHOUT_BACKEND, `from udp to the default (${BOTH_DEFAULTS})`],
+])('a site file that %s a stated udp', (_, etcd, file, change) => {
+  const withNewRange = { etcd, file: { ...file, SubnetMax: '10.244.120.0' }, lease: UDP_LEASE };
+
+  it('needs a confirmation if a new range makes apply write the config', async () => {
+    const refused = await run('apply --only etcd --yes', withNewRange);
+    expect(refused.output).toContain(`The flannel backend changes ${change}.`);
+    expect(refused).toMatchObject({ code: 64, hasWritten: false });
+
+    const confirmed = await run('apply --only etcd --confirm site-a', withNewRange);
+    expect(confirmed).toMatchObject({ code: 0, hasWritten: true });
+  });
+
+  it('writes nothing, and needs no confirmation, if that is the only difference', async () => {
+    const result = await run('apply --only etcd --yes', { etcd, file, lease: UDP_LEASE });
+    expect(result).toMatchObject({ code: 0, hasWritten: false });
+  });
+
+  it('passes validate --live', async () => {
+    const { code, output } = await run(`validate config.json --live ${ETCD}`, withNewRange);
+    expect(output).not.toContain('backend-differs');
+    expect(code).toBe(0);
+  });
+});
+
+it.each([
+  ['neither has Backend', WITHOUT_BACKEND],
+  ['both state udp', UDP],
+])('a new range needs no confirmation if %s', async (_, etcd) => {
+  const setup = { etcd, file: { ...etcd, SubnetMax: '10.244.120.0' }, lease: UDP_LEASE };
+  expect(await run('apply --only etcd --yes', setup)).toMatchObject({ code: 0, hasWritten: true });
 });

@@ -54,6 +54,7 @@ import type { ApplyOptions } from '../options.ts';
 import { addListToReservation } from '../replaced-lists.ts';
 import { addSiteEditToRisks } from './adopt-config.ts';
 import { checkLostConfig, checkNewNetwork, planConfig } from './declared-config.ts';
+import { assessDirectRoutingRisks } from './direct-routing-risks.ts';
 import { isReservationOfDevice, listBigipsNeedingNewLease } from './former-leases.ts';
 import {
   buildLeaseChange,
@@ -128,7 +129,10 @@ export function planConfigAndReservations(
     configChange !== undefined && !onlyRevertsVniToRunningValue(configChange, store.leases);
   const configRisks = configAffectsNodes
     ? addSiteEditToRisks(
-        assessConfigRisks(store, site.network.config, leasesAtRisk),
+        [
+          ...assessConfigRisks(store, site.network.config, leasesAtRisk),
+          ...assessDirectRoutingRisks(store, site.network.config, { ...options, site }),
+        ],
         configChange,
         store,
         site,

@@ -43,7 +43,10 @@ export function assessConfigRisks(
   const messages =
     current === null
       ? describeMismatchWithLeases(nodeLeases, desired)
-      : describeTunnelChanges(current, desired, nodeLeases.length);
+      : [
+          ...describeTunnelChanges(current, desired, nodeLeases.length),
+          ...describeStatedUdpChange(current, desired),
+        ];
   for (const message of messages) {
     risks.push({ ...configRisk, id: 'tunnel-settings-change', message });
   }
@@ -168,4 +171,16 @@ function describeTunnelChanges(
     const recreatesDevice = name === 'VXLAN port' && isVxlan(current) && isVxlan(desired);
     return recreatesDevice ? `${message} ${NEW_PORT_EFFECT}` : message;
   });
+}
+
+/** A missing `Backend` and a stated udp are no drift from each other, but they select the same backend only before flannel v0.29.0. */
+function describeStatedUdpChange(current: NetworkConfig, desired: NetworkConfig): string[] {
+  const areBothUdp = [current, desired].every(
+    ({ backendType }) => backendType.toLowerCase() === 'udp',
+  );
+  if (!areBothUdp || current.usesDefaultBackend === desired.usesDefaultBackend) return [];
+
+  return [
+    `The flannel backend changes from ${describeBackend(current)} to ${describeBackend(desired)}. A node with flannel v0.29.0 or later can then switch its backend when flanneld restarts, which cuts the node off from the nodes that still use the old backend.`,
+  ];
 }

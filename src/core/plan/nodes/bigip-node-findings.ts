@@ -14,11 +14,7 @@ import { truncatedList } from '../../../util/wording.ts';
 import { PUBLIC_IP } from '../../flannel/annotations.ts';
 import { isMachineNode } from '../../leases/from-nodes.ts';
 import { type Advice, advise, asSiteEdit, citeCommand } from '../../model/advice.ts';
-import {
-  isAddressInSubnet,
-  parseBigipSubnet,
-  stripRouteDomainAndMask,
-} from '../../model/bigip/addresses.ts';
+import { isAddressInSubnet } from '../../model/bigip/addresses.ts';
 import { type Finding, liveError, liveWarning, type RuleId } from '../../model/finding.ts';
 import { type KubeNode, parseIpv4PodSubnet } from '../../model/kube-node.ts';
 import { getReadValue, listReadItems } from '../../model/reading.ts';
@@ -27,6 +23,7 @@ import { isUnallocatedSubnet } from '../../site/allocated-subnet.ts';
 import type { Site, TunnelBigIp } from '../../site/site.ts';
 import { suggestStaticRoutesEdit } from '../../site/snippets.ts';
 import { describeIdleTunnel } from '../../traffic/routing/idle-tunnel.ts';
+import { sharesNetworkWithNode } from './node-network.ts';
 
 /** Advises recreating a BIG-IP's tunnel, which is the only way to give the tunnel a different MAC. */
 export function adviseRecreatingTunnel(name: string): Advice {
@@ -230,14 +227,8 @@ export function checkDirectRoutingBypass(
   const device = getObservedDevice(observed, name);
   if (!network.config.vxlan.directRouting || device === null) return null;
 
-  const publicIP = addressToString(ipv4.publicIP);
-  const underlaySelfIp = device.selfIps.find(
-    ({ address }) => stripRouteDomainAndMask(address) === publicIP,
-  );
-  const underlay = parseBigipSubnet(underlaySelfIp?.address ?? '');
-  const isOnLink = ({ internalIPs }: KubeNode) =>
-    internalIPs.some((ip) => isAddressInSubnet(ip, underlay));
-  if (!nodes.some(isOnLink)) return null;
+  const nodeIps = nodes.flatMap(({ internalIPs }) => internalIPs);
+  if (!sharesNetworkWithNode(device, addressToString(ipv4.publicIP), nodeIps)) return null;
 
   const message = `flannel has DirectRouting enabled, and ${name} is in the same network as the nodes. The nodes would bypass the VXLAN tunnel when they send traffic to ${name}.`;
   const fix = suggestStaticRoutesEdit([entry]);

@@ -57,7 +57,7 @@ function planEtcdBackup(
   if (backup === undefined) return EMPTY_PLAN;
   const { keys } = unwrapReadResult(observed.etcd);
   const backupKeys = decodeEtcdBackup(backup, keys.snapshot.prefix);
-  const evidence = { bigips: site?.bigips, nodes: observed.nodes };
+  const evidence = { site, nodes: observed.nodes, bigips: observed.bigips };
   const plan = planEtcdRestore(backupKeys, keys, includeNodes, evidence);
   // Nodes may take new subnets as soon as the config is back, which must not fail the verification of a finished restore.
   if (plan.changes.length > 0 && !otherCluster) assertSameNodes(backup, keys);

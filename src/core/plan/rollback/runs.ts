@@ -126,7 +126,7 @@ function planRecordedWrites(
   const mergedPlan = mergePlans([
     objectPlan,
     planConfigSaveOnUnchangedBigips(objectPlan, observed, request),
-    planEtcdWrites(backups, request, observed),
+    planEtcdWrites(backups, request, site, observed),
     planBigipNodeRollback(objects, observed),
   ]);
   const alignedPlan = alignLeasesWithRestoredTunnels(mergedPlan, objects, site, observed);
@@ -139,6 +139,7 @@ function planRecordedWrites(
 function planEtcdWrites(
   { etcdBackups }: SelectedBackups,
   history: RunHistory,
+  site: Site | null,
   observed: ObservedState,
 ): Plan {
   if (etcdBackups.length === 0) return EMPTY_PLAN;
@@ -150,7 +151,8 @@ function planEtcdWrites(
   }));
   // This includes the tunnels that an earlier, incomplete rollback has recreated.
   const { objects } = splitBackupsByKind(history.backups);
-  return planEtcdRunRollback(runs, etcd, listMacsOfChangedTunnels(objects, observed));
+  const evidence = { site, nodes: observed.nodes, bigips: observed.bigips };
+  return planEtcdRunRollback(runs, etcd, listMacsOfChangedTunnels(objects, observed), evidence);
 }
 
 /** Reports a BIG-IP or the Nodes as an error if the run changed them, and this command has skipped them. */

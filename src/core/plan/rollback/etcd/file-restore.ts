@@ -10,6 +10,8 @@ import { advise, citeWithSiteFile } from '../../../model/advice.ts';
 import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
+import { assessDirectRoutingRisks } from '../../etcd/direct-routing-risks.ts';
+import type { LeaseHolderEvidence } from '../../etcd/holder-evidence.ts';
 import {
   buildConfigChange,
   EMPTY_KEY_PLAN,
@@ -18,7 +20,7 @@ import {
 } from '../../etcd/key-changes.ts';
 import { checkFlanneldRestartNeeded } from '../../etcd/restart.ts';
 import { assessConfigRisks } from '../../etcd/risks.ts';
-import { type RestoreEvidence, selectLeasesToRestore } from './lost-leases.ts';
+import { selectLeasesToRestore } from './lost-leases.ts';
 
 /** The TTL that flannel gives a node's lease. A running node renews its lease before it expires. */
 export const NODE_LEASE_TTL_SECONDS = 86_400;
@@ -33,7 +35,7 @@ export function planEtcdRestore(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   includeNodes: boolean,
-  evidence: RestoreEvidence = {},
+  evidence: LeaseHolderEvidence = {},
 ): Plan<EtcdChange> {
   const configPlan = planConfigRestore(backup, store);
   const selection = selectLeasesToRestore(backup, store, includeNodes, evidence);
@@ -49,7 +51,14 @@ export function planEtcdRestore(
   const configAfter = backup.config ?? store.config;
   const risks =
     configChange && configAfter !== null
-      ? assessConfigRisks(store, configAfter, listPossibleNodeLeases(backup, store, configAfter))
+      ? [
+          ...assessConfigRisks(
+            store,
+            configAfter,
+            listPossibleNodeLeases(backup, store, configAfter),
+          ),
+          ...assessDirectRoutingRisks(store, configAfter, evidence),
+        ]
       : [];
   const warnings = [
     ...checkReservationsNotInBackup(backup, store, configAfter, evidence),
@@ -115,7 +124,7 @@ function checkReservationsNotInBackup(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   configAfter: NetworkConfig | null,
-  { bigips = [] }: RestoreEvidence,
+  { site }: LeaseHolderEvidence,
 ): Finding[] {
   const backupKeys = new Set(backup.leases.map(({ stored }) => stored.key));
   const range = configAfter?.ipv4;
@@ -128,7 +137,7 @@ function checkReservationsNotInBackup(
       const message = isInRange
         ? `Reservation ${name} is not in the backup and is left unchanged. It is inside the restored allocation range, so flannel could allocate its subnet to a node.`
         : `Reservation ${name} is not in the backup and is left unchanged.`;
-      const isDeclared = findBigipForLease(lease, bigips) !== undefined;
+      const isDeclared = findBigipForLease(lease, site?.bigips ?? []) !== undefined;
       const fix = adviseOnNewerReservation(isDeclared, isInRange);
       return liveWarning('not-in-backup', stored.key, message, fix);
     });

@@ -16,16 +16,10 @@ import { listNodeIps } from '../../../leases/node-addresses.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { KubeNode } from '../../../model/kube-node.ts';
-import { getKnownNodes, type ObservedState } from '../../../model/state.ts';
+import { getKnownNodes } from '../../../model/state.ts';
 import type { BigIp } from '../../../site/site.ts';
+import type { LeaseHolderEvidence } from '../../etcd/holder-evidence.ts';
 import { formatLeasePublicIP } from '../../nodes/match-nodes.ts';
-
-/** What shows whether the leases in a backup are still correct. */
-export interface RestoreEvidence {
-  /** The BIG-IPs of the site file. */
-  readonly bigips?: readonly BigIp[] | undefined;
-  readonly nodes?: ObservedState['nodes'];
-}
 
 interface LeaseSelection {
   readonly leases: readonly StoredLease[];
@@ -38,8 +32,9 @@ export function selectLeasesToRestore(
   backup: DecodedSnapshot,
   store: DecodedSnapshot,
   includeNodes: boolean,
-  { bigips = [], nodes }: RestoreEvidence,
+  { site, nodes }: LeaseHolderEvidence,
 ): LeaseSelection {
+  const bigips = site?.bigips ?? [];
   const currentNames = new Set(store.leases.map(({ name }) => name));
   const missingLeases = backup.leases.filter(({ name }) => !currentNames.has(name));
   const allLeases = [...store.leases, ...missingLeases];
@@ -81,7 +76,7 @@ export function listLostNodeLeases(backup: DecodedSnapshot, store: DecodedSnapsh
 function selectConfirmedNodeLeases(
   lostLeases: readonly StoredLease[],
   store: DecodedSnapshot,
-  nodes: RestoreEvidence['nodes'],
+  nodes: LeaseHolderEvidence['nodes'],
 ): LeaseSelection {
   const knownNodes = nodes ? getKnownNodes(nodes) : [];
   const countsOnlyReadyNodes = nodes?.state === 'read' && !mayHaveLostKeys(store);
@@ -147,7 +142,7 @@ function createAnnotationCheck(nodes: readonly KubeNode[]): (lease: StoredLease)
 function reportUnconfirmedLeases(
   leases: readonly StoredLease[],
   store: DecodedSnapshot,
-  nodes: RestoreEvidence['nodes'],
+  nodes: LeaseHolderEvidence['nodes'],
 ): Finding[] {
   if (leases.length === 0) return [];
 
@@ -161,7 +156,7 @@ function reportUnconfirmedLeases(
   return [liveWarning('node-lease-not-restored', undefined, message, fix)];
 }
 
-function explainMissingConfirmation(nodes: RestoreEvidence['nodes']): string {
+function explainMissingConfirmation(nodes: LeaseHolderEvidence['nodes']): string {
   if (nodes?.state === 'read')
     return "The IP and MAC of such a lease are in no Node's annotations.";
   const hasFailed = nodes?.state === 'failed' || (nodes?.state === 'skipped' && nodes.hasFailed);

@@ -26,6 +26,8 @@ import type { EtcdChange, Plan } from '../../../model/change.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { ObservedEtcd } from '../../../model/state.ts';
 import { assignFindingToEtcd, planLeaseCopies } from '../../etcd/copy-leases.ts';
+import { assessDirectRoutingRisks } from '../../etcd/direct-routing-risks.ts';
+import type { LeaseHolderEvidence } from '../../etcd/holder-evidence.ts';
 import {
   buildLeaseRemoval,
   EMPTY_KEY_PLAN,
@@ -68,6 +70,7 @@ export function planEtcdRunRollback(
   runs: readonly RecordedRun[],
   etcd: ObservedEtcd,
   tunnelMacs: readonly string[],
+  evidence: LeaseHolderEvidence,
 ): Plan<EtcdChange> {
   const store = etcd.keys;
   const writes = runs.flatMap(({ before, writes }) =>
@@ -94,9 +97,10 @@ export function planEtcdRunRollback(
   );
 
   const configWrites = writes.filter(isConfigWrite);
+  const withRestoredLeases = simulateKeyChanges(remaining, copies.changes);
   const configPlan = planConfigRollback(
     configWrites,
-    simulateKeyChanges(remaining, copies.changes),
+    withRestoredLeases,
     reportMisplacedConfig(etcd),
   );
   const [configChange] = configPlan.changes;
@@ -104,11 +108,14 @@ export function planEtcdRunRollback(
   const original = configWrites[0]?.before;
   const risks =
     configChange && configAfter && original
-      ? assessConfigRisks(
-          store,
-          configAfter,
-          listPossibleNodeLeases(original, remaining, configAfter),
-        )
+      ? [
+          ...assessConfigRisks(
+            store,
+            configAfter,
+            listPossibleNodeLeases(original, remaining, configAfter),
+          ),
+          ...assessDirectRoutingRisks(withRestoredLeases, configAfter, evidence),
+        ]
       : [];
 
   const needsNarrowerRange = (change: EtcdChange) =>
