@@ -60,6 +60,11 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     world.device.drop('net/tunnels/tunnel/~Common~fl-tunnel');
   }
 
+  const getTunnelAddress = () =>
+    world.device.list('net/tunnels/tunnel').find(({ name }) => name === 'fl-tunnel')?.[
+      'localAddress'
+    ];
+
   it.each(['standby', 'offline', 'forced-offline'])(
     'finds no drift if the unit is %s, and says that the MAC was not compared',
     async (state) => {
@@ -124,26 +129,105 @@ describe.each(LEASE_STORES)('with leases in %s', (store) => {
     expect(await readAddresses()).toEqual([IP, PEER_MAC]);
   });
 
-  it('needs confirmation before a new tunnel gives the lease its MAC', async () => {
+  it.each([
+    ['is missing', deleteLease, null],
+    ['has another IP', () => writeLease(TYPO, PEER_MAC), [TYPO, PEER_MAC]],
+  ])('gives no MAC of a new tunnel to a lease that %s', async (_, mishap, addresses) => {
     await setUpPair();
     deleteTunnel();
+    await mishap();
+    const listErrors = async () => {
+      const { stdout } = await world.site.run(['diff', '-o', 'json']);
+      const problems: { severity: string }[] = JSON.parse(stdout).problems;
+      return problems.filter(({ severity }) => severity === 'error');
+    };
+    const errorsWithoutTunnel = await listErrors();
+    const { leaseCheck } = await world.runDoctor();
+    expect(leaseCheck).toMatchObject({ status: 'fail', fix: [] });
+    expect(leaseCheck?.advice).toMatch(WAY_ON);
 
     const result = await world.site.run(['apply', '--yes']);
-    expect(result).toEndWith(64, { stdout: ['vtep-mac-unverified'] });
+    expect(result).toEndWith(1, { stdout: ['[tunnel-missing]', 'bigip-1 is standby'] });
     expect(result.stdout).toMatch(WAY_ON);
+    expect(await readAddresses()).toEqual(addresses);
+    expect(getTunnelAddress()).toBe(IP);
+    expect(errorsWithoutTunnel).toEqual(await listErrors());
+
+    await world.apply([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+    expect(await readAddresses()).toEqual([IP, PEER_MAC]);
   });
 
-  it('names the standby unit if its tunnel moves to another floating address', async () => {
+  it("creates a tunnel, and keeps the active unit's MAC in the lease", async () => {
+    await setUpPair();
+    deleteTunnel();
+    expect((await world.runDoctor()).leaseCheck?.message).toContain('not compared');
+
+    expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+    expect(getTunnelAddress()).toBe(IP);
+    expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+  });
+
+  it.each([
+    ['a floating', FLOATING],
+    ['its own', NON_FLOATING],
+  ])(
+    'keeps the tunnel and the lease if the unit would move from %s address to a floating one',
+    async (_, group) => {
+      await setUpUnit(group, 'standby');
+      const address = '10.1.10.250';
+      const selfIp = { name: 'second', address: `${address}/24`, vlan: '/Common/internal' };
+      world.device.put('net/self', { ...selfIp, trafficGroup: FLOATING });
+      const entry = { ...manage(world.device), publicIP: address };
+      writeSite([entry]);
+      expect((await world.runDoctor()).leaseCheck?.advice).toMatch(WAY_ON);
+
+      const result = await world.site.run(['apply', '--replace', '--confirm', 'prod']);
+      expect(result).toEndWith(1, { stdout: ['[tunnel-missing]'] });
+      expect(result.stdout).toMatch(WAY_ON);
+      expect(await readAddresses()).toEqual([IP, MAC]);
+      expect(getTunnelAddress()).toBe(IP);
+
+      await world.apply([{ ...entry, vtepMAC: PEER_MAC }], '--replace');
+      expect(await readAddresses()).toEqual([address, PEER_MAC]);
+    },
+  );
+
+  it('moves the tunnel to a floating address that the lease already has', async () => {
     await setUpPair();
     const address = '10.1.10.250';
     const selfIp = { name: 'second', address: `${address}/24`, vlan: '/Common/internal' };
     world.device.put('net/self', { ...selfIp, trafficGroup: FLOATING });
-    writeSite([{ ...manage(world.device), publicIP: address }]);
+    await writeLease(address, PEER_MAC);
 
-    const result = await world.site.run(['apply', '--replace', '--yes']);
-    expect(result).toEndWith(64);
-    expect(result.stdout).toMatch(WAY_ON);
+    await world.apply([{ ...manage(world.device), publicIP: address }], '--replace');
+    expect(getTunnelAddress()).toBe(address);
+    expect(await readAddresses()).toEqual([address, PEER_MAC]);
   });
+
+  it('writes the first lease with the MAC in the site file while it creates the tunnel', async () => {
+    await setUpPair();
+    deleteTunnel();
+    await deleteLease();
+    writeSite([{ ...manage(world.device), vtepMAC: PEER_MAC }]);
+
+    expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+    expect(await readAddresses()).toEqual([IP, PEER_MAC]);
+  });
+
+  it.each([
+    ['active', FLOATING],
+    ['standby', NON_FLOATING],
+  ])(
+    'gives the first lease the MAC of a new tunnel if the unit is %s, in %s',
+    async (state, group) => {
+      await setUpUnit(group, state);
+      deleteTunnel();
+      await deleteLease();
+
+      expect(await world.site.run(['apply', '--yes'])).toEndWith(0);
+      expect(await readAddresses()).toEqual([IP, world.device.macOf('/Common/fl-tunnel')]);
+    },
+  );
 
   it('keeps the lease if a rollback cannot move the tunnel back to the floating address', async () => {
     await setUpUnit(FLOATING, 'standby');

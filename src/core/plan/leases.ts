@@ -5,7 +5,11 @@ import { getObservedDevice, type ObservedEtcd, type ObservedState } from '../mod
 import { type BigIp, type Site, type TunnelBigIp, vxlanBigips } from '../site/site.ts';
 import { listOwnedFdbRecords, listOwnedRoutes } from '../traffic/site-objects.ts';
 import { disownRoutesOfSameNamedSite } from './bigip/routes/name-collisions.ts';
-import { findPlannedIdleTunnel } from './bigip/vxlan/planned-idle-tunnel.ts';
+import {
+  anticipateIdleTunnels,
+  checkIdleTunnelReplacements,
+  createsIdleTunnel,
+} from './bigip/vxlan/planned-idle-tunnel.ts';
 import { includesTunnelCreation } from './bigip/vxlan/tunnel-bigip.ts';
 import { type EtcdPlanOptions, planConfigAndReservations } from './etcd/declared-keys.ts';
 import { listBigipsNeedingNewLease } from './etcd/former-leases.ts';
@@ -36,6 +40,19 @@ type LeaseOptions = Omit<EtcdPlanOptions, 'pendingTunnels' | 'nodes' | 'bigips'>
  * @param devicePlans the plan of each BIG-IP, by name
  */
 export function planLeaseStores(
+  site: Site,
+  observed: ObservedState,
+  devicePlans: ReadonlyMap<string, Plan>,
+  only: ProviderFilter,
+  options: LeaseOptions,
+): Plan[] {
+  const withIdleTunnels = anticipateIdleTunnels(observed, devicePlans);
+  const plans = planLeasesAndNodes(site, withIdleTunnels, devicePlans, only, options);
+  const findings = checkIdleTunnelReplacements(plans, devicePlans, observed);
+  return [...plans, { ...EMPTY_PLAN, findings }];
+}
+
+function planLeasesAndNodes(
   site: Site,
   observed: ObservedState,
   devicePlans: ReadonlyMap<string, Plan>,
@@ -114,16 +131,15 @@ function planNodeAnnotations(site: Site, observed: ObservedState, options: Lease
   );
 }
 
-/** Returns the names of the BIG-IPs whose lease waits for the MAC of a new tunnel. A MAC in the site file outweighs that of an idle tunnel. */
+/** Returns the names of the BIG-IPs whose lease waits for the MAC of a new tunnel. No lease gets the MAC of an idle tunnel. */
 function findPendingTunnels(
   site: Site,
   observed: ObservedState,
   devicePlans: ReadonlyMap<string, Plan>,
 ): ReadonlySet<string> {
-  const awaitsMac = ({ name, ipv4 }: TunnelBigIp) => {
+  const awaitsMac = ({ name }: TunnelBigIp) => {
     const plan = devicePlans.get(name) ?? EMPTY_PLAN;
-    if (!includesTunnelCreation(plan)) return false;
-    return ipv4.vtepMAC === null || findPlannedIdleTunnel(name, plan.changes, observed) === null;
+    return includesTunnelCreation(plan) && !createsIdleTunnel(name, plan, observed);
   };
   return new Set(
     vxlanBigips(site)

@@ -9,12 +9,11 @@ import { advise } from '../../../../../core/model/advice.ts';
 import type { Plan } from '../../../../../core/model/change.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
 import type { TunnelBigIp } from '../../../../../core/site/site.ts';
-import { describeIdleTunnel } from '../../../../../core/traffic/routing/idle-tunnel.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
 import type { CheckContext } from '../../check-context.ts';
 import { BREAKS_ALL_PATHS, failureOf, MAY_BREAK_ALL_PATHS } from '../../findings.ts';
 import { suggestApply } from '../../fixes/remediation.ts';
-import { reportMatchingBigipLease } from './unread-mac.ts';
+import { findCurrentOrDesiredIdleTunnel, reportMatchingBigipLease } from './unread-mac.ts';
 
 /** Checks that each BIG-IP has a lease in etcd. No result is added for a BIG-IP whose lease was already reported as incorrect. */
 export function checkBigipLeasesExist(
@@ -23,7 +22,7 @@ export function checkBigipLeasesExist(
   plan: Plan,
   context: CheckContext,
 ): void {
-  const { observed, report } = context;
+  const { report } = context;
   for (const bigip of bigips) {
     const { name } = bigip;
     const lease = leases.find((candidate) => hasReservationKey(candidate, bigip));
@@ -33,7 +32,7 @@ export function checkBigipLeasesExist(
       continue;
     }
 
-    const idleTunnel = describeIdleTunnel(name, getObservedDevice(observed, name));
+    const idleTunnel = findCurrentOrDesiredIdleTunnel(bigip, context);
     const idleAdvice = idleTunnel && advise`${idleTunnel.cause} ${idleTunnel.fix}`;
     const supersededBy = [failureOf(['etcd-store', 'etcd-bigip-lease'], name)];
     if (lease) {
@@ -69,10 +68,13 @@ function hasUnplannedDrift(
   lease: Lease,
   bigip: TunnelBigIp,
   { changes }: Plan,
-  { observed }: CheckContext,
+  context: CheckContext,
 ): boolean {
   const { name, ipv4 } = bigip;
-  const isMacUnknown = ipv4.vtepMAC === null && !getObservedDevice(observed, name)?.mac;
+  const hasUsableMac =
+    getObservedDevice(context.observed, name)?.mac &&
+    !findCurrentOrDesiredIdleTunnel(bigip, context);
+  const isMacUnknown = ipv4.vtepMAC === null && !hasUsableMac;
   return (
     isMacUnknown && !isBigipLease(lease, bigip) && changes.every(({ about }) => about !== name)
   );

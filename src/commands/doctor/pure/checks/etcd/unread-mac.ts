@@ -1,8 +1,9 @@
 import { getObservedDevice } from '../../../../../core/model/state.ts';
+import { buildDesiredDevice } from '../../../../../core/plan/bigip/desired.ts';
 import type { TunnelBigIp } from '../../../../../core/site/site.ts';
 import {
   describeIdleTunnel,
-  hasIdleTunnel,
+  type IdleTunnel,
 } from '../../../../../core/traffic/routing/idle-tunnel.ts';
 import { describeMacComparison } from '../../causes/tunnel-faults.ts';
 import type { CheckId } from '../../check.ts';
@@ -14,12 +15,14 @@ export function reportMatchingBigipLease(
   id: CheckId,
   bigips: readonly TunnelBigIp[],
   { message, subjects = [] }: CheckDetails,
-  { observed, isSiteDerived, trafficByBigip, report }: CheckContext,
+  context: CheckContext,
 ): void {
+  const { observed, isSiteDerived, trafficByBigip, report } = context;
   // The tunnel's MAC is not needed if the site file sets `vtepMAC`. A BIG-IP that was not read at all is reported by `bigip-reachable`.
-  const lacksNeededMac = ({ name, ipv4 }: TunnelBigIp) => {
+  const lacksNeededMac = (bigip: TunnelBigIp) => {
+    if (findCurrentOrDesiredIdleTunnel(bigip, context)) return true;
+    const { name, ipv4 } = bigip;
     const device = getObservedDevice(observed, name);
-    if (device && hasIdleTunnel(device)) return true;
     return !device?.mac && (isSiteDerived || (ipv4.vtepMAC === null && Boolean(device?.tunnel)));
   };
   const unverified = bigips.filter(lacksNeededMac);
@@ -30,8 +33,8 @@ export function reportMatchingBigipLease(
 
   const names = unverified.map(({ name }) => name).join(', ');
   const causes = unverified.map(
-    ({ name }) =>
-      describeIdleTunnel(name, getObservedDevice(observed, name))?.cause ??
+    (bigip) =>
+      findCurrentOrDesiredIdleTunnel(bigip, context)?.cause ??
       "Reading a tunnel's MAC requires the Administrator role.",
   );
   const comparisons = unverified
@@ -43,4 +46,18 @@ export function reportMatchingBigipLease(
     subjects,
     isDefault: true,
   });
+}
+
+/** Describes a BIG-IP's tunnel if it is idle, or if `apply` would create an idle one. Neither tunnel gives the lease a MAC. */
+export function findCurrentOrDesiredIdleTunnel(
+  bigip: TunnelBigIp,
+  { site, observed }: CheckContext,
+): IdleTunnel | null {
+  const device = getObservedDevice(observed, bigip.name);
+  if (device === null) return null;
+
+  const { tunnel } = buildDesiredDevice(bigip, site.network.config);
+  return (
+    describeIdleTunnel(bigip.name, device) ?? describeIdleTunnel(bigip.name, { ...device, tunnel })
+  );
 }
