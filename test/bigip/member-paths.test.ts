@@ -227,6 +227,12 @@ describe('the first self IP of a tunnel', () => {
     expect(await site.run(APPLY)).toEndWith(0, { stdout: ['10.244.100.10/16'] });
   });
 
+  it('needs confirmation if the pods are up through the default route', async () => {
+    const site = await createNewSite();
+    setMemberState(site.device, 23, 'up');
+    await expectGated(site, ['apply'], '10.1.10.246 to 10.244.100.10.');
+  });
+
   it('is created if the pods are up through static routes', async () => {
     const site = await createNewSite();
     site.device.put('net/route', { name: 'pods', network: '10.244.23.0/24', gw: '10.1.10.151' });
@@ -269,7 +275,7 @@ describe('the first self IP of a tunnel', () => {
   });
 
   describe('in a subnet that Kubernetes has yet to allocate', () => {
-    async function createSiteWithoutSubnet(address: string, setting?: PathSetting) {
+    async function createSiteWithoutSubnet(address: string, setting?: PathSetting, state = 'up') {
       const api = await startApiServer([leaseNode(151, 23), leaseNode(152, 61)]);
       onTestFinished(() => api.stop());
       allocatePodCidrs(api.store, '10.244.99.0/24');
@@ -278,7 +284,7 @@ describe('the first self IP of a tunnel', () => {
       const kubernetes = `kubernetes: { kubeconfig: "${api.kubeconfig('admin')}" }`;
       site.edit(/^etcd: .*/m, `subnetManager: kubernetes\n${kubernetes}`);
       site.edit(/^ +(SubnetMin|SubnetMax|subnet|selfIP): .*\n/gm, '');
-      putServer(site, address, 'up');
+      putServer(site, address, state);
       return site;
     }
 
@@ -292,6 +298,61 @@ describe('the first self IP of a tunnel', () => {
     ] as const)('is created if the server is at %s, with %s', async (address, setting) => {
       const site = await createSiteWithoutSubnet(address, setting);
       expect(await site.run(APPLY)).toEndWith(0);
+    });
+
+    describe.each(['cis: true', 'podRoutes: true', 'cis: false'] as const)('with %s', (setting) => {
+      const POD = '10.244.23.5';
+
+      it('needs confirmation if a pod is up through the default route', async () => {
+        const site = await createSiteWithoutSubnet(POD, setting);
+        const risk = `off the route /Common/default, for the pool members ${POD}.`;
+        await expectGated(site, ['apply'], risk);
+      });
+
+      it('is not printed as an address before it has one', async () => {
+        const site = await createSiteWithoutSubnet(POD, setting);
+        const vlan = '/Common/internal';
+        site.device.put('net/self', { name: 'servers', address: '10.244.200.1/24', vlan });
+
+        const { stdout } = await site.run(['diff', '-o', 'json']);
+        const { dangers, problems } = JSON.parse(stdout);
+        expect(dangers).toEqual([
+          expect.stringContaining("10.1.10.246 to the tunnel's new self IP."),
+        ]);
+        expect(JSON.stringify(problems)).toContain("allow traffic from the tunnel's new self IP");
+        expect(stdout).not.toMatch(/0\.255\.255\.|10\.244\.0\.0(?!\/16)/);
+      });
+
+      it('needs no confirmation in a run that creates only the tunnel', async () => {
+        const site = await createSiteWithoutSubnet(POD, setting);
+        const result = await site.run([...APPLY, '--only', 'bigip']);
+        expect(result).toEndWith(0, { stdout: ['Applied and verified'] });
+        expect(result.stdout).not.toContain('[wider-route]');
+        await expectGated(site, ['apply'], 'off the route /Common/default');
+      });
+
+      it.each(['down', 'unchecked'])('is created if the pod is %s', async (state) => {
+        const site = await createSiteWithoutSubnet(POD, setting, state);
+        expect(await site.run(APPLY)).toEndWith(0, { stdout: ['Applied and verified'] });
+      });
+    });
+
+    it('needs confirmation if a pod without a monitor is behind a route to a router', async () => {
+      const site = await createSiteWithoutSubnet('10.244.23.5', 'cis: true', 'unchecked');
+      site.device.put('net/route', { name: 'pods', network: '10.240.0.0/12', gw: '10.1.10.1' });
+      await expectGated(site, ['apply'], 'off the route /Common/pods');
+    });
+
+    it('is created if the pods are up through BGP', async () => {
+      const site = await createSiteWithoutSubnet('10.244.23.5');
+      site.device.drop('net/route/~Common~default');
+      expect(await site.run(APPLY)).toEndWith(0, { stdout: ['Applied and verified'] });
+    });
+
+    it('is created if the pods are up through a route that is more specific', async () => {
+      const site = await createSiteWithoutSubnet('10.244.23.5');
+      site.device.put('net/route', { name: 'pods', network: '10.244.0.0/17', gw: '10.1.10.1' });
+      expect(await site.run(APPLY)).toEndWith(0, { stdout: ['Applied and verified'] });
     });
   });
 });

@@ -100,7 +100,7 @@ export function planApply(
   const { immediate, deferred } = splitChangesAwaitingSubnet([...devicePlans.values()], leasePlans);
   const plan = mergePlans([
     { ...EMPTY_PLAN, findings: checkClusterId(site, observed) },
-    { ...mergePlans([...devicePlans.values()]), changes: immediate },
+    immediate,
     { ...EMPTY_PLAN, findings, risks },
     ...leasePlans,
     { ...EMPTY_PLAN, changes: deferred },

@@ -24,6 +24,9 @@ import { getResolver } from '../../traffic/routing/resolver.ts';
 import type { Traffic } from '../../traffic/traffic.ts';
 import { assessDivertedForeignMembers } from './foreign-member-risks.ts';
 import { formatRouteWithNextHop } from './path-wording.ts';
+import { connectAwaitedNetwork, isAwaitedAddress } from './vxlan/awaited-subnet.ts';
+
+const AWAITED_SOURCE = "the tunnel's new self IP";
 
 /** A pod subnet that a wider route serves now, and that the route or self IP `newEntry` would serve after the plan. */
 interface MovedSubnet extends CoveredSubnet {
@@ -41,12 +44,12 @@ export function assessWiderRouteTakeovers(
   coveredSubnets: readonly CoveredSubnet[],
   after: DeviceState,
 ): TakeoverAssessment {
-  const { bigip, device: before } = traffic;
+  const { bigip, cluster, device: before } = traffic;
   if (before === after || coveredSubnets.length === 0) return { risks: [], findings: [] };
   const { routeDomain } = resolveDeviceNames(bigip);
-  const tableAfter = getResolver(after).getTable(routeDomain);
+  const tableAfter = getResolver(connectAwaitedNetwork(after, cluster.site)).getTable(routeDomain);
   const listSourcesBefore = createSourceAddressLookup(before, routeDomain);
-  const listSourcesAfter = createSourceAddressLookup(after, routeDomain);
+  const listSourcesAfter = createPlannedSourceLookup(after, routeDomain);
 
   const movedSubnets = coveredSubnets.flatMap((covered) => {
     const newEntry = tableAfter.lookup(covered.address);
@@ -143,6 +146,19 @@ export function createSourceAddressLookup(device: DeviceState, routeDomain: numb
         ? isAddressInSubnet(address, parseBigipSubnet(link.object.address))
         : vlan === link?.object.interface && parseBigipSubnet(address)?.family === family;
     return selfIps.filter(isOnLink).map(({ address }) => stripRouteDomainAndMask(address));
+  };
+}
+
+/** Like `createSourceAddressLookup`, but describes a self IP that awaits its podCIDR in words, because its address is not known yet. */
+function createPlannedSourceLookup(after: DeviceState, routeDomain: number) {
+  const listSources = createSourceAddressLookup(after, routeDomain);
+  const awaitedSelfIp = after.selfIps.find(({ address }) => isAwaitedAddress(address));
+  return (entry: ForwardingEntry, family: Family): readonly string[] => {
+    if (entry.kind === 'self-ip' && entry.object.path === awaitedSelfIp?.path)
+      return [AWAITED_SOURCE];
+    return listSources(entry, family).map((source) =>
+      isAwaitedAddress(source) ? AWAITED_SOURCE : source,
+    );
   };
 }
 

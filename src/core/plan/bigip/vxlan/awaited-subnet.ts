@@ -9,8 +9,10 @@ import {
 } from '../../../../util/net/address.ts';
 import { isAddressInSubnet, parseBigipSubnet } from '../../../model/bigip/addresses.ts';
 import type { DeviceState } from '../../../model/bigip/device-state.ts';
-import type { Change, DeviceChange, Plan } from '../../../model/change.ts';
+import type { SelfIp } from '../../../model/bigip/objects.ts';
+import { type Change, type DeviceChange, mergePlans, type Plan } from '../../../model/change.ts';
 import { type Finding, liveError } from '../../../model/finding.ts';
+import { RISK_TRAITS } from '../../../model/risk-traits.ts';
 import { UNALLOCATED_SUBNET } from '../../../site/allocated-subnet.ts';
 import { VXLAN_ONLY_KEYS } from '../../../site/read-bigip.ts';
 import type { Site } from '../../../site/site.ts';
@@ -27,22 +29,37 @@ interface SplitChanges {
 }
 
 /**
- * Splits BIG-IP changes into those that can be applied now and those that must wait for the BIG-IP's podCIDR. Kubernetes
- * allocates it when the BIG-IP's Node is created, so the waiting changes are dropped unless `leasePlans` create that Node.
+ * Splits the plans of BIG-IPs into one plan with the changes that can be applied now, and the changes that must wait for a BIG-IP's podCIDR.
+ * Kubernetes allocates it when the BIG-IP's Node is created, so the waiting changes are dropped unless `leasePlans` create that Node.
  */
 export function splitChangesAwaitingSubnet(
   devicePlans: readonly Plan[],
   leasePlans: readonly Plan[],
-): SplitChanges {
-  const splits = devicePlans.map(({ changes }) => splitAtFirstChangeNeedingPodCidr(changes));
+): Pick<SplitChanges, 'deferred'> & { readonly immediate: Plan } {
   const nodeCreations = leasePlans.flatMap(({ changes }) =>
     changes.filter(({ kind, action }) => kind === 'node' && action === 'create'),
   );
+  const getsSubnet = ({ place }: Change) => nodeCreations.some(({ about }) => about === place);
+
+  const splits = devicePlans.map((plan) => {
+    const { immediate, deferred } = splitAtFirstChangeNeedingPodCidr(plan.changes);
+    const immediatePlan = { ...plan, changes: immediate };
+    return deferred.every(getsSubnet)
+      ? { immediate: immediatePlan, deferred }
+      : { immediate: omitTakeovers(immediatePlan), deferred: [] };
+  });
   return {
-    immediate: splits.flatMap(({ immediate }) => immediate),
-    deferred: splits
-      .flatMap(({ deferred }) => deferred)
-      .filter(({ place }) => nodeCreations.some(({ about }) => about === place)),
+    immediate: mergePlans(splits.map(({ immediate }) => immediate)),
+    deferred: splits.flatMap(({ deferred }) => deferred),
+  };
+}
+
+/** A tunnel without its self IP and its routes takes no traffic from another path. */
+function omitTakeovers(plan: Plan): Plan {
+  return {
+    ...plan,
+    risks: plan.risks.filter(({ id }) => !RISK_TRAITS[id].comesFromNewRoute),
+    findings: plan.findings.filter(({ rule }) => rule !== 'wider-route'),
   };
 }
 
@@ -72,21 +89,31 @@ function toPodCidrPlaceholder(address: string): string {
   return `podCIDR+${value - UNALLOCATED_SUBNET.base}`;
 }
 
+/** Returns whether an address stands for one in the podCIDR that Kubernetes has yet to allocate. Such an address must not be printed. */
+export function isAwaitedAddress(address: string): boolean {
+  return isAddressInSubnet(address, UNALLOCATED_SUBNET);
+}
+
 /**
  * Returns a planned device whose directly connected networks are those that it has after the allocation. A self IP with the mask of the
  * pod network connects that network, whichever podCIDR it is in. Only the network of such a self IP is meaningful, not its address.
+ *
+ * @returns the same object if it has no such self IP, because each new object needs its own forwarding table
  */
 export function connectAwaitedNetwork(device: DeviceState, site: Site): DeviceState {
   const network = site.network.config.ipv4?.network;
   if (network === undefined) return device;
 
-  const selfIps = device.selfIps.map((selfIp) => {
-    const { address } = selfIp;
-    const isAwaited = isAddressInSubnet(address, UNALLOCATED_SUBNET);
-    return isAwaited && parseBigipSubnet(address)?.length === network.length
-      ? { ...selfIp, address: address.replace(IPV4_PATTERN, formatAddress(4, network.base)) }
-      : selfIp;
-  });
+  const connectsNetwork = ({ address }: SelfIp) =>
+    isAwaitedAddress(address) && parseBigipSubnet(address)?.length === network.length;
+  if (!device.selfIps.some(connectsNetwork)) return device;
+
+  const baseAddress = formatAddress(4, network.base);
+  const selfIps = device.selfIps.map((selfIp) =>
+    connectsNetwork(selfIp)
+      ? { ...selfIp, address: selfIp.address.replace(IPV4_PATTERN, baseAddress) }
+      : selfIp,
+  );
   return { ...device, selfIps };
 }
 
