@@ -20,6 +20,13 @@ const RESTORE_WARNING =
   /node-11.*If etcd was restored.*cut off.*restart flanneld on every node first/;
 const OTHER_MAC = { annotations: buildFlannelAnnotations('10.1.10.11', macOf(99)) };
 
+function buildDeviceWithNodeMac(monitored: 'down' | null) {
+  return device({
+    fdb: [{ mac: macOf(99), endpoint: '10.1.10.11', description: null }],
+    members: [{ pool: '/k8s/web', address: '10.244.11.2', monitored }],
+  });
+}
+
 function findAnnotationFailure(parts: Partial<KubeNode>, bigip: NonNullable<Parts['bigip']>) {
   const nodes = read([kubeNode(11, parts), kubeNode(12)]);
   const { checks } = diagnoseSite({ host: NOT_READ, nodes, bigip });
@@ -30,6 +37,7 @@ describe("the fix that copies a lease's MAC to its Node", () => {
   it.each([
     ['has no management address', NOT_READ],
     ['is unreachable', failed('The connection was refused.')],
+    ["uses the Node's MAC for a pod without a monitor", read(buildDeviceWithNodeMac(null))],
   ])('says to restart flanneld first after a restore, if the BIG-IP %s', (_, bigip) => {
     expect(findAnnotationFailure(OTHER_MAC, bigip)?.remediation).toMatchObject({
       commands: ['flannel-bigip apply'],
@@ -59,6 +67,7 @@ describe("the fix that copies a lease's MAC to its Node", () => {
       NOT_READ,
     ],
     ["the BIG-IP already uses the lease's MAC", OTHER_MAC, read(device())],
+    ["the pod behind the Node's MAC is down", OTHER_MAC, read(buildDeviceWithNodeMac('down'))],
   ])('interrupts nothing if %s', (_, parts, bigip) => {
     expect(findAnnotationFailure(parts, bigip)?.remediation?.interrupts).toBe('nothing');
   });
