@@ -23,6 +23,8 @@ const EXEMPTIONS = {
   'Remove selfIP from the site file': 'edits a file',
   '...If nothing uses ..., delete the existing self IP':
     'on another VLAN, whose traffic the model does not see',
+  'If the other cluster no longer exists':
+    'the objects of another cluster, which the model cannot judge',
   '...Delete the self IP only if no cluster uses it': 'a self IP of another cluster, or of none',
   'Delete the self IP first, because it will not be recreated':
     'only with --replace, which interrupts everything',

@@ -43,19 +43,22 @@ async function expectApplied(site: BigIpSite, ...flags: string[]) {
 describe('a site that has moved to static routes, and whose pods have no monitor', () => {
   const oldEntries = { node: { ...OWN_NODE, mac: FIRST_NODE.mac }, state: 'unmonitored' } as const;
 
-  it('gets a deleted route back, because the old FDB records lead to its nodes', async () => {
-    const { device, site } = await startSite(oldEntries, { entry: STATIC_ROUTES });
-    await expectApplied(site);
-    deleteRoute(device, 55);
+  it.each(['fl-tunnel', 'flannel_vxlan'])(
+    'gets a deleted route back, because the old FDB records of %s point to its nodes',
+    async (tunnel) => {
+      const { device, site } = await startSite({ ...oldEntries, tunnel }, { entry: STATIC_ROUTES });
+      await expectApplied(site);
+      deleteRoute(device, 55);
 
-    await expectApplied(site);
+      await expectApplied(site);
 
-    expect(findGateway(device, 55)).toBe('10.1.10.160');
-  });
+      expect(findGateway(device, 55)).toBe('10.1.10.160');
+    },
+  );
 
-  it('gets a deleted route back if the tunnel has another name, because Kubernetes lists the pod', async () => {
+  it('gets a deleted route back after its node was replaced, because Kubernetes lists the pod', async () => {
     const { device, site, listFirstPodOn } = await startSite(
-      { ...oldEntries, tunnel: 'flannel_vxlan' },
+      { state: 'unmonitored' },
       { store: 'kubernetes', entry: STATIC_ROUTES },
     );
     listFirstPodOn(160);
@@ -158,6 +161,18 @@ describe("a site whose manually created tunnel leads to the site's own nodes", (
     await expectApplied(site);
   });
 
+  it("learns the tunnel's name if the site file omits it", async () => {
+    const settings = { entry: { ...OWN_SUBNET, publicIP: '10.1.10.246' } };
+    const { runWithoutWrites } = await startSite(
+      { node: OWN_NODE, tunnel: 'flannel_vxlan' },
+      settings,
+    );
+
+    const { output } = await runWithoutWrites('apply', '--yes');
+
+    expect(output).toMatch(/\[self-ip-elsewhere\] If .* set tunnel: flannel_vxlan/);
+  });
+
   it('prunes the tunnel after its move to static routes', async () => {
     const { site, device } = await startSite({ node: OWN_NODE }, { entry: STATIC_ROUTES });
     await expectApplied(site);
@@ -227,7 +242,9 @@ describe('a second cluster that leaves the first tunnel alone', () => {
 it('no longer warns once a confirmed site has had its CIS write to the tunnel', async () => {
   const { device, site, runWithoutWrites } = await startSite({}, {});
   expect(await site.run(['apply', '--confirm', 'second'])).toEndWith(0);
-  expect((await runWithoutWrites('diff')).output).toContain('[other-cluster]');
+  const { output } = await runWithoutWrites('diff');
+  expect(output).toContain('[other-cluster]');
+  expect(output).not.toContain('--confirm');
 
   device.put('net/fdb/tunnel/~Common~fl-tunnel/records', {
     name: OWN_NODE.mac,

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { putPool } from '../support/bigip/applications.ts';
 import {
   createSecondSite,
+  FIRST_NODE,
   FIRST_POD,
   type FirstClusterSettings,
   type SecondSiteSettings,
@@ -180,6 +181,37 @@ describe('the risk', () => {
     expect(await runWithoutWrites('apply', '--yes')).toEndWith(64);
   });
 
+  it("stays if this cluster has a pod with an unmonitored member's address, but not with those of its neighbours", async () => {
+    const { device, listFirstPodOn, runWithoutWrites } = await startClusters(
+      {},
+      OVERLAPPING_ROUTES,
+    );
+    putPool(
+      device,
+      '/first/web',
+      [FIRST_POD, '10.244.56.4'].map((address) => ({ address, port: 80 })),
+    );
+    listFirstPodOn(160);
+
+    expect(await runWithoutWrites('apply', '--yes')).toEndWith(64);
+  });
+
+  it("stays for an unmonitored member with this cluster's address, while another pool is up through the tunnel", async () => {
+    const { device, listFirstPodOn, runWithoutWrites } = await startClusters(
+      { state: 'unmonitored' },
+      OVERLAPPING_ROUTES,
+    );
+    device.put('net/arp', {
+      name: 'k8s-10.244.56.4',
+      ipAddress: '10.244.56.4',
+      macAddress: FIRST_NODE.mac,
+    });
+    putPool(device, '/first/api', [{ address: '10.244.56.4', port: 80, state: 'up' }]);
+    listFirstPodOn(160);
+
+    expect(await runWithoutWrites('apply', '--yes')).toEndWith(64);
+  });
+
   it("stays although both clusters have a Node for the BIG-IP, whose FDB record the first one's CIS has written", async () => {
     const { device, site, runWithoutWrites } = await startClusters({}, { store: 'kubernetes' });
     expect(await site.run(['apply', '--confirm', 'second'])).toEndWith(0);
@@ -291,6 +323,50 @@ describe("no command prints how to delete the first cluster's entries", () => {
     expect((await runWithoutWrites('diff')).output).toContain(`delete net arp k8s-${FIRST_POD}`);
   });
 });
+
+describe('the warning about the default names', () => {
+  it.each<[string, SecondSiteSettings, string]>([
+    [
+      'has another network and VNI',
+      { networkPrefix: '10.245.', backend: { VNI: 2 } },
+      'set management.partition to a new partition. ',
+    ],
+    [
+      'has another network',
+      { networkPrefix: '10.245.' },
+      'set management.partition to a new partition, and publicIP to a self IP that no tunnel uses. ',
+    ],
+    [
+      'has the same network',
+      { backend: { VNI: 2 } },
+      'to a new partition, and management.routeDomain to a new route domain, and publicIP',
+    ],
+    [
+      'has no CIS',
+      { networkPrefix: '10.245.', backend: { VNI: 2 }, entry: { cis: false } },
+      'set management.tunnel to a new name. ',
+    ],
+  ])('names exactly the keys that a cluster needs that %s', async (_, second, advice) => {
+    const { runWithoutWrites } = await startClusters({}, second);
+
+    expect((await runWithoutWrites('diff')).output).toContain(advice);
+  });
+});
+
+it.each<[string, SecondSiteSettings]>([
+  ['tunnel-twin', { networkPrefix: '10.245.', management: { partition: 'first' } }],
+  ['self-ip-elsewhere', { ...OWN_TUNNEL, entry: { cis: false } }],
+])(
+  "the error %s advises neither reusing nor deleting the first cluster's objects",
+  async (rule, second) => {
+    const { runWithoutWrites } = await startClusters({}, second);
+
+    const { output } = await runWithoutWrites('apply', '--yes');
+
+    expect(output).toContain(`[${rule}]`);
+    expect(output).not.toMatch(/reuse that|delete the existing|different selfIP|under management/);
+  },
+);
 
 describe('a self IP whose network is already on the first tunnel', () => {
   it.each<[string, SecondSiteSettings]>([

@@ -77,10 +77,9 @@ it.each(['fl-tunnel', 'flannel_vxlan'])(
       node: { ...FIRST_NODE, host: 160 },
       state: 'unmonitored',
     } as const;
-    const { device, site, listFirstPodOn } = await startClusters(oldEntries, {
+    const { device, site } = await startClusters(oldEntries, {
       nodes: OVERLAPPING_NODES,
     });
-    listFirstPodOn(160);
     const watch = await startWatch(site);
     await watch.untilLogged('Saved the running configuration');
 
@@ -90,3 +89,43 @@ it.each(['fl-tunnel', 'flannel_vxlan'])(
     expect(await watch.until('the route', () => findGateway(device, 55))).toBe('10.1.10.160');
   },
 );
+
+it('adds the route over the entries of a replaced node, once Kubernetes lists the unmonitored pod', async () => {
+  const { device, site, listFirstPodOn } = await startClusters(
+    { state: 'unmonitored' },
+    { nodes: OVERLAPPING_NODES },
+  );
+  const watch = await startWatch(site);
+  await watch.untilLogged(WITHHELD);
+
+  listFirstPodOn(160);
+
+  expect(await watch.until('the route', () => findGateway(device, 55))).toBe('10.1.10.160');
+});
+
+describe('for a site that uses CIS with the default names', () => {
+  const withCis = { store: 'etcd', entry: {}, hasKubeconfig: true } as const;
+
+  it('warns about the first cluster, and does not advise --confirm', async () => {
+    const { site, isFirstPodReachable } = await startClusters({}, withCis);
+    const watch = await startWatch(site);
+
+    const record = await watch.untilLogged(WITHHELD);
+
+    expect(record).toMatchObject({
+      level: 'warn',
+      fix: expect.stringContaining('management.partition'),
+    });
+    expect(watch.stderr()).not.toContain('--confirm');
+    expect(isFirstPodReachable()).toBe(true);
+  });
+
+  it('does not warn if the members behind the tunnel are down', async () => {
+    const { site } = await startClusters({ state: 'down' }, withCis);
+    const watch = await startWatch(site);
+
+    await watch.untilLogged('has no path to the pods');
+
+    expect(watch.stderr()).not.toContain('other-cluster');
+  });
+});

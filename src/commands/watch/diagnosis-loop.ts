@@ -11,6 +11,7 @@ import type { WatchPage } from './page.ts';
 import { addPoolReadings, type PoolMonitor } from './pools/pool-monitor.ts';
 import { Postponement } from './postponement.ts';
 import type { WatchSession } from './session.ts';
+import { describeForeignTunnels } from './status/foreign-tunnel-conditions.ts';
 import { RiskMetrics } from './status/risk-metrics.ts';
 import { UnreachableNodeLog } from './status/unreachable-log.ts';
 import { MIN_RESULT_LIFETIME_MS } from './timing.ts';
@@ -180,6 +181,9 @@ export class DiagnosisLoop {
       diagnoser.remember(diagnosisForAlerts);
       poolMonitor.evaluate(diagnosisForAlerts);
       this.#riskMetrics.publish(diagnosisForAlerts);
+      const hasReadPools = (name: string) => poolMonitor.readings.has(name);
+      const conflicts = describeForeignTunnels(diagnosisForAlerts, hasReadPools);
+      session.service.conditions.update('foreign tunnels', conflicts);
     }
     this.#latest = { inputs, diagnosis };
   }

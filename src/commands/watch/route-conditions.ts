@@ -94,7 +94,7 @@ function describeSuspicion(suspicion: Suspicion | undefined): string[] {
     'not-read': 'watch decides again when it can read the pools and the EndpointSlices.',
     'members-in-use':
       'watch waits until the pool members behind the current routes are down, have left their pools, or are pods on the new nodes.',
-    'tunnel-in-use': 'watch waits until those members are down, or have left their pools.',
+    'foreign-tunnel': 'watch waits until those members are down, or have left their pools.',
     'other-pods':
       'None of the pods that the cluster lists in its EndpointSlices is a pool member on a port of its Service. watch waits until one is.',
     'pools-without-pods': `watch waits until each of these pools has a pod of this cluster, or has been down for ${FORGOTTEN_POOL_MS / 60_000} minutes: ${truncatedList(suspicion?.pools ?? [])}.`,

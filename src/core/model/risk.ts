@@ -77,8 +77,8 @@ export interface Suspicion {
     | 'not-read'
     /** Pool members are up or unmonitored behind the routes that the leases contradict. */
     | 'members-in-use'
-    /** Pool members are up or unmonitored behind a tunnel that leads to none of the nodes. */
-    | 'tunnel-in-use'
+    /** Pool members are up or unmonitored behind a tunnel that points to none of the nodes. */
+    | 'foreign-tunnel'
     /** The cluster lists pods, but none of them is a pool member. */
     | 'other-pods'
     /** A pool in use has members behind the routes that the leases contradict, but none of the cluster's pods. */

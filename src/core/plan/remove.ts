@@ -28,7 +28,7 @@ import { type Finding, liveError, liveWarning } from '../model/finding.ts';
 import type { Risk, RiskId } from '../model/risk.ts';
 import { getKnownEtcdLeases, type ObservedState } from '../model/state.ts';
 import { type BigIp, hasPodRoutes, type Site } from '../site/site.ts';
-import { omitOtherForeignTunnels } from '../traffic/foreign-tunnels.ts';
+import { omitObjectsOfOtherClusters } from '../traffic/foreign-tunnels.ts';
 import { listOwnedRoutes } from '../traffic/site-objects.ts';
 import { buildDesiredDevice } from './bigip/desired.ts';
 import { buildDevicePlanInput, buildPlanFromSteps } from './bigip/plan-device.ts';
@@ -143,7 +143,7 @@ function planDeviceRemoval(
 
   const { device, findings: nameCollisions } = disownRoutesOfSameNamedSite(input, observed);
   // The pods that another cluster reaches through its own tunnel do not depend on the site's objects.
-  const ownDevice = omitOtherForeignTunnels(device, findForeignTunnelsForPlan(input));
+  const ownDevice = omitObjectsOfOtherClusters(device, findForeignTunnelsForPlan(input));
   const removal =
     bigip.mode === 'vxlan'
       ? planVtepRemoval(buildDesiredDevice(bigip, site.network.config), ownDevice, site, force)

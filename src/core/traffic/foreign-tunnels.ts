@@ -1,5 +1,6 @@
-// A tunnel has no owner tag, but its ARP entries and FDB records show whose nodes it serves. A tunnel is foreign if they lead to none of
-// this cluster's nodes. That is also true of the cluster's own tunnel after all nodes were replaced, so only its users make it matter.
+// A tunnel has no owner tag, but its ARP entries and FDB records show whose nodes it serves. A tunnel is foreign if they point to none of
+// this cluster's nodes. That is also true of the cluster's own tunnel after all nodes were replaced, so a foreign tunnel matters only while
+// it serves pool members.
 
 import { groupBy } from '../../util/group-by.ts';
 import { oncePerObject, oncePerObjectAndSettings } from '../../util/once-per-object.ts';
@@ -20,26 +21,28 @@ import { hasSiteOwnerTag, isOwnedArpEntry } from './site-objects.ts';
 
 export interface ForeignTunnel {
   readonly path: string;
-  /** True if the tunnel has the site's partition and tunnel name. Only the FDB of that tunnel is read. */
+  /** True if the tunnel has the site's partition and tunnel name. */
   readonly hasSiteName: boolean;
   /** The static ARP entries on the tunnel, from all partitions. */
   readonly entries: readonly Named<ArpEntry>[];
-  readonly users: readonly TunnelUser[];
+  /** Null if the tunnel's FDB was not read. */
+  readonly records: readonly FdbRecord[] | null;
+  readonly destinations: readonly TunnelDestination[];
 }
 
 /** An address whose clients may depend on a foreign tunnel. */
-export interface TunnelUser {
+export interface TunnelDestination {
   /** The address in BIG-IP notation. */
   readonly address: string;
-  /** Null if the pools are unknown. Every address behind an ARP entry then counts as a user. */
+  /** Null if the pools are unknown. Every address behind an ARP entry then counts as a destination. */
   readonly member: PoolMember | null;
   /** Null for a member that is up through a tunnel without entries. BIG-IP 13.1 lists none, and some CNI plugins need none. */
   readonly entry: Named<ArpEntry> | null;
 }
 
-type TunnelWithEntries = Omit<ForeignTunnel, 'users'>;
+type TunnelWithEntries = Omit<ForeignTunnel, 'destinations'>;
 
-/** Finds the tunnels that lead to none of the cluster's nodes. If no node is known, as after etcd has lost its keys, no tunnel is foreign. */
+/** Finds the tunnels that point to none of the cluster's nodes. If no node is known, as after etcd has lost its keys, no tunnel is foreign. */
 export function findForeignTunnels(
   device: DeviceState,
   cluster: ClusterView,
@@ -52,13 +55,16 @@ export function findForeignTunnels(
 const getFinder = oncePerObject((cluster: ClusterView) =>
   oncePerObjectAndSettings((device: DeviceState, arePoolsKnown: boolean) =>
     listTunnelsWithEntries(device)
-      .filter((tunnel) => isForeign(tunnel, tunnel.hasSiteName ? device.fdb : [], cluster))
-      .map((tunnel) => ({ ...tunnel, users: listUsers(tunnel, device, cluster, arePoolsKnown) })),
+      .filter((tunnel) => isForeign(tunnel, cluster))
+      .map((tunnel) => ({
+        ...tunnel,
+        destinations: listDestinations(tunnel, device, cluster, arePoolsKnown),
+      })),
   ),
 );
 
-/** Returns a view of a device without the ARP entries and the users of foreign tunnels, other than the one with the site's name. */
-export function omitOtherForeignTunnels(
+/** Returns a view of a device without the ARP entries and members that another cluster has on a tunnel of its own. */
+export function omitObjectsOfOtherClusters(
   device: DeviceState,
   foreignTunnels: readonly ForeignTunnel[],
 ): DeviceState {
@@ -66,12 +72,17 @@ export function omitOtherForeignTunnels(
   if (otherTunnels.length === 0) return device;
 
   const entries = new Set(otherTunnels.flatMap((tunnel) => tunnel.entries));
-  const members = new Set(otherTunnels.flatMap(({ users }) => users.map(({ member }) => member)));
+  const members = new Set(otherTunnels.flatMap(({ destinations }) => listMembersAt(destinations)));
   return {
     ...device,
     arp: device.arp.filter((entry) => !entries.has(entry)),
     members: device.members.filter((member) => !members.has(member)),
   };
+}
+
+/** Lists the pool members at some destinations. The list is empty if the pools are unknown. */
+export function listMembersAt(destinations: readonly TunnelDestination[]): PoolMember[] {
+  return destinations.flatMap(({ member }) => member ?? []);
 }
 
 /** Returns the VLAN or tunnel through which a packet leaves, or undefined if its next hop is not directly connected. */
@@ -92,15 +103,14 @@ function listTunnelsWithEntries(device: DeviceState): TunnelWithEntries[] {
     path,
     hasSiteName: path === tunnel?.path,
     entries: entriesByInterface.get(path) ?? [],
+    records: path === tunnel?.path ? device.fdb : (device.otherFdbs?.[path] ?? null),
   }));
 }
 
-/** The site's own entries make a tunnel its own. The guards that count routes protect those from the nodes of a wrong cluster. */
-function isForeign(
-  { entries }: TunnelWithEntries,
-  records: readonly FdbRecord[],
-  cluster: ClusterView,
-): boolean {
+/** A tunnel with entries that carry the site's owner tag is never foreign. The guards that count routes protect such entries. */
+function isForeign(tunnel: TunnelWithEntries, cluster: ClusterView): boolean {
+  const { entries } = tunnel;
+  const records = tunnel.records ?? [];
   if (entries.length === 0 && records.length === 0) return false;
   const nodeAddresses = collectNodeAddresses(cluster);
   if (nodeAddresses === null) return false;
@@ -121,42 +131,40 @@ function isForeign(
  */
 const collectNodeAddresses = oncePerObject(
   ({ leases, state, site }: ClusterView): ReadonlySet<string> | null => {
-    const nodeIps = getKnownNodes(state.nodes)
-      .filter(isMachineNode)
-      .flatMap((node) => listNodeIps(node, { includesAnnotations: true, declaredIn: site }));
+    const machines = getKnownNodes(state.nodes).filter(isMachineNode);
+    const nodeIps = machines.flatMap((node) =>
+      listNodeIps(node, { includesAnnotations: true, declaredIn: site }),
+    );
     // A reservation may be that of an HA peer which the site file omits.
     const hasNodeLease = leases.some(
       (lease) => isNodeLease(lease) && listLeaseNodeIps(lease).length > 0,
     );
     if (nodeIps.length === 0 && !hasNodeLease) return null;
 
-    const nodeMacs = getKnownNodes(state.nodes)
-      .filter(isMachineNode)
-      .flatMap(({ annotations }) => readMacLikeFlanneld(annotations) ?? []);
+    const nodeMacs = machines.flatMap(({ annotations }) => readMacLikeFlanneld(annotations) ?? []);
     const leaseMacs = leases.flatMap((lease) => getLeaseVtepMac(lease) ?? []);
     return new Set([...nodeIps, ...nodeMacs, ...leases.flatMap(listLeaseNodeIps), ...leaseMacs]);
   },
 );
 
-function listUsers(
+function listDestinations(
   tunnel: TunnelWithEntries,
   device: DeviceState,
   cluster: ClusterView,
   arePoolsKnown: boolean,
-): TunnelUser[] {
+): TunnelDestination[] {
   const resolver = getResolver(device);
   // An entry without an FDB record carries no traffic.
+  const recordedMacs = tunnel.records && new Set(tunnel.records.map(({ mac }) => mac));
   const usableEntries = tunnel.entries.filter(
-    ({ macAddress }) => !tunnel.hasSiteName || resolver.findEndpoint(macAddress) !== null,
+    ({ macAddress }) => recordedMacs?.has(macAddress) ?? true,
   );
   const entryByAddress = new Map(usableEntries.map((entry) => [entry.ipAddress, entry]));
   const candidates = arePoolsKnown
-    ? device.members
-        .filter((member) => mayServeOtherCluster(member, cluster))
-        .map((member) => ({ address: member.address, member }))
+    ? device.members.filter(isInService).map((member) => ({ address: member.address, member }))
     : listAddressesBehind(entryByAddress, device).map((address) => ({ address, member: null }));
 
-  return candidates.flatMap(({ address, member }) => {
+  const destinations = candidates.flatMap(({ address, member }) => {
     const path = resolver.resolveAddress(address);
     if (path === null || getEgressInterface(path) !== tunnel.path) return [];
 
@@ -166,6 +174,7 @@ function listUsers(
     const needsNoEntry = tunnel.entries.length === 0 && member !== null && isMarkedUp(member);
     return entry !== null || needsNoEntry ? [{ address, member, entry }] : [];
   });
+  return omitOwnPods(destinations, device, cluster);
 }
 
 /** Lists the address of each ARP entry, and the first address of each route that has such an entry as its next hop. */
@@ -180,13 +189,27 @@ function listAddressesBehind(
 }
 
 /**
- * A member without a monitor never goes down, so Kubernetes decides whose it is. A member that is up has replied through the foreign
- * tunnel, even if this cluster has a pod with the same address.
+ * Omits the members without a monitor that Kubernetes lists as this cluster's pods, because they never go down. Two clusters often have
+ * pods with the same address, so that holds only for a pool in which most members are listed, and only while no member is up through
+ * the tunnel.
  */
-function mayServeOtherCluster(member: PoolMember, cluster: ClusterView): boolean {
-  if (!isInService(member)) return false;
-  if (isMarkedUp(member)) return true;
+function omitOwnPods(
+  destinations: TunnelDestination[],
+  device: DeviceState,
+  cluster: ClusterView,
+): TunnelDestination[] {
+  const members = listMembersAt(destinations);
+  if (members.length === 0 || members.some(isMarkedUp)) return destinations;
 
-  const ip = toCanonicalIP(member.address);
-  return !cluster.isEndpoint(ip) || cluster.getEndpoints()?.isWrongPort(ip, member.port) === true;
+  const isListedPod = ({ address, port }: PoolMember) => {
+    const ip = toCanonicalIP(address);
+    return cluster.isEndpoint(ip) && !cluster.getEndpoints()?.isWrongPort(ip, port);
+  };
+  const ownPods = new Set(
+    [...groupBy(device.members, ({ pool }) => pool).values()].flatMap((poolMembers) => {
+      const listedPods = poolMembers.filter(isListedPod);
+      return listedPods.length * 2 > poolMembers.length ? listedPods : [];
+    }),
+  );
+  return destinations.filter(({ member }) => member === null || !ownPods.has(member));
 }

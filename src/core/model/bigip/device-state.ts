@@ -90,6 +90,11 @@ export interface DeviceState extends PoolListing {
   readonly otherTunnels: readonly Named<Tunnel>[];
   readonly selfIps: readonly Named<SelfIp>[];
   readonly fdb: readonly FdbRecord[];
+  /**
+   * The FDB records of other tunnels, by their paths. They are read only if the site has no tunnel, and only for tunnels that have ARP
+   * entries in the site's partition. Absent if there are none, and in support bundles up to 0.19.
+   */
+  readonly otherFdbs?: Readonly<Record<string, readonly FdbRecord[]>>;
   /** The static ARP entries in the tunnel's partition. */
   readonly arp: readonly Named<ArpEntry>[];
   /** The static ARP entries in all other partitions. Absent if there are none, and in support bundles up to 0.19. */

@@ -46,12 +46,12 @@ import {
   findConflictsWithPlan,
   findConflictsWithSiteFile,
   findForeignTunnelsForPlan,
-  omitAdviceOnForeignTunnel,
   reportTunnelConflict,
-  type TunnelConflict,
 } from './vxlan/foreign-tunnel-risks.ts';
+import { omitAdviceOnForeignTunnel } from './vxlan/foreign-tunnel-wording.ts';
 import { assessMemberPaths } from './vxlan/member-path-risks.ts';
 import { planTunnelBigip } from './vxlan/tunnel-bigip.ts';
+import type { TunnelConflict } from './vxlan/tunnel-conflict.ts';
 
 /**
  * The plan for one BIG-IP, in two variants.

@@ -293,10 +293,10 @@ export class PoolOwnershipRules {
 
   /** A member that replies through a foreign tunnel is another cluster's pod, even if this cluster has a pod with the same address. */
   readonly #getMembersUpInOtherCluster = once(() => {
-    const users = findForeignTunnels(this.device, this.cluster, true).flatMap(
-      (tunnel) => tunnel.users,
+    const destinations = findForeignTunnels(this.device, this.cluster, true).flatMap(
+      (tunnel) => tunnel.destinations,
     );
-    const members = users.flatMap(({ member, entry }) => (entry && member) ?? []);
+    const members = destinations.flatMap(({ member, entry }) => (entry && member) ?? []);
     return new Set(members.filter((member) => this.hasPassedDirectMonitor(member)));
   });
 

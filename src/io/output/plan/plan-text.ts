@@ -283,13 +283,13 @@ function formatFinding(
 
 /** A warning that is also a risk is printed once, as a warning that requires confirmation. */
 export function formatFindingsAndRisks(
-  { findings, risks }: Plan,
+  { changes, findings, risks }: Plan,
   { confirmation, passedConfirmation }: PlanTextOptions,
   style: AdviceStyle,
   bigipsToName: ReadonlySet<string> | undefined,
 ): string[] {
   const requirement =
-    passedConfirmation === confirmation
+    passedConfirmation === confirmation || changes.length === 0
       ? ''
       : ` Requires ${formatShellOption('confirm', confirmation)}.`;
   const riskMessages = listRiskMessages(risks);

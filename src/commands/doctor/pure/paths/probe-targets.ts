@@ -73,7 +73,7 @@ export function selectProbeTargets(traffic: Traffic, observed: ObservedState): P
   // Another cluster's pod would reply, even if this cluster has a pod with the same address.
   const otherClusterIPs = new Set(
     findForeignTunnels(traffic.device, cluster, true)
-      .flatMap(({ users }) => users)
+      .flatMap(({ destinations }) => destinations)
       .filter(({ address }) => parseRouteDomain(address) === getRouteDomain(site, bigip.name))
       .map(({ address }) => stripRouteDomainAndMask(address)),
   );

@@ -189,9 +189,9 @@ function touchesUsedForeignTunnel(
 ): boolean {
   const stepPaths = new Set(steps.map(({ path }) => path));
   return foreignTunnels.some(
-    ({ path, users }) =>
-      users.length > 0 &&
-      (stepPaths.has(path) || users.some(({ entry }) => entry && stepPaths.has(entry.path))),
+    ({ path, destinations }) =>
+      destinations.length > 0 &&
+      (stepPaths.has(path) || destinations.some(({ entry }) => entry && stepPaths.has(entry.path))),
   );
 }
 

@@ -61,7 +61,9 @@ function assessNewPortOrVni(
 function assessAttractedMembers(impact: PlanImpact, changes: readonly DeviceChange[]): Risk[] {
   const { bigip, site, before } = impact;
   const selfIpChanges = changes.filter(({ target }) => target === 'self-ip');
-  if (selfIpChanges.length === 0) return [];
+  // A self IP that cannot be created attracts nothing.
+  const isRejected = impact.findings.some(({ rule }) => rule === 'self-ip-elsewhere');
+  if (selfIpChanges.length === 0 || isRejected) return [];
 
   const after = connectAwaitedNetwork(impact.after, site);
   const members = listMembersWithPathToLose(impact).filter((member) =>

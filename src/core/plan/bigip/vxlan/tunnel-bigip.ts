@@ -30,6 +30,9 @@ export function planTunnelBigip(task: DevicePlanTask<TunnelBigIp>): StepPlan {
     replace: task.replace,
     lostRecords: unsaved?.records ?? [],
     lostSelfIps: unsaved?.selfIps ?? [],
+    foreignPaths: task.foreignTunnels
+      .filter(({ destinations }) => destinations.length > 0)
+      .map(({ path }) => path),
   });
   const blockingRoutes = findRoutesBlockingTunnelSetup(site, device, desired, vtep);
 

@@ -30,7 +30,7 @@ import type { FdbRecord } from '../../../model/bigip/objects.ts';
 import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import type { Site, TunnelBigIp } from '../../../site/site.ts';
-import { omitOtherForeignTunnels } from '../../../traffic/foreign-tunnels.ts';
+import { omitObjectsOfOtherClusters } from '../../../traffic/foreign-tunnels.ts';
 import {
   buildOwnedObjectName,
   formatOwnerTag,
@@ -109,7 +109,7 @@ export function planTunnelEntries(
   const cisErrors = cis
     ? []
     : checkForCisFdbAndArpEntries(
-        omitOtherForeignTunnels(device, task.foreignTunnels),
+        omitObjectsOfOtherClusters(device, task.foreignTunnels),
         tunnel.path,
         vteps,
         site,

@@ -64,6 +64,8 @@ interface VtepOptions {
   readonly lostRecords?: readonly FdbRecord[];
   /** The self IPs that an interrupted run deleted together with the old tunnel. */
   readonly lostSelfIps?: readonly SelfIp[];
+  /** The paths of the tunnels that another cluster may be using. No fix advises reusing or deleting them. */
+  readonly foreignPaths?: readonly string[];
 }
 
 /** Plans the VXLAN profile, tunnel and self IP of a BIG-IP. If the tunnel has to be recreated, it keeps its FDB records and port lockdown. */
@@ -72,6 +74,7 @@ export function planVtep(
   device: DeviceState,
   options: VtepOptions = {},
 ): VtepPlan {
+  const { foreignPaths = [] } = options;
   const recreateReason = findRecreateReason(desired, device);
   const isRecreated = recreateReason !== null;
   const records = mergeFdbRecords(device.fdb, options.lostRecords ?? []);
@@ -95,8 +98,8 @@ export function planVtep(
   const findings = [
     ...(options.disableConfigsync ? [] : checkTunnelSyncIsDisabled(device, isRecreated)),
     ...checkSharedProfile(desired, device, steps),
-    ...checkConflictingTunnel(desired, device),
-    ...checkSelfIpConflicts(desired, device, selfIpSteps),
+    ...checkConflictingTunnel(desired, device, foreignPaths),
+    ...checkSelfIpConflicts(desired, device, selfIpSteps, foreignPaths),
     ...checkSelfIps(desired, device, isRecreated, options.replace ?? false),
     ...checkLocalAddress(desired, device),
   ];
@@ -200,12 +203,21 @@ function checkSharedProfile(
   return [liveError('profile-shared', profile.path, message, fix)];
 }
 
-function checkConflictingTunnel({ tunnel, names }: DesiredDevice, device: DeviceState): Finding[] {
+function checkConflictingTunnel(
+  { tunnel, names }: DesiredDevice,
+  device: DeviceState,
+  foreignPaths: readonly string[],
+): Finding[] {
   const conflict = device.otherTunnels.find((otherTunnel) =>
     hasSameKeyAndLocalAddress(otherTunnel, tunnel),
   );
   if (conflict === undefined) return [];
   const message = `The tunnel ${conflict.path} already uses key ${conflict.key} and local address ${conflict.localAddress}. A BIG-IP allows only one tunnel with this combination.`;
+  if (foreignPaths.includes(conflict.path)) {
+    const edit = ifSiteFile(asSiteEdit(' Set publicIP to that address.'));
+    const fix = advise`Another cluster may use ${conflict.path}, so leave it as it is. Give the BIG-IP another self IP that reaches this cluster's nodes.${edit}`;
+    return [liveError('tunnel-twin', conflict.path, message, fix)];
+  }
 
   const { members } = scopeToRouteDomain(device, parseRouteDomain(conflict.localAddress));
   const activeMemberCount = members.filter(mayCarryTraffic).length;

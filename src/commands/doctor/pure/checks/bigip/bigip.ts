@@ -72,6 +72,23 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
   const checkIds = listModeCheckIds(bigip);
   const analysis = analyzeBigip(name, bigipPlan, context);
   if (analysis === null) return;
+  const skipOtherChecks = (otherCauses: readonly Cause[] = []) =>
+    report.skip(checkIds.slice(1), {
+      message: `Requires a working tunnel on ${name}`,
+      subjects: [name],
+      causedBy: [failureOf(['bigip-tunnel'], name), ...otherCauses],
+    });
+
+  const foreignTunnel = findBlockingForeignTunnel(analysis);
+  if (foreignTunnel) {
+    const error = { ...foreignTunnel, severity: 'error' } as const;
+    // Members without a monitor may be the other cluster's, so only this cluster's next pods are certain to be unreachable.
+    const impact = [...MAY_BREAK_ALL_PATHS, ...BREAKS_LATER];
+    report.planFinding('bigip-tunnel', error, { subjects: [name], impact });
+    skipOtherChecks();
+    return;
+  }
+
   const subnetProblem = describeUnusableSubnet(bigip, context.site);
   if (subnetProblem !== null) {
     report.skip(checkIds, {
@@ -85,22 +102,6 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
   const { device, plan, isTunnelVerified } = analysis;
   const { tunnel } = device;
   reportUncheckedFailover(analysis.traffic, context);
-  const skipOtherChecks = (causedBy: readonly Cause[]) =>
-    report.skip(checkIds.slice(1), {
-      message: `Requires a working tunnel on ${name}`,
-      subjects: [name],
-      causedBy: [failureOf(['bigip-tunnel'], name), ...causedBy],
-    });
-  const foreignTunnel = findBlockingForeignTunnel(analysis);
-  if (foreignTunnel) {
-    const error = { ...foreignTunnel, severity: 'error' } as const;
-    // Members without a monitor may be the other cluster's, so only this cluster's next pods are certain to be unreachable.
-    const impact = [...MAY_BREAK_ALL_PATHS, ...BREAKS_LATER];
-    report.planFinding('bigip-tunnel', error, { subjects: [name], impact });
-    skipOtherChecks([]);
-    return;
-  }
-
   const needsReplacement =
     !isTunnelVerified && plan.findings.find(({ rule }) => rule === 'object-differs');
   if (tunnel === null || needsReplacement) {
