@@ -70,7 +70,11 @@ export async function obtainApproval(
     return isApproved ? { level: 'yes' } : null;
   }
 
-  const confirmHint = `Pass ${formatShellOption('confirm', confirmation)} to proceed.`;
+  const harmsOtherCluster = risks.some(({ suspicion }) => suspicion?.reason === 'foreign-tunnel');
+  const condition = harmsOtherCluster
+    ? 'only if the other cluster may lose its pods'
+    : 'to proceed';
+  const confirmHint = `Pass ${formatShellOption('confirm', confirmation)} ${condition}.`;
   const impact = riskMessages.map(formatRiskSentence).join(' ');
   if (yes) {
     const refusal = 'The plan contains a disruptive change, so --yes is not sufficient.';

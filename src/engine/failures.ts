@@ -46,6 +46,8 @@ interface Rejection {
   readonly fix?: Advice | undefined;
   /** True if the reason is a finding, which the printed plan shows. */
   readonly isInPlan?: true;
+  /** True if the reason also prevents the writes to all other providers. */
+  readonly stopsRun?: boolean;
 }
 
 /** Lists what prevents writing a plan: blocking findings, and changes to read-only providers. */
@@ -64,6 +66,7 @@ export function listReasonsNotToWrite(
       why: (shared ?? error).message,
       fix: error.fix,
       isInPlan: true,
+      stopsRun: getRuleTraits(error.rule).blocks === 'run',
     };
   });
 
@@ -101,9 +104,10 @@ export function buildUnappliablePlanError(
 function replaceReasonsShownInPlan(rejections: readonly Rejection[]): readonly Rejection[] {
   const shownRejections = rejections.filter(({ isInPlan }) => isInPlan);
   const providerNames = new Set(shownRejections.map(({ place }) => place));
+  const stopsRun = shownRejections.some((rejection) => rejection.stopsRun);
   return [
     ...rejections.filter(({ isInPlan }) => !isInPlan),
-    ...[...providerNames].map((place) => ({ place, why: PLAN_REFERENCE })),
+    ...[...providerNames].map((place) => ({ place, why: PLAN_REFERENCE, stopsRun })),
   ];
 }
 
@@ -117,8 +121,9 @@ export function combineRejectionsAndReadError(
   const listed = rejections.slice(0, MAX_LISTED_ITEMS);
   const omittedCount = rejections.length - listed.length;
   const providerNames = formatProviderNames([...new Set(rejections.map(({ place }) => place))]);
+  const scope = rejections.some(({ stopsRun }) => stopsRun) ? 'anywhere' : 'there';
   const sentences = [
-    `Cannot apply the plan to ${providerNames}, so nothing was changed there.`,
+    `Cannot apply the plan to ${providerNames}, so nothing was changed ${scope}.`,
     ...new Set(listed.map(({ why }) => why)),
     ...(omittedCount > 0 ? [`The plan has ${pluralize(omittedCount, 'more error')}.`] : []),
     ...(readError === null ? [] : [readError.message]),

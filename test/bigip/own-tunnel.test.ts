@@ -56,6 +56,19 @@ describe('a site that has moved to static routes, and whose pods have no monitor
     },
   );
 
+  it('gets a deleted route back if the old tunnel is in another partition', async () => {
+    const { device, site } = await startSite(
+      { ...oldEntries, partition: 'tunnel-a' },
+      { entry: STATIC_ROUTES },
+    );
+    await expectApplied(site);
+    deleteRoute(device, 55);
+
+    await expectApplied(site);
+
+    expect(findGateway(device, 55)).toBe('10.1.10.160');
+  });
+
   it('gets a deleted route back after its node was replaced, because Kubernetes lists the pod', async () => {
     const { device, site, listFirstPodOn } = await startSite(
       { state: 'unmonitored' },
@@ -171,6 +184,14 @@ describe("a site whose manually created tunnel leads to the site's own nodes", (
     const { output } = await runWithoutWrites('apply', '--yes');
 
     expect(output).toMatch(/\[self-ip-elsewhere\] If .* set tunnel: flannel_vxlan/);
+  });
+
+  it("moves to static routes with an account that cannot read the other tunnel's FDB, because the ARP entries have its nodes' MACs", async () => {
+    const device = await startDevice({ restrictions: { deniedPaths: ['net/fdb'] } });
+    setUpFirstCluster(device, { node: OWN_NODE, tunnel: 'flannel_vxlan' });
+    const { site } = await createSecondSite(device, { nodes: NODES, entry: STATIC_ROUTES });
+
+    await expectApplied(site);
   });
 
   it('prunes the tunnel after its move to static routes', async () => {

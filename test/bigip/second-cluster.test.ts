@@ -1,4 +1,6 @@
 /** A second cluster comes to a BIG-IP whose tunnel serves a first one. The first cluster must keep its pods until a user confirms. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { putPool } from '../support/bigip/applications.ts';
 import {
@@ -14,7 +16,9 @@ import {
 } from '../support/bigip/shared-tunnel.ts';
 import { BigIpSite, bigipSiteYaml } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
+import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
+import { deleteRoute, findGateway } from '../support/kubernetes/watched-site.ts';
 
 const startDevice = useBigipSimulators();
 
@@ -221,12 +225,15 @@ describe('the risk', () => {
     expect((await runWithoutWrites('diff')).output).toContain('[other-cluster]');
   });
 
-  it('exists if the BIG-IP lists no ARP entries, as release 13.1 does', async () => {
-    const { device, runWithoutWrites } = await startClusters({}, OVERLAPPING_ROUTES);
-    device.drop(`net/arp/~Common~k8s-${FIRST_POD}`);
+  it.each(['fl-tunnel', 'flannel_vxlan'])(
+    'exists if the BIG-IP lists no ARP entries for %s, as release 13.1 does',
+    async (tunnel) => {
+      const { device, runWithoutWrites } = await startClusters({ tunnel }, OVERLAPPING_ROUTES);
+      device.drop(`net/arp/~Common~k8s-${FIRST_POD}`);
 
-    expect(await runWithoutWrites('apply', '--yes')).toEndWith(64, { stderr: /Another cluster/ });
-  });
+      expect(await runWithoutWrites('apply', '--yes')).toEndWith(64, { stderr: /Another cluster/ });
+    },
+  );
 
   it('exists for a saved plan', async () => {
     const { runWithoutWrites } = await startClusters({}, OVERLAPPING_ROUTES);
@@ -325,32 +332,72 @@ describe("no command prints how to delete the first cluster's entries", () => {
 });
 
 describe('the warning about the default names', () => {
-  it.each<[string, SecondSiteSettings, string]>([
+  it.each<[string, SecondSiteSettings, string[]]>([
     [
       'has another network and VNI',
       { networkPrefix: '10.245.', backend: { VNI: 2 } },
-      'set management.partition to a new partition. ',
+      ['management.partition'],
     ],
-    [
-      'has another network',
-      { networkPrefix: '10.245.' },
-      'set management.partition to a new partition, and publicIP to a self IP that no tunnel uses. ',
-    ],
+    ['has another network', { networkPrefix: '10.245.' }, ['publicIP', 'management.partition']],
     [
       'has the same network',
       { backend: { VNI: 2 } },
-      'to a new partition, and management.routeDomain to a new route domain, and publicIP',
+      ['management.routeDomain', 'publicIP', 'management.partition'],
     ],
     [
       'has no CIS',
       { networkPrefix: '10.245.', backend: { VNI: 2 }, entry: { cis: false } },
-      'set management.tunnel to a new name. ',
+      ['management.tunnel'],
     ],
-  ])('names exactly the keys that a cluster needs that %s', async (_, second, advice) => {
+  ])('names exactly the keys to set if the cluster %s', async (_, second, keys) => {
     const { runWithoutWrites } = await startClusters({}, second);
 
-    expect((await runWithoutWrites('diff')).output).toContain(advice);
+    const { output } = await runWithoutWrites('diff');
+
+    expect(output.match(/(?<=[Ss]et )(management\.\w+|publicIP)/g)).toEqual(keys);
   });
+
+  it('also helps the first cluster, after the second one has taken its tunnel', async () => {
+    const { runDoctor } = await startClusters({}, {});
+
+    expect((await runDoctor()).output).toMatch(/If this cluster came first.* stop that CIS/);
+  });
+});
+
+it.each(['fl-tunnel', 'flannel_vxlan'])(
+  'needs --confirm for the site file that init derives from %s',
+  async (tunnel) => {
+    const { device, api, site, runWithoutWrites } = await startClusters(
+      { tunnel },
+      { store: 'kubernetes' },
+    );
+    const flags = ['--kubeconfig', api.kubeconfig('admin'), '--file', 'derived.yaml'];
+    const bigip = `${device.url},mode=vxlan,ca=${device.ca}`;
+    expect(await site.run(['init', '--name', 'second', '--bigip', bigip, ...flags])).toEndWith(0);
+
+    const result = await runWithoutWrites('apply', '--yes', ...flags);
+
+    expect(result).toEndWith(64, { stderr: /only if the other cluster may lose its pods/ });
+  },
+);
+
+it('says how to repair the other routes of a running site while one Node overlaps', async () => {
+  const { device, api, site, runDoctor, isFirstPodReachable } = await startClusters(
+    {},
+    { store: 'kubernetes', entry: STATIC_ROUTES },
+  );
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  deleteRoute(device, 61);
+  api.store.create(leaseNode(162, 55));
+  expect((await runDoctor()).output).toContain('kubernetes.ignoreNodes');
+
+  const file = path.join(site.folder, 'flannel-bigip.yaml');
+  const selector = 'kubernetes: { ignoreNodes: kubernetes.io/hostname=node-162,';
+  writeFileSync(file, readFileSync(file, 'utf8').replace('kubernetes: {', selector));
+
+  expect(await site.run(['apply', '--yes'])).toEndWith(0);
+  expect(findGateway(device, 61)).toBe('10.1.10.161');
+  expect(isFirstPodReachable()).toBe(true);
 });
 
 it.each<[string, SecondSiteSettings]>([
@@ -394,5 +441,23 @@ describe('a self IP whose network is already on the first tunnel', () => {
       /10\.244\.0\.0\/16.* \[self-ip-elsewhere\].*management\.routeDomain/,
     );
     expect(result.output).not.toMatch(/different selfIP|delete the existing/);
+    expect(result.stderr).toContain('nothing was changed anywhere');
   });
+});
+
+it('doctor names a pod network that is on a VLAN, instead of advising an apply that would fail', async () => {
+  const device = await startDevice();
+  device.put('net/self', { name: 'servers', address: '10.244.200.1/16', vlan: '/Common/internal' });
+  const entry = { subnet: undefined, selfIP: undefined };
+  const { runDoctor, runWithoutWrites } = await createSecondSite(device, {
+    store: 'kubernetes',
+    entry,
+  });
+
+  expect(await runWithoutWrites('apply', '--yes')).toEndWith(1, {
+    stdout: /\[self-ip-elsewhere\]/,
+  });
+  expect((await runDoctor()).output).toMatch(
+    /First failure: bigip-tunnel .*already on \/Common\/internal/,
+  );
 });

@@ -234,6 +234,13 @@ describe('a lease that may have clients', () => {
     expect(await listCriticalAlerts(watch)).toContain(UNREACHABLE_ALERT);
   });
 
+  it('fails doctor if the account sees only some partitions, because another may have a member', async () => {
+    const { cluster, restrictions } = await startWithThirdLease();
+    restrictions.partitions = ['LOCAL_ONLY'];
+
+    expect(await runDoctor(cluster)).toMatchObject({ code: 2 });
+  });
+
   it('is pinged if the account cannot see the partition of CIS', async () => {
     const { cluster, host, restrictions } = await startWithThirdLease('static routes');
     await cluster.run('apply', '--yes');

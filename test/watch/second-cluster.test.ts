@@ -4,6 +4,7 @@ import { RESYNC_INTERVAL_MS } from '../../src/commands/watch/timing.ts';
 import {
   createSecondSite,
   FIRST_NODE,
+  FIRST_POD,
   type FirstClusterSettings,
   type SecondSiteSettings,
   STATIC_ROUTES,
@@ -101,6 +102,18 @@ it('adds the route over the entries of a replaced node, once Kubernetes lists th
   listFirstPodOn(160);
 
   expect(await watch.until('the route', () => findGateway(device, 55))).toBe('10.1.10.160');
+});
+
+it('reads the pools before it adds a route over a tunnel without ARP entries', async () => {
+  const { device, site, api } = await startClusters({ tunnel: 'flannel_vxlan' });
+  device.drop(`net/arp/~Common~k8s-${FIRST_POD}`);
+  const watch = await startWatch(site);
+  await watch.untilLogged('In sync');
+
+  api.store.create(leaseNode(162, 55));
+
+  await watch.untilLogged(WITHHELD);
+  expect(findGateway(device, 55)).toBeUndefined();
 });
 
 describe('for a site that uses CIS with the default names', () => {

@@ -95,8 +95,9 @@ export function openSiteBigips(
     const needsTunnel = bigip.mode === 'vxlan' || mayRestoreTunnel;
     const routedSite = getRoutedSite(bigip);
     const names = resolveDeviceNames(bigip);
+    const podNetworks = site.network.pods;
     return openForWriting(
-      createProvider({ name, names, management, needsMac, needsTunnel, routedSite }),
+      createProvider({ name, names, management, needsMac, needsTunnel, routedSite, podNetworks }),
     );
   };
   return new Map(site.bigips.map((bigip) => [bigip.name, openBigip(bigip)]));
@@ -148,7 +149,7 @@ export function rememberBigipCredentials(
 
 type ManagedBigip = Pick<
   BigipAccess,
-  'name' | 'names' | 'needsMac' | 'needsTunnel' | 'routedSite'
+  'name' | 'names' | 'needsMac' | 'needsTunnel' | 'routedSite' | 'podNetworks'
 > & {
   readonly management: ManagementEndpoint;
 };
@@ -170,7 +171,7 @@ export function createBigipProviderFactory(
   const timeout = parseTimeout(flags.timeout);
   const sharedCredentials = createSharedCredentials(flags, runtime);
 
-  return ({ name, names, needsMac, needsTunnel = true, routedSite, management }) => {
+  return ({ name, names, needsMac, needsTunnel = true, routedSite, podNetworks, management }) => {
     const { url, ca, fingerprint } = management;
     if (insecure && !hasWarnedAboutInsecure) warnAboutInsecureTls(name, url, runtime);
     const server = {
@@ -196,6 +197,7 @@ export function createBigipProviderFactory(
         needsMac,
         needsTunnel,
         routedSite,
+        podNetworks,
         clock: runtime.clock,
         async getCredentials() {
           credentials =

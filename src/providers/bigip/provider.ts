@@ -30,6 +30,7 @@ import {
   writeUnsavedMarker,
 } from '../../io/files/unsaved-device.ts';
 import type { Clock } from '../../util/clock.ts';
+import type { Subnet } from '../../util/net/address.ts';
 import type { DeviceClient } from './client.ts';
 import type { DeviceAccess } from './connection.ts';
 import { DeviceError } from './errors.ts';
@@ -38,6 +39,7 @@ import { LoginHistory } from './login-history.ts';
 import type { MemberStatistics, PoolsToSample } from './ltm/member-stats.ts';
 import { MonitorCache } from './ltm/monitors.ts';
 import type { PolicySource } from './ltm/read-pools.ts';
+import { addOtherFdbs } from './other-fdbs.ts';
 import { PartitionAccessReader } from './partition-access.ts';
 import type { ReadDeviceOptions } from './read-device.ts';
 import { type ReadRequest, recordReplies, type StateReader } from './recorded-replies.ts';
@@ -52,6 +54,8 @@ export interface BigipAccess {
   readonly needsTunnel?: boolean;
   /** The site whose static routes the command plans. If it is set, a read also looks for BGP that the first routes may override. */
   readonly routedSite?: Pick<Site, 'name'> | undefined;
+  /** The site's pod networks. A read also gets the FDB of any other tunnel that overlaps them. */
+  readonly podNetworks?: readonly Subnet[] | undefined;
   /** The file that records that the BIG-IP has unsaved changes. Null if no such file is used. */
   readonly unsavedStateFile: string | null;
   readonly clock: Clock;
@@ -141,7 +145,7 @@ export class BigipProvider implements Provider<ObservedBigip> {
   }
 
   private async readThrough(reader: StateReader, withPools: boolean): Promise<ObservedBigip> {
-    const { needsMac, needsTunnel = true } = this.access;
+    const { names, needsMac, needsTunnel = true, podNetworks = [] } = this.access;
     const { unsavedStateFile } = this;
     const unsaved = unsavedStateFile === null ? null : readUnsavedMarker(unsavedStateFile);
     // An interrupted run may have deleted the tunnel, but not yet its profile.
@@ -150,7 +154,8 @@ export class BigipProvider implements Provider<ObservedBigip> {
     const deniedPools = findUnreadPart(state, 'pools');
     const withAccess =
       withPools && !deniedPools ? await this.#partitionAccess.addTo(state, reader) : state;
-    const device = await this.addBgpInstance(reader, withAccess);
+    const withFdbs = await addOtherFdbs(reader, withAccess, podNetworks, names.routeDomain);
+    const device = await this.addBgpInstance(reader, withFdbs);
 
     const observed = {
       device,

@@ -1,5 +1,5 @@
 import { listPoolDataGroupPaths } from '../../core/cis/irules.ts';
-import { isInSelfIpNetwork, parseRouteDomain } from '../../core/model/bigip/addresses.ts';
+import { parseRouteDomain } from '../../core/model/bigip/addresses.ts';
 import {
   type DeviceState,
   listAllVirtualServers,
@@ -152,7 +152,6 @@ export async function readDevice(
   const { unreadParts } = optional;
   return {
     ...device,
-    ...(await readOtherFdbs(client, device)),
     ...pools,
     ...virtualServers,
     ...(withPools && (await readDataGroupsIfPermitted(client, optional, dataGroupPaths))),
@@ -195,31 +194,6 @@ async function readTunnelObjects(
     fdb: tunnel === null ? [] : await readFdbRecords(client, tunnel.path),
     arpEntries: arpEntries ?? [],
   };
-}
-
-/** A site without a tunnel may have left one with another name. Once its nodes have new MACs, only the FDB shows that it was theirs. */
-async function readOtherFdbs(
-  client: DeviceReader,
-  {
-    tunnel,
-    otherTunnels,
-    selfIps,
-    arp,
-  }: Pick<DeviceState, 'tunnel' | 'otherTunnels' | 'selfIps' | 'arp'>,
-): Promise<Pick<DeviceState, 'otherFdbs'>> {
-  if (tunnel !== null) return {};
-  const hasArpEntries = ({ path }: Named<Tunnel>) =>
-    selfIps.some(
-      ({ vlan, address }) =>
-        vlan === path && arp.some(({ ipAddress }) => isInSelfIpNetwork(ipAddress, address)),
-    );
-
-  const otherFdbs: Record<string, readonly FdbRecord[]> = {};
-  for (const { path } of otherTunnels.filter(hasArpEntries)) {
-    const records = await readFdbRecords(client, path).catch(ignoreDeviceRejection);
-    if (records?.length) otherFdbs[path] = records;
-  }
-  return Object.keys(otherFdbs).length > 0 ? { otherFdbs } : {};
 }
 
 async function readTunnelConfigsync(client: DeviceReader): Promise<boolean | null> {

@@ -51,7 +51,8 @@ export function selectIdleLeaseNames(
   { bigip, device, cluster }: { bigip: BigIp; device: DeviceState; cluster: ClusterView },
   requestedPodIPs: readonly string[],
 ): ReadonlySet<string> {
-  if (leasesWithoutReadyNode.length === 0) return new Set();
+  const mayHaveUnseenMembers = device.partitionAccess?.isLimited || device.poolsIncompleteBecause;
+  if (leasesWithoutReadyNode.length === 0 || mayHaveUnseenMembers) return new Set();
 
   const { routeDomain } = resolveDeviceNames(bigip);
   const memberIPs = device.members

@@ -91,8 +91,8 @@ export interface DeviceState extends PoolListing {
   readonly selfIps: readonly Named<SelfIp>[];
   readonly fdb: readonly FdbRecord[];
   /**
-   * The FDB records of other tunnels, by their paths. They are read only if the site has no tunnel, and only for tunnels that have ARP
-   * entries in the site's partition. Absent if there are none, and in support bundles up to 0.19.
+   * The FDB records of other tunnels, by their paths. They are read only if the site has no tunnel, and only for tunnels that overlap its
+   * pod network. Absent if there are none, and in support bundles up to 0.19.
    */
   readonly otherFdbs?: Readonly<Record<string, readonly FdbRecord[]>>;
   /** The static ARP entries in the tunnel's partition. */

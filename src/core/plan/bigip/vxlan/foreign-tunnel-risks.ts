@@ -1,7 +1,7 @@
 // A second cluster can take the pods of the first in three ways: its site file names the first one's tunnel, its CIS shares that
 // tunnel's partition, or its plan routes or deletes what those pods need. `traffic/foreign-tunnels.ts` finds such a tunnel.
 
-import { stripRouteDomain } from '../../../model/bigip/addresses.ts';
+import { stripMask, stripRouteDomain } from '../../../model/bigip/addresses.ts';
 import { type DeviceState, listCisArpEntries } from '../../../model/bigip/device-state.ts';
 import { type Finding, liveWarning } from '../../../model/finding.ts';
 import type { Risk, Suspicion } from '../../../model/risk.ts';
@@ -55,7 +55,7 @@ export function findConflictsWithSiteFile(
 
 /** Finds the conflicts that a plan causes, by following the packets to each destination before and after the plan. */
 export function findConflictsWithPlan(
-  { site, device: before }: DevicePlanInput,
+  { site, device: before, unreadPools }: DevicePlanInput,
   foreignTunnels: readonly ForeignTunnel[],
   plannedDevice: DeviceState,
 ): TunnelConflict[] {
@@ -65,7 +65,12 @@ export function findConflictsWithPlan(
   const existingPaths = new Set([...before.routes, ...before.selfIps].map(({ path }) => path));
 
   return foreignTunnels.flatMap((tunnel): TunnelConflict[] => {
-    const destinations = tunnel.destinations.filter(
+    // Without ARP entries, only the pools show who uses a tunnel, so `watch` must read them before it adds a route over that tunnel.
+    const awaitsPools = tunnel.entries.length === 0 && unreadPools?.state === 'not-requested';
+    const candidates = awaitsPools
+      ? listRoutedDestinations(tunnel, before, plannedDevice)
+      : tunnel.destinations;
+    const destinations = candidates.filter(
       ({ address }) =>
         !isSamePath(resolverBefore.resolveAddress(address), resolverAfter.resolveAddress(address)),
     );
@@ -80,6 +85,21 @@ export function findConflictsWithPlan(
     const cause = newEntries.length > 0 ? 'overlap' : 'deletion';
     return [{ tunnel, cause, destinations, networks: [...new Set(networks)] }];
   });
+}
+
+/** Lists the first address of each planned route whose traffic now goes into a tunnel. */
+function listRoutedDestinations(
+  { path }: ForeignTunnel,
+  before: DeviceState,
+  after: DeviceState,
+): TunnelDestination[] {
+  const resolver = getResolver(before);
+  const existingRoutes = new Set(before.routes);
+  return after.routes
+    .filter((route) => !existingRoutes.has(route))
+    .map(({ network }) => stripMask(network))
+    .filter((address) => getEgressInterface(resolver.resolveAddress(address)) === path)
+    .map((address) => ({ address, member: null, entry: null }));
 }
 
 function isSamePath(before: ResolvedAddress | null, after: ResolvedAddress | null): boolean {

@@ -3,7 +3,15 @@
 import { docsPageUrl } from '../../../../util/project.ts';
 import { truncatedList } from '../../../../util/wording.ts';
 import { getLeaseProviderName, storesSubnetsInKubernetes } from '../../../leases/leases.ts';
-import { type Advice, advise, asSiteEdit, ifAvailable, ifSiteFile } from '../../../model/advice.ts';
+import {
+  type Advice,
+  advise,
+  asSiteEdit,
+  ifAvailable,
+  ifSiteFile,
+  joinAdvice,
+  nameCommand,
+} from '../../../model/advice.ts';
 import { isAddressInSubnet, parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import type { Finding, RuleId } from '../../../model/finding.ts';
 import {
@@ -12,6 +20,7 @@ import {
   type TunnelDestination,
 } from '../../../traffic/foreign-tunnels.ts';
 import { isMarkedUp } from '../../../traffic/member-state.ts';
+import { listOwnedRoutes } from '../../../traffic/site-objects.ts';
 import type { DevicePlanInput } from '../../options.ts';
 import { buildDesiredDevice, hasSameKeyAndLocalAddress } from '../desired.ts';
 import type { TunnelConflict } from './tunnel-conflict.ts';
@@ -23,6 +32,9 @@ const RULES_ABOUT_SITE_TUNNEL: readonly RuleId[] = [
   'self-ip-undeclared',
   'tunnel-in-use',
 ];
+
+const IF_TAKEN_OVER =
+  "If this cluster came first, and another cluster's CIS has replaced its entries, stop that CIS. Then restart this cluster's CIS.";
 
 export function describeConflict(conflict: TunnelConflict, input: DevicePlanInput): string {
   const { tunnel, destinations } = conflict;
@@ -67,21 +79,36 @@ function describeEffect({ cause, networks }: TunnelConflict, { bigip }: DevicePl
   }
 }
 
+/** The first cluster sees the same after a second one has taken its tunnel, and so does a run that reads a wrong cluster. */
 export function adviseOnConflict(conflict: TunnelConflict, input: DevicePlanInput): Advice {
-  const mainStep =
-    conflict.cause === 'deletion'
-      ? adviseOnKeepingTunnel(input)
-      : adviseOnSecondCluster(conflict, input);
-  const source = storesSubnetsInKubernetes(input.site) ? 'kubeconfig' : 'etcd endpoints';
-  const ifWrongSource = `If the tunnel should be this cluster's, check the ${source}.`;
+  const { bigip, site } = input;
+  const { cause, destinations } = conflict;
+  const source = storesSubnetsInKubernetes(site) ? 'kubeconfig selects' : 'etcd endpoints select';
+  const isAboutSiteFile = cause === 'same-tunnel' || cause === 'same-partition';
+  const mayBeTakenOver = isAboutSiteFile && bigip.mode === 'vxlan' && bigip.cis;
+  const lines = [
+    cause === 'deletion' ? adviseOnKeepingTunnel(input) : adviseOnSecondCluster(conflict, input),
+    ...(cause === 'overlap' ? adviseOnOtherRoutes(input) : []),
+    `If the tunnel is this cluster's, check that the ${source} the right cluster.`,
+    ...(mayBeTakenOver ? [IF_TAKEN_OVER] : []),
+  ];
 
-  const members = listMembersAt(conflict.destinations);
-  if (members.some(isMarkedUp)) return advise`${mainStep}\n${ifWrongSource}`;
-
+  const members = listMembersAt(destinations);
+  if (members.some(isMarkedUp)) return joinAdvice(lines, '\n');
   // Without the pools, only the entries can show that the tunnel is unused.
   const leftovers = members.length > 0 ? 'pool members' : 'ARP entries';
   const fix = `If the other cluster no longer exists, remove its ${leftovers}.`;
-  return advise`${mainStep}\n${ifWrongSource} ${fix}`;
+  return joinAdvice([...lines, fix], '\n');
+}
+
+/** `apply` writes a plan as a whole, so one overlapping node would keep it from repairing a running site. */
+function adviseOnOtherRoutes({ device, site }: DevicePlanInput): Advice[] {
+  if (listOwnedRoutes(device, site).length === 0) return [];
+  const byWatch = `Meanwhile, ${nameCommand('watch')} repairs the site's other routes.`;
+  if (!storesSubnetsInKubernetes(site)) return [byWatch];
+  return [
+    `${byWatch} So does ${nameCommand('apply')}, if kubernetes.ignoreNodes excludes the overlapping Nodes.`,
+  ];
 }
 
 function adviseOnKeepingTunnel({ prune, site }: DevicePlanInput): Advice {
@@ -99,7 +126,7 @@ function adviseOnSecondCluster(
   { bigip, site, device }: DevicePlanInput,
 ): Advice {
   const page = bigip.mode === 'vxlan' ? 'reference/vxlan.md' : 'guides/static-routes.md';
-  const guide = `Follow these steps:\n  ${docsPageUrl(`${page}#several-clusters-on-one-big-ip`)}`;
+  const guide = `The manual has the details:\n  ${docsPageUrl(`${page}#several-clusters-on-one-big-ip`)}`;
   if (cause === 'overlap' || bigip.mode !== 'vxlan') {
     const edit = asSiteEdit('Set management.routeDomain in the site file. ');
     return advise`Clusters with overlapping pod subnets need separate route domains. ${ifSiteFile(edit)}${guide}`;
@@ -115,17 +142,24 @@ function adviseOnSecondCluster(
       parseRouteDomain(address) === desired.names.routeDomain &&
       isAddressInSubnet(address, desired.network),
   );
-  const settings = [
-    bigip.cis ? 'management.partition to a new partition' : 'management.tunnel to a new name',
-    ...(needsRouteDomain ? ['management.routeDomain to a new route domain'] : []),
-    ...(needsRouteDomain || needsOtherAddress ? ['publicIP to a self IP that no tunnel uses'] : []),
-  ];
+  const needsSelfIp = needsRouteDomain || needsOtherAddress;
+  const steps = [
+    needsRouteDomain && 'Create a route domain, and set management.routeDomain to it.',
+    needsSelfIp && 'Create another self IP that reaches the nodes, and set publicIP to it.',
+    bigip.cis ? describeNewPartition(needsRouteDomain) : 'Set management.tunnel to a new name.',
+  ].filter((step) => typeof step === 'string');
   const need = `A second cluster needs its own tunnel${bigip.cis ? ', in its own partition' : ''}.`;
   const overlap = needsRouteDomain
     ? ' The pod networks overlap, so it also needs its own route domain.'
     : '';
-  const edit = asSiteEdit(`In the site file, set ${settings.join(', and ')}. `);
-  return advise`${need}${overlap} ${ifSiteFile(edit)}${guide}`;
+  const edits = asSiteEdit(steps.map((step) => `\n- ${step}`).join(''));
+  return advise`${need}${overlap}${ifSiteFile(edits)}\n${guide}`;
+}
+
+/** CIS writes its FDB records for the default route domain of the tunnel's partition. */
+function describeNewPartition(needsRouteDomain: boolean): string {
+  const setting = needsRouteDomain ? ' with that route domain as its default' : '';
+  return `Create a partition${setting}, and set management.partition to it.`;
 }
 
 /** Removes the advice and the tmsh commands that would delete or replace objects of a foreign tunnel with the site's name. */

@@ -79,9 +79,10 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
       causedBy: [failureOf(['bigip-tunnel'], name), ...otherCauses],
     });
 
-  const foreignTunnel = findBlockingForeignTunnel(analysis);
-  if (foreignTunnel) {
-    const error = { ...foreignTunnel, severity: 'error' } as const;
+  const subnetProblem = describeUnusableSubnet(bigip, context.site);
+  const obstacle = findTunnelObstacle(analysis, subnetProblem !== null);
+  if (obstacle) {
+    const error = { ...obstacle, severity: 'error' } as const;
     // Members without a monitor may be the other cluster's, so only this cluster's next pods are certain to be unreachable.
     const impact = [...MAY_BREAK_ALL_PATHS, ...BREAKS_LATER];
     report.planFinding('bigip-tunnel', error, { subjects: [name], impact });
@@ -89,7 +90,6 @@ export function checkTunnelBigip(bigip: TunnelBigIp, bigipPlan: Plan, context: C
     return;
   }
 
-  const subnetProblem = describeUnusableSubnet(bigip, context.site);
   if (subnetProblem !== null) {
     report.skip(checkIds, {
       message: subnetProblem,
@@ -234,6 +234,14 @@ function describeFdbRecordOwner({ owner, doesCisWriteFdbAndArp }: PathAnalysis):
       ? 'flannel-bigip maintains the records'
       : 'The records are maintained manually';
   return 'CIS maintains the records';
+}
+
+/** Finds what keeps the BIG-IP from getting a tunnel of its own. Without a subnet, no later check would report an error that blocks `apply`. */
+function findTunnelObstacle(analysis: PathAnalysis, lacksSubnet: boolean): Finding | undefined {
+  const isTunnelTaken = ({ rule }: Finding) =>
+    rule === 'tunnel-twin' || rule === 'self-ip-elsewhere';
+  const blockingError = lacksSubnet ? analysis.plan.findings.find(isTunnelTaken) : undefined;
+  return findBlockingForeignTunnel(analysis) ?? blockingError;
 }
 
 /** Finds the warning about another cluster's tunnel, unless the site has a working tunnel of its own. Every other fix could harm that cluster. */
