@@ -53,7 +53,7 @@ export function dropArpEntries(device: BigIpSimulator): void {
 export function leadsToMachine(device: BigIpSimulator, address: string, machine: Machine): boolean {
   const route = device.list('net/route').find(({ network }) => network === formatSubnetOf(machine));
   const nextHop = route?.['gw'] ?? address;
-  if (nextHop === machine.ip) return true;
+  if (nextHop === machine.ip || nextHop === machine.oldIP) return true;
 
   const arpEntry = device.list('net/arp').find(({ ipAddress }) => ipAddress === nextHop);
   const record = device.list(FDB_RECORDS).find(({ name }) => name === machine.mac);

@@ -20,6 +20,8 @@ export interface Setup {
   readonly leases: 'etcd' | 'Kubernetes';
 }
 
+export const TUNNEL_SELF_IP = '10.244.100.1';
+const TUNNEL_SUBNET = '10.244.100.0/24';
 const LEASE_TTL_SECONDS = 86_400;
 const POOL = '/Common/web';
 
@@ -57,11 +59,14 @@ export class SimulatedCluster {
     return this.setup.mode === 'a tunnel with CIS';
   }
 
-  /** @param kubernetes the site file's section of that name, or null to omit it */
-  writeSiteFile(kubernetes: object | null): void {
+  /**
+   * @param kubernetes the site file's section of that name, or null to omit it
+   * @param bigipOverrides replaces keys of the BIG-IP's entry. An undefined value omits its key.
+   */
+  writeSiteFile(kubernetes: object | null, bigipOverrides: object = {}): void {
     const { setup, device, etcd } = this;
     const isInEtcd = setup.leases === 'etcd';
-    const tunnel = { subnet: '10.244.100.0/24', selfIP: '10.244.100.1', cis: this.usesCis };
+    const tunnel = { subnet: TUNNEL_SUBNET, selfIP: TUNNEL_SELF_IP, cis: this.usesCis };
     const bigip = {
       name: 'bigip-1',
       publicIP: '10.1.10.245',
@@ -69,6 +74,7 @@ export class SimulatedCluster {
       ...(setup.mode === 'static routes'
         ? { mode: 'static-routes' }
         : { ...tunnel, vtepMAC: 'device' }),
+      ...bigipOverrides,
     };
     const network = JSON.parse(CONFIG_VALUE);
     const sections = {
@@ -168,11 +174,11 @@ export class SimulatedCluster {
     return this.machines.flatMap(({ pods }) => pods).filter((pod) => !this.repliesToBigip(pod));
   }
 
-  /** A running machine replies from its own address, its flannel device, its bridge and its pods. */
+  /** A running machine replies from its own addresses, its flannel device, its bridge and its pods. */
   repliesToBigip(address: string): boolean {
     return this.machines.some((machine) => {
       if (!machine.isRunning) return false;
-      if (address === machine.ip) return true;
+      if (address === machine.ip || address === machine.oldIP) return true;
       const interfaces = [0, 1].map((host) => `10.244.${machine.subnet}.${host}`);
       return (
         [...interfaces, ...machine.pods].includes(address) &&
@@ -182,11 +188,12 @@ export class SimulatedCluster {
     });
   }
 
-  /** No test deletes the BIG-IP's lease from etcd. */
+  /** Nodes send their replies only to the podCIDR of the BIG-IP's Node. No test deletes the BIG-IP's lease from etcd. */
   #hasReturnPath(): boolean {
     const { mode, leases } = this.setup;
     if (mode === 'static routes' || leases === 'etcd') return true;
-    return this.#findNode('bigip-1') !== undefined;
+    const spec = this.#findNode('bigip-1')?.['spec'] as { podCIDR?: string } | undefined;
+    return spec?.podCIDR === TUNNEL_SUBNET;
   }
 
   #findNode(name: string): NodeObject | undefined {

@@ -7,6 +7,8 @@ export interface Machine {
   name: string;
   /** The address on which flanneld receives VXLAN packets. */
   ip: string;
+  /** An earlier address that is still on the same interface. */
+  oldIP?: string;
   mac: string;
   /** The third octet of the pod subnet, 10.244.N.0/24. */
   subnet: number;

@@ -14,7 +14,7 @@ import { createMachine, type Machine } from './machine.ts';
 
 const INTERVAL_MS = 600_000;
 
-type Watch = Awaited<ReturnType<ReturnType<typeof useWatchedSites>['startWatch']>>;
+export type Watch = Awaited<ReturnType<ReturnType<typeof useWatchedSites>['startWatch']>>;
 
 interface ClusterOptions {
   readonly extraMachines?: readonly Machine[];
@@ -82,6 +82,10 @@ export async function readPoolsTwice(watch: Watch): Promise<void> {
 export async function listCriticalAlerts(watch: Watch): Promise<string[]> {
   const metrics = await watch.fetchMetrics();
   expect(metrics).toContain('flannel_bigip_ready_nodes_unreachable{bigip="bigip-1"}');
+  return listCriticalAlertsForMetrics(metrics);
+}
+
+export function listCriticalAlertsForMetrics(metrics: string): string[] {
   const [alerts = []] = listFiringAlerts([metrics]);
   const criticalAlerts = alerts.filter(({ severity }) => severity === 'critical');
   return [...new Set(criticalAlerts.map(({ alertname = '' }) => alertname))].toSorted();
