@@ -187,7 +187,7 @@ describe("a site whose manually created tunnel leads to the site's own nodes", (
   });
 
   it("moves to static routes with an account that cannot read the other tunnel's FDB, because the ARP entries have its nodes' MACs", async () => {
-    const device = await startDevice({ restrictions: { deniedPaths: ['net/fdb'] } });
+    const device = await startDevice({ restrictions: { deniedPaths: ['flannel_vxlan/records'] } });
     setUpFirstCluster(device, { node: OWN_NODE, tunnel: 'flannel_vxlan' });
     const { site } = await createSecondSite(device, { nodes: NODES, entry: STATIC_ROUTES });
 
