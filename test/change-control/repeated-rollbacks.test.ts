@@ -13,6 +13,7 @@ import {
 } from '../faults/rollbacks/rollback-site.ts';
 import { readSiteState, readStateAfterReboot } from '../faults/rollbacks/site-state.ts';
 import type { BigIpOptions, BigIpSimulator } from '../support/bigip/device.ts';
+import { listBackupFilesOfRun } from '../support/cli/rollback-command.ts';
 import { useEtcd } from '../support/etcd/use-etcd.ts';
 import { ETCD_PREFIX, nodeLease } from '../support/sites.ts';
 
@@ -65,6 +66,27 @@ async function failAtSelfIp(site: RollbackSite): Promise<void> {
   site.device.fail({ method: 'POST', path: 'net/self', answer: 'role' });
   expect(await site.rollBack()).toEndWith(1);
   expect(listTunnelSelfIps(site.device)).toEqual([]);
+}
+
+/** Gives the first unit another address and subnet in one run, which is then the run to roll back. */
+async function moveTunnelAndSubnet(site: RollbackSite): Promise<void> {
+  // `apply --replace` requires the old self IP to be gone, and with it everything that uses that self IP.
+  for (const collection of ['net/route', 'net/arp']) {
+    for (const { fullPath } of site.device.list(collection))
+      site.device.drop(`${collection}/${String(fullPath).replaceAll('/', '~')}`);
+  }
+  site.device.drop(TUNNEL_SELF_IP);
+
+  const moved = { publicIP: getMovedAddress(0), subnet: '10.244.110.0/24', selfIP: '10.244.110.1' };
+  site.writeSiteFile((unit) => (unit === 0 ? moved : {}));
+  const result = await site.confirm(['apply', '--replace', '--prune', '-o', 'json']);
+  expect(result).toEndWith(0);
+
+  const byId = ['restore', JSON.parse(result.stdout).run];
+  site.rollback =
+    site.scenario.form === 'restore RUN'
+      ? byId
+      : ['restore', ...listBackupFilesOfRun(site.folder, byId)];
 }
 
 describe.each(FORMS)('%s', (form) => {
@@ -202,6 +224,27 @@ describe.each(FORMS)('%s', (form) => {
     site.device.put('net/route', route);
 
     expect(await site.rollBack()).toEndWith(0);
+  });
+
+  describe.each([true, false])('of a move to another address and subnet, with cis: %s', (cis) => {
+    it('keeps the self IP and the lease if the tunnel was changed after the run', async () => {
+      const site = await createSite({ form, cis, run: 'the first apply' });
+      await moveTunnelAndSubnet(site);
+      modifyTunnel(site);
+      const before = await readSiteState(site);
+
+      expect(await site.rollBack()).toEndWith(1, { stdout: ['[tunnel-in-use]'] });
+      expect(await readSiteState(site)).toEqual(before);
+    });
+
+    it('reverts the tunnel and the lease if the tunnel is unchanged', async () => {
+      const site = await createSite({ form, cis, run: 'the first apply' });
+      await moveTunnelAndSubnet(site);
+
+      expect(await site.rollBack()).toEndWith(0);
+      expect(listTunnelSelfIps(site.device)).toEqual([]);
+      await expectLease(site, getFirstAddress(0), site.device.macOf(TUNNEL));
+    });
   });
 
   it('keeps ConfigSync for tunnels off while a unit keeps a tunnel that was changed after the run', async () => {

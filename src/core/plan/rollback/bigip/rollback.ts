@@ -1,8 +1,7 @@
 import { truncatedList } from '../../../../util/wording.ts';
 import { filterPodLeases } from '../../../leases/bigip-lease.ts';
-import { advise, citeCommand } from '../../../model/advice.ts';
 import type { RollbackEntry } from '../../../model/backup.ts';
-import { isInSelfIpNetwork, parseRouteDomain } from '../../../model/bigip/addresses.ts';
+import { parseRouteDomain } from '../../../model/bigip/addresses.ts';
 import { isFdbRestore } from '../../../model/bigip/change-state.ts';
 import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
 import { getParentFolder } from '../../../model/bigip/full-paths.ts';
@@ -12,15 +11,19 @@ import {
   type ResourceKind,
 } from '../../../model/bigip/kinds.ts';
 import type { FdbRecord } from '../../../model/bigip/objects.ts';
-import { type Finding, liveError, liveWarning } from '../../../model/finding.ts';
+import { type Finding, liveWarning } from '../../../model/finding.ts';
 import { resolveDeviceNames } from '../../../site/route-domain.ts';
 import { collectLeasedNetworks } from '../../../traffic/site-objects.ts';
 import { simulateChanges } from '../../bigip/simulate.ts';
 import { type DeviceStep, toManualSteps } from '../../bigip/step.ts';
 import { planAddingTunnelToRouteDomain } from '../../bigip/vxlan/route-domain.ts';
-import { SELF_IP_DELETION_IMPACT } from '../../bigip/vxlan/tunnel-self-ip.ts';
 import { planFdbReplacement } from '../../bigip/vxlan/vtep.ts';
 import type { DevicePlanInput } from '../../options.ts';
+import {
+  checkRoutesNeedingSelfIp,
+  checkSelfIpOfKeptTunnel,
+  createTunnelInUseError,
+} from './blocked-deletions.ts';
 import { listChangedRoutePaths, reportIncompleteRouteRollbacks } from './findings.ts';
 import {
   type ObjectRollback,
@@ -102,6 +105,7 @@ export function planDeviceRollback(
       ...reportModifiedObjects(modifiedPaths, mayBeInterrupted),
       ...reportUnknownKinds(backup.entriesOfUnknownKind.map(({ object }) => object)),
       ...reportIncompleteRouteRollbacks(rollbacks, input.bigip.name),
+      ...checkSelfIpOfKeptTunnel(steps, modifiedObjects, input.device),
       ...findings,
     ],
   };
@@ -253,28 +257,6 @@ function adjustStepForObjectsNotInBackup(
   if (routeInFolder === undefined) return { steps: [step], findings: [] };
   const message = `The folder ${path} is not deleted, because it contains ${routeInFolder.path}.`;
   return { steps: [], findings: [liveWarning('object-differs', path, message)] };
-}
-
-function createTunnelInUseError(tunnelPath: string, selfIpPath: string): Finding {
-  const message = `The tunnel ${tunnelPath} cannot be deleted, because the self IP ${selfIpPath} was added to it after the backup.`;
-  const fix = `Delete that self IP first. ${SELF_IP_DELETION_IMPACT}`;
-  return liveError('tunnel-in-use', tunnelPath, message, fix);
-}
-
-/** A BIG-IP refuses to delete a self IP that a route's gateway needs. By then, the rollback would have deleted the other routes. */
-function checkRoutesNeedingSelfIp(selfIpPath: string, { routes, selfIps }: DeviceState): Finding[] {
-  const needsSelfIp = (gateway: string) => {
-    const coveringSelfIps = selfIps.filter(({ address }) => isInSelfIpNetwork(gateway, address));
-    return coveringSelfIps.length === 1 && coveringSelfIps[0]?.path === selfIpPath;
-  };
-  const networks = routes.flatMap(({ gateway, network }) =>
-    gateway && needsSelfIp(gateway) ? network : [],
-  );
-  if (networks.length === 0) return [];
-
-  const message = `The self IP ${selfIpPath} cannot be deleted, because these routes still need it: ${truncatedList(networks)}. A node may have joined after the backup.`;
-  const fix = advise`To return to the earlier tunnel, put its values back in the site file, and run ${citeCommand('apply', '--replace')} instead. If the BIG-IP had no tunnel, run ${citeCommand('remove', 'NAME')} to delete this one.`;
-  return [liveError('tunnel-in-use', selfIpPath, message, fix)];
 }
 
 /** @param mayBeInterrupted true if a rollback that left no marker on this host may have deleted one of the objects */
