@@ -52,6 +52,17 @@ export const WATCH_EXAMPLES: Readonly<Record<string, History>> = {
     [1, apply],
     ['exit', nodeReturns(0)],
   ),
+  'watch follows a node whose manual route apply has just adopted': history(
+    { start: 'manual' },
+    [1, watch],
+    [5, { type: 'apply --adopt', approval: 'bold' }],
+    ['exit', nodeChangesAddress(0)],
+  ),
+  'watch leaves the manual route of a node that has moved': history(
+    { start: 'manual' },
+    [1, watch],
+    [5, nodeChangesAddress(0)],
+  ),
   'watch saves what its killed predecessor wrote': history(
     {},
     [1, watch],
