@@ -13,7 +13,7 @@ import { previewWrites } from '../../core/plan/gate/gate.ts';
 import type { ApplyOptions, ProviderFilter } from '../../core/plan/options.ts';
 import { discountNodesWithoutReturnPath } from '../../core/plan/tunnel-return-path.ts';
 import { isUnallocatedSubnet } from '../../core/site/allocated-subnet.ts';
-import { type BigIp, routedBigips, type Site, vxlanBigips } from '../../core/site/site.ts';
+import { type BigIp, findVxlanBigip, routedBigips, type Site } from '../../core/site/site.ts';
 import { suggestSelfIpEdit } from '../../core/site/snippets.ts';
 import { summarizeReadFailures } from '../../engine/failures.ts';
 import { showMissingAccessAsFailed } from '../../engine/missing-access.ts';
@@ -176,7 +176,7 @@ function suggestListedSelfIp(
   const getsNode = changes.some(
     ({ kind, action, about }) => kind === 'node' && action === 'create' && about === name,
   );
-  const bigip = vxlanBigips(resolveSite(site, observed)).find((other) => other.name === name);
+  const bigip = findVxlanBigip(resolveSite(site, observed), name);
   if (
     !getsNode ||
     !bigip?.ipv4.selfIP ||

@@ -109,6 +109,10 @@ export function vxlanBigips({ bigips }: Pick<Site, 'bigips'>): readonly TunnelBi
   return bigips.filter((bigip) => bigip.mode === 'vxlan');
 }
 
+export function findVxlanBigip(site: Pick<Site, 'bigips'>, name: string): TunnelBigIp | undefined {
+  return vxlanBigips(site).find((bigip) => bigip.name === name);
+}
+
 export function routedBigips({ bigips }: Pick<Site, 'bigips'>): readonly RoutedBigIp[] {
   return bigips.filter((bigip) => bigip.mode === 'static-routes');
 }

@@ -20,7 +20,7 @@ import { alignLeasesWithTunnelMacs } from './tunnel-macs.ts';
 /**
  * Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes.
  *
- * @param assumesInterruption true if an earlier attempt counts as interrupted, even if it has left no marker on this host
+ * @param assumesInterruption true if an earlier attempt counts as interrupted, even if this host's state directory notes no unsaved changes
  */
 export function planObjectRollback(
   records: readonly RollbackRecord[],

@@ -10,7 +10,7 @@ import { readNodeHistory } from '../../leases/replaced-addresses.ts';
 import { type Advice, advise, citeCommand } from '../../model/advice.ts';
 import { listRecordedEntries, sortBackupsByAge } from '../../model/backup.ts';
 import type { NodeChange } from '../../model/change.ts';
-import { type Site, type TunnelBigIp, vxlanBigips } from '../../site/site.ts';
+import { findVxlanBigip, type Site, type TunnelBigIp } from '../../site/site.ts';
 import { listTunnelEntries } from './bigip/changed-tunnels.ts';
 import { decodeEtcdBackup } from './etcd/decode-backup.ts';
 import { simulateKeyChanges } from './etcd/run-rollback.ts';
@@ -22,7 +22,7 @@ export function adviseOnUndoingReplacement(
   backups: SelectedBackups,
   site: Site | null,
 ): Advice | null {
-  const bigip = site && vxlanBigips(site).find(({ name }) => name === bigipName);
+  const bigip = site && findVxlanBigip(site, bigipName);
   if (!bigip || hadTunnelBeforeRuns(bigipName, backups)) return null;
 
   const oldValues = storesSubnetsInKubernetes(site)

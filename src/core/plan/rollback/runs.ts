@@ -69,7 +69,8 @@ export function planRunRollback(
   const earlierRollbacks = listEarlierRollbacks(request, observed);
   const remainingBackups = omitRevertedWrites(request.backups, earlierRollbacks);
   const plan = planRecordedWrites(remainingBackups, request, site, observed);
-  // The earlier rollbacks were not interrupted, so an object that is missing since then is none of the runs' changes.
+  // The full plan also has the writes that earlier rollbacks have reverted, and serves only the report. Those rollbacks have finished,
+  // so `--save` must not make them count as interrupted.
   const fullPlan =
     earlierRollbacks.length > 0
       ? planRecordedWrites(request.backups, { ...request, save: false }, site, observed)
@@ -154,7 +155,7 @@ function planEtcdWrites(
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
-  // This includes the tunnels that an earlier, incomplete rollback has recreated.
+  // The MACs only help to recognize a lease that an earlier rollback wrote, so the tunnels of finished runs count too.
   const { objects } = splitBackupsByKind(history.backups);
   const evidence = { site, nodes: observed.nodes, bigips: observed.bigips };
   const tunnelMacs = listMacsOfChangedTunnels(objects, site, observed);

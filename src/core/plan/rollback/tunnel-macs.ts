@@ -18,7 +18,7 @@ import {
 import { type Finding, liveWarning } from '../../model/finding.ts';
 import type { KubeNode } from '../../model/kube-node.ts';
 import { getObservedDevice, type ObservedState } from '../../model/state.ts';
-import { MAC_FROM_DEVICE, type Site, vxlanBigips } from '../../site/site.ts';
+import { findVxlanBigip, MAC_FROM_DEVICE, type Site } from '../../site/site.ts';
 import { simulateChanges } from '../bigip/simulate.ts';
 import { findPlannedIdleTunnel } from '../bigip/vxlan/planned-idle-tunnel.ts';
 import { isTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
@@ -39,7 +39,7 @@ export function alignLeasesWithTunnelMacs(
   const findings: Finding[] = [];
   const tunnels = listBigipsWithTunnelChange(records).flatMap((name) => {
     const tunnel = predictTunnelEndpoint(name, plan, site, observed);
-    const bigip = site && vxlanBigips(site).find((candidate) => candidate.name === name);
+    const bigip = site && findVxlanBigip(site, name);
     if (!tunnel || !bigip) return tunnel ?? [];
 
     const { publicIP, warning } = choosePublicIP(bigip, tunnel.publicIP, {

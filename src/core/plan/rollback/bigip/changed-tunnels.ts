@@ -7,7 +7,7 @@ import type { Attributes } from '../../../model/bigip/attributes.ts';
 import { getTunnelAddress } from '../../../model/bigip/objects.ts';
 import { filterDeviceChanges, type Plan } from '../../../model/change.ts';
 import { getObservedDevice, type ObservedState } from '../../../model/state.ts';
-import { type Site, vxlanBigips } from '../../../site/site.ts';
+import { findVxlanBigip, type Site } from '../../../site/site.ts';
 import { hasIdleTunnel } from '../../../traffic/routing/idle-tunnel.ts';
 import { inferResourceKind } from './rollback.ts';
 
@@ -37,7 +37,7 @@ export function findCurrentTunnelMac(
 ): string | null {
   const device = getObservedDevice(observed, name);
   if (!device?.tunnel || hasIdleTunnel(device)) return null;
-  const bigip = site && vxlanBigips(site).find((candidate) => candidate.name === name);
+  const bigip = site && findVxlanBigip(site, name);
   return device.mac ?? bigip?.ipv4.vtepMAC ?? null;
 }
 

@@ -42,7 +42,7 @@ export interface ObjectRollback {
   readonly reversals: readonly Reversal[];
   /** The first recorded change of each object that is not reverted, because it was modified or deleted after the backup. */
   readonly modifiedObjects: readonly RecordedChange[];
-  /** True if a rollback that left no marker on this host may have deleted one of those objects. */
+  /** True if one of those objects is missing, which an interrupted rollback on another host would explain. */
   readonly mayBeInterrupted: boolean;
 }
 
@@ -58,7 +58,7 @@ export function planObjectReversals(
   const objects = [...changesByObject.values()].map(dropChangesPlannedAgain).map((history) => {
     const firstChange = history[0] as RecordedChange;
     const current = getCurrentAttributes(firstChange);
-    const applied = countAppliedChanges(history, current, isUnfinished);
+    const applied = assessAppliedChanges(history, current, isUnfinished);
     const isReplaced =
       isTunnelRepaired && firstChange.target === 'self-ip' && current === null && applied !== 0;
     return { history, firstChange, applied: isReplaced ? null : applied };
@@ -121,8 +121,8 @@ function dropChangesPlannedAgain(history: readonly RecordedChange[]): RecordedCh
   return madeChanges;
 }
 
-/** Counts how many of an object's recorded changes were applied, starting from the oldest. */
-function countAppliedChanges(
+/** Compares an object with its recorded changes. A number in the result counts the applied changes from the oldest. */
+function assessAppliedChanges(
   history: readonly RecordedChange[],
   current: Attributes | null,
   isUnfinished: boolean,

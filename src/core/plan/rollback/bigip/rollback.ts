@@ -259,7 +259,7 @@ function adjustStepForObjectsNotInBackup(
   return { steps: [], findings: [liveWarning('object-differs', path, message)] };
 }
 
-/** @param mayBeInterrupted true if a rollback that left no marker on this host may have deleted one of the objects */
+/** @param mayBeInterrupted true if an interrupted rollback on another host may have deleted one of the objects */
 function reportModifiedObjects(paths: readonly string[], mayBeInterrupted: boolean): Finding[] {
   if (paths.length === 0) return [];
   const message = `${truncatedList(paths)} changed after the backup, and will not be rolled back.`;

@@ -15,7 +15,7 @@ import {
 } from '../../../../../core/model/bigip/device-state.ts';
 import { isFloating, type Named, type SelfIp } from '../../../../../core/model/bigip/objects.ts';
 import { getObservedDevice } from '../../../../../core/model/state.ts';
-import { type TunnelBigIp, vxlanBigips } from '../../../../../core/site/site.ts';
+import { findVxlanBigip, type TunnelBigIp } from '../../../../../core/site/site.ts';
 import { addressToString, formatSubnet, type Subnet } from '../../../../../util/net/address.ts';
 import { capitalizeSentence, truncatedList } from '../../../../../util/wording.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -77,7 +77,7 @@ export function describeSelfIpOutsideLease(
   name: string,
   { site, observed, isSiteDerived }: CheckContext,
 ): { readonly message: string; readonly advice: string } | null {
-  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
+  const bigip = findVxlanBigip(site, name);
   const device = getObservedDevice(observed, name);
   if (!isSiteDerived || !bigip?.ipv4.selfIP || device === null) return null;
 

@@ -10,7 +10,7 @@ import {
   buildDesiredDevice,
   hasSameKeyAndLocalAddress,
 } from '../../../../../core/plan/bigip/desired.ts';
-import { vxlanBigips } from '../../../../../core/site/site.ts';
+import { findVxlanBigip } from '../../../../../core/site/site.ts';
 import { addressToString } from '../../../../../util/net/address.ts';
 import type { CheckId } from '../../check.ts';
 import type { CheckContext } from '../../check-context.ts';
@@ -31,7 +31,7 @@ export function compareWithExistingTunnel(
   name: string,
   { site, observed }: CheckContext,
 ): readonly Change[] | null {
-  const declared = vxlanBigips(site).find((bigip) => bigip.name === name)?.ipv4;
+  const declared = findVxlanBigip(site, name)?.ipv4;
   const { tunnel, mac } = getObservedDevice(observed, name) ?? {};
   if (!declared || !tunnel) return null;
   if (getTunnelAddress(tunnel) !== addressToString(declared.publicIP)) return null;
@@ -51,7 +51,7 @@ export function skipUncomparedLease(id: CheckId, name: string, { report }: Check
 
 /** Returns whether a BIG-IP's tunnel has the right key, local address and port, whatever its other settings are. */
 export function mayTunnelCarryTraffic(name: string, { site, observed }: CheckContext): boolean {
-  const bigip = vxlanBigips(site).find((candidate) => candidate.name === name);
+  const bigip = findVxlanBigip(site, name);
   const device = getObservedDevice(observed, name);
   if (!bigip || !device?.tunnel) return false;
 
