@@ -6,6 +6,7 @@ import {
   bigipSiteYaml,
   bigipStoreJson,
   DEFAULT_TEST_NODES,
+  NO_CREDENTIALS,
   TUNNEL_MACS,
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
@@ -17,7 +18,6 @@ import { siteFileHeader } from '../support/sites.ts';
 const startDevice = useBigipSimulators();
 const [MAC = '', OTHER_MAC = ''] = TUNNEL_MACS;
 const SITE_FILE = 'flannel-bigip.yaml';
-const NO_CREDENTIALS = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
 const NO_LEASE = "Nodes cannot reply without a lease that matches the BIG-IP's tunnel.";
 
 /** Creates a site in VXLAN mode without CIS. The BIG-IP has no tunnel and no lease, and the Nodes have no annotations. */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { BigIpSimulator } from '../support/bigip/device.ts';
-import { BigIpSite } from '../support/bigip/site.ts';
+import { BigIpSite, NO_CREDENTIALS } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { type ApiServer, startApiServer } from '../support/kubernetes/api-server.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
@@ -8,7 +8,6 @@ import { siteFileHeader } from '../support/sites.ts';
 
 /** Node N has the IP 10.1.10.N and the pod subnet 10.244.N.0/24. */
 const NODES = [151, 152, 153, 154, 155];
-const NO_CREDENTIALS = { env: { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } };
 
 const startBigip = useBigipSimulators();
 let api: ApiServer;
@@ -98,7 +97,7 @@ it('list names the BIG-IPs if their routes differ', async () => {
 });
 
 it('list needs no BIG-IP credentials', async () => {
-  const result = await createSite().run(['list'], NO_CREDENTIALS);
+  const result = await createSite().run(['list'], { env: NO_CREDENTIALS });
   expect(result).toEndWith(0, { stderr: '' });
   expect(listRouteCells(result.stdout)[1]).toEqual(['10.1.10.151', 'unknown']);
   expect(bigip.requests).toEqual([]);

@@ -9,6 +9,7 @@ import {
   BigIpSite,
   bigipSiteYaml,
   bigipStoreJson,
+  isWriteRequest,
   listWriteRequests,
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
@@ -105,7 +106,7 @@ function allowOneWrite(devices: readonly BigIpSimulator[]): void {
   let isWritten = false;
   for (const device of devices) {
     device.before(async ({ method, path: url }) => {
-      if (method === 'GET' || /authn|authz|util\/bash/.test(url)) return;
+      if (!isWriteRequest({ method, path: url })) return;
       if (isWritten) device.fail({ method, path: url, answer: 'role' });
       isWritten ||= !url.endsWith('/sys/config');
     });

@@ -3,7 +3,13 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
-import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
+import {
+  BigIpSite,
+  bigipSiteYaml,
+  bigipStoreJson,
+  NO_CREDENTIALS,
+  TUNNEL_MACS,
+} from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
 import { startApiServer } from '../support/kubernetes/api-server.ts';
 import { nodeObject } from '../support/kubernetes/nodes.ts';
@@ -15,7 +21,6 @@ const SITE_FILE = 'flannel-bigip.yaml';
 const SAVE = ['diff', '--save', 'plan.json'];
 const APPLY = ['apply', '--plan', 'plan.json'];
 const CONFIRM = ['--confirm', 'site-a'];
-const NO_CREDENTIALS = { env: { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' } };
 const STORE_WITH_LEASE = bigipStoreJson({ '10.244.100.0': MAC });
 
 const locate = (site: BigIpSite, name: string) => path.join(site.folder, name);
@@ -66,7 +71,7 @@ describe('after the site file has named a new device with another IP', () => {
 
   it('diff --save without credentials does not pair the new IP with the old MAC', async () => {
     const { site } = await createSite();
-    expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(1, {
+    expect(await site.run(SAVE, { env: NO_CREDENTIALS })).toEndWith(1, {
       stderr: ['Failed to read bigip-1', 'BIGIP_USERNAME'],
     });
     expect(existsSync(locate(site, 'plan.json'))).toBe(false);
@@ -74,8 +79,8 @@ describe('after the site file has named a new device with another IP', () => {
 
   it('diff --save without credentials saves the MAC of the site file with --only etcd', async () => {
     const { site } = await createSite(NEW_MAC);
-    expect(await site.run([...SAVE, '--only', 'etcd'], NO_CREDENTIALS)).toEndWith(2);
-    expect(await site.run([...APPLY, ...CONFIRM], NO_CREDENTIALS)).toEndWith(0);
+    expect(await site.run([...SAVE, '--only', 'etcd'], { env: NO_CREDENTIALS })).toEndWith(2);
+    expect(await site.run([...APPLY, ...CONFIRM], { env: NO_CREDENTIALS })).toEndWith(0);
     expect(readLease(site)).toMatchObject(NEW_LEASE);
   });
 
@@ -108,8 +113,8 @@ describe('a plan without --only', () => {
 
   it('needs --only etcd without credentials, and then keeps the MAC of the BIG-IP', async () => {
     const { site } = await createSite(STORE_WITH_LEASE.replace('244.99', '244.89'));
-    expect(await site.run(SAVE, NO_CREDENTIALS)).toEndWith(1);
-    expect(await site.run([...SAVE, '--only', 'etcd'], NO_CREDENTIALS)).toEndWith(2);
+    expect(await site.run(SAVE, { env: NO_CREDENTIALS })).toEndWith(1);
+    expect(await site.run([...SAVE, '--only', 'etcd'], { env: NO_CREDENTIALS })).toEndWith(2);
     expect(await site.run(APPLY)).toEndWith(0);
     expect(readFile(site, 'store.json')).toContain('10.244.99.0');
   });
@@ -137,7 +142,7 @@ describe('a plan without --only', () => {
     const { site } = await createSite();
     const kubeconfig = await startCluster();
     expect(await site.run([...SAVE, ...kubeconfig])).toEndWith(2);
-    expect(await site.run([...APPLY, ...kubeconfig], NO_CREDENTIALS)).toEndWith(1, {
+    expect(await site.run([...APPLY, ...kubeconfig], { env: NO_CREDENTIALS })).toEndWith(1, {
       stderr: ['The saved plan needs access to bigip-1', expect.not.stringContaining('stale')],
     });
     expect(await site.run(APPLY)).toEndWith(1, {

@@ -10,6 +10,7 @@ import {
   bigipStoreJson,
   DEFAULT_TEST_NODES,
   listWriteRequests,
+  NO_CREDENTIALS,
   TUNNEL_MACS,
 } from '../support/bigip/site.ts';
 import { useBigipSimulators } from '../support/bigip/use-simulators.ts';
@@ -21,7 +22,6 @@ import { freePorts } from '../support/network/ports.ts';
 import { removeOnlyFromSavedPlan } from '../support/saved-plans.ts';
 
 const [TUNNEL_MAC = ''] = TUNNEL_MACS;
-const NO_CREDENTIALS = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
 const FDB_RECORDS = 'net/fdb/tunnel/~Common~fl-tunnel/records';
 const CREDENTIALS_FIX = 'Set BIGIP_USERNAME';
 

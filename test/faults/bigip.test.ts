@@ -8,7 +8,13 @@ import {
   startBigIp,
 } from '../support/bigip/device.ts';
 import { configureVxlanManually } from '../support/bigip/manual-setup.ts';
-import { BigIpSite, bigipSiteYaml, bigipStoreJson, TUNNEL_MACS } from '../support/bigip/site.ts';
+import {
+  BigIpSite,
+  bigipSiteYaml,
+  bigipStoreJson,
+  isWriteRequest,
+  TUNNEL_MACS,
+} from '../support/bigip/site.ts';
 import { FastForwardClock } from '../support/fast-forward-clock.ts';
 import { FULL, LONG } from './extent.ts';
 
@@ -150,9 +156,6 @@ function readForeignObjects(device: BigIpSimulator): string {
   return JSON.stringify(foreignObjects.toSorted());
 }
 
-const isWrite = ({ method, path: requestPath }: { method: string; path: string }) =>
-  method !== 'GET' && !/authn|authz|util\/bash/.test(requestPath);
-
 interface Staged {
   readonly device: BigIpSimulator;
   readonly site: BigIpSite;
@@ -181,7 +184,7 @@ async function runWith({ device, site, args }: Staged, number: number, fault: Fa
   // Only a process can be killed.
   const running = fault.kills ? site.start(commandLine) : null;
   device.before(async ({ method, path: requestPath }) => {
-    if (!isWrite({ method, path: requestPath }) || writeCount++ !== number) return;
+    if (!isWriteRequest({ method, path: requestPath }) || writeCount++ !== number) return;
     const { answer, afterwards = false, kills } = fault;
     if (answer !== undefined) device.fail({ method, path: requestPath, answer, afterwards });
     if (!kills) return;
@@ -249,7 +252,7 @@ describe.each(SCENARIOS)('$name', (scenario) => {
     const clean = await stage(scenario);
     const earlierRequestCount = clean.device.requests.length;
     expect(await clean.site.run(clean.args)).toEndWith(0);
-    writeCount = clean.device.requests.slice(earlierRequestCount).filter(isWrite).length;
+    writeCount = clean.device.requests.slice(earlierRequestCount).filter(isWriteRequest).length;
     expectedState = readFinalState(clean);
     await clean.device.stop();
   });

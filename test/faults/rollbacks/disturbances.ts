@@ -1,3 +1,4 @@
+import { NO_CREDENTIALS } from '../../support/bigip/site.ts';
 import type { CliResult } from '../../support/cli/process.ts';
 import { type RollbackSite, type Scenario, TUNNEL } from './rollback-site.ts';
 import type { SiteState } from './site-state.ts';
@@ -21,8 +22,6 @@ export interface Disturbance {
   /** Runs the rollback with the disturbance at one point, and then ends the disturbance. */
   disturb(site: RollbackSite, point: number): Promise<CliResult>;
 }
-
-const NO_CREDENTIALS = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
 
 /**
  * Extends the site's hook for the duration of one rollback.

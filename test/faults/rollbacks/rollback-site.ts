@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { assert, expect, onTestFinished } from 'vitest';
 import { type BigIpOptions, type BigIpSimulator, startBigIp } from '../../support/bigip/device.ts';
-import { BigIpSite } from '../../support/bigip/site.ts';
+import { BigIpSite, isWriteRequest } from '../../support/bigip/site.ts';
 import type { FastCliOptions } from '../../support/cli/built-cli.ts';
 import type { CliResult } from '../../support/cli/process.ts';
 import { listBackupFilesOfRun } from '../../support/cli/rollback-command.ts';
@@ -154,8 +154,8 @@ export class RollbackSite {
 
     for (const device of this.devices) {
       device.before(async (request) => {
-        const isWrite = request.method !== 'GET' && !/authn|authz|util\/bash/.test(request.path);
-        if (isWrite && (await mustRefuse())) device.fail({ ...request, answer: 'role' });
+        if (isWriteRequest(request) && (await mustRefuse()))
+          device.fail({ ...request, answer: 'role' });
       });
     }
   }

@@ -7,6 +7,9 @@ import type { BigIpSimulator } from './device.ts';
 /** The MACs that the simulator assigns to new tunnels in most tests, in order. */
 export const TUNNEL_MACS = ['00:0c:29:2e:db:2e', '00:0c:29:2e:db:3e', '00:0c:29:2e:db:4e'];
 
+/** The environment of a user who has no BIG-IP account. */
+export const NO_CREDENTIALS = { BIGIP_USERNAME: '', BIGIP_PASSWORD: '' };
+
 /** Two nodes. `number` is the last octet of the node's IP, 10.1.10.N. */
 export const DEFAULT_TEST_NODES = [
   { number: 151, subnet: '10.244.23.0', mac: '5a:7d:2e:91:0c:44' },
@@ -115,12 +118,14 @@ export class BigIpSite {
   }
 }
 
-/** Lists the write requests that a BIG-IP received, excluding logins, tokens and bash commands. */
+/** Returns whether a request changes a BIG-IP. Logins, tokens and bash commands do not count. */
+export function isWriteRequest(request: { method: string; path: string }): boolean {
+  return request.method !== 'GET' && !/authn|authz|util\/bash/.test(request.path);
+}
+
+/** Lists the write requests that a BIG-IP received. */
 export function listWriteRequests(device: BigIpSimulator): string[] {
   return device.requests
-    .filter(
-      ({ method, path: requestPath }) =>
-        method !== 'GET' && !/authn|authz|util\/bash/.test(requestPath),
-    )
+    .filter(isWriteRequest)
     .map(({ method, path: requestPath }) => `${method} ${requestPath.replace('/mgmt/tm/', '')}`);
 }
