@@ -298,18 +298,45 @@ function defineRejectionTests(command: Command): void {
     },
   );
 
-  it.each([
-    ['system:anonymous', 'https://', 'reader.yaml'],
-    ['jo', 'reader.yaml', 'https://'],
-  ])('decide the advice of doctor if an http:// server denies %s', async (user, right, wrong) => {
-    const server = await startServer('http', denyUser(user));
-    const { stdout, stderr } = await runCli(['doctor', '--only', 'cis', ...KUBECONFIG_FLAG], {
+  async function checkCisOverHttp(respond: RequestListener, ...flags: string[]) {
+    const server = await startServer('http', respond);
+    const args = ['doctor', '--only', 'cis', ...flags, ...KUBECONFIG_FLAG];
+    const result = await runCli(args, {
       // In its own PID namespace, doctor cannot see the flanneld of another test.
       command: ['unshare', '--pid', '--fork', '--mount-proc', ...command],
       cwd: createFolder({ server: server.url }, { token: 'secret' }),
       env: FILE_STORE,
     });
-    expect(unwrap(stdout + stderr)).toContain(right);
-    expect(unwrap(stdout + stderr)).not.toContain(wrong);
+    return { code: result.code, output: unwrap(result.stdout + result.stderr) };
+  }
+
+  it.each([
+    ['system:anonymous', 'https://', 'reader.yaml'],
+    ['jo', 'reader.yaml', 'https://'],
+  ])('decide the advice of doctor if an http:// server denies %s', async (user, right, wrong) => {
+    const { output } = await checkCisOverHttp(denyUser(user));
+    expect(output).toContain(right);
+    expect(output).not.toContain(wrong);
+  });
+
+  it.each([[[]], [['--namespace', 'shop']]])(
+    'fail doctor --only cis %j if an http:// server denies every anonymous request',
+    async (flags) => {
+      const { code, output } = await checkCisOverHttp(denyUser('system:anonymous'), ...flags);
+      expect(code).toBe(2);
+      expect(output).toContain("Set `server` to the API server's https:// URL");
+      expect(output).not.toContain('--namespace NAMESPACE');
+    },
+  );
+
+  it('are not needed for doctor --only cis if an http:// server denies only the Nodes', async () => {
+    const { code, output } = await checkCisOverHttp((request, response) => {
+      const respond = request.url?.includes('/nodes')
+        ? denyUser('system:anonymous')
+        : sendEmptyList;
+      respond(request, response);
+    });
+    expect(output).not.toContain('nodes-reachable');
+    expect(code).toBe(0);
   });
 }

@@ -18,7 +18,7 @@ export async function observeCisOnly(
   site: Site,
   scope: ReadScope,
 ): Promise<Observations> {
-  const observed = await addServices(providers, tolerateDeniedNodes(await providers.read()), scope);
+  const observed = await readCluster(providers, scope);
   const cisDeployments = await readCisDeployments(providers, observed);
   const cisResources = await readCisResources(providers, observed, cisDeployments, scope.namespace);
   const takenAt = providers.runtime.clock.now().toISOString();
@@ -34,11 +34,24 @@ export async function observeCisOnly(
   };
 }
 
+async function readCluster(providers: ProviderSet, scope: ReadScope): Promise<ObservedState> {
+  const withNodes = await providers.read();
+  const withServices = await addServices(providers, tolerateDeniedNodes(withNodes), scope);
+
+  // If an http:// server denies both, it needs credentials. The error of the Nodes then stands, and advises https://.
+  const needsTls =
+    findNodesError(withNodes)?.isAnonymousOverHttp && withServices.services.state === 'denied';
+  return needsTls ? withNodes : withServices;
+}
+
+function findNodesError({ nodes }: ObservedState): KubeApiError | null {
+  return nodes.state === 'failed' && nodes.why instanceof KubeApiError ? nodes.why : null;
+}
+
 /** The Nodes only show that the cluster is reachable, and so does a denial. The built-in role `view` may not list Nodes. */
 function tolerateDeniedNodes(observed: ObservedState): ObservedState {
   const { nodes } = observed;
-  const isDenied =
-    nodes.state === 'failed' && nodes.why instanceof KubeApiError && nodes.why.status === 403;
+  const isDenied = nodes.state === 'failed' && findNodesError(observed)?.status === 403;
   return isDenied ? { ...observed, nodes: { state: 'read', at: nodes.at, value: [] } } : observed;
 }
 
