@@ -7,6 +7,7 @@ import type { NodeObject } from '../support/kubernetes/node-store.ts';
 import { leaseNode } from '../support/kubernetes/nodes.ts';
 import { sliceOf } from '../support/kubernetes/slices.ts';
 import {
+  deleteRoute,
   findGateway,
   replaceNodes,
   setMemberState,
@@ -272,4 +273,21 @@ it('does not revert the route of another client while its API connection is sile
   server.store.create(leaseNode(154, 88));
   await watch.until('the new route', () => findGateway(device, 88));
   expect(findGateway(device, 77)).toBe('10.1.10.163');
+});
+
+it("does not poll early while another user's route stays in conflict", async () => {
+  const device = await startDevice();
+  const { site } = await createRoutedSite([device]);
+  deleteRoute(device, 61);
+  const route = { name: 'manual', partition: 'Common', network: '10.244.61.0/24', gw: '10.1.10.9' };
+  device.put('net/route', route);
+  const countReads = () => device.requests.filter(({ path }) => path.includes('/net/arp')).length;
+
+  const watch = await startWatch(site, '--interval', '1h');
+  await watch.untilLogged('created by another user');
+  const readCount = countReads();
+  const dueAt = watch.clock.monotonicMs() + 12_000;
+  await watch.until('the time of two early polls', () => watch.clock.monotonicMs() >= dueAt);
+
+  expect(countReads()).toBe(readCount);
 });

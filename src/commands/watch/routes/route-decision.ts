@@ -19,7 +19,6 @@ import {
   isDeviceChange,
   type Plan,
 } from '../../../core/model/change.ts';
-import type { Finding } from '../../../core/model/finding.ts';
 import type { Risk, RiskId } from '../../../core/model/risk.ts';
 import { isCausedByUnreadPools } from '../../../core/model/risk-traits.ts';
 import { getObservedDevice, type ObservedState } from '../../../core/model/state.ts';
@@ -201,11 +200,6 @@ export function listUnchangedRoutesInSubnets(
       candidates.has(findPodSubnet(route.network, candidates)) &&
       currentRoutes.includes(route),
   );
-}
-
-/** Lists the errors about objects that occupy the network of a pod route, such as another user's route to a node's former IP. */
-export function listRouteConflicts({ findings }: Plan): Finding[] {
-  return findings.filter(({ rule, severity }) => rule === 'network-taken' && severity === 'error');
 }
 
 /** Lists the destinations of the routes that the changes create on a BIG-IP, in BIG-IP notation. */

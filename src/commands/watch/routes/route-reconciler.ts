@@ -11,7 +11,6 @@ import type { Reconciler, RoundResult } from '../session.ts';
 import { MAX_CATCH_UP_MS } from '../timing.ts';
 import {
   areRoutesMaintainedByCis,
-  listRouteConflicts,
   listSubnetsAwaitingPoolRead,
   listUnchangedRoutesInSubnets,
 } from './route-decision.ts';
@@ -46,8 +45,6 @@ export class RouteReconciler implements Reconciler {
   readonly #wholePlanPostponement: Postponement;
   /** The conditions of the last whole plan. */
   #conditions: readonly Condition[] = [];
-  /** The route conflicts of the last whole plan, each as its BIG-IP and message. */
-  #knownConflicts: ReadonlySet<string> = new Set();
   /** The monotonic time at which the unit returns to its HA group at the latest. Null while it is in the group. */
   #rejoinAt: number | null = null;
 
@@ -128,7 +125,7 @@ export class RouteReconciler implements Reconciler {
     )
       return this.monitorCisRoutes(units);
 
-    const cachedDecision = await this.decideWithConfirmedConflicts(units);
+    const cachedDecision = this.#writer.decide(units, this.#evidence.getCachedState(units));
     // A slow unit is not recalled for the retry of a failed write. Otherwise, each retry would wait for that unit again.
     const isRetry = units.some(({ hasFailedWrite }) => hasFailedWrite);
     if (!isRetry && this.#writer.isAttemptDue(cachedDecision) && this.recallSlowUnits())
@@ -150,26 +147,6 @@ export class RouteReconciler implements Reconciler {
       return { conditions: this.#conditions, isDone: true };
     this.#planner.requireWholePlan();
     return this.reconcile(units);
-  }
-
-  /**
-   * Decides from the known state of the BIG-IPs, but reads them again if a route is newly in conflict. A conflict leads to no write, and
-   * so to no other read, although `apply --adopt` may have replaced that route since the last poll.
-   */
-  private async decideWithConfirmedConflicts(units: readonly RoutedUnit[]): Promise<RouteDecision> {
-    const decide = () => this.#writer.decide(units, this.#evidence.getCachedState(units));
-    const decision = decide();
-    if (decision.isPartial) return decision;
-
-    const conflicts = new Set(
-      listRouteConflicts(decision.plan).map(({ place, message }) => `${place} ${message}`),
-    );
-    const areAllKnown = conflicts.isSubsetOf(this.#knownConflicts);
-    this.#knownConflicts = conflicts;
-    if (areAllKnown) return decision;
-
-    await this.rereadConfigurations(units);
-    return decide();
   }
 
   private async updateAfterWrites(

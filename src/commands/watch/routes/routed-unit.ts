@@ -58,6 +58,8 @@ export class RoutedUnit {
   #failedStandbys: readonly string[] = [];
   /** The nodes whose FDB records CIS has yet to write. */
   #nodesWaitingForCis: readonly string[] = [];
+  /** The messages about the route conflicts on this BIG-IP. Null until the BIG-IP has been read. */
+  #routeConflicts: ReadonlySet<string> | null = null;
   /** True if another client keeps replacing all of the site's routes, as a second site with the same name would. */
   #hasRival = false;
 
@@ -116,6 +118,7 @@ export class RoutedUnit {
   report({ plan, withheld }: WriteDecision, observed: ObservedState): Condition[] {
     const { name } = this;
     this.pollWhileWaitingForCis(plan);
+    this.pollAfterNewRouteConflict(plan, observed);
     this.#restores.forgetSuperseded(plan.changes.filter(({ place }) => place === name));
 
     const planErrors = describePlanErrors(name, plan);
@@ -183,6 +186,21 @@ export class RoutedUnit {
     const haveNodesChanged = waitingNodes.join() !== this.#nodesWaitingForCis.join();
     if (waitingNodes.length > 0 && haveNodesChanged) this.poller.pollSoon();
     this.#nodesWaitingForCis = waitingNodes;
+  }
+
+  /**
+   * Polls the BIG-IP early if another user's route starts to block a node's route. `apply --adopt` may have replaced that route since
+   * the last poll.
+   */
+  private pollAfterNewRouteConflict({ findings }: Plan, observed: ObservedState): void {
+    if (getObservedDevice(observed, this.name) === null) return;
+    const errors = findings.filter(
+      ({ rule, severity, place }) =>
+        rule === 'network-taken' && severity === 'error' && place === this.name,
+    );
+    const conflicts = new Set(errors.map(({ message }) => message));
+    if (this.#routeConflicts && !conflicts.isSubsetOf(this.#routeConflicts)) this.poller.pollSoon();
+    this.#routeConflicts = conflicts;
   }
 
   /** Logs each stale route once, and returns the full list as a condition for the status page and `/readyz`. */
