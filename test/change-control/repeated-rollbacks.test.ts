@@ -45,9 +45,9 @@ async function expectLease(site: RollbackSite, ip: string, mac: string | null): 
 }
 
 /** Changes the VNI of the first unit's tunnel, as another user could. */
-function modifyTunnel({ device }: RollbackSite): void {
+function modifyTunnel({ device }: RollbackSite, vni = 7): void {
   const tunnel = device.list('net/tunnels/tunnel').find(({ fullPath }) => fullPath === TUNNEL);
-  device.put('net/tunnels/tunnel', { ...tunnel, key: 7 });
+  device.put('net/tunnels/tunnel', { ...tunnel, key: vni });
 }
 
 /** Runs the rollback with the backups, but without the other state of the host on which the run took place. */
@@ -68,17 +68,22 @@ async function failAtSelfIp(site: RollbackSite): Promise<void> {
   expect(listTunnelSelfIps(site.device)).toEqual([]);
 }
 
-/** Gives the first unit another address and subnet in one run, which is then the run to roll back. */
+/** Gives each unit another address and subnet in one run, which is then the run to roll back. */
 async function moveTunnelAndSubnet(site: RollbackSite): Promise<void> {
   // `apply --replace` requires the old self IP to be gone, and with it everything that uses that self IP.
-  for (const collection of ['net/route', 'net/arp']) {
-    for (const { fullPath } of site.device.list(collection))
-      site.device.drop(`${collection}/${String(fullPath).replaceAll('/', '~')}`);
+  for (const [unit, device] of site.devices.entries()) {
+    for (const collection of ['net/route', 'net/arp']) {
+      for (const { fullPath } of device.list(collection))
+        device.drop(`${collection}/${String(fullPath).replaceAll('/', '~')}`);
+    }
+    device.drop(`net/self/~Common~10.244.${100 + unit}.1`);
   }
-  site.device.drop(TUNNEL_SELF_IP);
 
-  const moved = { publicIP: getMovedAddress(0), subnet: '10.244.110.0/24', selfIP: '10.244.110.1' };
-  site.writeSiteFile((unit) => (unit === 0 ? moved : {}));
+  site.writeSiteFile((unit) => ({
+    publicIP: getMovedAddress(unit),
+    subnet: `10.244.${110 + unit}.0/24`,
+    selfIP: `10.244.${110 + unit}.1`,
+  }));
   const result = await site.confirm(['apply', '--replace', '--prune', '-o', 'json']);
   expect(result).toEndWith(0);
 
@@ -227,14 +232,47 @@ describe.each(FORMS)('%s', (form) => {
   });
 
   describe.each([true, false])('of a move to another address and subnet, with cis: %s', (cis) => {
-    it('keeps the self IP and the lease if the tunnel was changed after the run', async () => {
+    const expectNoWrites = async (site: RollbackSite) => {
+      const before = await readSiteState(site);
+      expect(await site.rollBack()).toEndWith(1, { stdout: ['[tunnel-modified]'] });
+      expect(await readSiteState(site)).toEqual(before);
+    };
+
+    it.each(['one unit', 'a pair'] as const)(
+      'writes nothing on %s until a later change of the tunnel is undone',
+      async (units) => {
+        const site = await createSite({ form, cis, units, run: 'the first apply' });
+        await moveTunnelAndSubnet(site);
+        modifyTunnel(site);
+        await expectNoWrites(site);
+
+        modifyTunnel(site, 1);
+        expect(await site.rollBack()).toEndWith(0);
+        expect(await listLeases(site)).toEqual(
+          site.devices.map((device, unit) => ({
+            ip: getFirstAddress(unit),
+            mac: device.macOf(TUNNEL),
+          })),
+        );
+      },
+    );
+
+    it('keeps the lease if both the tunnel and its self IP were changed after the run', async () => {
       const site = await createSite({ form, cis, run: 'the first apply' });
       await moveTunnelAndSubnet(site);
       modifyTunnel(site);
-      const before = await readSiteState(site);
+      const selfIp = site.device.list('net/self').find(({ vlan }) => vlan === TUNNEL);
+      site.device.put('net/self', { ...selfIp, allowService: ['tcp:443'] });
 
-      expect(await site.rollBack()).toEndWith(1, { stdout: ['[tunnel-in-use]'] });
-      expect(await readSiteState(site)).toEqual(before);
+      await expectNoWrites(site);
+    });
+
+    it('keeps the self IP of a changed tunnel with leases in Kubernetes', async () => {
+      const site = await createSite({ form, cis, store: 'kubernetes', run: 'the first apply' });
+      await moveTunnelAndSubnet(site);
+      modifyTunnel(site);
+
+      await expectNoWrites(site);
     });
 
     it('reverts the tunnel and the lease if the tunnel is unchanged', async () => {

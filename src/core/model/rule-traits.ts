@@ -195,6 +195,7 @@ const RULE_TRAITS: Readonly<Record<RuleId, RuleTraits>> = {
   'local-address-no-self-ip': { ...NON_BLOCKING, bigipCheck: 'bigip-self-ip' },
   'route-domain-vlans': TUNNEL_DRIFT,
   'tunnel-in-use': ORDINARY,
+  'tunnel-modified': { ...ORDINARY, blocks: 'run' },
   'object-differs': { ...TUNNEL_DRIFT, leavesRollbackIncomplete: true },
   'fdb-not-ours': FDB,
   'fdb-no-leases': FDB,

@@ -12,6 +12,7 @@ import { includesTunnelCreation } from '../bigip/vxlan/tunnel-bigip.ts';
 import type { DeviceBackup } from './bigip/rollback.ts';
 import { compareDeviceWithBackup, planDeviceRollback } from './bigip/rollback.ts';
 import { checkRollbackForWrongCluster } from './bigip/wrong-cluster.ts';
+import { checkKeptTunnels } from './kept-tunnels.ts';
 import { planAnnotationRollback } from './node-rollback.ts';
 import { recordReplacedAddresses } from './replaced-lists.ts';
 import { addTunnelDependencies } from './tunnel-dependencies.ts';
@@ -20,7 +21,7 @@ import { alignLeasesWithTunnelMacs } from './tunnel-macs.ts';
 /**
  * Plans the rollback of the changes that earlier runs made on BIG-IPs and to the annotations of Nodes.
  *
- * @param assumesInterruption true if an earlier attempt counts as interrupted, even if this host's state directory notes no unsaved changes
+ * @param assumesInterruption true if an earlier attempt counts as interrupted. Otherwise, only unsaved changes on a BIG-IP show that.
  */
 export function planObjectRollback(
   records: readonly RollbackRecord[],
@@ -124,5 +125,7 @@ export function makeLeasesFollowTunnels(
   if (leaseResult.state === 'failed' && includesTunnelCreation(plan)) throw leaseResult.why;
   const alignedPlan = alignLeasesWithTunnelMacs(plan, records, site, observed);
   const listedPlan = recordReplacedAddresses(alignedPlan, observed);
-  return addTunnelDependencies(listedPlan, records, site, observed);
+  const orderedPlan = addTunnelDependencies(listedPlan, records, site, observed);
+  const errors = checkKeptTunnels(orderedPlan, records, observed);
+  return { ...orderedPlan, findings: [...orderedPlan.findings, ...errors] };
 }

@@ -155,7 +155,7 @@ function planEtcdWrites(
     before: decodeEtcdBackup(backup, prefix),
     writes: (backup.changes ?? []).map((write) => moveKeyToPrefix(write, backup, prefix)),
   }));
-  // The MACs only help to recognize a lease that an earlier rollback wrote, so the tunnels of finished runs count too.
+  // The MACs only help to recognize a lease that an earlier rollback wrote, so runs that are already rolled back count too.
   const { objects } = splitBackupsByKind(history.backups);
   const evidence = { site, nodes: observed.nodes, bigips: observed.bigips };
   const tunnelMacs = listMacsOfChangedTunnels(objects, site, observed);

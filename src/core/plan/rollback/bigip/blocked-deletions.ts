@@ -3,14 +3,9 @@
 import { truncatedList } from '../../../../util/wording.ts';
 import { advise, citeCommand } from '../../../model/advice.ts';
 import { isInSelfIpNetwork } from '../../../model/bigip/addresses.ts';
-import { type DeviceState, listTunnelSelfIps } from '../../../model/bigip/device-state.ts';
+import type { DeviceState } from '../../../model/bigip/device-state.ts';
 import { type Finding, liveError } from '../../../model/finding.ts';
-import { simulateChanges } from '../../bigip/simulate.ts';
-import { type DeviceStep, toManualSteps } from '../../bigip/step.ts';
 import { SELF_IP_DELETION_IMPACT } from '../../bigip/vxlan/tunnel-self-ip.ts';
-import type { RecordedChange } from './object-reversals.ts';
-
-const EARLIER_TUNNEL_FIX = advise`To return to the earlier tunnel, put its values back in the site file, and run ${citeCommand('apply', '--replace')} instead.`;
 
 export function createTunnelInUseError(tunnelPath: string, selfIpPath: string): Finding {
   const message = `The tunnel ${tunnelPath} cannot be deleted, because the self IP ${selfIpPath} was added to it after the backup.`;
@@ -33,28 +28,6 @@ export function checkRoutesNeedingSelfIp(
   if (networks.length === 0) return [];
 
   const message = `The self IP ${selfIpPath} cannot be deleted, because these routes still need it: ${truncatedList(networks)}. A node may have joined after the backup.`;
-  const fix = advise`${EARLIER_TUNNEL_FIX} If the BIG-IP had no tunnel, run ${citeCommand('remove', 'NAME')} to delete this one.`;
+  const fix = advise`To return to the earlier tunnel, put its values back in the site file, and run ${citeCommand('apply', '--replace')} instead. If the BIG-IP had no tunnel, run ${citeCommand('remove', 'NAME')} to delete this one.`;
   return [liveError('tunnel-in-use', selfIpPath, message, fix)];
-}
-
-/**
- * A replaced tunnel stays if it was modified after the run. That tunnel needs its self IP and its lease, even if the run created both
- * for a new subnet. The lease waits for the BIG-IP that this error blocks.
- */
-export function checkSelfIpOfKeptTunnel(
-  steps: readonly DeviceStep[],
-  modifiedObjects: readonly RecordedChange[],
-  device: DeviceState,
-): Finding[] {
-  const keptTunnel = modifiedObjects.find(
-    ({ target, before }) => target === 'tunnel' && before !== null,
-  );
-  const [selfIp] = listTunnelSelfIps(device);
-  if (keptTunnel === undefined || selfIp === undefined) return [];
-
-  const remainingSelfIps = listTunnelSelfIps(simulateChanges(device, toManualSteps(steps)));
-  if (remainingSelfIps.length > 0) return [];
-
-  const message = `The self IP ${selfIp.path} cannot be deleted, because the tunnel ${keptTunnel.object} still needs it. That tunnel changed after the backup, so it stays.`;
-  return [liveError('tunnel-in-use', selfIp.path, message, EARLIER_TUNNEL_FIX)];
 }

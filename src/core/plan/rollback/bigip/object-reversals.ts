@@ -121,7 +121,6 @@ function dropChangesPlannedAgain(history: readonly RecordedChange[]): RecordedCh
   return madeChanges;
 }
 
-/** Compares an object with its recorded changes. A number in the result counts the applied changes from the oldest. */
 function assessAppliedChanges(
   history: readonly RecordedChange[],
   current: Attributes | null,

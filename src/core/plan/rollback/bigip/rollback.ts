@@ -19,11 +19,7 @@ import { type DeviceStep, toManualSteps } from '../../bigip/step.ts';
 import { planAddingTunnelToRouteDomain } from '../../bigip/vxlan/route-domain.ts';
 import { planFdbReplacement } from '../../bigip/vxlan/vtep.ts';
 import type { DevicePlanInput } from '../../options.ts';
-import {
-  checkRoutesNeedingSelfIp,
-  checkSelfIpOfKeptTunnel,
-  createTunnelInUseError,
-} from './blocked-deletions.ts';
+import { checkRoutesNeedingSelfIp, createTunnelInUseError } from './blocked-deletions.ts';
 import { listChangedRoutePaths, reportIncompleteRouteRollbacks } from './findings.ts';
 import {
   type ObjectRollback,
@@ -105,7 +101,6 @@ export function planDeviceRollback(
       ...reportModifiedObjects(modifiedPaths, mayBeInterrupted),
       ...reportUnknownKinds(backup.entriesOfUnknownKind.map(({ object }) => object)),
       ...reportIncompleteRouteRollbacks(rollbacks, input.bigip.name),
-      ...checkSelfIpOfKeptTunnel(steps, modifiedObjects, input.device),
       ...findings,
     ],
   };
