@@ -275,19 +275,46 @@ it('does not revert the route of another client while its API connection is sile
   expect(findGateway(device, 77)).toBe('10.1.10.163');
 });
 
-it("does not poll early while another user's route stays in conflict", async () => {
-  const device = await startDevice();
-  const { site } = await createRoutedSite([device]);
-  deleteRoute(device, 61);
-  const route = { name: 'manual', partition: 'Common', network: '10.244.61.0/24', gw: '10.1.10.9' };
-  device.put('net/route', route);
-  const countReads = () => device.requests.filter(({ path }) => path.includes('/net/arp')).length;
+describe("another user's route that is in conflict", () => {
+  async function startWithConflict() {
+    const device = await startDevice();
+    const { site, server } = await createRoutedSite([device]);
+    deleteRoute(device, 61);
+    const network = '10.244.61.0/24';
+    device.put('net/route', { name: 'manual', partition: 'Common', network, gw: '10.1.10.9' });
 
-  const watch = await startWatch(site, '--interval', '1h');
-  await watch.untilLogged('created by another user');
-  const readCount = countReads();
-  const dueAt = watch.clock.monotonicMs() + 12_000;
-  await watch.until('the time of two early polls', () => watch.clock.monotonicMs() >= dueAt);
+    const watch = await startWatch(site, '--interval', '1h');
+    await watch.untilLogged('created by another user');
+    const countReads = () => device.requests.filter(({ path }) => path.includes('/net/arp')).length;
+    const skipTimeOfEarlyPolls = () => {
+      const dueAt = watch.clock.monotonicMs() + 12_000;
+      return watch.until('the time of two early polls', () => watch.clock.monotonicMs() >= dueAt);
+    };
+    return { server, watch, countReads, skipTimeOfEarlyPolls };
+  }
 
-  expect(countReads()).toBe(readCount);
+  it('causes no extra poll while nothing changes', async () => {
+    const { countReads, skipTimeOfEarlyPolls } = await startWithConflict();
+    const readCount = countReads();
+
+    await skipTimeOfEarlyPolls();
+    expect(countReads()).toBe(readCount);
+  });
+
+  it('causes only one extra poll per interval while its node keeps moving', async () => {
+    const { server, watch, countReads, skipTimeOfEarlyPolls } = await startWithConflict();
+    const moveNode = async (number: number) => {
+      server.store.update(readdressNode(152, number, 61));
+      await watch.untilLogged(`instead of 10.1.10.${number}`);
+    };
+    const readCountAtStart = countReads();
+    await moveNode(171);
+    await watch.until('the extra poll', () => countReads() > readCountAtStart);
+    await skipTimeOfEarlyPolls();
+    const readCount = countReads();
+
+    await moveNode(172);
+    await skipTimeOfEarlyPolls();
+    expect(countReads()).toBe(readCount);
+  });
 });

@@ -50,8 +50,9 @@ export class BigipPoller implements Reconciler {
   /** The monotonic time at which the first poll ended. */
   firstPollAt = Number.POSITIVE_INFINITY;
   #pollIntervalMs: number;
-  /** The monotonic time at which a failed read is repeated, unless a regular poll comes first. */
+  /** The monotonic time at which a failed or doubtful read is repeated, unless a regular poll comes first. */
   #retryAt = Number.POSITIVE_INFINITY;
+  #lastExtraPollAt = Number.NEGATIVE_INFINITY;
   #lastSaveAt = Number.NEGATIVE_INFINITY;
   /** The errors from the last attempt to save the BIG-IP's configuration. They are reported until the next attempt. */
   #saveConditions: readonly Condition[] = [];
@@ -86,6 +87,15 @@ export class BigipPoller implements Reconciler {
   pollSoon(): void {
     this.lastPollAt = this.session.clock.monotonicMs();
     this.#pollIntervalMs = RETRY_INTERVAL_MS;
+    this.session.wake();
+  }
+
+  /** Adds one poll in two seconds, at most once per interval. Unlike `pollSoon`, it never postpones a poll, however often it is called. */
+  requestExtraPoll(): void {
+    const now = this.session.clock.monotonicMs();
+    if (now - this.#lastExtraPollAt < this.session.service.intervalMs) return;
+    this.#lastExtraPollAt = now;
+    this.#retryAt = Math.min(this.#retryAt, now + RETRY_INTERVAL_MS);
     this.session.wake();
   }
 

@@ -189,8 +189,8 @@ export class RoutedUnit {
   }
 
   /**
-   * Polls the BIG-IP early if another user's route starts to block a node's route. `apply --adopt` may have replaced that route since
-   * the last poll.
+   * Polls the BIG-IP early if another user's route starts to block a node's route. The conflict may exist only in the cached state,
+   * for example if `apply --adopt` has replaced that route since the last poll.
    */
   private pollAfterNewRouteConflict({ findings }: Plan, observed: ObservedState): void {
     if (getObservedDevice(observed, this.name) === null) return;
@@ -199,7 +199,8 @@ export class RoutedUnit {
         rule === 'network-taken' && severity === 'error' && place === this.name,
     );
     const conflicts = new Set(errors.map(({ message }) => message));
-    if (this.#routeConflicts && !conflicts.isSubsetOf(this.#routeConflicts)) this.poller.pollSoon();
+    if (this.#routeConflicts && !conflicts.isSubsetOf(this.#routeConflicts))
+      this.poller.requestExtraPoll();
     this.#routeConflicts = conflicts;
   }
 
