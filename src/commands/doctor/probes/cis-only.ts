@@ -38,7 +38,7 @@ async function readCluster(providers: ProviderSet, scope: ReadScope): Promise<Ob
   const withNodes = await providers.read();
   const withServices = await addServices(providers, tolerateDeniedNodes(withNodes), scope);
 
-  // If an http:// server denies both, it needs credentials. The error of the Nodes then stands, and advises https://.
+  // If an http:// server denies anonymous requests for Nodes and Services, report the error for the Nodes, which advises https://.
   const needsTls =
     findNodesError(withNodes)?.isAnonymousOverHttp && withServices.services.state === 'denied';
   return needsTls ? withNodes : withServices;
