@@ -263,8 +263,10 @@ describe.each(FORMS)('%s', (form) => {
       modifyTunnel(site);
       const selfIp = site.device.list('net/self').find(({ vlan }) => vlan === TUNNEL);
       site.device.put('net/self', { ...selfIp, allowService: ['tcp:443'] });
+      const before = await readSiteState(site);
 
-      await expectNoWrites(site);
+      expect(await site.rollBack()).toEndWith(1);
+      expect(await readSiteState(site)).toEqual(before);
     });
 
     it('keeps the self IP of a changed tunnel with leases in Kubernetes', async () => {
@@ -415,4 +417,16 @@ it("writes the lease from etcd's file alone while the BIG-IP is unreachable", as
   expect(withoutBigip).toHaveLength(2);
   expect(await site.confirm(withoutBigip)).toEndWith(0);
   await expectLease(site, getFirstAddress(0), '00:0c:29:2e:00:01');
+});
+
+it('restores the keys that etcd has lost, except for the lease of a tunnel that cannot be rolled back', async () => {
+  const site = await createSite({ form: 'restore FILE', units: 'a pair' });
+  modifyTunnel(site);
+  site.writeSiteFile();
+  await site.etcd.fill({});
+
+  expect(await site.rollBack()).toEndWith(1);
+  expect(await site.etcd.all()).toHaveProperty([`${ETCD_PREFIX}/config`]);
+  const standbyLease = { ip: getFirstAddress(1), mac: site.getDevice(1).macOf(TUNNEL) };
+  expect(await listLeases(site)).toEqual([null, standbyLease]);
 });

@@ -6,11 +6,16 @@ import type { RollbackRecord } from '../../model/backup.ts';
 import { type Change, isEtcdChange, isNodeDeletion, type Plan } from '../../model/change.ts';
 import { getKnownEtcdLeases, getKnownNodes, type ObservedState } from '../../model/state.ts';
 import { type Site, vxlanBigips } from '../../site/site.ts';
-import { keepsMovedTunnel, listBigipsWithTunnelChange } from './bigip/changed-tunnels.ts';
+import { getPlannedReservation } from '../etcd/macs.ts';
+import {
+  findOriginalTunnelAddress,
+  keepsMovedTunnel,
+  listBigipsWithTunnelChange,
+} from './bigip/changed-tunnels.ts';
 
 /**
- * Makes the update of a BIG-IP's lease or Node wait for that BIG-IP's tunnel, and drops the update if the tunnel does not return to its
- * old address. Deletions and other keys wait for all changed tunnels.
+ * Makes the update of a BIG-IP's lease or Node wait for that BIG-IP's tunnel, and makes deletions and other keys wait for all changed
+ * tunnels. If a tunnel does not return to its old address, its lease is neither updated nor recreated.
  */
 export function addTunnelDependencies(
   plan: Plan,
@@ -23,12 +28,20 @@ export function addTunnelDependencies(
   const changesBigipNode = ({ kind, object }: Change) =>
     kind === 'node' && bigipNodes.some(({ name }) => name === object);
 
+  const bigipsWithKeptTunnel = changedBigips.filter((name) =>
+    keepsMovedTunnel(name, plan, records, observed),
+  );
+  const unusedAddresses = bigipsWithKeptTunnel.flatMap(
+    (name) => findOriginalTunnelAddress(records, name) ?? [],
+  );
+
   const changes = plan.changes.flatMap((change) => {
     const mustWait = isEtcdChange(change) || isNodeDeletion(change) || changesBigipNode(change);
     if (!mustWait) return change;
 
     const owner = findOwnerOfUpdate(change, site, observed);
-    if (owner !== undefined && keepsMovedTunnel(owner, plan, records, observed)) return [];
+    if (owner !== undefined && bigipsWithKeptTunnel.includes(owner)) return [];
+    if (createsLeaseForAddress(change, unusedAddresses)) return [];
     const needs = changedBigips.filter((name) => owner === undefined || name === owner);
     return { ...change, needs };
   });
@@ -38,6 +51,11 @@ export function addTunnelDependencies(
     changesBigipNode(change) && Boolean(change.needs?.length);
   const earlierChanges = changes.filter((change) => !isWaitingNodeChange(change));
   return { ...plan, changes: [...earlierChanges, ...changes.filter(isWaitingNodeChange)] };
+}
+
+function createsLeaseForAddress(change: Change, addresses: readonly string[]): boolean {
+  if (change.kind !== 'lease' || change.action !== 'create' || change.ttl !== null) return false;
+  return addresses.includes(getPlannedReservation(change).PublicIP);
 }
 
 /** Returns the name of the BIG-IP whose lease or Node a change updates, or undefined if that is unknown. */

@@ -49,6 +49,14 @@ export function listWrittenTunnelAddresses(
   return listTunnelEntries(records, bigipName).flatMap(({ after }) => readAddress(after) ?? []);
 }
 
+/** Returns the local address that a BIG-IP's tunnel had before the recorded runs. Null if there was no tunnel, or no run changed it. */
+export function findOriginalTunnelAddress(
+  records: readonly RollbackRecord[],
+  bigipName: string,
+): string | null {
+  return readAddress(listTunnelEntries(records, bigipName)[0]?.before);
+}
+
 /** Returns whether a plan leaves a BIG-IP's tunnel at another address than before the runs, because it was modified after them. */
 export function keepsMovedTunnel(
   bigipName: string,
@@ -56,7 +64,7 @@ export function keepsMovedTunnel(
   records: readonly RollbackRecord[],
   observed: ObservedState,
 ): boolean {
-  const originalAddress = readAddress(listTunnelEntries(records, bigipName)[0]?.before);
+  const originalAddress = findOriginalTunnelAddress(records, bigipName);
   const tunnel = getObservedDevice(observed, bigipName)?.tunnel;
   if (originalAddress === null || !tunnel) return false;
 
